@@ -19,6 +19,8 @@ pub const BODY_LIMIT: usize = 256 * 1024 * 1024;
 
 /// Bytes that are buffered before they are written and added to the checksum.
 const BUFFER_BYTES: usize = 64 * 1024;
+/// The same for records that are written to memory, most of which are small.
+const SMALL_BUFFER_BYTES: usize = 512;
 
 /// A type that is written in an envelope.
 pub trait Record: Serialize + DeserializeOwned {
@@ -109,12 +111,10 @@ fn config() -> impl bincode::config::Config {
 /// bugs in this program, not in its input.
 pub fn encode<R: Record>(record: &R) -> Vec<u8> {
     let mut bytes = vec![0; HEADER_LEN];
-    let version = record.version();
-    let written =
-        R::in_version(version, || bincode::serde::encode_into_std_write(record, &mut bytes, config()))
-            .expect("the record is of a shape that bincode can write");
-    assert!(written <= BODY_LIMIT, "a record of {written} bytes");
-    fill_header::<R>(version, &mut bytes);
+    write_body(record, &mut bytes, SMALL_BUFFER_BYTES)
+        .expect("the record is of a shape that bincode can write");
+    assert!(bytes.len() - HEADER_LEN <= BODY_LIMIT, "a record of {} bytes", bytes.len());
+    fill_header::<R>(record.version(), &mut bytes);
     bytes
 }
 
@@ -125,26 +125,27 @@ pub fn encode<R: Record>(record: &R) -> Vec<u8> {
 pub fn encode_to<R: Record>(record: &R, out: &mut (impl Write + Seek)) -> io::Result<()> {
     let begin = out.stream_position()?;
     out.write_all(&[0; HEADER_LEN])?;
-    let summed = ChecksumWriter { out, sum: crc32fast::Hasher::new(), length: 0 };
-    // bincode writes one number at a time.
-    let mut body = BufWriter::with_capacity(BUFFER_BYTES, summed);
-    let version = record.version();
-    write_body(record, &mut body)?;
-    let ChecksumWriter { out, sum, length } = body.into_inner().map_err(io::IntoInnerError::into_error)?;
+    let mut body = ChecksumWriter { out, sum: crc32fast::Hasher::new(), length: 0 };
+    write_body(record, &mut body, BUFFER_BYTES)?;
+    let ChecksumWriter { out, sum, length } = body;
     let end = out.stream_position()?;
     out.seek(SeekFrom::Start(begin))?;
-    out.write_all(&header::<R>(version, length as u32, sum))?;
+    out.write_all(&header::<R>(record.version(), length as u32, sum))?;
     out.seek(SeekFrom::Start(end))?;
     Ok(())
 }
 
-fn write_body<R: Record>(record: &R, out: &mut impl Write) -> io::Result<()> {
-    let written =
-        R::in_version(record.version(), || bincode::serde::encode_into_std_write(record, out, config()));
-    written.map(drop).map_err(|error| match error {
-        bincode::error::EncodeError::Io { inner, .. } => inner,
-        error => io::Error::other(error),
-    })
+/// `out` is no type parameter, because bincode's code for all stored types would be compiled once for each writer.
+fn write_body<R: Record>(record: &R, out: &mut dyn Write, buffer_bytes: usize) -> io::Result<()> {
+    // bincode writes one number at a time.
+    let mut out = BufWriter::with_capacity(buffer_bytes, out);
+    match R::in_version(record.version(), || {
+        bincode::serde::encode_into_std_write(record, &mut out, config())
+    }) {
+        Ok(_) => out.into_inner().map(drop).map_err(io::IntoInnerError::into_error),
+        Err(bincode::error::EncodeError::Io { inner, .. }) => Err(inner),
+        Err(error) => Err(io::Error::other(error)),
+    }
 }
 
 /// Feeds a record's body to a hasher as a stream, without holding all of it in memory. Records with the same bytes have
@@ -153,9 +154,7 @@ fn write_body<R: Record>(record: &R, out: &mut impl Write) -> io::Result<()> {
 /// # Errors
 /// Only if bincode cannot write the record's type.
 pub fn hash<R: Record>(record: &R, hasher: &mut impl Hasher) -> io::Result<()> {
-    let mut body = BufWriter::with_capacity(BUFFER_BYTES, HashWriter(hasher));
-    write_body(record, &mut body)?;
-    body.flush()
+    write_body(record, &mut HashWriter(hasher), BUFFER_BYTES)
 }
 
 struct HashWriter<'a, H>(&'a mut H);
