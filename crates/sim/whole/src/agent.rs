@@ -14,8 +14,8 @@ use baton_agent::{Config, Notifier, Platform};
 use turmoil::Sim;
 
 use crate::coordinator;
-use crate::play::Shared;
-use crate::wire::Simulated;
+use crate::play::SharedWorld;
+use crate::wire::SimulatedNetwork;
 
 /// The host name of the agent in a place.
 pub(crate) fn name(place: usize) -> String {
@@ -31,7 +31,7 @@ pub(crate) struct Handle {
 
 impl Handle {
     /// Tells the agent about an event on its machine.
-    pub(crate) fn hear(&self, event: Event) {
+    pub(crate) fn notify(&self, event: Event) {
         if let Some(notifier) = &*self.notifier.lock().unwrap_or_else(PoisonError::into_inner) {
             notifier.notify(event);
         }
@@ -44,7 +44,7 @@ impl Handle {
 }
 
 /// Adds the host and starts the agent's process.
-pub(crate) fn start(sim: &mut Sim<'_>, world: &Shared, members: usize, place: usize) -> Handle {
+pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, members: usize, place: usize) -> Handle {
     let handle = Handle::default();
     let (world, of_host) = (world.clone(), handle.clone());
     sim.host(name(place), move || {
@@ -66,10 +66,10 @@ pub(crate) fn start(sim: &mut Sim<'_>, world: &Shared, members: usize, place: us
         let memory = world.lock().memory(place);
         let machine = move |own: Notifier| {
             *notifier.lock().unwrap_or_else(PoisonError::into_inner) = Some(own);
-            Arc::new(OfTheWorld { world, place }) as Arc<dyn Platform>
+            Arc::new(SimulatedMachine { world, place }) as Arc<dyn Platform>
         };
-        let agent = baton_agent::run_on(config, memory, machine, Arc::new(Simulated), pending());
-        Gated { gate, agent: Box::pin(async move { Ok(agent.await?) }) }
+        let agent = baton_agent::run_on(config, memory, machine, Arc::new(SimulatedNetwork), pending());
+        FreezableAgent { gate, agent: Box::pin(async move { Ok(agent.await?) }) }
     });
     handle
 }
@@ -87,7 +87,7 @@ impl Gate {
         }
     }
 
-    fn is_shut(&self, context: &Context<'_>) -> bool {
+    fn is_closed(&self, context: &Context<'_>) -> bool {
         let mut gate = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if gate.0 {
             gate.1 = Some(context.waker().clone());
@@ -97,16 +97,16 @@ impl Gate {
 }
 
 /// An agent that makes progress only while it is not frozen.
-struct Gated {
+struct FreezableAgent {
     gate: Gate,
     agent: Pin<Box<dyn Future<Output = turmoil::Result>>>,
 }
 
-impl Future for Gated {
+impl Future for FreezableAgent {
     type Output = turmoil::Result;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<turmoil::Result> {
-        match self.gate.is_shut(context) {
+        match self.gate.is_closed(context) {
             true => Poll::Pending,
             false => self.agent.as_mut().poll(context),
         }
@@ -114,12 +114,12 @@ impl Future for Gated {
 }
 
 /// The simulated machine of an agent.
-struct OfTheWorld {
-    world: Shared,
+struct SimulatedMachine {
+    world: SharedWorld,
     place: usize,
 }
 
-impl OfTheWorld {
+impl SimulatedMachine {
     fn perform(&self, decision: Decision) {
         self.world.lock().perform(self.place, decision);
     }
@@ -130,7 +130,7 @@ impl OfTheWorld {
     }
 }
 
-impl Platform for OfTheWorld {
+impl Platform for SimulatedMachine {
     fn boottime_ns(&self) -> u64 {
         self.world.lock().boottime_ns(self.place)
     }

@@ -8,8 +8,8 @@ use baton_node::{Config, Platform};
 use turmoil::Sim;
 
 use crate::disk::Disk;
-use crate::play::Shared;
-use crate::wire::{PORT, Simulated, listen};
+use crate::play::SharedWorld;
+use crate::wire::{PORT, SimulatedNetwork, listen};
 
 /// The host name of a coordinator.
 pub(crate) fn name(member: usize) -> String {
@@ -33,7 +33,7 @@ pub(crate) struct Setup {
 
 impl Setup {
     /// The heartbeat interval and the election timeouts, milliseconds, as an operator would set them for this network.
-    fn pace(&self) -> (u64, (u64, u64)) {
+    fn raft_timing(&self) -> (u64, (u64, u64)) {
         match self.delay_ms {
             0..10 => (50, (150, 300)),
             10..50 => (100, (300, 600)),
@@ -45,7 +45,7 @@ impl Setup {
         let peers = (0..self.members).map(|one| (one as u64 + 1, address(one))).collect();
         let listen = SocketAddr::from((Ipv4Addr::UNSPECIFIED, PORT));
         let folder = self.folder.join(name(member));
-        let (heartbeat_ms, election_ms) = self.pace();
+        let (heartbeat_ms, election_ms) = self.raft_timing();
         Config {
             heartbeat_ms,
             election_ms,
@@ -56,7 +56,7 @@ impl Setup {
 }
 
 /// Adds the host and starts the coordinator's process.
-pub(crate) fn start(sim: &mut Sim<'_>, world: &Shared, setup: &Setup, member: usize) {
+pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, setup: &Setup, member: usize) {
     let (world, setup, disk) = (world.clone(), setup.clone(), Disk::default());
     let region = world.lock().region(member);
     sim.host(name(member), move || {
@@ -70,14 +70,14 @@ pub(crate) fn start(sim: &mut Sim<'_>, world: &Shared, setup: &Setup, member: us
     });
 }
 
-fn platform(world: &Shared, disk: &Disk, sync_ms: u64, member: usize) -> Platform {
+fn platform(world: &SharedWorld, disk: &Disk, sync_ms: u64, member: usize) -> Platform {
     let (disk, world) = (disk.clone(), world.clone());
     Platform {
         open_log: Arc::new(move |_, node, _| {
             let survives = |waited| fastrand::usize(..=waited);
             Ok(disk.open(node, sync_ms, survives)?)
         }),
-        connect: Arc::new(Simulated),
+        connect: Arc::new(SimulatedNetwork),
         witness: Some(Arc::new(move |index, batch, state| world.lock().applied(member, index, batch, state))),
         credentials: None,
     }

@@ -12,7 +12,7 @@ use baton_storage::position::{Position, Vote};
 use tokio::sync::Notify;
 
 /// Free space, bytes. Full disks are tested elsewhere.
-const ROOMY: u64 = 1 << 40;
+const FREE_BYTES: u64 = 1 << 40;
 
 /// A write that waits for the next sync.
 enum Write {
@@ -21,12 +21,12 @@ enum Write {
     Purge(Position),
     Committed(Option<Position>),
     /// Calls back when all writes before it are durable.
-    Heard(Done),
+    Callback(Done),
 }
 
 /// The durable content of a disk, and the writes that wait.
 #[derive(Default)]
-struct Platter {
+struct DiskContent {
     identity: Option<Identity>,
     cluster: String,
     vote: Option<Vote>,
@@ -38,15 +38,15 @@ struct Platter {
 
 /// The disk of a member. Clones share it, and it survives the member's process.
 #[derive(Clone, Default)]
-pub(crate) struct Disk(Arc<Mutex<Platter>>);
+pub(crate) struct Disk(Arc<Mutex<DiskContent>>);
 
-impl Platter {
+impl DiskContent {
     fn last(&self) -> Option<Position> {
         self.entries.values().next_back().map(|(position, _)| *position).max(self.purged)
     }
 
     /// Makes a write durable. Returns the callback if it has one.
-    fn keep(&mut self, write: Write) -> Option<Done> {
+    fn persist(&mut self, write: Write) -> Option<Done> {
         match write {
             Write::Entry(position, body) => drop(self.entries.insert(position.index, (position, body))),
             Write::Vote(vote) => self.vote = Some(vote),
@@ -55,14 +55,14 @@ impl Platter {
                 self.purged = Some(through);
                 self.entries = self.entries.split_off(&(through.index + 1));
             }
-            Write::Heard(done) => return Some(done),
+            Write::Callback(done) => return Some(done),
         }
         None
     }
 }
 
 impl Disk {
-    fn lock(&self) -> MutexGuard<'_, Platter> {
+    fn lock(&self) -> MutexGuard<'_, DiskContent> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -74,55 +74,55 @@ impl Disk {
         sync_ms: u64,
         survives: impl Fn(usize) -> usize,
     ) -> io::Result<(Arc<dyn LogDisk>, Recovered)> {
-        let mut platter = self.lock();
-        let waited = std::mem::take(&mut platter.waiting);
+        let mut content = self.lock();
+        let waited = std::mem::take(&mut content.waiting);
         let survivors = survives(waited.len());
         for write in waited.into_iter().take(survivors) {
             // The process that waited for this callback has ended.
-            drop(platter.keep(write));
+            drop(content.persist(write));
         }
-        if platter.identity.is_none() {
-            platter.identity = Some(Identity { node, incarnation: random_id()? });
+        if content.identity.is_none() {
+            content.identity = Some(Identity { node, incarnation: random_id()? });
         }
-        let identity = platter.identity.clone().ok_or_else(|| io::Error::other("no identity"))?;
+        let identity = content.identity.clone().ok_or_else(|| io::Error::other("no identity"))?;
         let found = Recovered {
             identity,
-            cluster: platter.cluster.clone(),
-            vote: platter.vote,
-            committed: platter.committed.filter(|committed| Some(*committed) <= platter.last()),
-            purged: platter.purged,
-            entries: platter.entries.values().cloned().collect(),
+            cluster: content.cluster.clone(),
+            vote: content.vote,
+            committed: content.committed.filter(|committed| Some(*committed) <= content.last()),
+            purged: content.purged,
+            entries: content.entries.values().cloned().collect(),
             dropped: 0,
         };
-        let log = SimulatedLog { disk: self.clone(), reached: Arc::default(), wanted: Arc::default() };
-        log.reached.set(platter.vote, platter.last());
-        drop(platter);
-        tokio::spawn(sync(self.clone(), Arc::clone(&log.reached), Arc::clone(&log.wanted), sync_ms));
+        let log = SimulatedLog { disk: self.clone(), reached: Arc::default(), sync_request: Arc::default() };
+        log.reached.set(content.vote, content.last());
+        drop(content);
+        tokio::spawn(sync(self.clone(), Arc::clone(&log.reached), Arc::clone(&log.sync_request), sync_ms));
         Ok((Arc::new(log), found))
     }
 
     /// Makes the first `count` waiting writes durable, and calls back in order.
     fn flush(&self, reached: &Reached, count: usize) {
-        let mut platter = self.lock();
-        let writes: Vec<Write> = platter.waiting.drain(..count).collect();
-        let heard: Vec<Done> = writes.into_iter().filter_map(|write| platter.keep(write)).collect();
-        reached.set(platter.vote, platter.last());
-        drop(platter);
-        heard.into_iter().for_each(|done| done(Ok(())));
+        let mut content = self.lock();
+        let writes: Vec<Write> = content.waiting.drain(..count).collect();
+        let callbacks: Vec<Done> = writes.into_iter().filter_map(|write| content.persist(write)).collect();
+        reached.set(content.vote, content.last());
+        drop(content);
+        callbacks.into_iter().for_each(|done| done(Ok(())));
     }
 }
 
 /// Syncs the disk when asked to. A sync covers the writes that wait when it begins.
-async fn sync(disk: Disk, reached: Arc<Reached>, wanted: Arc<Notify>, longest_ms: u64) {
+async fn sync(disk: Disk, reached: Arc<Reached>, sync_request: Arc<Notify>, longest_ms: u64) {
     loop {
-        wanted.notified().await;
+        sync_request.notified().await;
         let count = disk.lock().waiting.len();
         tokio::time::sleep(Duration::from_micros(fastrand::u64(100..=1000 * longest_ms.max(1)))).await;
         // A truncation can have flushed some of them in the meantime.
         let count = disk.lock().waiting.len().min(count);
         disk.flush(&reached, count);
         if !disk.lock().waiting.is_empty() {
-            wanted.notify_one();
+            sync_request.notify_one();
         }
     }
 }
@@ -131,13 +131,13 @@ async fn sync(disk: Disk, reached: Arc<Reached>, wanted: Arc<Notify>, longest_ms
 struct SimulatedLog {
     disk: Disk,
     reached: Arc<Reached>,
-    wanted: Arc<Notify>,
+    sync_request: Arc<Notify>,
 }
 
 impl SimulatedLog {
     fn write(&self, writes: impl IntoIterator<Item = Write>) {
         self.disk.lock().waiting.extend(writes);
-        self.wanted.notify_one();
+        self.sync_request.notify_one();
     }
 
     fn flush(&self) {
@@ -149,12 +149,12 @@ impl SimulatedLog {
 impl LogDisk for SimulatedLog {
     fn append(&self, entries: Vec<(Position, Vec<u8>)>, done: Done) -> io::Result<()> {
         let entries = entries.into_iter().map(|(position, body)| Write::Entry(position, body));
-        self.write(entries.chain([Write::Heard(done)]));
+        self.write(entries.chain([Write::Callback(done)]));
         Ok(())
     }
 
     fn save_vote(&self, vote: Vote, done: Done) -> io::Result<()> {
-        self.write([Write::Vote(vote), Write::Heard(done)]);
+        self.write([Write::Vote(vote), Write::Callback(done)]);
         Ok(())
     }
 
@@ -170,10 +170,10 @@ impl LogDisk for SimulatedLog {
 
     fn truncate_after(&self, after: Option<Position>) -> io::Result<()> {
         self.flush();
-        let mut platter = self.disk.lock();
+        let mut content = self.disk.lock();
         let first = after.map_or(0, |position| position.index + 1);
-        platter.entries.split_off(&first);
-        self.reached.set(platter.vote, platter.last());
+        content.entries.split_off(&first);
+        self.reached.set(content.vote, content.last());
         Ok(())
     }
 
@@ -187,6 +187,6 @@ impl LogDisk for SimulatedLog {
     }
 
     fn free_bytes(&self) -> io::Result<u64> {
-        Ok(ROOMY)
+        Ok(FREE_BYTES)
     }
 }

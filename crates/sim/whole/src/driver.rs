@@ -2,8 +2,8 @@
 
 use std::io::Write;
 use std::process::{Command, ExitCode, Output};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use anyhow::{Context, bail};
@@ -11,26 +11,26 @@ use baton_sim::marks::Marks;
 use baton_sim::{Script, Totals, shorten};
 use rustix::time::{ClockId, clock_gettime};
 
-use crate::{Outcome, said};
+use crate::Outcome;
 
-/// Seconds on a real clock of the system, which the simulation does not control.
-pub(crate) fn seconds(clock: ClockId) -> f64 {
-    let now = clock_gettime(clock);
+/// The processor time of this process. The simulation does not control this clock.
+pub(crate) fn cpu_seconds() -> f64 {
+    let now = clock_gettime(ClockId::ProcessCPUTime);
     now.tv_sec as f64 + now.tv_nsec as f64 / 1e9
 }
 
-fn child(arguments: &[&str]) -> anyhow::Result<Output> {
+fn run_child(arguments: &[&str]) -> anyhow::Result<Output> {
     let program = std::env::current_exe()?;
     Command::new(program).args(arguments).output().context("a process for the seed cannot be started")
 }
 
 /// The result that a process prints in its last line. Without one, the process has crashed.
-fn outcome(output: &Output) -> Outcome {
+fn parse_outcome(output: &Output) -> Outcome {
     let text = String::from_utf8_lossy(&output.stdout);
     let last = text.lines().last().unwrap_or_default();
     serde_json::from_str(last).unwrap_or_else(|_| {
         let error = String::from_utf8_lossy(&output.stderr);
-        let end = error.lines().last().unwrap_or("it said nothing").to_owned();
+        let end = error.lines().last().unwrap_or("it printed nothing").to_owned();
         Outcome {
             broken: Some(("the process ended".into(), end)),
             marks: Marks::default(),
@@ -40,19 +40,19 @@ fn outcome(output: &Output) -> Outcome {
 }
 
 /// The processor time that a seed took, seconds.
-fn took_s(output: &Output) -> f64 {
+fn parse_cpu_seconds(output: &Output) -> f64 {
     let text = String::from_utf8_lossy(&output.stderr);
     text.lines().last().and_then(|line| line.parse().ok()).unwrap_or_default()
 }
 
-fn seeds_of(text: &str) -> anyhow::Result<std::ops::Range<u64>> {
+fn parse_seeds(text: &str) -> anyhow::Result<std::ops::Range<u64>> {
     let (from, to) = text.split_once("..").context("write seeds as `A..B`")?;
     Ok(from.parse()?..to.parse()?)
 }
 
 /// Plays these seeds, `jobs` at a time.
-pub(crate) fn range(seeds: &str, required: &[String], jobs: usize) -> anyhow::Result<ExitCode> {
-    let seeds = seeds_of(seeds)?;
+pub(crate) fn play_seeds(seeds: &str, required: &[String], jobs: usize) -> anyhow::Result<ExitCode> {
+    let seeds = parse_seeds(seeds)?;
     let next = AtomicU64::new(seeds.start);
     let sum = Mutex::new((Marks::default(), Totals::default(), Vec::new(), 0.0));
     thread::scope(|scope| {
@@ -63,12 +63,12 @@ pub(crate) fn range(seeds: &str, required: &[String], jobs: usize) -> anyhow::Re
                     if seed >= seeds.end {
                         return;
                     }
-                    let Ok(output) = child(&["--seed", &seed.to_string()]) else { return };
-                    let (played, took_s) = (outcome(&output), took_s(&output));
-                    let mut sum = sum.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+                    let Ok(output) = run_child(&["--seed", &seed.to_string()]) else { return };
+                    let (played, cpu_s) = (parse_outcome(&output), parse_cpu_seconds(&output));
+                    let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
                     sum.0.add(&played.marks);
                     sum.1.add(&played.totals);
-                    sum.3 += took_s;
+                    sum.3 += cpu_s;
                     if let Some((law, what)) = played.broken {
                         println!("seed {seed} BROKEN {law} {what}");
                         sum.2.push(seed);
@@ -77,20 +77,20 @@ pub(crate) fn range(seeds: &str, required: &[String], jobs: usize) -> anyhow::Re
             });
         }
     });
-    let (marks, totals, broken, took_s) = sum.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner);
+    let (marks, totals, broken, cpu_s) = sum.into_inner().unwrap_or_else(PoisonError::into_inner);
     println!("{marks}");
     println!("{}", serde_json::to_string(&totals)?);
     let simulated_s = totals.simulated_ms as f64 / 1000.0;
     println!(
-        "{totals}; {simulated_s:.0} simulated seconds in {took_s:.0} s of processor time: {:.1} times real time a core",
-        simulated_s / took_s
+        "{totals}; {simulated_s:.0} simulated seconds in {cpu_s:.0} s of processor time: {:.1} times real time a core",
+        simulated_s / cpu_s
     );
-    let made: Vec<String> = baton_sim::marks::Mark::ALL
+    let produced: Vec<String> = baton_sim::marks::Mark::ALL
         .into_iter()
         .filter(|mark| marks.has(*mark))
         .map(|mark| format!("{mark:?}"))
         .collect();
-    let missing: Vec<&String> = required.iter().filter(|mark| !made.contains(mark)).collect();
+    let missing: Vec<&String> = required.iter().filter(|mark| !produced.contains(mark)).collect();
     if !missing.is_empty() {
         println!("required and never produced: {missing:?}");
     }
@@ -99,10 +99,10 @@ pub(crate) fn range(seeds: &str, required: &[String], jobs: usize) -> anyhow::Re
 }
 
 /// Plays each seed twice. The traces must be equal, byte for byte.
-pub(crate) fn compare(seeds: &str) -> anyhow::Result<ExitCode> {
-    for seed in seeds_of(seeds)? {
+pub(crate) fn play_twice(seeds: &str) -> anyhow::Result<ExitCode> {
+    for seed in parse_seeds(seeds)? {
         let number = seed.to_string();
-        let play = || child(&["--seed", &number, "--trace"]);
+        let play = || run_child(&["--seed", &number, "--trace"]);
         let (first, second) = (play()?.stdout, play()?.stdout);
         if first.len() < 1000 {
             bail!("seed {seed} has no trace: {}", String::from_utf8_lossy(&first));
@@ -120,26 +120,26 @@ pub(crate) fn compare(seeds: &str) -> anyhow::Result<ExitCode> {
 
 /// Shortens a failing script and prints it.
 pub(crate) fn shrink(script: &Script) -> anyhow::Result<ExitCode> {
-    let Some((law, _)) = played_apart(script)?.broken else {
-        said(script);
+    let Some((law, _)) = play_in_child(script)?.broken else {
+        println!("{script}");
         println!("no law is broken");
         return Ok(ExitCode::SUCCESS);
     };
     let fails = |candidate: &Script| {
-        let played = played_apart(candidate);
+        let played = play_in_child(candidate);
         played.is_ok_and(|played| played.broken.is_some_and(|(broken, _)| broken == law))
     };
     let short = shorten(script, fails);
-    said(&short);
-    if let Some((law, what)) = played_apart(&short)?.broken {
+    println!("{short}");
+    if let Some((law, what)) = play_in_child(&short)?.broken {
         println!("# BROKEN {law} {what}");
     }
     Ok(ExitCode::FAILURE)
 }
 
-fn played_apart(script: &Script) -> anyhow::Result<Outcome> {
+fn play_in_child(script: &Script) -> anyhow::Result<Outcome> {
     let mut file = tempfile::NamedTempFile::new()?;
     file.write_all(script.to_string().as_bytes())?;
     let path = file.path().to_string_lossy().into_owned();
-    Ok(outcome(&child(&["--script", &path])?))
+    Ok(parse_outcome(&run_child(&["--script", &path])?))
 }

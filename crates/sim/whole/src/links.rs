@@ -35,7 +35,7 @@ impl Links {
     pub(crate) fn add(&mut self, sim: &Sim<'_>, host: Host) {
         self.hosts.insert(host);
         let others: Vec<Host> = self.hosts.iter().copied().filter(|other| *other != host).collect();
-        others.into_iter().for_each(|other| self.set(sim, host, other));
+        others.into_iter().for_each(|other| self.apply(sim, host, other));
     }
 
     /// Cuts the connection from one host to another, or restores it.
@@ -46,7 +46,7 @@ impl Links {
             false => self.cuts.remove(&line),
         };
         if from != to && self.hosts.contains(&line.0) && self.hosts.contains(&line.1) {
-            self.set(sim, line.0, line.1);
+            self.apply(sim, line.0, line.1);
         }
     }
 
@@ -65,11 +65,11 @@ impl Links {
             if !freezes && !self.frozen.contains(&other) {
                 sim.release(name(host), name(other));
             }
-            self.set(sim, host, other);
+            self.apply(sim, host, other);
         }
     }
 
-    fn set(&self, sim: &Sim<'_>, one: Host, other: Host) {
+    fn apply(&self, sim: &Sim<'_>, one: Host, other: Host) {
         if self.frozen.contains(&one) || self.frozen.contains(&other) {
             return sim.hold(name(one), name(other));
         }

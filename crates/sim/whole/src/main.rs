@@ -13,7 +13,7 @@ mod driver;
 mod links;
 mod people;
 mod play;
-mod story;
+mod script;
 mod wire;
 
 use std::path::PathBuf;
@@ -26,7 +26,7 @@ use rand::rngs::StdRng;
 
 /// The whole of Baton under simulated faults.
 #[derive(Debug, Parser)]
-struct Arguments {
+struct Args {
     /// Seeds to play, `A..B`, each in a process of its own.
     #[arg(long, default_value = "0..20")]
     seeds: String,
@@ -55,16 +55,16 @@ struct Arguments {
 
 fn main() -> anyhow::Result<ExitCode> {
     // Before anything can draw a random number.
-    let script = story::asked_for(std::env::args());
+    let script = script::from_arguments(std::env::args());
     let seed = script.as_ref().map_or(0, |script| script.world.seed);
     mad_turmoil::rand::set_rng(StdRng::seed_from_u64(seed));
     fastrand::seed(seed);
-    let arguments = Arguments::parse();
+    let arguments = Args::parse();
     match script {
         Some(script) if arguments.shrink => driver::shrink(&script),
-        Some(script) => play::here(&script, arguments.trace),
-        None if arguments.twice => driver::compare(&arguments.seeds),
-        None => driver::range(&arguments.seeds, &arguments.require, arguments.jobs),
+        Some(script) => play::play_and_print(&script, arguments.trace),
+        None if arguments.twice => driver::play_twice(&arguments.seeds),
+        None => driver::play_seeds(&arguments.seeds, &arguments.require, arguments.jobs),
     }
 }
 
@@ -86,8 +86,4 @@ impl Outcome {
             totals: played.totals.clone(),
         }
     }
-}
-
-fn said(script: &Script) {
-    println!("{script}");
 }

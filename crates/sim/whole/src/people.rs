@@ -12,56 +12,57 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use turmoil::Sim;
 
 use crate::coordinator;
-use crate::play::Shared;
-use crate::wire::Simulated;
+use crate::play::SharedWorld;
+use crate::wire::SimulatedNetwork;
 
 /// The name of their host.
 pub(crate) const NAME: &str = "people";
 
 /// How long a client waits for an answer before it repeats the request.
-const PATIENCE: Duration = Duration::from_secs(4);
-const ATTEMPT: Duration = Duration::from_millis(1500);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(1500);
 
-type Asked = (usize, Command);
+type ClientCommand = (usize, Command);
 
 /// Adds the host. Requests are sent to it through the returned channel.
-pub(crate) fn start(sim: &mut Sim<'_>, world: &Shared, members: usize) -> UnboundedSender<Asked> {
-    let (ask, asked) = unbounded_channel();
-    let asked: Arc<Mutex<Option<UnboundedReceiver<Asked>>>> = Arc::new(Mutex::new(Some(asked)));
+pub(crate) fn start(
+    sim: &mut Sim<'_>,
+    world: &SharedWorld,
+    members: usize,
+) -> UnboundedSender<ClientCommand> {
+    let (sender, commands) = unbounded_channel();
+    let commands: Arc<Mutex<Option<UnboundedReceiver<ClientCommand>>>> = Arc::new(Mutex::new(Some(commands)));
     let world = world.clone();
     sim.host(NAME, move || {
-        let asked = asked.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let commands = commands.lock().unwrap_or_else(PoisonError::into_inner).take();
         let world = world.clone();
         async move {
             let servers: Vec<String> = (0..members).map(coordinator::address).collect();
-            let client = Client::connect_over(Arc::new(Simulated), &servers)?;
-            let client = client.with_deadline(PATIENCE).with_attempt(ATTEMPT);
-            if let Some(asked) = asked {
-                answer_all(client, world, asked).await;
+            let client = Client::connect_over(Arc::new(SimulatedNetwork), &servers)?;
+            let client = client.with_deadline(REQUEST_TIMEOUT).with_attempt(ATTEMPT_TIMEOUT);
+            if let Some(commands) = commands {
+                send_all(client, world, commands).await;
             }
             pending().await
         }
     });
-    ask
+    sender
 }
 
-async fn answer_all(client: Client, world: Shared, mut asked: UnboundedReceiver<Asked>) {
-    while let Some((number, command)) = asked.recv().await {
+async fn send_all(client: Client, world: SharedWorld, mut commands: UnboundedReceiver<ClientCommand>) {
+    while let Some((number, command)) = commands.recv().await {
         let (client, world) = (client.clone(), world.clone());
         tokio::spawn(async move {
-            match ask(&client, command).await {
+            match send(&client, command).await {
                 Ok(answer) => world.lock().answered(number, Ok(answer)),
                 Err(Error::NoQuorum(_)) => world.lock().unanswered(number),
-                Err(error) => {
-                    let told = rejection(error);
-                    world.lock().answered(number, Err(told));
-                }
+                Err(error) => world.lock().answered(number, Err(convert_error(error))),
             }
         });
     }
 }
 
-fn rejection(error: Error) -> Rejection {
+fn convert_error(error: Error) -> Rejection {
     match error {
         Error::NotFound(text) => Rejection::NotFound(text),
         Error::Refused(text) => Rejection::Refused(text),
@@ -69,31 +70,21 @@ fn rejection(error: Error) -> Rejection {
     }
 }
 
-async fn ask(client: &Client, command: Command) -> Result<Answer, Error> {
+async fn send(client: &Client, command: Command) -> Result<Answer, Error> {
     match command {
         Command::RegisterPlan { request, source, .. } => {
-            let told = client.register_plan(&source, &origin(request)).await?;
-            let (name, version, unchanged) = (told.plan, told.plan_version, told.unchanged);
+            let answer = client.register_plan(&source, &origin(request)).await?;
+            let (name, version, unchanged) = (answer.plan, answer.plan_version, answer.unchanged);
             Ok(Answer::Registered { name, version, unchanged })
         }
-        Command::StartRun {
-            request,
-            plan,
-            version,
-            params,
-            mode,
-            drill,
-            queue,
-            salt: _,
-            not_before_wall_ms: _,
-        } => {
+        Command::StartRun { request, plan, version, params, mode, drill, queue, .. } => {
             let mode = if mode == Mode::Graceful { "graceful" } else { "ungraceful" }.to_owned();
             let start = Start { plan, version, params, mode, drill, queue };
-            let told = client.start_run(&start, &origin(request)).await?;
-            Ok(Answer::Started { run: told.run })
+            let answer = client.start_run(&start, &origin(request)).await?;
+            Ok(Answer::Started { run: answer.run })
         }
         Command::Decide { request, run, decision, reason, .. } => {
-            let decision = decision_of(decision)?;
+            let decision = convert_decision(decision)?;
             client.decide(&decision, &run, &reason, &origin(request)).await?;
             Ok(Answer::Decided { run })
         }
@@ -117,7 +108,7 @@ fn origin(request: Request) -> Origin {
     Origin { request_id: request.id, operator: request.operator, roles: request.roles }
 }
 
-fn decision_of(decision: command::Decision) -> Result<Decision, Error> {
+fn convert_decision(decision: command::Decision) -> Result<Decision, Error> {
     Ok(match decision {
         command::Decision::Pause => Decision::Pause,
         command::Decision::Resume => Decision::Resume,
@@ -128,11 +119,11 @@ fn decision_of(decision: command::Decision) -> Result<Decision, Error> {
             Decision::Step { step: String::new(), choice: baton_client::Choice::Retry }
         }
         command::Decision::Escalate { step } => Decision::Escalate { step },
-        command::Decision::Step { step, choice } => Decision::Step { step, choice: choice_of(choice)? },
+        command::Decision::Step { step, choice } => Decision::Step { step, choice: convert_choice(choice)? },
     })
 }
 
-fn choice_of(choice: command::Choice) -> Result<baton_client::Choice, Error> {
+fn convert_choice(choice: command::Choice) -> Result<baton_client::Choice, Error> {
     use baton_client::Choice;
     Ok(match choice {
         command::Choice::Approve => Choice::Approve,

@@ -9,25 +9,24 @@ use std::time::Duration;
 use baton_engine::Command;
 use baton_sim::external::{ExternalWorld, Order, Site};
 use baton_sim::{Played, Script};
-use rustix::time::ClockId;
 use tokio::sync::mpsc::UnboundedSender;
 use turmoil::{Builder, Sim};
 
 use crate::coordinator::Setup;
 use crate::links::{Host, Links};
-use crate::{Outcome, agent, coordinator, driver, people, said};
+use crate::{Outcome, agent, coordinator, driver, people};
 
 const TICK: Duration = Duration::from_millis(1);
 /// Lost segments are never sent again in this network, so each loss costs a whole connection.
-const LOSS_IN_A_PERCENT: f64 = 0.0001;
+const LOSS_PER_PERCENT: f64 = 0.0001;
 /// Longer than any script plays.
-const FOREVER: Duration = Duration::from_secs(100_000);
+const MAX_DURATION: Duration = Duration::from_secs(100_000);
 
 /// The simulated world, shared by all hosts.
 #[derive(Clone)]
-pub(crate) struct Shared(Arc<Mutex<ExternalWorld>>);
+pub(crate) struct SharedWorld(Arc<Mutex<ExternalWorld>>);
 
-impl Shared {
+impl SharedWorld {
     pub(crate) fn lock(&self) -> MutexGuard<'_, ExternalWorld> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -36,22 +35,22 @@ impl Shared {
 /// The first panic, in whichever process it happened.
 static PANIC: Mutex<Option<String>> = Mutex::new(None);
 /// The log output of all processes.
-static SAID: Mutex<Vec<u8>> = Mutex::new(Vec::new());
+static LOG_OUTPUT: Mutex<Vec<u8>> = Mutex::new(Vec::new());
 
 /// Plays a script in this process, prints the trace if asked for, and the result in the last line.
-pub(crate) fn here(script: &Script, traced: bool) -> anyhow::Result<ExitCode> {
+pub(crate) fn play_and_print(script: &Script, traced: bool) -> anyhow::Result<ExitCode> {
     let played = play(script, traced);
     if traced {
-        said(script);
+        println!("{script}");
     }
     played.trace.iter().for_each(|line| println!("{line}"));
-    let outcome = Outcome::of(&played);
+    let outcome = Outcome::new(&played);
     if let Some((law, what)) = &outcome.broken {
         println!("BROKEN {law} {what}");
     }
     println!("{}", serde_json::to_string(&outcome)?);
     // Not on standard output, which must be the same every time.
-    eprintln!("{}", driver::seconds(ClockId::ProcessCPUTime));
+    eprintln!("{}", driver::cpu_seconds());
     Ok(if outcome.broken.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
@@ -61,28 +60,28 @@ fn play(script: &Script, traced: bool) -> Played {
         first.get_or_insert(panic.to_string());
     }));
     if traced {
-        listen_to_logs();
+        capture_logs();
     }
     let _clocks = mad_turmoil::time::SimClocksGuard::init();
     let folder = std::env::temp_dir().join(format!("baton-whole-{}", std::process::id()));
-    let mut stage = Stage::new(script, traced, &folder);
-    if catch_unwind(AssertUnwindSafe(|| stage.play())).is_err() {
+    let mut simulation = Simulation::new(script, traced, &folder);
+    if catch_unwind(AssertUnwindSafe(|| simulation.play())).is_err() {
         // In debug builds, a violated invariant of the engine panics.
         let what = PANIC.lock().unwrap_or_else(PoisonError::into_inner).take();
-        stage.world.lock().broken("the engine's own", what.unwrap_or_default());
+        simulation.world.lock().broken("the engine's own", what.unwrap_or_default());
     }
-    let played = stage.world.lock().conclude();
-    // Dropping the stage would end all hosts, which is not part of the simulation.
-    std::mem::forget(stage);
+    let played = simulation.world.lock().conclude();
+    // Dropping the simulation would end all hosts, which is not part of the simulation.
+    std::mem::forget(simulation);
     let _ = std::fs::remove_dir_all(&folder);
     played
 }
 
-fn listen_to_logs() {
-    struct Ear;
-    impl std::io::Write for Ear {
+fn capture_logs() {
+    struct LogWriter;
+    impl std::io::Write for LogWriter {
         fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-            SAID.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(bytes);
+            LOG_OUTPUT.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(bytes);
             Ok(bytes.len())
         }
 
@@ -92,35 +91,35 @@ fn listen_to_logs() {
     }
     let filter = "info,turmoil=error,baton_node=debug,baton_agent=debug,baton_client=debug";
     let format = tracing_subscriber::fmt().with_env_filter(filter).without_time().with_ansi(false);
-    format.with_writer(|| Ear).init();
+    format.with_writer(|| LogWriter).init();
 }
 
 /// Everything that is needed to play one script.
-struct Stage<'a> {
-    world: Shared,
+struct Simulation<'a> {
+    world: SharedWorld,
     sim: Sim<'a>,
     links: Links,
     setup: Setup,
     agents: BTreeMap<usize, agent::Handle>,
     members: BTreeSet<usize>,
-    ask: UnboundedSender<(usize, Command)>,
+    requests: UnboundedSender<(usize, Command)>,
     is_calm: bool,
 }
 
-impl Stage<'_> {
+impl Simulation<'_> {
     fn new(script: &Script, traced: bool, folder: &std::path::Path) -> Self {
         let setting = &script.world;
         let mut sim = Builder::new()
-            .simulation_duration(FOREVER)
+            .simulation_duration(MAX_DURATION)
             .tick_duration(TICK)
             .min_message_latency(Duration::from_millis(1))
             .max_message_latency(Duration::from_millis(setting.delay_ms.max(2)))
-            .fail_rate(f64::from(setting.drops) * LOSS_IN_A_PERCENT)
+            .fail_rate(f64::from(setting.drops) * LOSS_PER_PERCENT)
             .tcp_capacity(1 << 16)
             .rng_seed(setting.seed)
             .build();
-        let world = Shared(Arc::new(Mutex::new(ExternalWorld::new(script.clone(), traced))));
-        let ask = people::start(&mut sim, &world, setting.members);
+        let world = SharedWorld(Arc::new(Mutex::new(ExternalWorld::new(script.clone(), traced))));
+        let requests = people::start(&mut sim, &world, setting.members);
         let mut links = Links::default();
         links.add(&sim, Host::People);
         let setup = Setup {
@@ -130,20 +129,20 @@ impl Stage<'_> {
             snapshot_after: [40, 150, 5000][(setting.seed % 3) as usize],
             folder: folder.to_owned(),
         };
-        Stage {
+        Simulation {
             world,
             sim,
             links,
             setup,
             agents: BTreeMap::new(),
             members: BTreeSet::new(),
-            ask,
+            requests,
             is_calm: false,
         }
     }
 
     fn play(&mut self) {
-        self.carry_out();
+        self.execute_orders();
         while !self.world.lock().is_over() {
             if let Err(error) = self.sim.step() {
                 self.world.lock().broken("a process ended", error.to_string());
@@ -151,30 +150,30 @@ impl Stage<'_> {
             if let Some(panic) = PANIC.lock().unwrap_or_else(PoisonError::into_inner).take() {
                 self.world.lock().broken("a process broke off", panic);
             }
-            self.note_logs();
+            self.trace_logs();
             let now_ms = u64::try_from(self.sim.elapsed().as_millis()).unwrap_or(u64::MAX);
             self.world.lock().advance(now_ms);
-            self.carry_out();
+            self.execute_orders();
         }
     }
 
-    fn note_logs(&self) {
-        let said = std::mem::take(&mut *SAID.lock().unwrap_or_else(PoisonError::into_inner));
-        for line in String::from_utf8_lossy(&said).lines() {
+    fn trace_logs(&self) {
+        let output = std::mem::take(&mut *LOG_OUTPUT.lock().unwrap_or_else(PoisonError::into_inner));
+        for line in String::from_utf8_lossy(&output).lines() {
             self.world.lock().note(|| line.to_owned());
         }
     }
 
-    fn carry_out(&mut self) {
+    fn execute_orders(&mut self) {
         let orders = self.world.lock().take_orders();
-        orders.into_iter().for_each(|order| self.obey(order));
+        orders.into_iter().for_each(|order| self.execute(order));
         if !self.is_calm && self.world.lock().is_calm() {
             self.is_calm = true;
             self.sim.set_fail_rate(0.0);
         }
     }
 
-    fn obey(&mut self, order: Order) {
+    fn execute(&mut self, order: Order) {
         match order {
             Order::Start(Site::Member(member)) => self.start_member(member),
             Order::Start(Site::Place(place)) => self.start_agent(place),
@@ -186,11 +185,11 @@ impl Stage<'_> {
             Order::Mend(from, to) => self.links.cut(&self.sim, from, to, false),
             Order::Hear(place, event) => {
                 if let Some(agent) = self.agents.get(&place) {
-                    agent.hear(event);
+                    agent.notify(event);
                 }
             }
             // The host of the people lives as long as the simulation.
-            Order::Ask(client, command) => drop(self.ask.send((client, *command))),
+            Order::Ask(client, command) => drop(self.requests.send((client, *command))),
         }
     }
 

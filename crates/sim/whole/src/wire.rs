@@ -51,22 +51,22 @@ impl Connected for Wire {
 
 /// Opens connections through the simulated network.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Simulated;
+pub(crate) struct SimulatedNetwork;
 
-async fn reach(to: Uri) -> io::Result<TokioIo<Wire>> {
+async fn open_connection(to: Uri) -> io::Result<TokioIo<Wire>> {
     let host = to.host().unwrap_or_default().to_owned();
     let stream = TcpStream::connect((host, to.port_u16().unwrap_or(PORT))).await?;
     Ok(TokioIo::new(Wire(stream)))
 }
 
-impl Connect for Simulated {
+impl Connect for SimulatedNetwork {
     fn connect_lazy(&self, to: &Endpoint) -> Channel {
-        to.connect_with_connector_lazy(tower::service_fn(reach))
+        to.connect_with_connector_lazy(tower::service_fn(open_connection))
     }
 
     fn connect(&self, to: &Endpoint) -> Connecting {
         let to = to.clone();
-        Box::pin(async move { to.connect_with_connector(tower::service_fn(reach)).await })
+        Box::pin(async move { to.connect_with_connector(tower::service_fn(open_connection)).await })
     }
 }
 

@@ -5,7 +5,7 @@ use std::process::Command;
 /// Rows of the matrix that these seeds must produce.
 const ROWS: &str = "M06,M07,A05,A07,A08,P04";
 
-fn whole(arguments: &[&str]) {
+fn simulate(arguments: &[&str]) {
     let output = Command::new(env!("CARGO_BIN_EXE_baton-whole")).args(arguments).output();
     let output = output.expect("it can be started");
     let text = String::from_utf8_lossy(&output.stdout);
@@ -15,10 +15,10 @@ fn whole(arguments: &[&str]) {
 
 #[test]
 fn no_law_is_broken_and_the_rows_are_produced() {
-    whole(&["--seeds", "20..40", "--require", ROWS]);
+    simulate(&["--seeds", "20..40", "--require", ROWS]);
 }
 
 #[test]
 fn a_seed_played_twice_is_the_same_to_the_last_byte() {
-    whole(&["--seeds", "0..3", "--twice"]);
+    simulate(&["--seeds", "0..3", "--twice"]);
 }
