@@ -1,7 +1,6 @@
 //! The main loop: passes every event to the ledger and carries out what the ledger decides.
 
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -68,11 +67,8 @@ async fn run_locally(
     let home = DataDir::open(&config.data_dir)?;
     let boot = host::boot_id().context("the kernel does not tell the boot's id")?;
     // Recovery blocks, and the agent must not start before it is complete.
-    let (home, contents) = tokio::task::spawn_blocking(move || {
-        let contents = home.recover();
-        contents.map(|contents| (home, contents))
-    })
-    .await??;
+    let recover = move || home.recover().map(|contents| (home, contents));
+    let (home, contents) = tokio::task::spawn_blocking(recover).await??;
     let secrets: Vec<_> = config.secrets.iter().map(|name| format!("env:{name}")).collect();
     KnownSources::learn(home.path(), secrets.iter().map(String::as_str))
         .with_context(|| format!("{} cannot be written", home.path().display()))?;
@@ -94,16 +90,19 @@ async fn run_locally(
         Arc::new(LocalPlatform { home: path, boot, journal, launcher, queries, notifier })
             as Arc<dyn Platform>
     };
-    let Some(folder) = &config.certs else {
-        let ending = (shutdown, drain_timeout);
-        return run_with((events, inbox), config, recovered, platform, Arc::new(Tcp), ending).await;
+    let (connect, renewing): (Arc<dyn Connect>, _) = match &config.certs {
+        None => (Arc::new(Tcp), None),
+        Some(folder) => {
+            let credentials = Credentials::open(Folder::at(folder))?;
+            let renewing = tokio::spawn(keep_renewed(credentials.clone(), config.servers.clone()));
+            (Arc::new(Tls::new(credentials)), Some(renewing))
+        }
     };
-    let credentials = Credentials::open(Folder::at(folder))?;
-    let renewing = tokio::spawn(keep_renewed(credentials.clone(), config.servers.clone()));
-    let connect = Arc::new(Tls::new(credentials));
-    let ended =
-        run_with((events, inbox), config, recovered, platform, connect, (shutdown, drain_timeout)).await;
-    renewing.abort();
+    let ending = (shutdown, drain_timeout);
+    let ended = run_with((events, inbox), config, recovered, platform, connect, ending).await;
+    if let Some(renewing) = renewing {
+        renewing.abort();
+    }
     ended
 }
 
@@ -343,10 +342,6 @@ fn log(fact: &Fact) {
             Outcome::NotStarted => tracing::info!(%key, reason, "never started"),
         },
         Fact::Abandoned { key, reason } => tracing::info!(%key, reason, "never started"),
-        Fact::Started(_)
-        | Fact::Acknowledged { .. }
-        | Fact::Remembered { .. }
-        | Fact::Belongs(_)
-        | Fact::Asked { .. } => {}
+        _ => {}
     }
 }

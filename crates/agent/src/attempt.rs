@@ -38,6 +38,9 @@ impl fmt::Display for Key {
 /// attempt.
 pub(crate) const ENDS_WITHOUT_CONTACT: &str = "BATON_ENDS_WITHOUT_CONTACT_MS";
 
+/// The token of all queries. It is older than that of any attempt, so a query never raises a target's fence.
+pub(crate) const QUERY_TOKEN: u64 = 0;
+
 /// One attempt that the leader assigns to this agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assignment {
@@ -55,7 +58,7 @@ pub struct Assignment {
 impl Assignment {
     /// Whether it belongs to a query, and not to an attempt of a step.
     pub(crate) fn is_query(&self) -> bool {
-        self.key.token == crate::query::TOKEN
+        self.key.token == QUERY_TOKEN
     }
 }
 

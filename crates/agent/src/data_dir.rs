@@ -11,7 +11,6 @@ use baton_storage::file::{create_folder_durably, sync_folder};
 use baton_storage::log::random_id;
 use rustix::fs::{FlockOperation, flock};
 
-use crate::attempt::Report;
 use crate::attempt_dir::AttemptDir;
 use crate::journal::{self, Contents, Error, Fact, Facts, Open};
 use crate::orphans;
@@ -36,9 +35,7 @@ impl DataDir {
         let shown = data_dir.display();
         create_folder_durably(data_dir).with_context(|| format!("the data folder {shown} cannot be made"))?;
         let path = fs::canonicalize(data_dir)?;
-        let mut options = OpenOptions::new();
-        let options = options.create(true).truncate(false).write(true);
-        let lock = options.open(path.join("lock"))?;
+        let lock = OpenOptions::new().create(true).truncate(false).write(true).open(path.join("lock"))?;
         let mut tries = LOCK_ATTEMPTS;
         loop {
             match flock(&lock, FlockOperation::NonBlockingLockExclusive) {
@@ -83,19 +80,18 @@ impl DataDir {
                     self.clear_leftovers(&contents.facts)?;
                     return Ok(contents);
                 }
-                Some(token) => {
-                    format!("it knows nothing of the attempt with token {token}, which acted")
-                }
+                Some(token) => format!("it knows nothing of the attempt with token {token}, which acted"),
             },
             Err(why @ (Error::Missing | Error::Damaged { .. })) => why.to_string(),
             Err(error) => return Err(error.into()),
         };
         let kept = self.move_damaged_journal()?;
-        let reports = orphans::end_predecessors(&self.path)?;
+        let reports = orphans::end_all_unfinished(&self.path)?;
         let incarnation = random_id()?;
         let kept = kept.map(|kept| kept.display().to_string());
         tracing::info!(%incarnation, why, kept, "a new journal begins; this host has been swept");
-        let facts = salvage(reports);
+        // The exit records that are still on disk may resolve an unknown outcome (R7).
+        let facts = reports.into_iter().map(Fact::Finished).collect();
         Ok(journal::create(&self.journal(), &incarnation, &facts)?)
     }
 
@@ -148,13 +144,4 @@ impl DataDir {
         sync_folder(&self.path)?;
         Ok(Some(kept))
     }
-}
-
-/// Keeps the exit records that are still on disk when the journal is lost: they may resolve an unknown outcome (R7).
-fn salvage(reports: Vec<Report>) -> Facts {
-    let mut facts = Facts::default();
-    for report in reports {
-        facts.absorb(Fact::Finished(report));
-    }
-    facts
 }

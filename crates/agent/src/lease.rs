@@ -74,9 +74,6 @@ impl Record for Deadline {
 
 impl Deadline {
     /// Replaces the file atomically.
-    ///
-    /// # Errors
-    /// If a file operation fails.
     pub(crate) fn write(&self, home: &Path) -> io::Result<()> {
         let draft = home.join("lease.new");
         fs::write(&draft, codec::encode(self))?;

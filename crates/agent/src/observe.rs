@@ -35,25 +35,19 @@ impl Observation {
 impl Observed for Observation {
     fn metrics(&self) -> Vec<Metric> {
         let held = u32::try_from(self.held.borrow().len()).unwrap_or(u32::MAX);
+        let gauge = |name, help, value: u32| Metric::gauge(name, help, value.into());
+        let has_lease = self.has_lease().into();
         let mut metrics = vec![
-            Metric::gauge(
+            gauge(
                 "agent_has_lease",
                 "Whether a leader has lately allowed this agent to start steps",
-                f64::from(u8::from(self.has_lease())),
+                has_lease,
             ),
-            Metric::gauge(
-                "agent_slots",
-                "Steps that this agent takes at the same time",
-                f64::from(self.slots),
-            ),
-            Metric::gauge("agent_steps", "Steps that this agent has, or must still report", f64::from(held)),
+            gauge("agent_slots", "Steps that this agent takes at the same time", self.slots),
+            gauge("agent_steps", "Steps that this agent has, or must still report", held),
         ];
         if let Ok(bytes) = free_bytes(&self.data_dir) {
             let help = "Free space on the disk of this agent's data";
-            #[expect(
-                clippy::cast_precision_loss,
-                reason = "Prometheus keeps numbers as floating-point numbers"
-            )]
             metrics.push(Metric::gauge("disk_free_bytes", help, bytes as f64));
         }
         metrics.extend(host_pressure());
@@ -62,13 +56,9 @@ impl Observed for Observation {
 
     fn checks(&self) -> Vec<Check> {
         let problem = "no leader has renewed its lease: it starts no steps until one does";
-        vec![
-            Check::new("lease", (!self.has_lease()).then(|| problem.to_owned())),
-            Check::new(
-                "disk",
-                free_bytes(&self.data_dir).map_or_else(|error| Some(error.to_string()), low_disk_problem),
-            ),
-        ]
+        let lease = (!self.has_lease()).then(|| problem.to_owned());
+        let disk = free_bytes(&self.data_dir).map_or_else(|error| Some(error.to_string()), low_disk_problem);
+        vec![Check::new("lease", lease), Check::new("disk", disk)]
     }
 }
 
@@ -80,12 +70,8 @@ fn host_pressure() -> Option<Metric> {
     };
     let samples: Vec<_> = pressure::RESOURCES.into_iter().filter_map(sample).collect();
     let help = "How long at least one process on this agent's host has waited for the resource";
-    (!samples.is_empty()).then_some(Metric {
-        name: "agent_pressure_seconds",
-        help,
-        kind: Kind::Counter,
-        samples,
-    })
+    let metric = Metric { name: "agent_pressure_seconds", help, kind: Kind::Counter, samples };
+    (!metric.samples.is_empty()).then_some(metric)
 }
 
 /// A message if the disk has too few free bytes. Steps can then fail to start, or to be recorded.

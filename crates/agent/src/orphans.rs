@@ -29,10 +29,10 @@ pub(crate) fn end_attempt(home: &Path, token: u64, identity: Option<SupervisorId
     let token_text = token.to_string();
     let belongs = |process: &Process| {
         let environment = process.environment()?;
-        let marked = has_agent_home(&environment, home)
+        let marked = is_from_home(&environment, home)
             && variable(&environment, "BATON_TOKEN") == Some(token_text.as_bytes());
         let foreign =
-            variable(&environment, "BATON_AGENT_HOME").is_some() && !has_agent_home(&environment, home);
+            variable(&environment, "BATON_AGENT_HOME").is_some() && !is_from_home(&environment, home);
         let session = || identity.as_ref().is_some_and(|identity| is_in_session(process, identity));
         Ok(marked || (!foreign && session()))
     };
@@ -41,10 +41,7 @@ pub(crate) fn end_attempt(home: &Path, token: u64, identity: Option<SupervisorId
 
 /// Ends what earlier agents with the data directory `home` left on this host, except what finished steps left running
 /// on purpose. Returns the exit records that are still there: perhaps they were never reported.
-///
-/// # Errors
-/// If a file operation fails.
-pub(crate) fn end_predecessors(home: &Path) -> io::Result<Vec<Report>> {
+pub(crate) fn end_all_unfinished(home: &Path) -> io::Result<Vec<Report>> {
     let attempts_dir = home.join("attempts");
     let known = attempts_dir.exists();
     let attempts = AttemptDir::all(&attempts_dir)?;
@@ -58,7 +55,7 @@ pub(crate) fn end_predecessors(home: &Path) -> io::Result<Vec<Report>> {
     let left: BTreeSet<i32> = Cgroup::daemon_pids().into_iter().collect();
     let belongs = |process: &Process| {
         let environment = process.environment()?;
-        Ok(has_agent_home(&environment, home) && !left.contains(&process.pid) && doomed(&environment))
+        Ok(is_from_home(&environment, home) && !left.contains(&process.pid) && doomed(&environment))
     };
     let used = cgroups_in_use(&attempts);
     let doomed_too = |first: u64, cgroup: &Cgroup| unfinished(first) || used.contains(cgroup.path());
@@ -79,7 +76,7 @@ pub(crate) fn end_predecessors(home: &Path) -> io::Result<Vec<Report>> {
 pub(crate) fn end_newer_than(home: &Path, newest: u64) {
     let belongs = |process: &Process| {
         let environment = process.environment()?;
-        Ok(has_agent_home(&environment, home) && token_of(&environment).is_some_and(|token| token > newest))
+        Ok(is_from_home(&environment, home) && token_of(&environment).is_some_and(|token| token > newest))
     };
     kill_all_matching(belongs, &[]);
 }
@@ -87,7 +84,7 @@ pub(crate) fn end_newer_than(home: &Path, newest: u64) {
 /// Removes the cgroups of the agent's supervisors, if no supervisor is left.
 pub(crate) fn remove_unused_cgroups(home: &Path) -> io::Result<()> {
     for process in Process::all()?.iter().filter(|process| !process.ended) {
-        if has_agent_home(&process.environment()?, home) {
+        if is_from_home(&process.environment()?, home) {
             return Ok(());
         }
     }
@@ -106,7 +103,8 @@ fn token_of(environment: &[u8]) -> Option<u64> {
     std::str::from_utf8(variable(environment, "BATON_TOKEN")?).ok()?.parse().ok()
 }
 
-fn has_agent_home(environment: &[u8], home: &Path) -> bool {
+/// Whether the environment is that of a process which an agent with this data directory has started.
+fn is_from_home(environment: &[u8], home: &Path) -> bool {
     variable(environment, "BATON_AGENT_HOME") == Some(home.as_os_str().as_bytes())
 }
 
@@ -170,7 +168,7 @@ mod tests {
             .unwrap();
         // `spawn` can return before the kernel shows the new environment.
         let process = Process::find(child.id().try_into().unwrap()).unwrap();
-        while !has_agent_home(&process.environment().unwrap(), home) {
+        while !is_from_home(&process.environment().unwrap(), home) {
             thread::yield_now();
         }
         child

@@ -9,12 +9,10 @@ use std::thread;
 
 use tokio::sync::Semaphore;
 
-use crate::attempt::{Action, Assignment, Key, Outcome, Report};
+use crate::attempt::{Action, Assignment, Key, Outcome, QUERY_TOKEN, Report};
 use crate::attempt_dir::AttemptDir;
 use crate::launcher::Launcher;
 
-/// The token of all queries. It is older than that of any attempt, so a query never raises a target's fence.
-pub(crate) const TOKEN: u64 = 0;
 /// The variable that says how a native action is run: `perform`, `ask` or `connect`.
 pub(crate) const PURPOSE: &str = "BATON_QUERY";
 
@@ -73,21 +71,18 @@ pub(crate) fn assignment(
     environment: BTreeMap<String, String>,
     timeout_ms: u64,
 ) -> Assignment {
-    let key = Key { run: "query".into(), step: "check".into(), attempt: 1, token: TOKEN };
+    let key = Key { run: "query".into(), step: "check".into(), attempt: 1, token: QUERY_TOKEN };
     Assignment { key, probe: false, idempotent: false, action, environment, timeout_ms: timeout_ms.max(1) }
 }
 
 /// Why a query did not succeed. The last line of a process that failed says more than its exit code.
 pub(crate) fn failure_message(report: &Report) -> String {
-    let last_line =
-        |text: &str| text.lines().map(str::trim).rfind(|line| !line.is_empty()).map(str::to_owned);
-    let message = match report.exit_code {
-        Some(0) => String::new(),
-        Some(_) => {
-            let line = last_line(&report.stderr).or_else(|| last_line(&report.stdout));
-            line.unwrap_or_else(|| report.reason.clone())
-        }
-        None => report.reason.clone(),
+    let lines = report.stdout.lines().chain(report.stderr.lines());
+    let last_line = lines.map(str::trim).rfind(|line| !line.is_empty());
+    let message = match (report.exit_code, last_line) {
+        (Some(0), _) => "",
+        (Some(_), Some(line)) => line,
+        _ => &report.reason,
     };
     message.chars().filter(|letter| !letter.is_control()).take(MAX_MESSAGE_CHARS).collect()
 }

@@ -244,11 +244,7 @@ mod tests {
             }
         }
         let text = all(home.path(), 1 << 20);
-        assert!(
-            text.len() as u64 <= 2 * MAX_FILE_BYTES && text.len() as u64 > MAX_FILE_BYTES,
-            "{}",
-            text.len()
-        );
+        assert!((MAX_FILE_BYTES + 1..=2 * MAX_FILE_BYTES).contains(&(text.len() as u64)), "{}", text.len());
         let times: Vec<u64> =
             text.lines().map(|line| line.split(' ').nth(1).unwrap().parse().unwrap()).collect();
         assert!(times.windows(2).all(|pair| pair[0] + 1 == pair[1]) && times.last() == Some(&17_999));

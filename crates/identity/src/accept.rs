@@ -109,7 +109,7 @@ async fn handshake(stream: TcpStream, credentials: Credentials, plain: bool) -> 
     stream.set_nodelay(true)?;
     let mut first = [0];
     if plain && stream.peek(&mut first).await? == 1 && first != [TLS_FIRST_BYTE] {
-        return Ok(Connection { stream: Wire::Plain(stream), caller: Caller::Unsecured });
+        return Ok(Connection { stream: Box::new(stream), caller: Caller::Unsecured });
     }
     let config = credentials.server().ok_or_else(|| io::Error::other("there is no certificate"))?;
     let stream = TlsAcceptor::from(config).accept(stream).await?;
@@ -123,7 +123,7 @@ async fn handshake(stream: TcpStream, credentials: Credentials, plain: bool) -> 
         Some(Ok(proven)) => Caller::Proven(proven),
         Some(Err(error)) => return Err(io::Error::other(error)),
     };
-    Ok(Connection { stream: Wire::Secured(Box::new(stream.into())), caller })
+    Ok(Connection { stream: Box::new(stream), caller })
 }
 
 impl AsyncRead for Connection {

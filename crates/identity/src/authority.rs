@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use rcgen::{
-    BasicConstraints, Certificate, CertificateParams, CertificateSigningRequestParams, DnType,
-    ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, PublicKeyData as _, SanType,
+    BasicConstraints, CertificateParams, CertificateSigningRequestParams, DnType, ExtendedKeyUsagePurpose,
+    IsCa, Issuer, KeyPair, KeyUsagePurpose, PublicKeyData, SanType,
 };
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -116,10 +116,7 @@ impl Authority {
     /// # Errors
     /// If no key can be made.
     pub fn pair(&self, name: &Name, groups: &[String], time: Duration) -> Result<CertifiedKey, Error> {
-        let key = KeyPair::generate().map_err(signing_error)?;
-        let certificate =
-            self.params(name, groups, time)?.signed_by(&key, &self.issuer).map_err(signing_error)?;
-        Ok(CertifiedKey { certificates: self.with_chain(&certificate), key: key.serialize_pem() })
+        self.certify_new_key(&self.params(name, groups, time)?)
     }
 
     /// A coordinator's certificate with a new key. Programs that check names, as Alertmanager does, reach it at these hosts.
@@ -127,7 +124,6 @@ impl Authority {
     /// # Errors
     /// If no key can be made.
     pub fn coordinator(&self, id: u64, hosts: &BTreeSet<String>) -> Result<CertifiedKey, Error> {
-        let key = KeyPair::generate().map_err(signing_error)?;
         let place = i32::try_from(id % EXPIRY_DATES).unwrap_or_default();
         let mut params =
             self.params(&Name::Coordinator(id), &[], COORDINATOR_LIFETIME + EXPIRY_INTERVAL * place)?;
@@ -137,8 +133,7 @@ impl Authority {
                 Err(_) => SanType::DnsName(host.as_str().try_into().map_err(signing_error)?),
             });
         }
-        let certificate = params.signed_by(&key, &self.issuer).map_err(signing_error)?;
-        Ok(CertifiedKey { certificates: self.with_chain(&certificate), key: key.serialize_pem() })
+        self.certify_new_key(&params)
     }
 
     /// Signs a certificate request. Only the public key is taken from the request.
@@ -152,15 +147,18 @@ impl Authority {
         groups: &[String],
         time: Duration,
     ) -> Result<String, Error> {
-        let request = CertificateSigningRequestParams::from_pem(request)
-            .map_err(|error| Error::of("the request for a certificate cannot be read", error))?;
-        let params = self.params(name, groups, time)?;
-        let certificate = params.signed_by(&request.public_key, &self.issuer).map_err(signing_error)?;
-        Ok(self.with_chain(&certificate))
+        let request = parse_request(request)?;
+        self.certify(&request.public_key, &self.params(name, groups, time)?)
     }
 
-    fn with_chain(&self, certificate: &Certificate) -> String {
-        certificate.pem() + &self.chain
+    fn certify_new_key(&self, params: &CertificateParams) -> Result<CertifiedKey, Error> {
+        let key = KeyPair::generate().map_err(signing_error)?;
+        Ok(CertifiedKey { certificates: self.certify(&key, params)?, key: key.serialize_pem() })
+    }
+
+    /// Returns the key's certificate, followed by those that lead to the root.
+    fn certify(&self, key: &impl PublicKeyData, params: &CertificateParams) -> Result<String, Error> {
+        Ok(params.signed_by(key, &self.issuer).map_err(signing_error)?.pem() + &self.chain)
     }
 
     fn params(&self, name: &Name, groups: &[String], time: Duration) -> Result<CertificateParams, Error> {
@@ -210,11 +208,15 @@ pub(crate) fn hosts(certificates: &str, cluster: &str) -> Result<BTreeSet<String
     Ok(hosts.filter(|host| *host != server_name(cluster)).collect())
 }
 
+/// Parsing a request verifies its signature.
+fn parse_request(request: &str) -> Result<CertificateSigningRequestParams, Error> {
+    CertificateSigningRequestParams::from_pem(request)
+        .map_err(|error| Error::of("the request for a certificate cannot be read", error))
+}
+
 /// Whether a request is signed with the key of a certificate.
 pub(crate) fn is_request_of(request: &str, certificate: &[u8]) -> Result<bool, Error> {
-    // Parsing the request verifies its signature.
-    let request = CertificateSigningRequestParams::from_pem(request)
-        .map_err(|error| Error::of("the request for a certificate cannot be read", error))?;
+    let request = parse_request(request)?;
     let (_, certificate) = X509Certificate::from_der(certificate).map_err(signing_error)?;
     Ok(request.public_key.subject_public_key_info() == certificate.public_key().raw)
 }

@@ -46,8 +46,8 @@ async fn open_stream(own: Tls, to: Uri) -> io::Result<TokioIo<Wire>> {
     let stream = dial(to.clone()).await?;
     let (config, name) = own.credentials.client(to.authority().map_or("", |address| address.as_str()));
     match TlsConnector::from(config).connect(name, stream).await {
-        Ok(stream) => Ok(TokioIo::new(Wire::Secured(Box::new(stream.into())))),
-        Err(_) if own.plain => Ok(TokioIo::new(Wire::Plain(dial(to).await?))),
+        Ok(stream) => Ok(TokioIo::new(Box::new(stream))),
+        Err(_) if own.plain => Ok(TokioIo::new(Box::new(dial(to).await?))),
         Err(error) => Err(io::Error::new(error.kind(), explain_handshake_error(&error))),
     }
 }

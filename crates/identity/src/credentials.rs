@@ -6,13 +6,13 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use rustls::client::Resumption;
+use rustls::client::{Resumption, WantsClientCert};
 use rustls::crypto::ring::Ticketer;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
-use rustls::{CipherSuite, ClientConfig, RootCertStore, ServerConfig, version};
+use rustls::{CipherSuite, ClientConfig, ConfigBuilder, RootCertStore, ServerConfig, version};
 
 use crate::Error;
 use crate::authority::{is_request_of, server_name};
@@ -62,11 +62,7 @@ impl Credentials {
     /// # Errors
     /// If the root is damaged.
     pub fn without_certificate(cluster: &str, root: &str) -> Result<Credentials, Error> {
-        let builder = ClientConfig::builder_with_provider(crypto_provider())
-            .with_protocol_versions(&[&version::TLS13])
-            .map_err(unusable_error)?
-            .with_root_certificates(roots(root)?);
-        let mut client = builder.with_no_client_auth();
+        let mut client = client_builder(roots(root)?)?.with_no_client_auth();
         client.alpn_protocols = vec![b"h2".to_vec()];
         Ok(Credentials(Arc::new(Mutex::new(LoadedCredentials {
             folder: Folder::at(""),
@@ -94,8 +90,7 @@ impl Credentials {
     /// # Errors
     /// If they were never valid here, or the request is somebody else's.
     pub fn verify_expired(&self, certificates: &str, request: &str) -> Result<VerifiedIdentity, Error> {
-        let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificates.as_bytes()).collect();
-        let chain = chain.map_err(unusable_error)?;
+        let chain = parse_chain(certificates)?;
         let (first, others) = chain.split_first().ok_or_else(|| unusable_error("there is none"))?;
         let proven = VerifiedIdentity::read(first)?;
         let at = UnixTime::since_unix_epoch(Duration::from_secs(proven.made_s.unsigned_abs()));
@@ -158,16 +153,27 @@ fn tls_name(cluster: &str) -> Result<ServerName<'static>, Error> {
     ServerName::try_from(server_name(cluster)).map_err(unusable_error)
 }
 
+fn client_builder(roots: RootCertStore) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, Error> {
+    let builder = ClientConfig::builder_with_provider(crypto_provider());
+    Ok(builder
+        .with_protocol_versions(&[&version::TLS13])
+        .map_err(unusable_error)?
+        .with_root_certificates(roots))
+}
+
+fn parse_chain(pem: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
+    CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().map_err(unusable_error)
+}
+
 fn roots(pem: &str) -> Result<RootCertStore, Error> {
     let mut roots = RootCertStore::empty();
     for root in CertificateDer::pem_slice_iter(pem.as_bytes()) {
         roots.add(root.map_err(unusable_error)?).map_err(unusable_error)?;
     }
     if roots.is_empty() {
-        Err(unusable_error(format!("there is no certificate in {ROOT}")))
-    } else {
-        Ok(roots)
+        return Err(unusable_error(format!("there is no certificate in {ROOT}")));
     }
+    Ok(roots)
 }
 
 fn verifier(roots: RootCertStore) -> Result<Arc<dyn ClientCertVerifier>, Error> {
@@ -182,19 +188,13 @@ fn load(folder: Folder) -> Result<LoadedCredentials, Error> {
     // Read before the files, so that a file that changes meanwhile is loaded again.
     let modification_times = folder.modification_times();
     let root = roots(&folder.read(ROOT)?)?;
-    let text = folder.read(CERTIFICATE)?;
-    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
-    let chain = chain.map_err(unusable_error)?;
+    let chain = parse_chain(&folder.read(CERTIFICATE)?)?;
     let first =
         chain.first().ok_or_else(|| unusable_error(format!("there is no certificate in {CERTIFICATE}")))?;
     let own = VerifiedIdentity::read(first)?;
     let key = || PrivateKeyDer::from_pem_slice(folder.read(KEY)?.as_bytes()).map_err(unusable_error);
-    let mut client = ClientConfig::builder_with_provider(crypto_provider())
-        .with_protocol_versions(&[&version::TLS13])
-        .map_err(unusable_error)?
-        .with_root_certificates(root.clone())
-        .with_client_auth_cert(chain.clone(), key()?)
-        .map_err(unusable_error)?;
+    let mut client =
+        client_builder(root.clone())?.with_client_auth_cert(chain.clone(), key()?).map_err(unusable_error)?;
     client.alpn_protocols = vec![b"h2".to_vec()];
     let mut server = ServerConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&version::TLS13])
@@ -224,45 +224,56 @@ mod tests {
     use std::path::Path;
 
     use rustls::{ClientConnection, HandshakeKind, ServerConnection};
+    use tempfile::TempDir;
 
     use super::*;
     use crate::authority::{Authority, CertifiedKey, create_key_and_request, create_request_for_key};
     use crate::name::Name;
 
-    /// A certificate folder with its own root.
-    fn folder(name: &Name, days: i64) -> (tempfile::TempDir, CertifiedKey) {
-        let dir = tempfile::tempdir().unwrap();
-        let folder = Folder::at(dir.path());
+    /// The certificate of a new root, and an issuer below it.
+    fn authority() -> (String, Authority) {
         let (root, own) = Authority::root("shop").unwrap();
-        folder.write(ROOT, &own.certificates).unwrap();
-        let issuer = Authority::open("shop", &root.issuer("coordinator 1").unwrap()).unwrap();
+        (own.certificates, Authority::open("shop", &root.issuer("coordinator 1").unwrap()).unwrap())
+    }
+
+    fn folder_with(root: &str, pair: &CertifiedKey) -> TempDir {
+        let dir = tempfile::tempdir().unwrap();
+        Folder::at(dir.path()).write(ROOT, root).unwrap();
+        Folder::at(dir.path()).keep(pair).unwrap();
+        dir
+    }
+
+    /// A certificate folder with its own root.
+    fn folder(name: &Name, days: i64) -> (TempDir, CertifiedKey) {
+        let (root, issuer) = authority();
         let pair = issuer.pair(name, &["sre".into()], time::Duration::days(days)).unwrap();
-        folder.keep(&pair).unwrap();
-        (dir, pair)
+        (folder_with(&root, &pair), pair)
+    }
+
+    fn open(dir: &TempDir) -> Credentials {
+        Credentials::open(Folder::at(dir.path())).unwrap()
     }
 
     #[test]
     fn an_expired_certificate_is_proven_by_its_key() {
         let agent = Name::Agent { region: "east".into(), name: "e1".into() };
         let (dir, pair) = folder(&agent, 0);
-        let credentials = Credentials::open(Folder::at(dir.path())).unwrap();
+        let credentials = open(&dir);
         let own = create_request_for_key(&pair.key).unwrap();
         let proven = credentials.verify_expired(&pair.certificates, &own).unwrap();
         assert_eq!((proven.name, proven.groups), (agent.clone(), vec!["sre".to_owned()]));
         let (_, foreign) = create_key_and_request().unwrap();
-        assert!(
-            credentials.verify_expired(&pair.certificates, &foreign).unwrap_err().0.contains("their key")
-        );
+        let refusal = credentials.verify_expired(&pair.certificates, &foreign).unwrap_err();
+        assert!(refusal.0.contains("their key"));
         let (_other, elsewhere) = folder(&agent, 0);
-        credentials
-            .verify_expired(&elsewhere.certificates, &create_request_for_key(&elsewhere.key).unwrap())
-            .unwrap_err();
+        let request = create_request_for_key(&elsewhere.key).unwrap();
+        credentials.verify_expired(&elsewhere.certificates, &request).unwrap_err();
     }
 
     #[test]
     fn new_files_are_used_and_bad_ones_are_not() {
         let (dir, _) = folder(&Name::Person("ana".into()), 90);
-        let credentials = Credentials::open(Folder::at(dir.path())).unwrap();
+        let credentials = open(&dir);
         let before = credentials.own();
         std::fs::write(dir.path().join(CERTIFICATE), "no certificate").unwrap();
         assert_eq!(credentials.own(), before);
@@ -276,7 +287,7 @@ mod tests {
     #[test]
     fn files_that_are_copied_one_by_one_are_used_when_the_last_is_there() {
         let (dir, _) = folder(&Name::Person("ana".into()), 90);
-        let credentials = Credentials::open(Folder::at(dir.path())).unwrap();
+        let credentials = open(&dir);
         let (other, _) = folder(&Name::Person("ben".into()), 90);
         // As `cp` does it.
         for (file, owner) in [(ROOT, "ana"), (CERTIFICATE, "ana"), (KEY, "ben")] {
@@ -295,7 +306,7 @@ mod tests {
         for file in [ROOT, CERTIFICATE, KEY] {
             symlink(Path::new("..data").join(file), mounted.path().join(file)).unwrap();
         }
-        let credentials = Credentials::open(Folder::at(mounted.path())).unwrap();
+        let credentials = open(&mounted);
         assert_eq!(credentials.own().unwrap().name, Name::Person("ana".into()));
         symlink(ben.path(), &next).unwrap();
         std::fs::rename(next, data).unwrap();
@@ -329,15 +340,10 @@ mod tests {
 
     #[test]
     fn a_program_that_checks_names_reaches_a_coordinator_at_its_hosts() {
-        let dir = tempfile::tempdir().unwrap();
-        let folder = Folder::at(dir.path());
-        let (root, own) = Authority::root("shop").unwrap();
-        folder.write(ROOT, &own.certificates).unwrap();
-        let issuer = Authority::open("shop", &root.issuer("coordinator 1").unwrap()).unwrap();
+        let (root, issuer) = authority();
         let hosts = ["10.0.1.5", "baton-1.example"].map(str::to_owned).into();
-        folder.keep(&issuer.coordinator(1, &hosts).unwrap()).unwrap();
-        let server = Credentials::open(folder).unwrap();
-        let stranger = Credentials::without_certificate("shop", &own.certificates).unwrap();
+        let dir = folder_with(&root, &issuer.coordinator(1, &hosts).unwrap());
+        let (server, stranger) = (open(&dir), Credentials::without_certificate("shop", &root).unwrap());
         let accepts = |host: &'static str| {
             let config = stranger.with_current(|loaded| Arc::clone(&loaded.client));
             let mut calls = ClientConnection::new(config, ServerName::try_from(host).unwrap()).unwrap();
@@ -350,18 +356,11 @@ mod tests {
 
     #[test]
     fn whoever_comes_again_needs_no_signatures() {
-        let (root, own) = Authority::root("shop").unwrap();
-        let open = |name: Name| {
-            let dir = tempfile::tempdir().unwrap();
-            let folder = Folder::at(dir.path());
-            folder.write(ROOT, &own.certificates).unwrap();
-            let issuer = Authority::open("shop", &root.issuer("coordinator 1").unwrap()).unwrap();
-            folder.keep(&issuer.pair(&name, &[], time::Duration::days(1)).unwrap()).unwrap();
-            (Credentials::open(folder).unwrap(), dir)
-        };
+        let (root, issuer) = authority();
         let agent = Name::Agent { region: "east".into(), name: "e1".into() };
-        let ((agent, _a), (one, _b), (two, _c)) =
-            (open(agent), open(Name::Coordinator(1)), open(Name::Coordinator(2)));
+        let dirs = [agent, Name::Coordinator(1), Name::Coordinator(2)]
+            .map(|name| folder_with(&root, &issuer.pair(&name, &[], time::Duration::days(1)).unwrap()));
+        let [agent, one, two] = dirs.each_ref().map(open);
         assert_eq!(handshake(&agent, "a:1", &one), HandshakeKind::Full);
         assert_eq!(handshake(&agent, "b:1", &two), HandshakeKind::Full);
         assert_eq!(handshake(&agent, "a:1", &one), HandshakeKind::Resumed);

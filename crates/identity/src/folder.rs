@@ -82,10 +82,6 @@ impl Folder {
         written().map_err(|error| Error::of(format!("cannot write {}", path.display()), error))
     }
 
-    /// Checks that the folder is writable.
-    ///
-    /// # Errors
-    /// If it is not.
     pub(crate) fn check_writable(&self) -> Result<(), Error> {
         access(&self.0, Access::WRITE_OK | Access::EXEC_OK)
             .map_err(|error| Error::of(format!("cannot write to {}", self.0.display()), error))

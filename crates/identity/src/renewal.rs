@@ -43,13 +43,7 @@ fn now_s() -> i64 {
 pub async fn enroll(folder: &Folder, invitation: &Invitation) -> Result<Credentials, Error> {
     let used = digest_of(&invitation.secret);
     if !folder.is_filled() || folder.read(INVITATION).is_ok_and(|before| before != used) {
-        let connect = Tls::new(Credentials::without_certificate(&invitation.cluster, &invitation.root)?);
-        let (key, request) = create_key_and_request()?;
-        let (secret, token) = (invitation.secret.clone(), String::new());
-        let request = EnrollRequest { secret, request, token };
-        let enrolled =
-            request_certificate(&connect, &invitation.servers, &CertificateRequest::Enroll(request)).await?;
-        store_enrollment(folder, invitation, key, enrolled)?;
+        fill_folder(folder, invitation, invitation.secret.clone(), String::new()).await?;
         folder.write(INVITATION, &used)?;
     }
     Credentials::open(folder.clone())
@@ -96,20 +90,20 @@ pub async fn enroll_with_token(
     known: &Invitation,
     token: String,
 ) -> Result<Credentials, Error> {
-    let connect = Tls::new(Credentials::without_certificate(&known.cluster, &known.root)?);
-    let (key, request) = create_key_and_request()?;
-    let request = EnrollRequest { secret: String::new(), request, token };
-    let enrolled =
-        request_certificate(&connect, &known.servers, &CertificateRequest::Enroll(request)).await?;
-    store_enrollment(folder, known, key, enrolled)
+    fill_folder(folder, known, String::new(), token).await
 }
 
-fn store_enrollment(
+/// Gets the first certificate, for an invitation's secret or for an ID token. The other one is empty.
+async fn fill_folder(
     folder: &Folder,
     known: &Invitation,
-    key: String,
-    enrolled: Enrolled,
+    secret: String,
+    token: String,
 ) -> Result<Credentials, Error> {
+    let connect = Tls::new(Credentials::without_certificate(&known.cluster, &known.root)?);
+    let (key, request) = create_key_and_request()?;
+    let request = CertificateRequest::Enroll(EnrollRequest { secret, request, token });
+    let enrolled = request_certificate(&connect, &known.servers, &request).await?;
     folder.write(ROOT, &known.root)?;
     folder.write(SERVERS, &(known.servers.join(",") + "\n"))?;
     folder.keep(&CertifiedKey { certificates: enrolled.certificates, key })?;

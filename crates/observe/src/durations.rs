@@ -34,21 +34,12 @@ pub fn record_takeover(time: Duration) {
 
 /// Adds the histograms to the registry.
 pub(crate) fn register(registry: &mut Registry) {
-    registry.register(
-        "takeover_duration_seconds",
-        "From the last word of one leader until this coordinator led",
-        TAKEOVERS.clone(),
-    );
-    registry.register(
-        "log_sync_duration_seconds",
-        "How long the disk takes to make the log durable",
-        SYNCS.clone(),
-    );
-    registry.register(
-        "stage_duration_seconds",
-        "How long the stages of a step take in this process",
-        STAGES.clone(),
-    );
+    let help = "From the last word of one leader until this coordinator led";
+    registry.register("takeover_duration_seconds", help, TAKEOVERS.clone());
+    let help = "How long the disk takes to make the log durable";
+    registry.register("log_sync_duration_seconds", help, SYNCS.clone());
+    let help = "How long the stages of a step take in this process";
+    registry.register("stage_duration_seconds", help, STAGES.clone());
 }
 
 /// Measures the spans whose target is [`STAGE`].

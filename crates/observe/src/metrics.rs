@@ -1,7 +1,6 @@
 //! Metrics, and how Prometheus reads them.
 
 use std::fmt;
-use std::sync::Mutex;
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, text};
@@ -58,19 +57,13 @@ impl Metric {
     }
 }
 
-/// Passes metrics to the library that encodes them, which collects them once.
-struct Once(Mutex<Vec<Metric>>);
+/// The metrics of one moment, in the form in which the library that encodes them collects them.
+#[derive(Debug)]
+struct Snapshot(Vec<Metric>);
 
-impl fmt::Debug for Once {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("Once")
-    }
-}
-
-impl Collector for Once {
+impl Collector for Snapshot {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let metrics = std::mem::take(&mut *self.0.lock().map_err(|_| fmt::Error)?);
-        for metric in metrics {
+        for metric in &self.0 {
             let kind = match metric.kind {
                 Kind::Gauge => MetricType::Gauge,
                 Kind::Counter => MetricType::Counter,
@@ -91,7 +84,7 @@ impl Collector for Once {
 /// The text that Prometheus reads, in the OpenMetrics format.
 pub(crate) fn encode_openmetrics(metrics: Vec<Metric>) -> Result<String, fmt::Error> {
     let mut registry = Registry::with_prefix("baton");
-    registry.register_collector(Box::new(Once(Mutex::new(metrics))));
+    registry.register_collector(Box::new(Snapshot(metrics)));
     crate::durations::register(&mut registry);
     let mut text = String::new();
     text::encode(&mut text, &registry)?;

@@ -1,10 +1,9 @@
 //! Opens connections: over TCP, or over a simulator's network.
 
 use std::fmt;
-use std::future::Future;
-use std::pin::Pin;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use hyper_util::client::legacy::connect::HttpConnector;
 use tonic::transport::{Channel, Endpoint, Error};
 
@@ -14,7 +13,7 @@ use crate::names::Names;
 const TCP_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A connection that is being made.
-pub type Connecting = Pin<Box<dyn Future<Output = Result<Channel, Error>> + Send>>;
+pub type Connecting = BoxFuture<'static, Result<Channel, Error>>;
 
 /// Makes connections to the other processes of a cluster.
 pub trait Connect: fmt::Debug + Send + Sync {

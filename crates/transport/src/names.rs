@@ -2,14 +2,13 @@
 //! last address.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::pin::Pin;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use hyper_util::client::legacy::connect::dns::Name;
 use tokio::net::lookup_host;
 use tonic::codegen::Service;
@@ -55,7 +54,7 @@ type Addresses = std::vec::IntoIter<SocketAddr>;
 impl Service<Name> for Names {
     type Response = Addresses;
     type Error = io::Error;
-    type Future = Pin<Box<dyn Future<Output = io::Result<Addresses>> + Send>>;
+    type Future = BoxFuture<'static, io::Result<Addresses>>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))

@@ -53,12 +53,8 @@ struct History {
 impl Search {
     /// Starts a search after the loss of this leader. The address is empty if there was none.
     pub fn after(leader: &str) -> Search {
-        Search {
-            known: watch::Sender::new(CoordinatorStates {
-                previous_leader: leader.to_owned(),
-                ..CoordinatorStates::default()
-            }),
-        }
+        let known = CoordinatorStates { previous_leader: leader.to_owned(), ..CoordinatorStates::default() };
+        Search { known: watch::Sender::new(known) }
     }
 
     /// Records a coordinator's answer, or that it gave none.

@@ -74,21 +74,20 @@ impl NativeCall {
             return Err(ActionResult::NotStarted(format!("stopped before anything was sent: {reason}")));
         }
         let boot = boot_id().unwrap_or_default();
-        let home = self.attempt.home().unwrap_or(self.attempt.path());
-        match boottime_ns() < Deadline::read(home, &boot) {
-            true => Ok(()),
-            false => {
-                Err(ActionResult::NotStarted("the agent's lease ran out before anything was sent".into()))
-            }
+        if boottime_ns() >= Deadline::read(self.attempt.home(), &boot) {
+            return Err(ActionResult::NotStarted(
+                "the agent's lease ran out before anything was sent".into(),
+            ));
         }
+        Ok(())
     }
 }
 
 /// Runs a future on a runtime of this thread.
-pub(super) fn block_on(future: impl Future<Output = ActionResult>) -> ActionResult {
+pub(super) fn block_on(action: impl Future<Output = Result<ActionResult, ActionResult>>) -> ActionResult {
     match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => {
-            let result = runtime.block_on(future);
+            let (Ok(result) | Err(result)) = runtime.block_on(action);
             // Do not wait for a name lookup that is still running.
             runtime.shutdown_background();
             result

@@ -89,9 +89,7 @@ pub(super) fn perform(params: Dns, call: &NativeCall) -> ActionResult {
 impl Dns {
     fn set(&self, call: &NativeCall) -> Result<ActionResult, ActionResult> {
         let nothing = ActionResult::NothingHappened;
-        // A step template has a field for the key's name, and a plan may leave it empty.
-        let tsig = self.tsig.as_ref().filter(|tsig| !tsig.name.is_empty());
-        let signer = tsig.map(Tsig::signer).transpose().map_err(nothing)?;
+        let signer = self.signer().map_err(nothing)?;
         let update = self.build_update().map_err(nothing)?;
         let stream = self.connect().map_err(nothing)?;
         call.check_may_act()?;
@@ -121,42 +119,29 @@ impl Dns {
 
     /// Runs when a prerequisite did not hold. If the records are as wanted, they were replaced before.
     fn check_already_set(&self) -> Result<ActionResult, ActionResult> {
-        let expected = || self.from.as_ref().map_or(String::new(), |from| from.join(", "));
-        match self.current_records() {
-            Ok(CurrentRecords { alias: Some(alias), .. }) if !matches!(self.kind, Kind::Cname) => {
-                Err(ActionResult::NothingHappened(format!(
-                    "{} is an alias of {alias}, beside which no other record can stand; nothing was changed. Change the alias, with `type: CNAME`, or what it leads to",
-                    self.name
-                )))
+        let CurrentRecords { records, alias } = self.current_records().map_err(|why| {
+            ActionResult::Unknown(format!("what was expected does not hold any more, and {why}"))
+        })?;
+        let name = &self.name;
+        Err(ActionResult::NothingHappened(match (alias, &self.from) {
+            (Some(alias), _) if !matches!(self.kind, Kind::Cname) => format!(
+                "{name} is an alias of {alias}, beside which no other record can stand; nothing was changed. Change the alias, with `type: CNAME`, or what it leads to"
+            ),
+            _ if records == self.desired_values()? => return Ok(ActionResult::already_done()),
+            (_, None) => format!(
+                "{name} has records of other types, beside which no alias can stand; nothing was changed"
+            ),
+            (_, Some(from)) => {
+                let (found, expected) = (format_records(&records), from.join(", "));
+                let expected = if expected.is_empty() { "no record" } else { &expected };
+                format!("{name} is {found}, where {expected} was expected; nothing was changed")
             }
-            Ok(CurrentRecords { records: found, .. }) if found == self.desired_values()? => {
-                Ok(ActionResult::already_done())
-            }
-            Ok(CurrentRecords { .. }) if self.from.is_none() => Err(ActionResult::NothingHappened(format!(
-                "{} has records of other types, beside which no alias can stand; nothing was changed",
-                self.name
-            ))),
-            Ok(CurrentRecords { records: found, .. }) => Err(ActionResult::NothingHappened(format!(
-                "{} is {}, where {} was expected; nothing was changed",
-                self.name,
-                format_records(&found),
-                if expected().is_empty() { "no record".to_owned() } else { expected() }
-            ))),
-            Err(why) => {
-                Err(ActionResult::Unknown(format!("what was expected does not hold any more, and {why}")))
-            }
-        }
+        }))
     }
 
     /// Checks that the server answers for the zone and accepts the key.
     fn check_access(&self) -> Result<ActionResult, String> {
-        let tsig = self.tsig.as_ref().filter(|tsig| !tsig.name.is_empty());
-        let signer = tsig.map(Tsig::signer).transpose()?;
-        let mut message = Message::query();
-        message.metadata.recursion_desired = false;
-        message.add_query(Query::query(parse_name(&self.zone)?, RecordType::SOA));
-        let answer = exchange(self.connect()?, message, signer.as_ref())
-            .map_err(|why| format!("{} was asked for {}, and {why}", self.server, self.zone))?;
+        let answer = self.query(&self.zone, RecordType::SOA, self.signer()?.as_ref())?;
         match answer.response_code {
             ResponseCode::NoError if answer.authoritative => Ok(ActionResult::done([])),
             ResponseCode::NoError => Err(format!("{} does not answer for {} itself", self.server, self.zone)),
@@ -166,13 +151,22 @@ impl Dns {
 
     fn ask(&self) -> Result<ActionResult, ActionResult> {
         let found = self.current_records().map_err(ActionResult::Unknown)?.records;
-        match found == self.desired_values()? {
-            true => {
-                let summary = format!("{} is {}\n", self.name, format_records(&found));
-                Ok(ActionResult::Done(ActionOutput { outputs: Vec::new(), text: summary }))
-            }
-            false => Ok(ActionResult::Failed(format!("{} is {}", self.name, format_records(&found)))),
-        }
+        let summary = format!("{} is {}", self.name, format_records(&found));
+        Ok(match found == self.desired_values()? {
+            true => ActionResult::Done(ActionOutput { outputs: Vec::new(), text: summary + "\n" }),
+            false => ActionResult::Failed(summary),
+        })
+    }
+
+    fn signer(&self) -> Result<Option<TSigner>, String> {
+        // A step template has a field for the key's name, and a plan may leave it empty.
+        self.tsig.as_ref().filter(|tsig| !tsig.name.is_empty()).map(Tsig::signer).transpose()
+    }
+
+    fn query(&self, name: &str, kind: RecordType, signer: Option<&TSigner>) -> Result<Message, String> {
+        let message = message_about(parse_name(name)?, kind);
+        exchange(self.connect()?, message, signer)
+            .map_err(|why| format!("{} was asked for {name}, and {why}", self.server))
     }
 
     fn desired_values(&self) -> Result<BTreeSet<String>, ActionResult> {
@@ -182,13 +176,7 @@ impl Dns {
 
     /// The current records, from the zone's own server.
     fn current_records(&self) -> Result<CurrentRecords, String> {
-        let mut message = Message::query();
-        message.metadata.recursion_desired = false;
-        let mut query = Query::query(parse_name(&self.name)?, self.record_type());
-        query.set_query_class(DNSClass::IN);
-        message.add_query(query);
-        let answer = exchange(self.connect()?, message, None)
-            .map_err(|why| format!("{} was asked for {}, and {why}", self.server, self.name))?;
+        let answer = self.query(&self.name, self.record_type(), None)?;
         match answer.response_code {
             ResponseCode::NoError | ResponseCode::NXDomain if answer.authoritative => {}
             ResponseCode::NoError | ResponseCode::NXDomain => {
@@ -216,14 +204,12 @@ impl Dns {
     }
 
     fn parse_record_data(&self, value: &str) -> Result<RData, String> {
-        let cannot = |error: String| format!("`{value}` cannot be such a record: {error}");
+        let cannot = |why: &str| format!("`{value}` cannot be such a record: {why}");
         Ok(match self.kind {
-            Kind::A => RData::A(A(value.parse().map_err(|_| cannot("it is no IPv4 address".into()))?)),
-            Kind::Aaaa => {
-                RData::AAAA(AAAA(value.parse().map_err(|_| cannot("it is no IPv6 address".into()))?))
-            }
+            Kind::A => RData::A(A(value.parse().map_err(|_| cannot("it is no IPv4 address"))?)),
+            Kind::Aaaa => RData::AAAA(AAAA(value.parse().map_err(|_| cannot("it is no IPv6 address"))?)),
             Kind::Cname => RData::CNAME(CNAME(parse_name(value)?)),
-            Kind::Txt if value.len() > 255 => return Err(cannot("it is longer than 255 bytes".into())),
+            Kind::Txt if value.len() > 255 => return Err(cannot("it is longer than 255 bytes")),
             Kind::Txt => RData::TXT(TXT::new(vec![value.to_owned()])),
         })
     }
@@ -234,27 +220,20 @@ impl Dns {
         if !zone.zone_of(&own) {
             return Err(format!("{} is not in the zone {}", self.name, self.zone));
         }
-        let mut message = Message::query();
+        let mut message = message_about(zone, RecordType::SOA);
         message.metadata.op_code = OpCode::Update;
-        message.metadata.recursion_desired = false;
-        let mut question = Query::query(zone, RecordType::SOA);
-        question.set_query_class(DNSClass::IN);
-        message.add_query(question);
         let none = |class, kind| {
             let mut record = Record::update0(own.clone(), 0, kind);
             record.dns_class = class;
             record
         };
         let absent = |kind| none(DNSClass::NONE, kind);
-        match &self.from {
-            // An empty `from` means that no record may exist.
-            Some(from) if from.is_empty() => drop(message.add_answer(absent(self.record_type()))),
-            Some(from) => {
-                for value in from {
-                    message.add_answer(Record::from_rdata(own.clone(), 0, self.parse_record_data(value)?));
-                }
-            }
-            None => {}
+        // An empty `from` means that no record may exist.
+        if self.from.as_ref().is_some_and(Vec::is_empty) {
+            message.add_answer(absent(self.record_type()));
+        }
+        for value in self.from.iter().flatten() {
+            message.add_answer(Record::from_rdata(own.clone(), 0, self.parse_record_data(value)?));
         }
         // A server ignores records that are added beside an alias, and an alias that is added beside records, and still
         // reports success. So the update requires that no such records exist.
@@ -306,6 +285,14 @@ impl Tsig {
     }
 }
 
+/// A message that the server has to answer from its own zones.
+fn message_about(name: Name, kind: RecordType) -> Message {
+    let mut message = Message::query();
+    message.metadata.recursion_desired = false;
+    message.add_query(Query::query(name, kind));
+    message
+}
+
 /// Sends a message and returns the answer. With a key, the message is signed.
 fn exchange(
     mut stream: TcpStream,
@@ -336,9 +323,7 @@ fn exchange(
 /// Sends and receives one message. Over TCP, each message starts with its length in two bytes.
 fn send_and_receive(stream: &mut TcpStream, request: &[u8]) -> io::Result<Vec<u8>> {
     let length = u16::try_from(request.len()).map_err(|_| io::ErrorKind::InvalidInput)?;
-    let mut framed = length.to_be_bytes().to_vec();
-    framed.extend_from_slice(request);
-    stream.write_all(&framed)?;
+    stream.write_all(&[&length.to_be_bytes(), request].concat())?;
     let mut length = [0; 2];
     stream.read_exact(&mut length)?;
     let mut answer = vec![0; usize::from(u16::from_be_bytes(length))];

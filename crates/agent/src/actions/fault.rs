@@ -51,22 +51,17 @@ pub(super) struct Params {
 /// Adds what only the agent knows to the assignment of a fault. `members` are the addresses that the leader has named.
 pub(crate) fn add_fault_limits(assignment: &mut Assignment, config: &Config, members: &[String]) {
     if matches!(assignment.action, Action::Lasting { call: Call::Native { .. }, .. }) {
+        let coordinators = [&config.servers, members].concat();
         assignment.environment.insert(FAULTS_VARIABLE.into(), config.faults.join(","));
-        assignment
-            .environment
-            .insert(COORDINATORS_VARIABLE.into(), [&config.servers, members].concat().join(","));
+        assignment.environment.insert(COORDINATORS_VARIABLE.into(), coordinators.join(","));
     }
 }
 
 /// Injects the fault, and holds it until the process is ended. An error means that nothing was injected.
 pub(super) fn perform(params: &Params, call: &NativeCall) -> Result<ActionResult, String> {
     let variable = |name: &str| env::var(name).unwrap_or_default();
-    let lasts_ms = authorize(
-        &params.kind,
-        call.lasts_ms,
-        variable("BATON_DRILL") == "true",
-        &variable(FAULTS_VARIABLE),
-    )?;
+    let is_drill = variable("BATON_DRILL") == "true";
+    let lasts_ms = authorize(&params.kind, call.lasts_ms, is_drill, &variable(FAULTS_VARIABLE))?;
     if let Err(result) = call.check_may_act() {
         return Ok(result);
     }

@@ -48,7 +48,7 @@ enum DesiredState {
 }
 
 impl DesiredState {
-    fn keyword(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             DesiredState::Ready => "ready",
             DesiredState::Drain => "drain",
@@ -95,7 +95,7 @@ impl Haproxy {
         }
         call.check_may_act()?;
         for server in &self.servers {
-            let state = self.state.keyword();
+            let state = self.state.as_str();
             self.run_command(&format!("set server {server} state {state}"))?;
             if self.cut_sessions {
                 self.run_command(&format!("shutdown sessions server {server}"))?;
@@ -126,7 +126,7 @@ impl Haproxy {
             let state = self.state_of(server)?;
             if !self.state.is_met_by(state) {
                 let State { operational, admin } = state;
-                let wanted = self.state.keyword();
+                let wanted = self.state.as_str();
                 return Ok(Some(format!(
                     "{server} is not {wanted} (operational state {operational}, administrative state {admin:#x})"
                 )));
@@ -137,12 +137,10 @@ impl Haproxy {
 
     /// Sends a command that HAProxy answers with nothing on success.
     fn run_command(&self, command: &str) -> Result<(), ActionResult> {
-        match self.send(command) {
-            Ok(answer) if answer.trim().is_empty() => Ok(()),
-            Ok(answer) => {
-                Err(ActionResult::Failed(format!("HAProxy answered `{command}` with: {}", answer.trim())))
-            }
-            Err(why) => Err(ActionResult::Unknown(format!("`{command}` was sent, and {why}"))),
+        let unknown = |why| ActionResult::Unknown(format!("`{command}` was sent, and {why}"));
+        match self.send(command).map_err(unknown)?.trim() {
+            "" => Ok(()),
+            answer => Err(ActionResult::Failed(format!("HAProxy answered `{command}` with: {answer}"))),
         }
     }
 
@@ -224,17 +222,13 @@ mod tests {
 
     #[test]
     fn states_are_read_off_the_bits() {
-        let state = |name| parse_server_state(ANSWER, name).unwrap();
-        let is = |name, wanted: [DesiredState; 5]| wanted.map(|wanted| wanted.is_met_by(state(name)));
-        let all = [
-            DesiredState::Ready,
-            DesiredState::Drain,
-            DesiredState::Maint,
-            DesiredState::Up,
-            DesiredState::Down,
-        ];
-        assert_eq!(is("a", all), [true, false, false, true, false]);
-        assert_eq!(is("b", all), [false, false, true, false, true]);
-        assert_eq!(is("c", all), [false, true, false, true, false]);
+        use DesiredState::{Down, Drain, Maint, Ready, Up};
+        let meets = |name| {
+            let state = parse_server_state(ANSWER, name).unwrap();
+            [Ready, Drain, Maint, Up, Down].map(|wanted| wanted.is_met_by(state))
+        };
+        assert_eq!(meets("a"), [true, false, false, true, false]);
+        assert_eq!(meets("b"), [false, false, true, false, true]);
+        assert_eq!(meets("c"), [false, true, false, true, false]);
     }
 }

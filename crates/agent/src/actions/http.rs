@@ -12,11 +12,11 @@ use hyper::{Method, Request, Response, Uri};
 use hyper_util::rt::TokioIo;
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 
 use super::call::{NativeCall, block_on};
 use super::result::{ActionOutput, ActionResult};
+use super::stream;
 use super::tls::{self, Tls};
 
 /// Bytes read of an answer's body at most.
@@ -68,11 +68,8 @@ fn default_timeout() -> u64 {
 
 /// Sends the request and interprets the answer.
 pub(super) fn perform(params: Http, call: &NativeCall) -> ActionResult {
-    let answer = block_on(async { request(&params, call).await.unwrap_or_else(|answer| answer) });
-    match params.may_fail && !call.is_question {
-        true => ignore_failure(answer),
-        false => answer,
-    }
+    let answer = block_on(request(&params, call));
+    if params.may_fail && !call.is_question { ignore_failure(answer) } else { answer }
 }
 
 /// For `mayFail`: the request counts as done, whatever its result. The output `delivered` tells whether it succeeded.
@@ -89,7 +86,7 @@ fn ignore_failure(answer: ActionResult) -> ActionResult {
 }
 
 async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, ActionResult> {
-    let nothing = |why: String| ActionResult::NothingHappened(why);
+    let nothing = ActionResult::NothingHappened;
     let uri: Uri = params.url.parse().map_err(|error| nothing(format!("`{}`: {error}", params.url)))?;
     let request = params.build_request(&uri, call).map_err(nothing)?;
     let deadline = Instant::now() + Duration::from_millis(params.timeout);
@@ -128,20 +125,11 @@ async fn connect(uri: &Uri, tls: &Tls) -> Result<SendRequest<Full<Bytes>>, Strin
         _ => return Err("the address is neither http nor https".into()),
     };
     let port = uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 });
-    let stream = TcpStream::connect((host, port)).await;
-    let stream = stream.map_err(|error| format!("{host}:{port} cannot be reached: {error}"))?;
-    // A request is one small write, which Nagle's algorithm would only delay.
-    let _ = stream.set_nodelay(true);
-    match is_tls {
-        true => handshake(tls::connect(tls, host, stream).await?).await,
-        false => handshake(stream).await,
+    let stream = stream::connect_tcp(host, port).await;
+    let mut stream = stream.map_err(|error| format!("{host}:{port} cannot be reached: {error}"))?;
+    if is_tls {
+        stream = tls::connect(tls, host, stream).await?;
     }
-}
-
-async fn handshake<S>(stream: S) -> Result<SendRequest<Full<Bytes>>, String>
-where
-    S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send + 'static,
-{
     let (sender, connection) =
         http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
     // If the connection breaks, the request fails too, so this result is not needed.
@@ -196,8 +184,8 @@ impl Http {
         if let Some(name) = &self.token_header {
             put(name, &call.token.to_string())?;
         }
-        let given = self.headers.iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
-        given.into_iter().try_for_each(|(name, value)| put(name, value))?;
+        let mut given = self.headers.iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
+        given.try_for_each(|(name, value)| put(name, value))?;
         Ok(headers)
     }
 

@@ -11,6 +11,7 @@ mod haproxy;
 mod http;
 mod postgres;
 mod result;
+mod stream;
 mod tls;
 
 pub use act::act;

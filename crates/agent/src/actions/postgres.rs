@@ -27,21 +27,16 @@ const CLIENT_GRACE_MS: u64 = 2000;
 
 /// Executes the SQL and interprets the result.
 pub(super) fn perform(params: Postgres, call: &NativeCall) -> ActionResult {
-    block_on(async { params.connect_and_execute(call).await.unwrap_or_else(|answer| answer) })
+    block_on(params.connect_and_execute(call))
 }
 
 impl Postgres {
     async fn connect_and_execute(&self, call: &NativeCall) -> Result<ActionResult, ActionResult> {
-        let nothing = |why| ActionResult::NothingHappened(why);
+        let (nothing, server) = (ActionResult::NothingHappened, self.server_label());
         let text = text::read(&self.sql);
-        let connected = timeout(
-            Duration::from_millis(self.connect_timeout),
-            self.connect(call, text.fits_in_transaction),
-        )
-        .await;
-        let late = |_| {
-            nothing(format!("no connection to {} within {}ms", self.server_label(), self.connect_timeout))
-        };
+        let connecting = self.connect(call, text.fits_in_transaction);
+        let connected = timeout(Duration::from_millis(self.connect_timeout), connecting).await;
+        let late = |_| nothing(format!("no connection to {server} within {}ms", self.connect_timeout));
         let session = connected.map_err(late)?.map_err(nothing)?;
         if call.only_connects {
             return Ok(ActionResult::done([]));
@@ -62,20 +57,14 @@ impl Postgres {
                 Err(self.interpret_error(&error, text.safety, complete))
             }
             Err(_) => {
-                let late = format!("{} did not answer within {}ms", self.server_label(), self.timeout);
-                Err(ActionResult::Unknown(late))
+                Err(ActionResult::Unknown(format!("{server} did not answer within {}ms", self.timeout)))
             }
         }
     }
 
     fn interpret_rows(&self, rows: Rows, is_question: bool) -> ActionResult {
         let answered = rows.first.first().and_then(|(_, value)| value.clone());
-        let wanted = match (&self.expect, is_question) {
-            (Some(wanted), _) => Some(wanted.as_str()),
-            (None, true) => Some("t"),
-            (None, false) => None,
-        };
-        if let Some(wanted) = wanted
+        if let Some(wanted) = self.expect.as_deref().or(is_question.then_some("t"))
             && answered.as_deref() != Some(wanted)
         {
             let answered = answered.map_or("nothing".to_owned(), |answered| format!("`{answered}`"));
@@ -88,19 +77,16 @@ impl Postgres {
     }
 
     fn interpret_error(&self, error: &Error, safety: RollbackSafety, complete: usize) -> ActionResult {
+        let server = self.server_label();
         let Some(db_error) = error.as_db_error() else {
-            return ActionResult::Unknown(format!(
-                "{} was lost: {}",
-                self.server_label(),
-                describe_error(error)
-            ));
+            return ActionResult::Unknown(format!("{server} was lost: {}", describe_error(error)));
         };
         let code = db_error.code().code();
         let is_one_of = |codes: &[String]| codes.iter().any(|listed| listed == code);
         if is_one_of(&self.already) {
             return ActionResult::already_done();
         }
-        let why = format!("{}: {} (SQLSTATE {code})", self.server_label(), db_error.message());
+        let why = format!("{server}: {} (SQLSTATE {code})", db_error.message());
         if is_one_of(&self.no_effect) {
             return ActionResult::NothingHappened(why);
         }

@@ -1,6 +1,5 @@
 //! How a native action reports its outcome: to the supervisor by its exit code, to people by the last line on stderr.
 
-use std::fmt::Write as _;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
 use std::path::Path;
@@ -88,11 +87,8 @@ impl ActionResult {
 }
 
 fn write_outputs(path: &Path, outputs: &[(String, String)]) -> io::Result<()> {
-    let mut lines = String::new();
-    for (key, value) in outputs {
-        // Writing to a string cannot fail.
-        let _ = writeln!(lines, "{}={}", output_name(key), one_line(value));
-    }
+    let lines: String =
+        outputs.iter().map(|(key, value)| format!("{}={}\n", output_name(key), one_line(value))).collect();
     if lines.is_empty() {
         return Ok(());
     }
@@ -122,14 +118,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let output = folder.path().join("output");
         let text = || "why".to_owned();
-        assert_eq!(exit_meaning(ActionResult::already_done().finish(&output)), ExitMeaning::Done);
-        assert_eq!(exit_meaning(ActionResult::Failed(text()).finish(&output)), ExitMeaning::Failed(1));
-        assert_eq!(
-            exit_meaning(ActionResult::NothingHappened(text()).finish(&output)),
-            ExitMeaning::Failed(75)
-        );
-        assert_eq!(exit_meaning(ActionResult::NotStarted(text()).finish(&output)), ExitMeaning::NotStarted);
-        assert_eq!(exit_meaning(ActionResult::Unknown(text()).finish(&output)), ExitMeaning::Unknown);
+        let meaning = |result: ActionResult| exit_meaning(result.finish(&output));
+        assert_eq!(meaning(ActionResult::already_done()), ExitMeaning::Done);
+        assert_eq!(meaning(ActionResult::Failed(text())), ExitMeaning::Failed(1));
+        assert_eq!(meaning(ActionResult::NothingHappened(text())), ExitMeaning::Failed(75));
+        assert_eq!(meaning(ActionResult::NotStarted(text())), ExitMeaning::NotStarted);
+        assert_eq!(meaning(ActionResult::Unknown(text())), ExitMeaning::Unknown);
         assert_eq!(exit_meaning(101), ExitMeaning::Unknown, "a panic");
         assert_eq!(std::fs::read_to_string(output).unwrap(), "already=true\n");
     }

@@ -7,9 +7,9 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use serde::Deserialize;
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-use tokio_rustls::client::TlsStream;
+
+use super::stream::Stream;
 
 /// The parameters in the plan.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -30,24 +30,15 @@ impl Tls {
 }
 
 /// Does the TLS handshake. No request has been sent yet.
-pub(super) async fn connect(
-    tls: &Tls,
-    host: &str,
-    stream: TcpStream,
-) -> Result<TlsStream<TcpStream>, String> {
-    let (connector, name) = prepare(tls, host)?;
-    let shaken = connector.connect(name, stream).await;
-    shaken.map_err(|error| format!("no TLS with {host}: {error}"))
-}
-
-fn prepare(tls: &Tls, host: &str) -> Result<(TlsConnector, ServerName<'static>), String> {
+pub(super) async fn connect(tls: &Tls, host: &str, stream: Stream) -> Result<Stream, String> {
     let name = ServerName::try_from(host.to_owned());
     let name = name.map_err(|_| format!("`{host}` cannot be the name in a certificate"))?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config = config.map_err(|error| error.to_string())?;
     let config = config.with_root_certificates(roots(tls)?).with_no_client_auth();
-    Ok((TlsConnector::from(Arc::new(config)), name))
+    let secured = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
+    Ok(Box::new(secured.map_err(|error| format!("no TLS with {host}: {error}"))?))
 }
 
 fn roots(tls: &Tls) -> Result<RootCertStore, String> {

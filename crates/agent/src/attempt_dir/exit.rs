@@ -10,8 +10,7 @@ use baton_storage::file::{sync_file, write_durably};
 use serde::{Deserialize, Serialize};
 
 use super::AttemptDir;
-use crate::attempt::Report;
-use crate::query;
+use crate::attempt::{QUERY_TOKEN, Report};
 
 /// The supervisor of an attempt. The start time tells it from a later process with the same pid.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,7 +107,7 @@ impl AttemptDir {
     }
 
     fn has_token(&self, token: u64) -> bool {
-        token == query::TOKEN || self.path.file_name().is_some_and(|name| name == token.to_string().as_str())
+        token == QUERY_TOKEN || self.path.file_name().is_some_and(|name| name == token.to_string().as_str())
     }
 
     pub(super) fn executing_path(&self) -> PathBuf {

@@ -63,9 +63,6 @@ pub(crate) struct AttemptDir {
 
 impl AttemptDir {
     /// The directories of all attempts below `attempts`, by token.
-    ///
-    /// # Errors
-    /// If a file operation fails.
     pub(crate) fn all(attempts: &Path) -> io::Result<Vec<(u64, AttemptDir)>> {
         let entries = match fs::read_dir(attempts) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
@@ -94,8 +91,7 @@ impl AttemptDir {
     }
 
     pub(crate) fn at(path: &Path) -> AttemptDir {
-        let path = path.to_owned();
-        AttemptDir { path }
+        AttemptDir { path: path.to_owned() }
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -103,8 +99,8 @@ impl AttemptDir {
     }
 
     /// The agent's data directory, two levels up.
-    pub(crate) fn home(&self) -> Option<&Path> {
-        self.path.parent()?.parent()
+    pub(crate) fn home(&self) -> &Path {
+        self.path.ancestors().nth(2).unwrap_or(&self.path)
     }
 
     pub(crate) fn output(&self) -> PathBuf {

@@ -18,21 +18,21 @@ fn key() -> Key {
     Key { run: "r".into(), step: "s".into(), attempt: 2, token: 300 }
 }
 
-fn named(place: &tempfile::TempDir, token: u64) -> AttemptDir {
-    let folder = AttemptDir::at(&place.path().join(token.to_string()));
+/// The directory of an attempt, in a new temporary one.
+fn named(token: u64) -> (tempfile::TempDir, AttemptDir) {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = AttemptDir::at(&temporary.path().join(token.to_string()));
     folder.create().unwrap();
-    folder
+    (temporary, folder)
+}
+
+fn succeeded() -> Report {
+    Report::bare(key(), Outcome::Succeeded, "")
 }
 
 fn assignment(action: Action) -> Assignment {
-    Assignment {
-        key: key(),
-        probe: false,
-        idempotent: true,
-        action,
-        environment: [("K".to_owned(), "v".to_owned())].into(),
-        timeout_ms: 1000,
-    }
+    let environment = [("K".to_owned(), "v".to_owned())].into();
+    Assignment { key: key(), probe: false, idempotent: true, action, environment, timeout_ms: 1000 }
 }
 
 fn native() -> Call {
@@ -81,9 +81,8 @@ fn the_lock_shows_whether_a_supervisor_is_alive() {
 
 #[test]
 fn a_damaged_exit_record_is_ignored() {
-    let temporary = tempfile::tempdir().unwrap();
-    let folder = named(&temporary, 300);
-    folder.write_exit(&Report::bare(key(), Outcome::Succeeded, "")).unwrap();
+    let (_temporary, folder) = named(300);
+    folder.write_exit(&succeeded()).unwrap();
     assert!(folder.exit().is_some());
     let path = folder.exit_path();
     let mut bytes = fs::read(&path).unwrap();
@@ -94,8 +93,7 @@ fn a_damaged_exit_record_is_ignored() {
 
 #[test]
 fn the_identity_and_the_exit_record_are_read_back() {
-    let temporary = tempfile::tempdir().unwrap();
-    let folder = named(&temporary, 300);
+    let (_temporary, folder) = named(300);
     let identity = supervisor(42, 300);
     folder.mark_executing(&identity).unwrap();
     assert_eq!((folder.identity(), folder.exit()), (Some(identity.clone()), None));
@@ -113,8 +111,8 @@ fn the_identity_and_the_exit_record_are_read_back() {
 /// Released agents reuse the directory of an ended attempt, and write each record over the older one.
 #[test]
 fn a_reused_directory_shows_only_the_records_of_its_own_attempt() {
-    let temporary = tempfile::tempdir().unwrap();
-    let (first, next) = (named(&temporary, 300), AttemptDir::at(&temporary.path().join("301")));
+    let (temporary, first) = named(300);
+    let next = AttemptDir::at(&temporary.path().join("301"));
     let report = |token, reason: &str| Report::bare(Key { token, ..key() }, Outcome::Succeeded, reason);
     let write_over = |name: &str, record: Vec<u8>| {
         File::options().write(true).open(next.path.join(name)).unwrap().write_all(&record).unwrap();
@@ -137,11 +135,10 @@ fn a_reused_directory_shows_only_the_records_of_its_own_attempt() {
 #[test]
 fn a_half_removed_directory_never_shows_an_action_without_its_assignment() {
     for gone in 0..=REMOVED_FIRST.len() {
-        let temporary = tempfile::tempdir().unwrap();
-        let folder = named(&temporary, 300);
+        let (_temporary, folder) = named(300);
         drop(folder.assign(&assignment(Action::Noop)).unwrap());
         folder.mark_executing(&supervisor(42, 300)).unwrap();
-        folder.write_exit(&Report::bare(key(), Outcome::Succeeded, "")).unwrap();
+        folder.write_exit(&succeeded()).unwrap();
         [folder.output(), folder.outputs(), folder.path.join("log")]
             .iter()
             .for_each(|file| fs::write(file, "").unwrap());
@@ -154,28 +151,24 @@ fn a_half_removed_directory_never_shows_an_action_without_its_assignment() {
 /// After a power cut, a reused directory may still have an earlier attempt's exit record.
 #[test]
 fn the_exit_record_of_another_attempt_is_ignored() {
-    let temporary = tempfile::tempdir().unwrap();
-    let folder = named(&temporary, 301);
-    folder.write_exit(&Report::bare(key(), Outcome::Succeeded, "")).unwrap();
+    let (_temporary, folder) = named(301);
+    folder.write_exit(&succeeded()).unwrap();
     assert_eq!(folder.exit(), None);
 }
 
 /// Supervisors of an older version keep running under a newer agent.
 #[test]
 fn the_directory_of_an_older_version_is_understood() {
-    let temporary = tempfile::tempdir().unwrap();
-    let folder = named(&temporary, 300);
+    let (_temporary, folder) = named(300);
     let lock = File::create(folder.path.join("lock")).unwrap();
     flock(&lock, FlockOperation::NonBlockingLockExclusive).unwrap();
     fs::write(folder.path.join("assignment"), codec::encode(&assignment(Action::Noop))).unwrap();
     fs::write(folder.path.join("executing"), b"").unwrap();
     fs::write(folder.path.join("identity"), IDENTITY_1).unwrap();
     assert_eq!(folder.inspect().unwrap(), AttemptFiles { locked: true, executing: true, exit: None });
-    assert_eq!(
-        folder.identity(),
-        Some(SupervisorIdentity { cgroup: Some("/c".into()), token: None, ..supervisor(42, 300) })
-    );
-    let report = Report::bare(key(), Outcome::Succeeded, "");
+    let identity = SupervisorIdentity { cgroup: Some("/c".into()), token: None, ..supervisor(42, 300) };
+    assert_eq!(folder.identity(), Some(identity));
+    let report = succeeded();
     fs::write(folder.path.join("executing"), codec::encode(&report)).unwrap();
     assert_eq!(folder.exit(), Some(report));
     drop(lock);
@@ -186,16 +179,15 @@ fn the_directory_of_an_older_version_is_understood() {
 /// An older supervisor wrote the end into `executing` and renamed that file to `exit`.
 #[test]
 fn a_renamed_marker_is_understood() {
-    let temporary = tempfile::tempdir().unwrap();
-    let folder = named(&temporary, 300);
+    let (_temporary, folder) = named(300);
     fs::write(folder.executing_path(), IDENTITY_1).unwrap();
     assert_eq!(folder.inspect().unwrap(), AttemptFiles { executing: true, ..AttemptFiles::default() });
-    let report = Report::bare(key(), Outcome::Succeeded, "");
+    let report = succeeded();
     fs::write(folder.executing_path(), [IDENTITY_1, &codec::encode(&report)].concat()).unwrap();
     fs::rename(folder.executing_path(), folder.exit_path()).unwrap();
     assert_eq!(
         folder.inspect().unwrap(),
-        AttemptFiles { executing: true, exit: Some(report), ..AttemptFiles::default() }
+        AttemptFiles { locked: false, executing: true, exit: Some(report) }
     );
     assert_eq!(folder.identity().unwrap().pid, 42);
 }
@@ -203,8 +195,7 @@ fn a_renamed_marker_is_understood() {
 /// An unreadable mark counts as a mark. Otherwise an action that may have happened would be repeated.
 #[test]
 fn a_damaged_mark_counts_as_executing() {
-    let temporary = tempfile::tempdir().unwrap();
-    let folder = named(&temporary, 301);
+    let (_temporary, folder) = named(301);
     let old = codec::encode(&SupervisorIdentity { cgroup: Some("/c".into()), ..supervisor(42, 300) });
     fs::write(folder.executing_path(), &old).unwrap();
     assert_eq!((folder.inspect().unwrap(), folder.identity()), (AttemptFiles::default(), None));

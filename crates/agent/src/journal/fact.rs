@@ -101,29 +101,24 @@ impl Facts {
     /// Applies the next line.
     pub fn absorb(&mut self, fact: Fact) {
         match fact {
-            Fact::Started(started) => {
-                self.open.insert(started.key.token, Open::Started(started));
-            }
-            Fact::Finished(report) => {
-                self.open.insert(report.key.token, Open::Finished(report));
-            }
+            Fact::Started(started) => self.hold(Open::Started(started)),
+            Fact::Finished(report) => self.hold(Open::Finished(report)),
             Fact::Abandoned { key, reason } => {
-                let report = Report::bare(key, Outcome::NotStarted, reason);
-                self.open.insert(report.key.token, Open::Finished(report));
+                self.hold(Open::Finished(Report::bare(key, Outcome::NotStarted, reason)))
             }
             Fact::Acknowledged { token } => {
                 if let Some(open) = self.open.remove(&token).filter(Open::has_started) {
                     self.newest.raise(open.key());
                 }
             }
-            Fact::Remembered { run, step, token } => {
-                self.newest.raise(&Key { run, step, attempt: 0, token });
-            }
+            Fact::Remembered { run, step, token } => self.newest.raise(&Key { run, step, attempt: 0, token }),
             Fact::Belongs(owner) => self.owner = Some(owner),
-            Fact::Asked { key, boot } => {
-                self.open.insert(key.token, Open::Asked(key, boot));
-            }
+            Fact::Asked { key, boot } => self.hold(Open::Asked(key, boot)),
         }
+    }
+
+    fn hold(&mut self, open: Open) {
+        self.open.insert(open.key().token, open);
     }
 
     /// The newest token in the journal; zero if there is none.
@@ -143,6 +138,14 @@ impl Facts {
             Open::Finished(report) => Fact::Finished(report.clone()),
         });
         owner.chain(remembered).chain(open).collect()
+    }
+}
+
+impl FromIterator<Fact> for Facts {
+    fn from_iter<I: IntoIterator<Item = Fact>>(lines: I) -> Facts {
+        let mut facts = Facts::default();
+        lines.into_iter().for_each(|fact| facts.absorb(fact));
+        facts
     }
 }
 

@@ -95,42 +95,23 @@ pub(crate) struct Contents {
 /// # Errors
 /// See [`Error`]; only after `Missing` and `Damaged` may the agent begin a new journal.
 pub(crate) fn read(path: &Path) -> Result<Contents, Error> {
-    let bytes = match fs::read(path) {
-        Ok(bytes) => bytes,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(Error::Missing),
-        Err(what) => {
-            let path = path.to_owned();
-            return Err(Error::Io { path, what });
-        }
-    };
-    replay(&bytes).map_err(|error| match error {
-        Error::Newer { what, .. } => {
-            let path = path.to_owned();
-            Error::Newer { path, what }
-        }
-        other => other,
-    })
+    match fs::read(path) {
+        Ok(bytes) => replay(&bytes, path),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Err(Error::Missing),
+        Err(what) => Err(Error::Io { path: path.to_owned(), what }),
+    }
 }
 
 /// Writes a new journal with this ID, durably.
-///
-/// # Errors
-/// If a file operation fails.
 pub(crate) fn create(path: &Path, incarnation: &str, facts: &Facts) -> io::Result<Contents> {
     let (bytes, chain_hash) = compact(incarnation, facts);
     write_durably(path, &bytes)?;
-    Ok(Contents {
-        incarnation: incarnation.to_owned(),
-        facts: facts.clone(),
-        chain_hash,
-        length: bytes.len(),
-    })
+    Ok(Contents { incarnation: incarnation.into(), facts: facts.clone(), chain_hash, length: bytes.len() })
 }
 
 /// The whole file with as few lines as possible, and the hash of its last line.
 fn compact(incarnation: &str, facts: &Facts) -> (Vec<u8>, u64) {
-    let incarnation = incarnation.to_owned();
-    let mut bytes = codec::encode(&Header { incarnation });
+    let mut bytes = codec::encode(&Header { incarnation: incarnation.to_owned() });
     let mut chain_hash = hash(&bytes);
     for fact in facts.lines() {
         append_line(&mut bytes, &mut chain_hash, fact);
@@ -139,8 +120,7 @@ fn compact(incarnation: &str, facts: &Facts) -> (Vec<u8>, u64) {
 }
 
 fn append_line(bytes: &mut Vec<u8>, chain_hash: &mut u64, fact: Fact) {
-    let previous = *chain_hash;
-    let line = codec::encode(&Line { previous, fact });
+    let line = codec::encode(&Line { previous: *chain_hash, fact });
     // The line contains the previous hash, so its own hash covers all lines.
     *chain_hash = hash(&line);
     bytes.extend_from_slice(&line);
@@ -149,18 +129,19 @@ fn append_line(bytes: &mut Vec<u8>, chain_hash: &mut u64, fact: Fact) {
 /// For the fuzzer: no input may cause a panic.
 #[cfg(feature = "fuzzing")]
 pub(crate) fn read_bytes(bytes: &[u8]) {
-    let _ = replay(bytes);
+    let _ = replay(bytes, Path::new(""));
     baton_storage::fuzzing::read::<Header>(bytes);
     baton_storage::fuzzing::read::<Line>(bytes);
 }
 
-fn replay(bytes: &[u8]) -> Result<Contents, Error> {
+/// `path` is only for the error's text.
+fn replay(bytes: &[u8], path: &Path) -> Result<Contents, Error> {
     if bytes.is_empty() {
         return Err(Error::Missing);
     }
     let damaged = |at, what: codec::Error| match what {
         codec::Error::Newer { .. } | codec::Error::Unreadable { .. } => {
-            Error::Newer { path: PathBuf::new(), what }
+            Error::Newer { path: path.to_owned(), what }
         }
         what => Error::Damaged { at, what: what.to_string() },
     };
@@ -170,8 +151,7 @@ fn replay(bytes: &[u8]) -> Result<Contents, Error> {
     while !is_torn_tail(&bytes[at..]) {
         let (line, used) = codec::decode_first::<Line>(&bytes[at..]).map_err(|error| damaged(at, error))?;
         if line.previous != chain_hash {
-            let what = "it does not follow the line before it".into();
-            return Err(Error::Damaged { at, what });
+            return Err(Error::Damaged { at, what: "it does not follow the line before it".into() });
         }
         chain_hash = hash(&bytes[at..at + used]);
         facts.absorb(line.fact);

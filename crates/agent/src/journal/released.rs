@@ -65,8 +65,7 @@ fn a_journal_of_every_version_is_read() {
             write(&path, facts(version));
         }
         let contents = read(&path).unwrap_or_else(|error| panic!("version {version}: {error}"));
-        let mut expected = Facts::default();
-        facts(version).into_iter().for_each(|fact| expected.absorb(fact));
+        let expected = Facts::from_iter(facts(version));
         assert_eq!((contents.incarnation.as_str(), contents.facts), (INCARNATION, expected));
         assert_eq!(contents.length as u64, fs::metadata(&path).unwrap().len(), "no line is left out");
     }

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::sync::mpsc::channel;
+use std::sync::mpsc::{Receiver, channel};
 
 use tempfile::TempDir;
 
@@ -28,11 +28,15 @@ fn fresh() -> (TempDir, PathBuf) {
     (folder, path)
 }
 
-/// Appends the facts and waits until they are durable.
-fn append(journal: &Journal, facts: Vec<Fact>) {
-    let (done, waiting) = channel();
+/// Appends the facts. The result arrives when they are durable.
+fn begin_append(journal: &Journal, facts: Vec<Fact>) -> Receiver<Result<(), String>> {
+    let (done, result) = channel();
     journal.append(facts, Box::new(move |result| done.send(result).unwrap()));
-    waiting.recv().unwrap().unwrap();
+    result
+}
+
+fn append(journal: &Journal, facts: Vec<Fact>) {
+    begin_append(journal, facts).recv().unwrap().unwrap();
 }
 
 /// A journal with two attempts: one is running, one has ended.
@@ -91,11 +95,11 @@ fn zeros_after_the_last_line_are_a_torn_write() {
 #[test]
 fn a_flipped_bit_never_changes_what_is_read() {
     let (_folder, _, bytes) = written();
-    let whole = replay(&bytes).unwrap().facts;
+    let whole = replay(&bytes, Path::new("")).unwrap().facts;
     for bit in 0..bytes.len() * 8 {
         let mut flipped = bytes.clone();
         flipped[bit / 8] ^= 1 << (bit % 8);
-        if let Ok(contents) = replay(&flipped) {
+        if let Ok(contents) = replay(&flipped, Path::new("")) {
             assert_ne!(contents.facts, whole, "bit {bit} changed nothing that is seen");
             let known = contents.facts.open.iter();
             for (token, open) in known {
@@ -112,7 +116,7 @@ fn a_line_from_elsewhere_breaks_the_chain() {
     let (_, first) = baton_storage::codec::decode_first::<Line>(&bytes[header..]).unwrap();
     let mut without = bytes[..header].to_vec();
     without.extend_from_slice(&bytes[header + first..]);
-    let error = replay(&without).unwrap_err().to_string();
+    let error = replay(&without, Path::new("")).unwrap_err().to_string();
     assert!(error.contains("does not follow the line before it"), "{error}");
 }
 
@@ -171,18 +175,13 @@ fn attempts_that_start_together_share_a_sync() {
     let (_folder, path) = fresh();
     let contents = read(&path).unwrap();
     let (entries, waiting) = channel();
-    let journal = Journal::sending_to(entries);
-    let (done, ended) = channel();
-    for token in 1..=100 {
-        let done = done.clone();
-        let tell = move |result: Result<(), String>| done.send(result).unwrap();
-        journal.append(vec![started(token)], Box::new(tell));
-    }
+    let journal = Journal { entries };
+    let results: Vec<_> = (1..=100).map(|token| begin_append(&journal, vec![started(token)])).collect();
     drop(journal);
     let mut writer = writer::Writer::new(&path, contents).unwrap();
     writer.run(&waiting);
-    assert_eq!(ended.try_iter().filter(Result::is_ok).count(), 100);
-    assert_eq!(writer.syncs(), 1);
+    assert!(results.iter().all(|result| result.try_recv() == Ok(Ok(()))));
+    assert_eq!(writer.syncs, 1);
     assert_eq!(read(&path).unwrap().facts.open.len(), 100);
 }
 
@@ -192,20 +191,15 @@ fn a_failed_write_is_never_reported_as_durable() {
     let contents = read(&path).unwrap();
     let mut writer = writer::Writer::new(&path, contents).unwrap();
     // A read-only descriptor simulates a failing disk.
-    writer.read_only(&path);
+    writer.file = fs::File::open(&path).unwrap();
     let (entries, waiting) = channel();
-    let journal = Journal::sending_to(entries);
-    let (done, ended) = channel();
-    let tell = move |result: Result<(), String>| done.send(result).unwrap();
-    journal.append(vec![started(1)], Box::new(tell));
+    let journal = Journal { entries };
+    let ended = begin_append(&journal, vec![started(1)]);
     writer.run(&waiting);
     let error = ended.recv().unwrap().unwrap_err();
     assert!(error.contains("can no longer be written"), "{error}");
     drop(waiting);
-    let (done, ended) = channel();
-    let tell = move |result: Result<(), String>| done.send(result).unwrap();
-    journal.append(vec![started(2)], Box::new(tell));
-    assert!(ended.recv().unwrap().is_err());
+    assert!(begin_append(&journal, vec![started(2)]).recv().unwrap().is_err());
 }
 
 /// Until the cluster has version 2, its agents can go back to the first release, which reads only format 1.
@@ -223,16 +217,13 @@ fn only_facts_unknown_to_the_first_release_use_a_newer_format() {
 
 #[test]
 fn the_owner_and_requests_to_begin_are_read_back() {
-    let mut facts = Facts::default();
     let owner = Owner { cluster: "c".into(), agent: "w".into() };
-    [Fact::Belongs(owner), asked(1), asked(2), asked(3), started(3)]
-        .into_iter()
-        .for_each(|fact| facts.absorb(fact));
+    let mut facts = Facts::from_iter([Fact::Belongs(owner), asked(1), asked(2), asked(3), started(3)]);
     // A refused attempt is forgotten, and never acted.
     facts.absorb(Fact::Acknowledged { token: 1 });
     assert_eq!((facts.newest.of(&key(1)), facts.newest_token()), (None, 3));
     let (bytes, _) = compact("0123", &facts);
-    assert_eq!(replay(&bytes).unwrap().facts, facts);
+    assert_eq!(replay(&bytes, Path::new("")).unwrap().facts, facts);
     assert_eq!(facts.open.values().map(Open::has_started).collect::<Vec<_>>(), [false, true]);
 }
 
@@ -243,8 +234,6 @@ fn asked(token: u64) -> Fact {
 /// Version 1 wrote these bytes, and they must stay readable.
 #[test]
 fn golden_bytes() {
-    let mut facts = Facts::default();
-    facts.absorb(started(7));
     let report = Report {
         exit_code: Some(3),
         reason: "exited with 3".into(),
@@ -253,9 +242,8 @@ fn golden_bytes() {
         stderr: "e".into(),
         ..Report::bare(key(8), Outcome::Failed, "")
     };
-    facts.absorb(Fact::Finished(report));
-    facts.absorb(finished(9));
-    facts.absorb(Fact::Acknowledged { token: 9 });
+    let facts =
+        Facts::from_iter([started(7), Fact::Finished(report), finished(9), Fact::Acknowledged { token: 9 }]);
     let (bytes, _) = compact("0123", &facts);
     let mut chain_hash = 5;
     let mut rare = Vec::new();
@@ -265,5 +253,5 @@ fn golden_bytes() {
     let hex = |bytes: &[u8]| -> String { bytes.iter().map(|byte| format!("{byte:02x}")).collect() };
     let golden = include_str!("golden.txt");
     assert_eq!(format!("{}\n{}\n", hex(&bytes), hex(&rare)), golden);
-    assert_eq!(replay(&bytes).unwrap().facts, facts);
+    assert_eq!(replay(&bytes, Path::new("")).unwrap().facts, facts);
 }

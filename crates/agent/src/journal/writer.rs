@@ -23,14 +23,11 @@ pub(super) struct Entry {
 /// The open journal. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Journal {
-    entries: Sender<Entry>,
+    pub(super) entries: Sender<Entry>,
 }
 
 impl Journal {
     /// Continues a journal that was read or created. Removes a torn last line.
-    ///
-    /// # Errors
-    /// If a file operation fails.
     pub(crate) fn open(path: &Path, contents: Contents) -> io::Result<Journal> {
         let mut writer = Writer::new(path, contents)?;
         let (entries, waiting) = channel();
@@ -41,8 +38,7 @@ impl Journal {
     /// Writes facts and calls `done` once they are durable. After a failed write or sync, nothing more is written,
     /// because the content of the file is unknown.
     pub(crate) fn append(&self, facts: Vec<Fact>, done: Done) {
-        let done = Some(done);
-        if let Err(refused) = self.entries.send(Entry { facts, done })
+        if let Err(refused) = self.entries.send(Entry { facts, done: Some(done) })
             && let Some(done) = refused.0.done
         {
             done(Err("the journal is closed".into()));
@@ -59,7 +55,7 @@ impl Journal {
 /// The state of the writing thread.
 pub(super) struct Writer {
     path: PathBuf,
-    file: File,
+    pub(super) file: File,
     length: usize,
     compact_at: usize,
     chain_hash: u64,
@@ -67,7 +63,7 @@ pub(super) struct Writer {
     facts: Facts,
     /// The number of syncs, to test that attempts share them.
     #[cfg(test)]
-    syncs: u64,
+    pub(super) syncs: u64,
 }
 
 impl Writer {
@@ -149,25 +145,5 @@ impl Writer {
         self.compact_at = Self::compact_at(self.length);
         tracing::debug!(bytes = self.length, "journal compacted");
         Ok(())
-    }
-}
-
-#[cfg(test)]
-impl Journal {
-    /// A journal whose entries the test writes itself.
-    pub(super) fn sending_to(entries: Sender<Entry>) -> Journal {
-        Journal { entries }
-    }
-}
-
-#[cfg(test)]
-impl Writer {
-    pub(super) fn syncs(&self) -> u64 {
-        self.syncs
-    }
-
-    /// Makes every later write fail.
-    pub(super) fn read_only(&mut self, path: &Path) {
-        self.file = File::open(path).expect("the journal is there");
     }
 }

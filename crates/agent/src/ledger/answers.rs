@@ -9,9 +9,9 @@ use crate::journal::Fact;
 impl Ledger {
     /// Starts a session. The new leader sends waiting assignments again; the agent repeats its questions and its
     /// reports.
-    pub(super) fn handle_connected(&mut self, now_ns: u64, out: &mut Vec<Decision>) {
+    pub(super) fn handle_connected(&mut self) {
         self.drop_waiting();
-        self.ask_again(now_ns, 0, out);
+        self.ask_again(0);
     }
 
     /// Forgets attempts that have not begun. The leader may have withdrawn them; if not, it assigns them again.
@@ -27,17 +27,15 @@ impl Ledger {
         }
     }
 
-    pub(super) fn handle_renewal(&mut self, until_ns: u64, now_ns: u64, out: &mut Vec<Decision>) {
+    pub(super) fn handle_renewal(&mut self, until_ns: u64) {
         self.lease_until_ns = self.lease_until_ns.max(until_ns);
-        self.ask_again(now_ns, ASK_AGAIN_NS, out);
+        self.ask_again(ASK_AGAIN_NS);
     }
 
-    fn ask_again(&mut self, now_ns: u64, after_ns: u64, out: &mut Vec<Decision>) {
+    fn ask_again(&mut self, after_ns: u64) {
         for token in self.attempts.tokens() {
-            let Some(attempt) = self.attempts.get_mut(token) else {
-                continue;
-            };
-            if now_ns.saturating_sub(attempt.asked_ns) < after_ns {
+            let Some(attempt) = self.attempts.get_mut(token) else { continue };
+            if self.now_ns.saturating_sub(attempt.asked_ns) < after_ns {
                 continue;
             }
             let decision = match attempt.stage() {
@@ -49,33 +47,36 @@ impl Ledger {
                 },
                 _ => continue,
             };
-            attempt.asked_ns = now_ns;
-            out.push(decision);
+            attempt.asked_ns = self.now_ns;
+            self.decisions.push(decision);
         }
     }
 
     /// Handles an assignment. The token shows whether it is a repeated one. The agent refuses an assignment that is
     /// older than one that it has acted on.
-    pub(super) fn handle_assignment(&mut self, new: Assignment, now_ns: u64, out: &mut Vec<Decision>) {
+    pub(super) fn handle_assignment(&mut self, new: Assignment) {
         let key = new.key.clone();
         if let Some(attempt) = self.attempts.get_mut(key.token) {
             return match attempt.stage() {
                 Stage::Asked if attempt.key == key => self.resume(new),
-                _ => attempt.handle_repeated_assignment(&new, now_ns, out),
+                _ => self.decisions.extend(attempt.handle_repeated_assignment(new, self.now_ns)),
             };
         }
         if !new.probe {
             if let Some(newest) = self.newest_acted_on(&key) {
                 let reason = format!("this agent has already acted on token {newest} of the step");
-                self.report_unknown(&key, &reason, now_ns, out);
-                return out.push(Decision::Refuse { key, reason });
+                if self.notes_asking {
+                    // Without a report, the leader would wait forever.
+                    self.report_unknown(key.clone(), &reason);
+                }
+                return self.decisions.push(Decision::Refuse { key, reason });
             }
             // An older idempotent attempt may still be running. Ending it is harmless, and the new one waits for its
             // end.
-            let older = self.older(&key).filter(|older| older.idempotent);
-            let running = older.filter(|older| matches!(older.stage(), Stage::Running { .. }));
+            let running = self.attempts.older(&key).filter(|older| older.idempotent && older.is_running());
             let reason = format!("superseded by token {}", key.token);
-            out.extend(running.map(|older| Decision::End { token: older.key.token, reason: reason.clone() }));
+            let end = |older: &Attempt| Decision::End { token: older.key.token, reason: reason.clone() };
+            self.decisions.extend(running.map(end));
         }
         self.attempts.insert(Attempt::from_assignment(new));
     }
@@ -89,47 +90,39 @@ impl Ledger {
     }
 
     /// An attempt may act only after a committed Begin, and only while the lease is valid (Z02).
-    pub(super) fn handle_begin_answer(
-        &mut self,
-        key: &Key,
-        begun: bool,
-        reason: String,
-        now_ns: u64,
-        out: &mut Vec<Decision>,
-    ) {
-        let has_lease = self.has_lease(now_ns);
-        let Some(attempt) = self.attempts.get_mut(key.token) else {
-            return;
-        };
-        let Stage::Asking(assignment) = attempt.stage().clone() else {
-            return;
-        };
+    pub(super) fn handle_begin_answer(&mut self, key: &Key, begun: bool, reason: String) {
+        let has_lease = self.has_lease();
+        let Some(attempt) = self.attempts.get_mut(key.token) else { return };
+        let Stage::Asking(assignment) = attempt.stage().clone() else { return };
         let key = assignment.key.clone();
         if !begun {
             if attempt.asked_in.is_some() || attempt.journaled {
-                out.push(Decision::Forget { token: key.token, journaled: true, has_folder: false });
+                self.decisions.push(Decision::Forget {
+                    token: key.token,
+                    journaled: true,
+                    has_folder: false,
+                });
             }
             self.attempts.remove(key.token);
-            out.push(Decision::Refuse { key, reason });
+            self.decisions.push(Decision::Refuse { key, reason });
         } else if let Some(stop) = &attempt.stop {
             let reason = format!("stopped before it started: {stop}");
-            self.abandon(key, reason, out);
+            self.abandon(key, reason);
         } else if !has_lease {
-            self.abandon(key, "the lease ran out before it started".into(), out);
+            self.abandon(key, "the lease ran out before it started".into());
         } else {
-            self.start(assignment, out);
+            self.start(assignment);
         }
     }
 
     /// Journals that the attempt never started and never will.
-    fn abandon(&mut self, key: Key, reason: String, out: &mut Vec<Decision>) {
+    fn abandon(&mut self, key: Key, reason: String) {
         let token = key.token;
         if let Some(attempt) = self.attempts.get_mut(token) {
             attempt.journaled = true;
             let report = Report::bare(key.clone(), Outcome::NotStarted, reason.clone());
             self.attempts.set_stage(token, Stage::Concluding(report));
-            let facts = vec![Fact::Abandoned { key, reason }];
-            out.push(Decision::Journal { token, facts });
+            self.decisions.push(Decision::Journal { token, facts: vec![Fact::Abandoned { key, reason }] });
         }
     }
 }

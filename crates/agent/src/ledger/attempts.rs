@@ -6,8 +6,8 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use super::Decision;
 use super::stage::{Stage, action_hash};
-use crate::attempt::{Action, Assignment, ENDS_WITHOUT_CONTACT, Key, Outcome, Report, StepOfRun};
-use crate::journal::Open;
+use crate::attempt::{Action, Assignment, ENDS_WITHOUT_CONTACT, Key, StepOfRun};
+use crate::journal::{Open, Started};
 
 /// One attempt. Only [`Attempts::set_stage`] changes its stage, and with it the index.
 #[derive(Debug)]
@@ -128,14 +128,16 @@ impl Attempts {
         tokens.filter_map(|token| self.get(*token))
     }
 
-    #[cfg(test)]
-    fn count_visit(&self) {
-        self.visits.set(self.visits.get() + 1);
+    /// Earlier attempts of the same step.
+    pub(super) fn older(&self, key: &Key) -> impl Iterator<Item = &Attempt> {
+        let token = key.token;
+        self.of_step(key).filter(move |attempt| !attempt.probe && attempt.key.token < token)
     }
 
-    #[cfg(not(test))]
-    #[expect(clippy::unused_self, reason = "the tests count here")]
-    fn count_visit(&self) {}
+    fn count_visit(&self) {
+        #[cfg(test)]
+        self.visits.set(self.visits.get() + 1);
+    }
 }
 
 impl Index {
@@ -156,27 +158,14 @@ impl Index {
 }
 
 impl Attempt {
-    /// Restores an attempt from the journal.
-    pub(super) fn from_journal(open: Open) -> Attempt {
-        let (key, idempotent, action_hash, stage) = match open {
-            Open::Asked(key, boot) => {
-                let report = Report::bare(key, Outcome::NotStarted, "");
-                let asked = Attempt::unknown(report, 0);
-                return Attempt { journaled: true, asked_in: Some(boot), stage: Stage::Asked, ..asked };
-            }
-            Open::Started(started) => {
-                let hash = Some(started.action_hash);
-                let stage = Stage::Running { boot: started.boot };
-                (started.key, started.idempotent, hash, stage)
-            }
-            Open::Finished(report) => (report.key.clone(), false, None, Stage::Finished(report)),
-        };
+    /// An attempt of which only the key and the stage are known. It may have a directory.
+    pub(super) fn new(key: Key, stage: Stage) -> Attempt {
         Attempt {
             key,
             probe: false,
-            idempotent,
-            action_hash,
-            journaled: true,
+            idempotent: false,
+            action_hash: None,
+            journaled: false,
             asked_in: None,
             forgotten: None,
             has_folder: true,
@@ -188,42 +177,33 @@ impl Attempt {
         }
     }
 
+    /// Restores an attempt from the journal.
+    pub(super) fn from_journal(open: Open) -> Attempt {
+        let attempt = match open {
+            Open::Asked(key, boot) => Attempt { asked_in: Some(boot), ..Attempt::new(key, Stage::Asked) },
+            Open::Started(Started { key, idempotent, action_hash, boot }) => {
+                let running = Attempt::new(key, Stage::Running { boot });
+                Attempt { idempotent, action_hash: Some(action_hash), ..running }
+            }
+            Open::Finished(report) => Attempt::new(report.key.clone(), Stage::Finished(report)),
+        };
+        Attempt { journaled: true, ..attempt }
+    }
+
     /// Creates an attempt that the leader assigned.
     pub(super) fn from_assignment(assignment: Assignment) -> Attempt {
         Attempt {
-            key: assignment.key.clone(),
             probe: assignment.probe,
             idempotent: assignment.idempotent,
             action_hash: Some(action_hash(&assignment)),
-            journaled: false,
-            asked_in: None,
-            forgotten: None,
             has_folder: false,
-            stop: None,
-            ready: None,
             ends_unheard_ms: assignment.environment.get(ENDS_WITHOUT_CONTACT).and_then(|ms| ms.parse().ok()),
-            asked_ns: 0,
-            stage: Stage::Waiting(assignment),
+            ..Attempt::new(assignment.key.clone(), Stage::Waiting(assignment))
         }
     }
 
-    /// Creates an attempt that this agent has no record of. Its report is sent at `now_ns`.
-    pub(super) fn unknown(report: Report, now_ns: u64) -> Attempt {
-        Attempt {
-            key: report.key.clone(),
-            probe: false,
-            idempotent: false,
-            action_hash: None,
-            journaled: false,
-            asked_in: None,
-            forgotten: None,
-            has_folder: true,
-            stop: None,
-            ready: None,
-            ends_unheard_ms: None,
-            asked_ns: now_ns,
-            stage: Stage::Finished(report),
-        }
+    pub(super) fn is_running(&self) -> bool {
+        matches!(self.stage, Stage::Running { .. })
     }
 
     /// The current stage.
@@ -236,23 +216,17 @@ impl Attempt {
     }
 
     /// Handles a repeated assignment: the leader has changed, or an answer was lost.
-    pub(super) fn handle_repeated_assignment(
-        &mut self,
-        new: &Assignment,
-        now_ns: u64,
-        out: &mut Vec<Decision>,
-    ) {
-        if self.action_hash.is_some_and(|hash| hash != action_hash(new)) {
+    pub(super) fn handle_repeated_assignment(&mut self, new: Assignment, now_ns: u64) -> Option<Decision> {
+        if self.action_hash.is_some_and(|hash| hash != action_hash(&new)) {
             let reason = "the same token was already assigned here for something else".into();
-            let key = new.key.clone();
-            return out.push(Decision::Refuse { key, reason });
+            return Some(Decision::Refuse { key: new.key, reason });
         }
         let decision = match &self.stage {
             Stage::Asking(assignment) => Decision::AskBegin(assignment.key.clone()),
             Stage::Finished(report) => Decision::Report(report.clone()),
-            _ => return,
+            _ => return None,
         };
         self.asked_ns = now_ns;
-        out.push(decision);
+        Some(decision)
     }
 }

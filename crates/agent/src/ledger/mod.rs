@@ -29,7 +29,7 @@ pub use interface::{AttemptFiles, Decision, Event};
 const ASK_AGAIN_NS: u64 = 3_000_000_000;
 
 /// The state of the ledger: all attempts that this agent must remember.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Ledger {
     slots: u32,
     boot: String,
@@ -40,6 +40,9 @@ pub struct Ledger {
     /// Whether to journal that the agent asks to begin. Only in a cluster of version 2, where no agent of the first
     /// release reads the journal.
     notes_asking: bool,
+    /// The time of the event that is being handled, and what has been decided about it so far.
+    now_ns: u64,
+    decisions: Vec<Decision>,
 }
 
 impl Ledger {
@@ -48,14 +51,12 @@ impl Ledger {
         let mut attempts = Attempts::default();
         let Facts { owner, open, newest } = facts;
         open.into_values().for_each(|open| attempts.insert(Attempt::from_journal(open)));
-        let boot = boot.to_owned();
-        Ledger { slots, boot, lease_until_ns: 0, attempts, newest, owner, notes_asking: false }
+        Ledger { slots, boot: boot.to_owned(), attempts, newest, owner, ..Ledger::default() }
     }
 
     /// Attempts that started and whose end is unknown: after a restart, their directories must be inspected.
     pub fn unsettled(&self) -> Vec<u64> {
-        let running = |attempt: &&Attempt| matches!(attempt.stage(), Stage::Running { .. });
-        let attempts = self.attempts.all().filter(running);
+        let attempts = self.attempts.all().filter(|attempt| attempt.is_running());
         attempts.map(|attempt| attempt.key.token).collect()
     }
 
@@ -68,93 +69,83 @@ impl Ledger {
 
     /// Handles an event at `now_ns` of the boot clock, and returns what to do.
     pub fn apply(&mut self, event: Event, now_ns: u64) -> Vec<Decision> {
-        let mut decisions = Vec::new();
-        let out = &mut decisions;
+        self.now_ns = now_ns;
         match event {
-            Event::Connected => self.handle_connected(now_ns, out),
+            Event::Connected => self.handle_connected(),
             Event::AskedToRecount => {
-                out.push(Decision::Recount { held: self.held(), over: self.newest.keys().collect() });
+                self.decisions
+                    .push(Decision::Recount { held: self.held(), over: self.newest.keys().collect() });
             }
             Event::Disconnected => self.drop_waiting(),
-            Event::Unheard { for_ms } => self.end_without_contact(for_ms, now_ns, out),
-            Event::Renewed { until_ns } => self.handle_renewal(until_ns, now_ns, out),
-            Event::Belongs(owner) => self.record_owner(owner, out),
-            Event::Assigned(assignment) => self.handle_assignment(assignment, now_ns, out),
-            Event::AssignedAsBegun(assignment) => self.handle_begun_assignment(assignment, now_ns, out),
+            Event::Unheard { for_ms } => self.end_without_contact(for_ms),
+            Event::Renewed { until_ns } => self.handle_renewal(until_ns),
+            Event::Belongs(owner) => self.record_owner(owner),
+            Event::Assigned(assignment) => self.handle_assignment(assignment),
+            Event::AssignedAsBegun(assignment) => self.handle_begun_assignment(assignment),
             Event::BeginAnswered { key, .. } | Event::Stop { key, .. } | Event::Acknowledged(key)
                 if self.has_other_attempt(&key) => {}
-            Event::BeginAnswered { key, begun, reason } => {
-                self.handle_begin_answer(&key, begun, reason, now_ns, out);
-            }
-            Event::Stop { key, reason } => self.stop(key, reason, now_ns, out),
-            Event::Acknowledged(key) => self.handle_acknowledgement(&key, out),
-            Event::Durable(token) => self.handle_durable(token, now_ns, out),
-            Event::Inspected { token, seen } => self.handle_inspection(token, seen, now_ns, out),
-            Event::Ready { token, outputs } => self.handle_ready(token, outputs, now_ns, out),
-            Event::Ended(report) => self.conclude(report, now_ns, out),
+            Event::BeginAnswered { key, begun, reason } => self.handle_begin_answer(&key, begun, reason),
+            Event::Stop { key, reason } => self.stop(key, reason),
+            Event::Acknowledged(key) => self.handle_acknowledgement(&key),
+            Event::Durable(token) => self.handle_durable(token),
+            Event::Inspected { token, seen } => self.handle_inspection(token, seen),
+            Event::Ready { token, outputs } => self.handle_ready(token, outputs),
+            Event::Ended(report) => self.conclude(report),
         }
-        self.start_waiting(now_ns, out);
-        decisions
+        self.start_waiting();
+        std::mem::take(&mut self.decisions)
     }
 
     /// Starts every attempt that can start, oldest grant first.
-    fn start_waiting(&mut self, now_ns: u64, out: &mut Vec<Decision>) {
-        if !self.has_lease(now_ns) {
+    fn start_waiting(&mut self) {
+        if !self.has_lease() {
             return;
         }
         for token in self.attempts.waiting() {
-            self.proceed_unless_older_runs(token, now_ns, out);
+            self.proceed_unless_older_runs(token);
         }
         let mut last = 0;
         while self.has_free_slot()
             && let Some(token) = self.attempts.waiting_for_slot(last)
         {
-            self.proceed_unless_older_runs(token, now_ns, out);
+            self.proceed_unless_older_runs(token);
             last = token;
         }
     }
 
-    fn proceed_unless_older_runs(&mut self, token: u64, now_ns: u64, out: &mut Vec<Decision>) {
-        let Some(attempt) = self.attempts.get(token) else {
-            return;
-        };
+    fn proceed_unless_older_runs(&mut self, token: u64) {
+        let Some(attempt) = self.attempts.get(token) else { return };
         if let Stage::Waiting(assignment) = attempt.stage()
             && !self.is_older_attempt_running(&attempt.key)
         {
-            let assignment = assignment.clone();
-            self.proceed(assignment, now_ns, out);
+            self.proceed(assignment.clone());
         }
     }
 
     /// Moves a waiting attempt to its next stage, once nothing blocks it.
-    fn proceed(&mut self, assignment: Assignment, now_ns: u64, out: &mut Vec<Decision>) {
+    fn proceed(&mut self, assignment: Assignment) {
         let key = assignment.key.clone();
-        let Some(attempt) = self.attempts.get_mut(key.token) else {
-            return;
-        };
-        attempt.asked_ns = now_ns;
+        let Some(attempt) = self.attempts.get_mut(key.token) else { return };
+        attempt.asked_ns = self.now_ns;
         if attempt.probe {
-            let boot = self.boot.clone();
-            self.attempts.set_stage(key.token, Stage::Running { boot });
-            out.push(Decision::Start(assignment));
+            self.attempts.set_stage(key.token, Stage::Running { boot: self.boot.clone() });
+            self.decisions.push(Decision::Start(assignment));
         } else if !attempt.idempotent && !sabotage::planted(Bug::SkipBeginGate) {
-            self.journal_begin_request(&key, out);
+            self.journal_begin_request(&key);
             self.attempts.set_stage(key.token, Stage::Asking(assignment));
-            out.push(Decision::AskBegin(key));
+            self.decisions.push(Decision::AskBegin(key));
         } else if assignment.action == Action::Noop {
             // Repeating a step that does nothing is harmless, so its report need not be journaled.
-            self.conclude(Report::noop(key), now_ns, out);
+            self.conclude(Report::noop(key));
         } else {
-            self.start(assignment, out);
+            self.start(assignment);
         }
     }
 
     /// Journals that the attempt may act. Its supervisor starts once that is durable.
-    fn start(&mut self, assignment: Assignment, out: &mut Vec<Decision>) {
+    fn start(&mut self, assignment: Assignment) {
         let token = assignment.key.token;
-        let Some(attempt) = self.attempts.get_mut(token) else {
-            return;
-        };
+        let Some(attempt) = self.attempts.get_mut(token) else { return };
         attempt.journaled = true;
         let started = Fact::Started(Started {
             key: assignment.key.clone(),
@@ -172,15 +163,13 @@ impl Ledger {
             Stage::Starting(assignment)
         };
         self.attempts.set_stage(token, stage);
-        out.push(Decision::Journal { token, facts });
+        self.decisions.push(Decision::Journal { token, facts });
     }
 
     /// Ends an attempt. Journals the end if the start was journaled, otherwise reports at once.
-    fn conclude(&mut self, mut report: Report, now_ns: u64, out: &mut Vec<Decision>) {
+    fn conclude(&mut self, mut report: Report) {
         let token = report.key.token;
-        let Some(attempt) = self.attempts.get_mut(token) else {
-            return;
-        };
+        let Some(attempt) = self.attempts.get_mut(token) else { return };
         if matches!(attempt.stage(), Stage::Concluding(_) | Stage::Finished(_)) {
             return;
         }
@@ -194,11 +183,11 @@ impl Ledger {
         if attempt.journaled {
             let facts = vec![Fact::Finished(report.clone())];
             self.attempts.set_stage(token, Stage::Concluding(report));
-            out.push(Decision::Journal { token, facts });
+            self.decisions.push(Decision::Journal { token, facts });
         } else {
-            attempt.asked_ns = now_ns;
+            attempt.asked_ns = self.now_ns;
             self.attempts.set_stage(token, Stage::Finished(report.clone()));
-            out.push(Decision::Report(report));
+            self.decisions.push(Decision::Report(report));
         }
     }
 
@@ -208,8 +197,8 @@ impl Ledger {
         self.attempts.get(key.token).is_some_and(|attempt| attempt.key != *key)
     }
 
-    fn has_lease(&self, now_ns: u64) -> bool {
-        now_ns < self.lease_until_ns
+    fn has_lease(&self) -> bool {
+        self.now_ns < self.lease_until_ns
     }
 
     fn has_free_slot(&self) -> bool {
@@ -217,12 +206,8 @@ impl Ledger {
     }
 
     fn is_older_attempt_running(&self, key: &Key) -> bool {
-        self.older(key).any(|attempt| matches!(attempt.stage(), Stage::Starting(_) | Stage::Running { .. }))
-    }
-
-    /// Earlier attempts of the same step that the ledger still has.
-    fn older(&self, key: &Key) -> impl Iterator<Item = &Attempt> {
-        let token = key.token;
-        self.attempts.of_step(key).filter(move |attempt| !attempt.probe && attempt.key.token < token)
+        self.attempts
+            .older(key)
+            .any(|older| older.is_running() || matches!(older.stage(), Stage::Starting(_)))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_storage::codec;
 
-use crate::attempt::{Action, Assignment, Report};
+use crate::attempt::{Action, Assignment, Key, Outcome, Report};
 use crate::journal::hash;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,11 +36,12 @@ impl Stage {
     }
 }
 
+pub(super) fn stopped_before_start(key: Key, reason: &str) -> Report {
+    Report::bare(key, Outcome::NotStarted, format!("stopped before it started: {reason}"))
+}
+
 /// A hash that differs if two assignments with the same token ask for different actions.
 pub(super) fn action_hash(assignment: &Assignment) -> u64 {
-    let Assignment { key, probe, idempotent, action, .. } = assignment;
-    let (key, action, probe, idempotent) = (key.clone(), action.clone(), *probe, *idempotent);
     // The environment and the timeout are left out: a leader of a newer version may add to them.
-    let bare = Assignment { key, probe, idempotent, action, environment: BTreeMap::new(), timeout_ms: 0 };
-    hash(&codec::encode(&bare))
+    hash(&codec::encode(&Assignment { environment: BTreeMap::new(), timeout_ms: 0, ..assignment.clone() }))
 }

@@ -11,6 +11,14 @@ const S: u64 = 1_000_000_000;
 const LEASE_NS: u64 = 5 * S;
 const SLOTS: u32 = 2;
 
+const OUTCOMES: [(&str, Outcome); 4] = [
+    ("succeeded", Outcome::Succeeded),
+    ("failed", Outcome::Failed),
+    ("unknown", Outcome::Unknown),
+    ("not-started", Outcome::NotStarted),
+];
+
+#[derive(Default)]
 struct Play {
     ledger: Ledger,
     now_ns: u64,
@@ -24,13 +32,7 @@ struct Play {
 
 impl Play {
     fn new() -> Play {
-        Play {
-            ledger: Ledger::restore(Facts::default(), SLOTS, "b1"),
-            now_ns: 1000 * S,
-            durable: Facts::default(),
-            pending: BTreeMap::new(),
-            steps: BTreeMap::new(),
-        }
+        Play { ledger: Ledger::restore(Facts::default(), SLOTS, "b1"), now_ns: 1000 * S, ..Play::default() }
     }
 
     /// Runs one line, and returns the decisions as text.
@@ -60,9 +62,7 @@ impl Play {
                 }
                 // The kernel has the line, so it survives the agent's death.
                 Decision::Note(fact) => self.durable.absorb(fact.clone()),
-                Decision::Forget { token, .. } => {
-                    self.durable.absorb(Fact::Acknowledged { token: *token });
-                }
+                Decision::Forget { token, .. } => self.durable.absorb(Fact::Acknowledged { token: *token }),
                 _ => {}
             }
         }
@@ -111,11 +111,7 @@ impl Play {
 
     fn held(&self) -> String {
         let held = self.ledger.held();
-        let tokens: Vec<String> = held.iter().map(|key| key.token.to_string()).collect();
-        if tokens.is_empty() {
-            return "holds nothing".into();
-        }
-        format!("holds {}", tokens.join(" "))
+        if held.is_empty() { "holds nothing".into() } else { format!("holds {}", render_tokens(&held)) }
     }
 
     fn restart(&mut self, boot: Option<&&str>) -> Vec<String> {
@@ -143,22 +139,15 @@ fn assignment(key: Key, words: &[&str]) -> Assignment {
 }
 
 fn outcome(word: &str) -> Outcome {
-    match word {
-        "succeeded" => Outcome::Succeeded,
-        "failed" => Outcome::Failed,
-        "unknown" => Outcome::Unknown,
-        "not-started" => Outcome::NotStarted,
-        other => panic!("{other} is not an outcome"),
-    }
+    OUTCOMES.iter().find(|(name, _)| *name == word).unwrap_or_else(|| panic!("{word} is not an outcome")).1
 }
 
-fn outcome_word(outcome: Outcome) -> &'static str {
-    match outcome {
-        Outcome::Succeeded => "succeeded",
-        Outcome::Failed => "failed",
-        Outcome::Unknown => "unknown",
-        Outcome::NotStarted => "not-started",
-    }
+fn outcome_name(outcome: Outcome) -> &'static str {
+    OUTCOMES.iter().find(|(_, one)| *one == outcome).unwrap().0
+}
+
+fn render_tokens(keys: &[Key]) -> String {
+    keys.iter().map(|key| key.token.to_string()).collect::<Vec<_>>().join(" ")
 }
 
 fn render(decision: &Decision) -> String {
@@ -176,14 +165,9 @@ fn render(decision: &Decision) -> String {
         Decision::End { token, .. } => format!("end {token}"),
         Decision::PreventStart(key) => format!("prevent start {}", key.token),
         Decision::EndOrphans(key) => format!("end orphans {}", key.token),
-        Decision::Report(report) => {
-            let outcome = outcome_word(report.outcome);
-            format!("report {} {outcome}", report.key.token)
-        }
+        Decision::Report(report) => format!("report {} {}", report.key.token, outcome_name(report.outcome)),
         Decision::Recount { held, over } => {
-            let tokens =
-                |keys: &[Key]| keys.iter().map(|key| key.token.to_string()).collect::<Vec<_>>().join(" ");
-            format!("recount held [{}] over [{}]", tokens(held), tokens(over))
+            format!("recount held [{}] over [{}]", render_tokens(held), render_tokens(over))
         }
         Decision::Ready { key, .. } => format!("ready {}", key.token),
         Decision::Refuse { key, reason } => format!("refuse {}: {reason}", key.token),
@@ -193,7 +177,7 @@ fn render(decision: &Decision) -> String {
 fn render_fact(fact: &Fact) -> String {
     match fact {
         Fact::Started(_) => "started".into(),
-        Fact::Finished(report) => format!("finished({})", outcome_word(report.outcome)),
+        Fact::Finished(report) => format!("finished({})", outcome_name(report.outcome)),
         Fact::Abandoned { .. } => "abandoned".into(),
         Fact::Asked { key, .. } => format!("asked({})", key.token),
         Fact::Belongs(owner) => format!("belongs({})", owner.cluster),

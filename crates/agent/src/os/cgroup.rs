@@ -38,8 +38,7 @@ impl Cgroup {
     }
 
     pub(crate) fn at(path: &Path) -> Cgroup {
-        let path = path.to_owned();
-        Cgroup { path }
+        Cgroup { path: path.to_owned() }
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -69,9 +68,7 @@ impl Cgroup {
             // The cgroup was empty.
             return;
         }
-        let Some(left) = self.path.parent().map(|base| base.join("baton-left")) else {
-            return;
-        };
+        let Some(left) = self.path.parent().map(|base| base.join("baton-left")) else { return };
         let _ = fs::create_dir(&left);
         // A process that forks at this moment adds a new one, so this repeats, but not forever.
         for _ in 0..100 {

@@ -53,9 +53,7 @@ impl Process {
 
     /// Sends a signal, unless the process is gone. Another process with the same pid gets none.
     pub(crate) fn signal(&self, signal: Signal) {
-        let Some(pid) = Pid::from_raw(self.pid) else {
-            return;
-        };
+        let Some(pid) = Pid::from_raw(self.pid) else { return };
         // The descriptor is opened before the start time is compared, so it cannot refer to a later process with the
         // same pid.
         if let Ok(process) = pidfd_open(pid, PidfdFlags::empty())
@@ -87,11 +85,9 @@ fn is_gone(error: &io::Error) -> bool {
 
 /// The value of a variable in an environment in the kernel's format.
 pub(crate) fn variable<'e>(environment: &'e [u8], name: &str) -> Option<&'e [u8]> {
-    let mut pairs = environment.split(|byte| *byte == 0);
-    pairs.find_map(|pair| {
-        let rest = pair.strip_prefix(name.as_bytes())?;
-        rest.strip_prefix(b"=")
-    })
+    environment
+        .split(|byte| *byte == 0)
+        .find_map(|pair| pair.strip_prefix(name.as_bytes())?.strip_prefix(b"="))
 }
 
 fn parse_stat(pid: i32, stat: &str) -> Option<Process> {

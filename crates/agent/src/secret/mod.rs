@@ -73,19 +73,13 @@ impl Secrets {
 
     /// Replaces all secrets in the text.
     pub(crate) fn mask(&self, text: &str) -> String {
-        let mut text = text.to_owned();
-        for secret in &self.masked {
-            text = text.replace(secret, MASK);
-        }
-        text
+        self.masked.iter().fold(text.to_owned(), |text, secret| text.replace(secret, MASK))
     }
 
     /// [`Self::mask`] for the end of a longer text, which may begin in the middle of a secret.
     pub(crate) fn mask_tail(&self, text: &str) -> String {
-        let ends = self.masked.iter().flat_map(|secret| {
-            let cuts = secret.char_indices().skip(1);
-            cuts.map(|(at, _)| &secret[at..])
-        });
+        let ends =
+            self.masked.iter().flat_map(|secret| secret.char_indices().skip(1).map(|(at, _)| &secret[at..]));
         let begun = ends.filter(|end| text.starts_with(end)).map(str::len).max();
         match begun {
             Some(length) => format!("{MASK}{}", self.mask(&text[length..])),
@@ -279,9 +273,8 @@ mod tests {
             asked: serde_json::json!({"headers": {"a": {"secret": place}}}).to_string(),
         };
         let refused = |place: &str| Secrets::of(&native(place)).unwrap_err();
-        let why = refused("env:BATON_NO_SUCH_VARIABLE");
         assert_eq!(
-            why,
+            refused("env:BATON_NO_SUCH_VARIABLE"),
             "the secret env:BATON_NO_SUCH_VARIABLE cannot be read on the agent: environment variable not found"
         );
         assert!(refused("file:/nonexistent/x").contains("No such file"));

@@ -23,9 +23,6 @@ impl KnownSources {
     }
 
     /// Adds places that are not known yet.
-    ///
-    /// # Errors
-    /// If a file operation fails.
     pub(crate) fn learn<'a>(home: &Path, places: impl IntoIterator<Item = &'a str>) -> io::Result<()> {
         let mut places = places.into_iter().peekable();
         if places.peek().is_none() {

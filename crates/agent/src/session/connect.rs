@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use baton_api::agents_client::AgentsClient;
 use baton_api::{
-    FromAgent, LARGEST_TO_AGENT, LEADER_METADATA, REGION_METADATA, ToAgent, from_agent, to_agent,
+    FromAgent, LARGEST_TO_AGENT, LEADER_METADATA, REGION_METADATA, ToAgent, Welcome, from_agent, to_agent,
 };
 use baton_transport::connect::{Connect, endpoint};
 use baton_transport::connections::Connections;
@@ -32,46 +32,20 @@ const WARN_AFTER: Duration = Duration::from_secs(5);
 pub(super) struct Link {
     pub(super) inbound: Streaming<ToAgent>,
     pub(super) outbound: mpsc::UnboundedSender<FromAgent>,
-    pub(super) lease_ms: u64,
-    pub(super) renew_ms: u64,
-    pub(super) leader: u64,
-    pub(super) term: u64,
-    pub(super) epoch: u64,
-    /// The leader first asks what this agent has done.
-    pub(super) recount: bool,
-    /// The leader's cluster ID. Empty if the cluster has not finalized version 2.
-    pub(super) cluster: String,
-    /// The members' addresses.
-    pub(super) servers: Vec<String>,
+    pub(super) welcome: Welcome,
 }
 
 impl Link {
-    /// Sends a message. Returns the reason if the stream is closed.
-    pub(super) fn send(&self, message: FromAgent) -> Option<String> {
-        let gone = self.outbound.send(message).is_err();
-        gone.then(|| "the stream is closed".to_owned())
-    }
-}
-
-/// The result of the search for a leader.
-pub(super) enum SearchResult {
-    Welcomed(Box<Link>),
-    Refused(String),
-}
-
-impl SearchResult {
     /// Refuses a leader that does not name its cluster, if the journal has an owner. Such a cluster has not finalized
     /// version 2, but the owner has, and that cannot be undone. So it is a different cluster.
-    pub(super) fn refuse_foreign_cluster(self, owner: Option<&Owner>) -> SearchResult {
-        match (self, owner) {
-            (SearchResult::Welcomed(link), Some(Owner { cluster, .. })) if link.cluster.is_empty() => {
-                SearchResult::Refused(format!(
-                    "this agent's journal belongs to the cluster {cluster}, and coordinator {} leads another, of an \
-                     older version: start the agent with the addresses of its own cluster, or with an empty --data-dir",
-                    link.leader
-                ))
-            }
-            (found, _) => found,
+    pub(super) fn require_own_cluster(self, owner: Option<&Owner>) -> Result<Link, String> {
+        match owner {
+            Some(Owner { cluster, .. }) if self.welcome.cluster.is_empty() => Err(format!(
+                "this agent's journal belongs to the cluster {cluster}, and coordinator {} leads another, of an \
+                 older version: start the agent with the addresses of its own cluster, or with an empty --data-dir",
+                self.welcome.leader
+            )),
+            _ => Ok(self),
         }
     }
 }
@@ -126,12 +100,10 @@ enum CoordinatorAnswer {
 impl CoordinatorAnswer {
     fn last(&self) -> LastAnswer {
         match self {
-            CoordinatorAnswer::Leader(leader) => LastAnswer::Named(leader.clone()),
-            CoordinatorAnswer::Unreachable(_) => LastAnswer::Unreachable,
-            CoordinatorAnswer::Silent(_) => LastAnswer::Silent,
-            CoordinatorAnswer::Welcome(_) | CoordinatorAnswer::Refused(_) | CoordinatorAnswer::Nothing(_) => {
-                LastAnswer::Answered
-            }
+            Self::Leader(leader) => LastAnswer::Named(leader.clone()),
+            Self::Unreachable(_) => LastAnswer::Unreachable,
+            Self::Silent(_) => LastAnswer::Silent,
+            Self::Welcome(_) | Self::Refused(_) | Self::Nothing(_) => LastAnswer::Answered,
         }
     }
 }
@@ -174,8 +146,8 @@ impl LeaderSearch {
     }
 
     /// Asks all known coordinators, and those that they name, until one of them is the leader. Asks them in parallel,
-    /// so that a silent one delays nothing.
-    pub(super) async fn find_leader(&mut self, hello: impl Fn() -> FromAgent) -> SearchResult {
+    /// so that a silent one delays nothing. The error is the reason for which a coordinator refuses this agent.
+    pub(super) async fn find_leader(&mut self, hello: impl Fn() -> FromAgent) -> Result<Link, String> {
         let mut asked = BTreeSet::new();
         let mut asking = JoinSet::new();
         let search = Search::after(&self.leader);
@@ -193,7 +165,7 @@ impl LeaderSearch {
                 None => asking.join_next().await,
                 Some((reason, until)) => match timeout_at(*until, asking.join_next()).await {
                     Ok(Some(next)) => Some(next),
-                    _ => return SearchResult::Refused(String::clone(reason)),
+                    _ => return Err(String::clone(reason)),
                 },
             };
             let Some(Ok((server, answer))) = next else {
@@ -203,13 +175,15 @@ impl LeaderSearch {
             };
             search.record_answer(&server, answer.last());
             let reason = match answer {
-                CoordinatorAnswer::Welcome(link) if (link.epoch, link.term) >= self.highest => {
-                    self.highest = (link.epoch, link.term);
-                    self.learned.clone_from(&link.servers);
+                CoordinatorAnswer::Welcome(link)
+                    if (link.welcome.epoch, link.welcome.term) >= self.highest =>
+                {
+                    self.highest = (link.welcome.epoch, link.welcome.term);
+                    self.learned.clone_from(&link.welcome.servers);
                     // Only the session uses this connection from now on.
                     self.connections.forget(&server);
                     self.leader = server;
-                    return SearchResult::Welcomed(link);
+                    return Ok(*link);
                 }
                 CoordinatorAnswer::Refused(reason) => {
                     refused.get_or_insert_with(|| (reason, Instant::now() + REFUSAL_GRACE));
@@ -292,24 +266,11 @@ async fn handshake(channel: Channel, server: &str, hello: FromAgent) -> Result<C
     }
     let mut client = AgentsClient::new(channel).max_decoding_message_size(LARGEST_TO_AGENT);
     let mut inbound = client.session(stream).await?.into_inner();
-    Ok(match inbound.message().await? {
-        Some(ToAgent { message: Some(to_agent::Message::Welcome(welcome)) }) => {
-            CoordinatorAnswer::Welcome(Box::new(Link {
-                inbound,
-                outbound,
-                lease_ms: welcome.lease_ms,
-                renew_ms: welcome.renew_ms,
-                leader: welcome.leader,
-                term: welcome.term,
-                epoch: welcome.epoch,
-                recount: welcome.recount,
-                cluster: welcome.cluster,
-                servers: welcome.servers,
-            }))
+    Ok(match inbound.message().await?.and_then(|first| first.message) {
+        Some(to_agent::Message::Welcome(welcome)) => {
+            CoordinatorAnswer::Welcome(Box::new(Link { inbound, outbound, welcome }))
         }
-        Some(ToAgent { message: Some(to_agent::Message::Refused(refused)) }) => {
-            CoordinatorAnswer::Refused(refused.reason)
-        }
+        Some(to_agent::Message::Refused(refused)) => CoordinatorAnswer::Refused(refused.reason),
         _ => CoordinatorAnswer::Nothing(format!("{server} did not answer the greeting")),
     })
 }

@@ -1,9 +1,12 @@
-//! Converts between the agent's types and the messages of `agent.proto`. Nothing else in the agent uses wire types.
+//! Converts between the agent's types and the messages of `agent.proto`.
 
 use std::sync::atomic::Ordering;
 
 use baton_api as wire;
-use baton_api::{FromAgent, ToAgent, from_agent, to_agent};
+use baton_api::action::Action as WireAction;
+use baton_api::from_agent::Message as Up;
+use baton_api::to_agent::Message as Down;
+use baton_api::{FromAgent, ToAgent};
 
 use super::{AgentIdentity, ToLeader};
 use crate::attempt::{Action, Assignment, Call, FOOTPRINT, Key, MISSING_OUTPUTS, Outcome, Report};
@@ -20,36 +23,20 @@ const PROTOCOL: u32 = 1;
 /// A message from the leader.
 pub(crate) enum FromLeader {
     Event(Event),
-    Renewed {
-        sequence: u64,
-        renew_ms: Option<u64>,
-        may_end: Option<bool>,
-        servers: Vec<String>,
-    },
+    Renewed(wire::Renewed),
     Refused(String),
     /// The agent's goodbye is in the log.
     Goodbye,
-    FindDrillMarks {
-        question: u64,
-        runs: Vec<String>,
-        remove: bool,
-    },
-    ReadOutput {
-        question: u64,
-        token: u64,
-        offset: u64,
-        most: usize,
-    },
-    Query {
-        question: u64,
-        query: Assignment,
-    },
+    FindDrillMarks(wire::FindDrillMarks),
+    ReadOutput(wire::ReadOutput),
+    /// The question's number, and what to run.
+    Query(u64, Assignment),
 }
 
 pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: bool) -> FromAgent {
     let config = &identity.config;
     let held = identity.held.borrow().values().map(key_to_wire).collect();
-    wrap(from_agent::Message::Hello(wire::Hello {
+    wrap(Up::Hello(wire::Hello {
         name: config.name.clone(),
         region: config.region.clone(),
         incarnation: identity.incarnation.clone(),
@@ -71,96 +58,72 @@ pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: boo
 }
 
 pub(super) fn renew(sequence: u64, answered: u64, leaving: bool) -> FromAgent {
-    wrap(from_agent::Message::Renew(wire::Renew { sequence, answered, leaving }))
+    wrap(Up::Renew(wire::Renew { sequence, answered, leaving }))
 }
 
 pub(super) fn to_wire(up: ToLeader) -> FromAgent {
     wrap(match up {
-        ToLeader::Begin(key) => {
-            let key = Some(key_to_wire(&key));
-            from_agent::Message::Begin(wire::Begin { key })
-        }
+        ToLeader::Begin(key) => Up::Begin(wire::Begin { key: Some(key_to_wire(&key)) }),
         ToLeader::Recount { held, over } => {
             let keys = |keys: Vec<Key>| keys.iter().map(key_to_wire).collect();
-            from_agent::Message::Recount(wire::Recount { held: keys(held), over: keys(over) })
+            Up::Recount(wire::Recount { held: keys(held), over: keys(over) })
         }
-        ToLeader::Report(report) => from_agent::Message::Report(report_to_wire(report)),
-        ToLeader::Ready { key, outputs } => {
-            from_agent::Message::Ready(wire::Ready { key: Some(key_to_wire(&key)), outputs })
-        }
-        ToLeader::Goodbye => from_agent::Message::Goodbye(wire::Goodbye {}),
+        ToLeader::Report(report) => Up::Report(report_to_wire(report)),
+        ToLeader::Ready { key, outputs } => Up::Ready(wire::Ready { key: Some(key_to_wire(&key)), outputs }),
+        ToLeader::Goodbye => Up::Goodbye(wire::Goodbye {}),
     })
 }
 
 pub(super) fn drill_marks(question: u64, marks: Vec<Mark>) -> FromAgent {
     let marks = marks.into_iter().map(|Mark { run, step }| wire::StepMark { run, step }).collect();
-    wrap(from_agent::Message::DrillMarks(wire::DrillMarksFound { question, marks }))
+    wrap(Up::DrillMarks(wire::DrillMarksFound { question, marks }))
 }
 
 pub(super) fn output(question: u64, piece: Piece) -> FromAgent {
     let Piece { is_kept, lines, next, footprint } = piece;
     let footprint = footprint.map(footprint_to_wire);
-    wrap(from_agent::Message::Output(wire::OutputRead { question, is_kept, lines, next, footprint }))
+    wrap(Up::Output(wire::OutputRead { question, is_kept, lines, next, footprint }))
 }
 
 pub(super) fn query_answer(question: u64, report: Report) -> FromAgent {
     let message = query::failure_message(&report);
     let wire::Report { outcome, exit_code, outputs, .. } = report_to_wire(report);
-    wrap(from_agent::Message::QueryAnswer(wire::QueryAnswer {
-        question,
-        outcome,
-        exit_code,
-        message,
-        outputs,
-    }))
+    wrap(Up::QueryAnswer(wire::QueryAnswer { question, outcome, exit_code, message, outputs }))
 }
 
-fn wrap(message: from_agent::Message) -> FromAgent {
-    let message = Some(message);
-    FromAgent { message }
+fn wrap(message: Up) -> FromAgent {
+    FromAgent { message: Some(message) }
 }
 
 /// Converts a message of the leader, or returns why it is invalid.
 pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
     let message = message.message.ok_or("it is of a kind that is not known")?;
     Ok(FromLeader::Event(match message {
-        to_agent::Message::Renewed(wire::Renewed { sequence, renew_ms, may_end, servers }) => {
-            return Ok(FromLeader::Renewed { sequence, renew_ms, may_end, servers });
-        }
-        to_agent::Message::Assignment(assignment) if assignment.begun => {
+        Down::Renewed(renewed) => return Ok(FromLeader::Renewed(renewed)),
+        Down::Assignment(assignment) if assignment.begun => {
             Event::AssignedAsBegun(assignment_from_wire(assignment)?)
         }
-        to_agent::Message::Assignment(assignment) => Event::Assigned(assignment_from_wire(assignment)?),
-        to_agent::Message::BeginAnswer(answer) => Event::BeginAnswered {
-            key: key_from_wire(answer.key)?,
-            begun: answer.begun,
-            reason: answer.reason,
-        },
-        to_agent::Message::ReportAcknowledged(acknowledged) => {
-            Event::Acknowledged(key_from_wire(acknowledged.key)?)
+        Down::Assignment(assignment) => Event::Assigned(assignment_from_wire(assignment)?),
+        Down::BeginAnswer(wire::BeginAnswer { key, begun, reason }) => {
+            Event::BeginAnswered { key: key_from_wire(key)?, begun, reason }
         }
-        to_agent::Message::Stop(stop) => Event::Stop { key: key_from_wire(stop.key)?, reason: stop.reason },
+        Down::ReportAcknowledged(acknowledged) => Event::Acknowledged(key_from_wire(acknowledged.key)?),
+        Down::Stop(stop) => Event::Stop { key: key_from_wire(stop.key)?, reason: stop.reason },
         // The cluster may refuse this agent only after the Welcome.
-        to_agent::Message::Refused(refused) => return Ok(FromLeader::Refused(refused.reason)),
-        to_agent::Message::Goodbye(_) => return Ok(FromLeader::Goodbye),
-        to_agent::Message::FindDrillMarks(wire::FindDrillMarks { question, runs, remove }) => {
-            return Ok(FromLeader::FindDrillMarks { question, runs, remove });
-        }
-        to_agent::Message::ReadOutput(wire::ReadOutput { question, token, offset, most }) => {
-            return Ok(FromLeader::ReadOutput { question, token, offset, most: most as usize });
-        }
-        to_agent::Message::Query(wire::Query { question, action, environment, timeout_ms }) => {
+        Down::Refused(refused) => return Ok(FromLeader::Refused(refused.reason)),
+        Down::Goodbye(_) => return Ok(FromLeader::Goodbye),
+        Down::FindDrillMarks(question) => return Ok(FromLeader::FindDrillMarks(question)),
+        Down::ReadOutput(question) => return Ok(FromLeader::ReadOutput(question)),
+        Down::Query(wire::Query { question, action, environment, timeout_ms }) => {
             let call = match action.and_then(|action| action.action) {
-                Some(wire::action::Action::Command(wire::Command { argv, secrets })) => {
-                    Call::Process { argv, secrets }
-                }
-                Some(wire::action::Action::Native(native)) => native_from_wire(native),
+                Some(WireAction::Command(wire::Command { argv, secrets })) => Call::Process { argv, secrets },
+                Some(WireAction::Native(native)) => native_from_wire(native),
                 _ => return Err("a query has an action that is not known".into()),
             };
             let query = query::assignment(Action::Call(call), environment, timeout_ms);
-            return Ok(FromLeader::Query { question, query });
+            return Ok(FromLeader::Query(question, query));
         }
-        to_agent::Message::Welcome(_) => return Err("a second welcome".into()),
+        Down::Welcome(_) => return Err("a second welcome".into()),
     }))
 }
 
@@ -173,15 +136,11 @@ fn assignment_from_wire(assignment: wire::Assignment) -> Result<Assignment, Stri
     let action = action.and_then(|action| action.action);
     let action = action.ok_or_else(|| format!("{key} has an action that is not known"))?;
     let action = match action {
-        wire::action::Action::Command(wire::Command { argv, secrets }) if secrets.is_empty() => {
-            Action::Command(argv)
-        }
-        wire::action::Action::Command(wire::Command { argv, secrets }) => {
-            Action::Call(Call::Process { argv, secrets })
-        }
-        wire::action::Action::Native(native) => Action::Call(native_from_wire(native)),
-        wire::action::Action::Noop(wire::Noop {}) => Action::Noop,
-        wire::action::Action::Wait(wait) => wait_from_wire(wait),
+        WireAction::Command(wire::Command { argv, secrets }) if secrets.is_empty() => Action::Command(argv),
+        WireAction::Command(wire::Command { argv, secrets }) => Action::Call(Call::Process { argv, secrets }),
+        WireAction::Native(native) => Action::Call(native_from_wire(native)),
+        WireAction::Noop(wire::Noop {}) => Action::Noop,
+        WireAction::Wait(wait) => wait_from_wire(wait),
     };
     let action = match (action, lasts_ms) {
         (action, None) => action,
@@ -189,14 +148,8 @@ fn assignment_from_wire(assignment: wire::Assignment) -> Result<Assignment, Stri
         (Action::Call(call), Some(lasts_ms)) => Action::Lasting { call, lasts_ms },
         (_, Some(_)) => return Err(format!("{key} has `lasts` and no process")),
     };
-    Ok(Assignment {
-        key,
-        probe: assignment.probe,
-        idempotent: assignment.idempotent,
-        action,
-        environment: assignment.environment,
-        timeout_ms: assignment.timeout_ms,
-    })
+    let wire::Assignment { probe, idempotent, environment, timeout_ms, .. } = assignment;
+    Ok(Assignment { key, probe, idempotent, action, environment, timeout_ms })
 }
 
 fn native_from_wire(native: wire::Native) -> Call {

@@ -1,20 +1,22 @@
 //! The stream to the leader. The agent keeps one open as long as it lives, and passes what arrives to the ledger. Wire
-//! types stop at `convert.rs`.
+//! types stop in this module.
 
 mod connect;
 mod convert;
 mod pace;
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use baton_api::ToAgent;
+use baton_api::{FindDrillMarks, FromAgent, ReadOutput, Renewed, ToAgent};
 use baton_identity::folder::{Folder, SERVERS};
 use baton_transport::connect::Connect;
-use tokio::sync::{Notify, mpsc, watch};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
+use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
 use crate::actions::add_fault_limits;
@@ -24,7 +26,7 @@ use crate::journal::Owner;
 use crate::lease::Renewals;
 use crate::ledger::Event;
 use crate::platform::Platform;
-use connect::{Contact, LeaderSearch, Link, SearchResult};
+use connect::{Contact, LeaderSearch, Link};
 use convert::FromLeader;
 #[cfg(feature = "fuzzing")]
 pub(crate) use convert::{FromLeader as Message, from_wire};
@@ -94,8 +96,8 @@ const PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(2);
 /// is being stopped.
 pub(crate) async fn run(
     identity: AgentIdentity,
-    events: mpsc::UnboundedSender<Event>,
-    mut outbound: mpsc::UnboundedReceiver<ToLeader>,
+    events: UnboundedSender<Event>,
+    mut outbound: UnboundedReceiver<ToLeader>,
 ) {
     let contact = Contact::new(identity.config.region.clone());
     let mut leader_search =
@@ -116,47 +118,48 @@ pub(crate) async fn run(
                 }
             }
         };
-        match found.refuse_foreign_cluster(owner.as_ref()) {
-            SearchResult::Welcomed(link) => {
-                starts = false;
-                store_servers(&identity.config, &link.servers);
-                if !link.cluster.is_empty() {
-                    let (cluster, agent) = (link.cluster.clone(), identity.config.name.clone());
-                    owner = Some(Owner { cluster, agent });
-                }
-                let now_ns = identity.platform.boottime_ns();
-                let session = Session {
-                    identity: &identity,
-                    events: &events,
-                    renewals: Renewals::new(link.lease_ms, now_ns),
-                    pace: RenewalSchedule::new(link.renew_ms, now_ns),
-                    written_ns: 0,
-                    owner: owner.clone(),
-                    link,
-                };
-                let (ended, silent, servers) = tokio::select! {
-                    ended = session.exchange_messages(&mut outbound) => ended,
-                    never = leader_search.keep_connections_open() => match never {},
-                };
-                leader_search.learn(servers);
-                match ended {
-                    SessionEnd::Lost(why) => tracing::info!(why, "the session ended; looking for the leader"),
-                    SessionEnd::Refused(reason) => {
-                        tracing::error!(reason, "the leader refuses this agent");
-                        sleep(PAUSE_AFTER_REFUSAL).await;
-                    }
-                    SessionEnd::Goodbye => return,
-                }
-                contact.note(silent);
-                // The receiver is gone once the agent is ending.
-                let _ = events.send(Event::Disconnected);
+        let link = match found.and_then(|link| link.require_own_cluster(owner.as_ref())) {
+            Ok(link) => link,
+            Err(reason) => {
+                pause_after_refusal(reason).await;
+                continue;
             }
-            SearchResult::Refused(reason) => {
-                tracing::error!(reason, "the leader refuses this agent");
-                sleep(PAUSE_AFTER_REFUSAL).await;
-            }
+        };
+        starts = false;
+        store_servers(&identity.config, &link.welcome.servers);
+        if !link.welcome.cluster.is_empty() {
+            owner =
+                Some(Owner { cluster: link.welcome.cluster.clone(), agent: identity.config.name.clone() });
         }
+        let now_ns = identity.platform.boottime_ns();
+        let session = Session {
+            identity: &identity,
+            events: &events,
+            renewals: Renewals::new(link.welcome.lease_ms, now_ns),
+            pace: RenewalSchedule::new(link.welcome.renew_ms, now_ns),
+            written_ns: 0,
+            owner: owner.clone(),
+            link,
+        };
+        let (ended, silent, servers) = tokio::select! {
+            ended = session.exchange_messages(&mut outbound) => ended,
+            never = leader_search.keep_connections_open() => match never {},
+        };
+        leader_search.learn(servers);
+        match ended {
+            SessionEnd::Lost(why) => tracing::info!(why, "the session ended; looking for the leader"),
+            SessionEnd::Refused(reason) => pause_after_refusal(reason).await,
+            SessionEnd::Goodbye => return,
+        }
+        contact.note(silent);
+        // The receiver is gone once the agent is ending.
+        let _ = events.send(Event::Disconnected);
     }
+}
+
+async fn pause_after_refusal(reason: String) {
+    tracing::error!(reason, "the leader refuses this agent");
+    sleep(PAUSE_AFTER_REFUSAL).await;
 }
 
 /// Stores the coordinators' addresses beside the agent's certificate: those in its command line may be gone at its next start.
@@ -183,14 +186,14 @@ enum SessionEnd {
 
 struct Session<'a> {
     identity: &'a AgentIdentity,
-    events: &'a mpsc::UnboundedSender<Event>,
+    events: &'a UnboundedSender<Event>,
     renewals: Renewals,
     pace: RenewalSchedule,
     /// The deadline that was last written to disk.
     written_ns: u64,
     /// The owner of the journal from this session on.
     owner: Option<Owner>,
-    link: Box<Link>,
+    link: Link,
 }
 
 impl Session<'_> {
@@ -198,44 +201,59 @@ impl Session<'_> {
     /// coordinators are.
     async fn exchange_messages(
         mut self,
-        outbound: &mut mpsc::UnboundedReceiver<ToLeader>,
+        outbound: &mut UnboundedReceiver<ToLeader>,
     ) -> (SessionEnd, Duration, Vec<String>) {
-        let ended = self.exchange(outbound).await;
+        let Err(ended) = self.exchange(outbound).await;
         let silent_ns = self.renewals.silent_ns(self.identity.platform.boottime_ns());
-        (ended, Duration::from_nanos(silent_ns), self.link.servers)
+        (ended, Duration::from_nanos(silent_ns), self.link.welcome.servers)
     }
 
-    async fn exchange(&mut self, outbound: &mut mpsc::UnboundedReceiver<ToLeader>) -> SessionEnd {
+    async fn exchange(
+        &mut self,
+        outbound: &mut UnboundedReceiver<ToLeader>,
+    ) -> Result<Infallible, SessionEnd> {
         // Drop messages for the previous leader. The ledger decides anew what to send to this one.
         while outbound.try_recv().is_ok() {}
-        tracing::info!(leader = self.link.leader, term = self.link.term, "connected");
-        if let Some(owner) = self.owner.take()
-            && self.events.send(Event::Belongs(owner)).is_err()
-        {
-            return SessionEnd::Lost("the agent is ending".into());
+        tracing::info!(leader = self.link.welcome.leader, term = self.link.welcome.term, "connected");
+        if let Some(owner) = self.owner.take() {
+            self.notify(Event::Belongs(owner))?;
         }
         // The ledger must answer this before it sends anything else to the leader.
-        if self.link.recount && self.events.send(Event::AskedToRecount).is_err() {
-            return SessionEnd::Lost("the agent is ending".into());
+        if self.link.welcome.recount {
+            self.notify(Event::AskedToRecount)?;
         }
-        if self.events.send(Event::Connected).is_err() {
-            return SessionEnd::Lost("the agent is ending".into());
-        }
+        self.notify(Event::Connected)?;
         loop {
             let due = self.until_next_check();
-            let gone = tokio::select! {
+            tokio::select! {
                 message = self.link.inbound.message() => match message {
-                    Ok(Some(message)) => self.handle_message(message),
-                    Ok(None) => Some(SessionEnd::Lost("the leader closed it".into())),
-                    Err(status) => Some(SessionEnd::Lost(status.message().to_owned())),
+                    Ok(Some(message)) => self.handle_message(message)?,
+                    Ok(None) => return Err(SessionEnd::Lost("the leader closed it".into())),
+                    Err(status) => return Err(SessionEnd::Lost(status.message().to_owned())),
                 },
-                Some(up) = outbound.recv() => self.link.send(convert::to_wire(up)).map(SessionEnd::Lost),
-                () = sleep(due) => self.check_clock().map(SessionEnd::Lost),
-            };
-            if let Some(why) = gone {
-                return why;
+                Some(up) = outbound.recv() => self.send(convert::to_wire(up))?,
+                () = sleep(due) => self.check_clock()?,
             }
         }
+    }
+
+    /// Passes an event to the ledger.
+    fn notify(&self, event: Event) -> Result<(), SessionEnd> {
+        self.events.send(event).map_err(|_| SessionEnd::Lost("the agent is ending".into()))
+    }
+
+    fn send(&self, message: FromAgent) -> Result<(), SessionEnd> {
+        self.link.outbound.send(message).map_err(|_| SessionEnd::Lost("the stream is closed".into()))
+    }
+
+    /// Returns a callback that answers the leader's question. If the session has ended by then, the answer is dropped.
+    fn answer<T: 'static>(
+        &self,
+        question: u64,
+        encode: fn(u64, T) -> FromAgent,
+    ) -> Box<dyn FnOnce(T) + Send> {
+        let outbound = self.link.outbound.clone();
+        Box::new(move |found| _ = outbound.send(encode(question, found)))
     }
 
     /// Time until the next renewal is due, or until the leader counts as gone.
@@ -246,36 +264,37 @@ impl Session<'_> {
         Duration::from_nanos(silence_timeout_ns.min(self.pace.next_ns().saturating_sub(now_ns)))
     }
 
-    fn check_clock(&mut self) -> Option<String> {
+    fn check_clock(&mut self) -> Result<(), SessionEnd> {
         let now_ns = self.identity.platform.boottime_ns();
         if self.renewals.silent_ns(now_ns) >= self.pace.silence_timeout_ns() {
-            return Some("the leader has gone silent".into());
+            return Err(SessionEnd::Lost("the leader has gone silent".into()));
         }
         if now_ns < self.pace.next_ns() {
-            return None;
+            return Ok(());
         }
         self.pace.record_sent(now_ns);
         let (sequence, answered) = self.renewals.send(now_ns);
-        self.link.send(convert::renew(sequence, answered, self.identity.drain.has_begun()))
+        self.send(convert::renew(sequence, answered, self.identity.drain.has_begun()))
     }
 
-    fn handle_message(&mut self, message: ToAgent) -> Option<SessionEnd> {
-        let now_ns = self.identity.platform.boottime_ns();
+    fn handle_message(&mut self, message: ToAgent) -> Result<(), SessionEnd> {
+        let platform = &self.identity.platform;
+        let now_ns = platform.boottime_ns();
         self.renewals.record_message(now_ns);
-        let event = match convert::from_wire(message) {
+        match convert::from_wire(message) {
             Ok(FromLeader::Event(mut event)) => {
                 if let Event::Assigned(assignment) | Event::AssignedAsBegun(assignment) = &mut event {
-                    add_fault_limits(assignment, &self.identity.config, &self.link.servers);
-                    self.pace.renew_now(self.link.lease_ms, now_ns);
+                    add_fault_limits(assignment, &self.identity.config, &self.link.welcome.servers);
+                    self.pace.renew_now(self.link.welcome.lease_ms, now_ns);
                 }
-                event
+                self.notify(event)?;
             }
-            Ok(FromLeader::Renewed { sequence, renew_ms, may_end, servers }) => {
+            Ok(FromLeader::Renewed(Renewed { sequence, renew_ms, may_end, servers })) => {
                 if !servers.is_empty() {
                     store_servers(&self.identity.config, &servers);
-                    self.link.servers = servers;
+                    self.link.welcome.servers = servers;
                 }
-                let until_ns = self.renewals.record_answer(sequence)?;
+                let Some(until_ns) = self.renewals.record_answer(sequence) else { return Ok(()) };
                 let drain = &self.identity.drain;
                 // Leaders of earlier releases do not say whether more steps will follow.
                 if drain.has_begun() && may_end.unwrap_or_else(|| self.identity.held.borrow().is_empty()) {
@@ -283,42 +302,28 @@ impl Session<'_> {
                 }
                 self.pace.record_answer(renew_ms, now_ns, fastrand::f64());
                 self.write_deadline(until_ns);
-                Event::Renewed { until_ns }
+                self.notify(Event::Renewed { until_ns })?;
             }
-            Ok(FromLeader::Refused(reason)) => return Some(SessionEnd::Refused(reason)),
-            Ok(FromLeader::Goodbye) => return Some(SessionEnd::Goodbye),
-            Ok(FromLeader::FindDrillMarks { question, runs, remove }) => {
-                let outbound = self.link.outbound.clone();
-                // If the session has ended by then, the answer is dropped.
-                let answer = move |marks| _ = outbound.send(convert::drill_marks(question, marks));
-                self.identity.platform.find_drill_marks(runs, remove, Box::new(answer));
-                return None;
+            Ok(FromLeader::Refused(reason)) => return Err(SessionEnd::Refused(reason)),
+            Ok(FromLeader::Goodbye) => return Err(SessionEnd::Goodbye),
+            Ok(FromLeader::FindDrillMarks(FindDrillMarks { question, runs, remove })) => {
+                platform.find_drill_marks(runs, remove, self.answer(question, convert::drill_marks));
             }
-            Ok(FromLeader::ReadOutput { question, token, offset, most }) => {
-                let outbound = self.link.outbound.clone();
-                let answer = move |piece| _ = outbound.send(convert::output(question, piece));
-                self.identity.platform.read_output(token, offset, most, Box::new(answer));
-                return None;
+            Ok(FromLeader::ReadOutput(ReadOutput { question, token, offset, most })) => {
+                platform.read_output(token, offset, most as usize, self.answer(question, convert::output));
             }
-            Ok(FromLeader::Query { question, query }) => {
-                let outbound = self.link.outbound.clone();
-                let answer = move |report| _ = outbound.send(convert::query_answer(question, report));
-                self.identity.platform.query(query, Box::new(answer));
-                return None;
+            Ok(FromLeader::Query(question, query)) => {
+                platform.query(query, self.answer(question, convert::query_answer));
             }
-            Err(what) => {
-                tracing::warn!(what, "a message of the leader is ignored");
-                return None;
-            }
-        };
-        let ending = self.events.send(event).is_err();
-        ending.then(|| SessionEnd::Lost("the agent is ending".into()))
+            Err(what) => tracing::warn!(what, "a message of the leader is ignored"),
+        }
+        Ok(())
     }
 
     /// Stores the deadline, which supervisors read right before they execute. An older stored deadline is earlier, and
     /// therefore safe.
     fn write_deadline(&mut self, until_ns: u64) {
-        let pause_ns = self.link.lease_ms.saturating_mul(1_000_000) / MAX_WRITES_PER_LEASE;
+        let pause_ns = self.link.welcome.lease_ms.saturating_mul(1_000_000) / MAX_WRITES_PER_LEASE;
         if until_ns < self.written_ns.saturating_add(pause_ns) {
             return;
         }

@@ -60,7 +60,6 @@ impl RenewalSchedule {
         self.next_ns = self.next_ns.min(latest_ns);
         if !self.is_staggered {
             self.is_staggered = true;
-            #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, clippy::cast_precision_loss)]
             let wait_ns = (self.interval_ns as f64 * share) as u64;
             self.next_ns = now_ns.saturating_add(wait_ns);
         }

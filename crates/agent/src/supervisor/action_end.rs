@@ -1,5 +1,7 @@
 //! How an attempt ended, and what that means for its step. Pure.
 
+use baton_plan::duration;
+
 use crate::attempt::{Assignment, Outcome};
 
 /// How the action ended.
@@ -51,8 +53,7 @@ fn step_outcome(ended: &ActionEnd, of: &Assignment) -> (Outcome, Option<i32>, St
             (Outcome::Unknown, None, reason)
         }
         ActionEnd::TimedOut { note } => {
-            let after = format_duration(of.timeout_ms);
-            (cut_short, None, format!("timed out after {after}{note}"))
+            (cut_short, None, format!("timed out after {}{note}", duration::format(of.timeout_ms)))
         }
         ActionEnd::Stopped { reason } => (cut_short, None, format!("stopped: {reason}")),
         ActionEnd::Released { reason } => (Outcome::Succeeded, None, reason.clone()),
@@ -63,15 +64,6 @@ fn step_outcome(ended: &ActionEnd, of: &Assignment) -> (Outcome, Option<i32>, St
         ActionEnd::NotExecuted { code, reason } => (Outcome::Failed, Some(*code), reason.clone()),
         ActionEnd::NotStarted { reason } => (Outcome::NotStarted, None, reason.clone()),
     }
-}
-
-/// Formats milliseconds as in `1h2m3s`, without parts that are zero.
-fn format_duration(ms: u64) -> String {
-    let (hours, minutes, seconds) = (ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60);
-    let parts = [(hours, "h"), (minutes, "m"), (seconds, "s"), (ms % 1000, "ms")];
-    let parts = parts.iter().filter(|(count, _)| *count > 0);
-    let text: String = parts.map(|(count, unit)| format!("{count}{unit}")).collect();
-    if text.is_empty() { "0s".into() } else { text }
 }
 
 fn signal_name(signal: i32) -> &'static str {
@@ -112,28 +104,21 @@ mod tests {
     #[test]
     fn the_outcome_depends_on_the_end_and_the_class_of_the_step() {
         let text = String::new;
-        let stopped = ActionEnd::Stopped { reason: text() };
-        let timed_out = ActionEnd::TimedOut { note: text() };
-        let abandoned = ActionEnd::NotStarted { reason: text() };
-        let refused = ActionEnd::Answered { code: Some(1), reason: text() };
-        let nothing = ActionEnd::Answered { code: Some(75), reason: text() };
-        let unsaid = ActionEnd::Answered { code: None, reason: text() };
-        let reason = text();
-        let not_executed = ActionEnd::NotExecuted { code: 127, reason };
+        let answered = |code| ActionEnd::Answered { code, reason: text() };
         //            end                    once        idempotent  probe
         let table = [
             (ActionEnd::Exited(0), Succeeded, Succeeded, Succeeded),
             (ActionEnd::Exited(1), Failed, Failed, Failed),
             (ActionEnd::Exited(2), Failed, Failed, Unknown),
-            (refused, Failed, Failed, Failed),
-            (nothing, Failed, Failed, Unknown),
-            (unsaid, Unknown, Failed, Unknown),
+            (answered(Some(1)), Failed, Failed, Failed),
+            (answered(Some(75)), Failed, Failed, Unknown),
+            (answered(None), Unknown, Failed, Unknown),
             (ActionEnd::Signalled(9), Unknown, Unknown, Unknown),
-            (timed_out, Unknown, Failed, Unknown),
-            (stopped, Unknown, Failed, Unknown),
+            (ActionEnd::TimedOut { note: text() }, Unknown, Failed, Unknown),
+            (ActionEnd::Stopped { reason: text() }, Unknown, Failed, Unknown),
             (ActionEnd::LeaseLapsed, Unknown, Unknown, Unknown),
-            (not_executed, Failed, Failed, Unknown),
-            (abandoned, NotStarted, NotStarted, Unknown),
+            (ActionEnd::NotExecuted { code: 127, reason: text() }, Failed, Failed, Unknown),
+            (ActionEnd::NotStarted { reason: text() }, NotStarted, NotStarted, Unknown),
         ];
         for (ended, once, idempotent, probe) in table {
             let outcome = |of: &Assignment| conclude(&ended, of).0;
@@ -154,9 +139,10 @@ mod tests {
 
     #[test]
     fn durations_read_as_in_a_plan() {
-        let cases = [(0, "0s"), (250, "250ms"), (20_000, "20s"), (5_400_000, "1h30m")];
-        for (ms, text) in cases {
-            assert_eq!(format_duration(ms), text);
+        for (timeout_ms, text) in [(0, "0s"), (250, "250ms"), (20_000, "20s"), (5_400_000, "1h30m")] {
+            let of = Assignment { timeout_ms, ..assignment(false, false) };
+            let (_, _, reason) = conclude(&ActionEnd::TimedOut { note: String::new() }, &of);
+            assert_eq!(reason, format!("timed out after {text}"));
         }
     }
 }

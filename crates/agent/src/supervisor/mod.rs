@@ -3,14 +3,12 @@
 //!
 //! The supervisor holds the lock of the attempt's directory, which proves that it may still act.
 //!
-//! `perform` decides which processes an action needs, `spawn` starts one, `watch` follows it, and `action_end` and
-//! `report` say what its end means.
+//! `watch` runs the processes that an action needs and follows them, `spawn` starts one, and `action_end` says what its end
+//! means.
 
 mod action_end;
 mod outputs;
-mod perform;
 mod pipes;
-mod report;
 mod signals;
 mod spawn;
 mod tail;
@@ -56,14 +54,14 @@ fn run(attempt: &AttemptDir) -> io::Result<()> {
         return Err(io::Error::other("the attempt is over"));
     }
     let mut watch = Watch::new(attempt.clone())?;
-    let end = perform::perform(&mut watch);
-    let report = report::build(&mut watch, &end);
-    if watch.assignment().is_query() {
+    let end = watch.perform();
+    let report = watch.build_report(&end);
+    if watch.assignment.is_query() {
         // Only the agent that waits for this process reads the record, so it needs no sync.
         return attempt.write_exit(&report);
     }
     // Without `executing` the action never started. The agent sees that without an exit record.
-    write_exit(attempt, &report, if watch.is_marked_executing() { MAX_RETRIES } else { 0 })?;
+    write_exit(attempt, &report, if watch.is_marked_executing { MAX_RETRIES } else { 0 })?;
     watch.release_daemons();
     // The agent need not wait for the sync below, because it syncs the end in its journal. The sync is for the case that
     // no agent is alive. After a failed sync, a later sync of the same file proves nothing, so a new file is written.

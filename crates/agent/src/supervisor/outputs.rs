@@ -126,10 +126,8 @@ impl Outputs {
             if kept.len() == MAX_KEYS {
                 self.problems.push(format!("output {key} is left out: there are {MAX_KEYS} others"));
             } else if total + length > MAX_TOTAL_LEN {
-                let why = format!(
-                    "it has {} bytes, and all outputs of a step {MAX_TOTAL_LEN} at most",
-                    value.len()
-                );
+                let bytes = value.len();
+                let why = format!("it has {bytes} bytes, and all outputs of a step {MAX_TOTAL_LEN} at most");
                 self.problems.push(format!("output {key} is left out: {why}"));
             } else {
                 total += length;

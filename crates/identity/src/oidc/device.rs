@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::http::{self, Answer};
 use super::{Discovery, Provider};
@@ -138,20 +139,14 @@ fn parse_poll(asked: Result<Answer, Error>) -> PollResult {
     if let Some(Token { id_token }) = answer.json() {
         return PollResult::LoggedIn(id_token);
     }
-    let refusal = answer.json::<Refusal>();
-    match refusal.as_ref().map(|refusal| refusal.error.as_str()) {
-        Some("authorization_pending") => PollResult::Wait,
-        Some("slow_down") => PollResult::SlowDown,
-        _ if answer.is_temporary() => {
-            PollResult::TemporaryError(answer.describe_unexpected("the identity provider"))
-        }
-        _ => match refusal {
-            Some(refusal) => PollResult::Refused(refusal.to_string()),
-            None if answer.json::<serde_json::Value>().is_some() => {
-                PollResult::Refused("it sent no ID token".to_owned())
-            }
-            None => PollResult::TemporaryError(answer.describe_unexpected("the identity provider")),
-        },
+    let unexpected = || PollResult::TemporaryError(answer.describe_unexpected("the identity provider"));
+    match answer.json::<Refusal>() {
+        Some(refusal) if refusal.error == "authorization_pending" => PollResult::Wait,
+        Some(refusal) if refusal.error == "slow_down" => PollResult::SlowDown,
+        _ if answer.is_temporary() => unexpected(),
+        Some(refusal) => PollResult::Refused(refusal.to_string()),
+        None if answer.json::<Value>().is_some() => PollResult::Refused("it sent no ID token".to_owned()),
+        None => unexpected(),
     }
 }
 
@@ -175,16 +170,14 @@ mod tests {
 
     #[test]
     fn a_login_goes_on_until_the_provider_says_something_about_it() {
-        assert_eq!(
-            after(200, r#"{"id_token": "t", "token_type": "Bearer"}"#),
-            PollResult::LoggedIn("t".into())
-        );
-        assert_eq!(after(400, r#"{"error": "authorization_pending"}"#), PollResult::Wait);
-        assert_eq!(
-            after(428, r#"{"error": "authorization_pending", "error_description": "x"}"#),
-            PollResult::Wait
-        );
-        assert_eq!(after(403, r#"{"error": "slow_down"}"#), PollResult::SlowDown);
+        for (status, text, result) in [
+            (200, r#"{"id_token": "t", "token_type": "Bearer"}"#, PollResult::LoggedIn("t".into())),
+            (400, r#"{"error": "authorization_pending"}"#, PollResult::Wait),
+            (428, r#"{"error": "authorization_pending", "error_description": "x"}"#, PollResult::Wait),
+            (403, r#"{"error": "slow_down"}"#, PollResult::SlowDown),
+        ] {
+            assert_eq!(after(status, text), result);
+        }
         let passing = [
             (502, "<html>Bad Gateway</html>"),
             (200, "<html>Sign in to the Wi-Fi</html>"),

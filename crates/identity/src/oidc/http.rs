@@ -1,5 +1,6 @@
 //! Requests to the provider. HTTPS is required except on loopback, where tests run their provider.
 
+use std::error::Error as StdError;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,11 +13,11 @@ use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use serde::de::DeserializeOwned;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::Error;
+use crate::wire::Wire;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The largest answer, bytes.
@@ -76,58 +77,48 @@ fn url_encode(value: &str) -> String {
 async fn fetch(method: Method, address: &str, body: String) -> Result<Answer, Error> {
     let failed = |why: String| Error(format!("{address} cannot be reached: {why}"));
     let asked = tokio::time::timeout(REQUEST_TIMEOUT, exchange(method, address, body)).await;
-    asked.map_err(|_| failed("it does not answer".into()))?.map_err(failed)
+    asked.map_err(|_| failed("it does not answer".into()))?.map_err(|error| failed(error.to_string()))
 }
 
-async fn exchange(method: Method, address: &str, body: String) -> Result<Answer, String> {
-    let text = |error: &dyn std::fmt::Display| error.to_string();
-    let uri: Uri = address.parse().map_err(|_| "this is no address".to_owned())?;
+async fn exchange(
+    method: Method,
+    address: &str,
+    body: String,
+) -> Result<Answer, Box<dyn StdError + Send + Sync>> {
+    let uri: Uri = address.parse().map_err(|_| "this is no address")?;
     let host = uri.host().ok_or("it names no host")?.trim_matches(['[', ']']).to_owned();
     let secure = uri.scheme_str() == Some("https");
     if !secure && !["127.0.0.1", "::1", "localhost"].contains(&host.as_str()) {
         return Err("a provider must have an address that begins with https://".into());
     }
     let port = uri.port_u16().unwrap_or(if secure { 443 } else { 80 });
-    let stream = TcpStream::connect((host.as_str(), port)).await.map_err(|error| text(&error))?;
+    let stream = TcpStream::connect((host.as_str(), port)).await?;
     let request = Request::builder()
         .method(method)
         .uri(uri.path_and_query().map_or("/", |path| path.as_str()))
         .header(HOST, uri.authority().map_or(host.as_str(), |authority| authority.as_str()))
         .header(ACCEPT, "application/json")
         .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
-        .body(Full::new(Bytes::from(body)))
-        .map_err(|error| text(&error))?;
-    if !secure {
-        return send_request(stream, request).await;
-    }
-    let name = ServerName::try_from(host).map_err(|error| text(&error))?;
-    let stream =
-        TlsConnector::from(tls_config()?).connect(name, stream).await.map_err(|error| text(&error))?;
-    send_request(stream, request).await
+        .body(Full::new(Bytes::from(body)))?;
+    let stream: Wire = if secure {
+        let name = ServerName::try_from(host)?;
+        Box::new(TlsConnector::from(tls_config()?).connect(name, stream).await?)
+    } else {
+        Box::new(stream)
+    };
+    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+    tokio::spawn(connection);
+    let response = sender.send_request(request).await?;
+    let status = response.status().as_u16();
+    let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES).collect().await?;
+    Ok(Answer { status, body: body.to_bytes() })
 }
 
 /// Trusts the same authorities as this machine.
-fn tls_config() -> Result<Arc<ClientConfig>, String> {
+fn tls_config() -> Result<Arc<ClientConfig>, rustls::Error> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-    let builder = builder.map_err(|error| error.to_string())?;
+    let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     Ok(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()))
-}
-
-async fn send_request<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
-    stream: S,
-    request: Request<Full<Bytes>>,
-) -> Result<Answer, String> {
-    let (mut sender, connection) =
-        http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
-    tokio::spawn(connection);
-    let response = sender.send_request(request).await.map_err(|error| error.to_string())?;
-    let status = response.status().as_u16();
-    let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES)
-        .collect()
-        .await
-        .map_err(|error| error.to_string())?;
-    Ok(Answer { status, body: body.to_bytes() })
 }

@@ -40,11 +40,8 @@ pub(super) fn cut(params: &Params, table: &str, coordinators: &str) -> Result<Ow
         "reject" => {
             // The resets themselves must pass.
             let reset = [Condition::Protocol(TCP), Condition::Bits { offset: 13, mask: 0x04, value: 0x04 }];
-            rules.extend(REMOTE_ENDS.map(|(chain, _)| Rule {
-                chain,
-                conditions: reset.into(),
-                verdict: Verdict::Accept,
-            }));
+            let accept = |chain| Rule { chain, conditions: reset.into(), verdict: Verdict::Accept };
+            rules.extend([Chain::Input, Chain::Output].map(accept));
             let mut resets = traffic.rules(Verdict::Reset);
             resets.retain(|rule| !rule.conditions.contains(&Condition::Protocol(UDP)));
             resets.iter_mut().for_each(|rule| rule.conditions.insert(0, Condition::Protocol(TCP)));
@@ -156,25 +153,22 @@ impl Traffic {
 
     /// Rules that give the traffic this verdict.
     fn rules(&self, verdict: Verdict) -> Vec<Rule> {
-        let ports: Vec<Vec<Condition>> = match self.port {
-            None => vec![Vec::new()],
-            Some(port) => [TCP, UDP]
-                .into_iter()
-                .flat_map(|protocol| {
-                    [End::Source, End::Destination]
-                        .map(|end| vec![Condition::Protocol(protocol), Condition::Port(end, port)])
-                })
-                .collect(),
-        };
+        let ports = self.port.map_or(vec![Vec::new()], |port| {
+            let at = |protocol, end| vec![Condition::Protocol(protocol), Condition::Port(end, port)];
+            vec![
+                at(TCP, End::Source),
+                at(TCP, End::Destination),
+                at(UDP, End::Source),
+                at(UDP, End::Destination),
+            ]
+        });
         let mut rules = Vec::new();
         for (chain, remote) in REMOTE_ENDS {
             for (address, prefix) in &self.networks {
                 let network = [Condition::Network(remote, *address, *prefix)];
-                rules.extend(ports.iter().map(|port| Rule {
-                    chain,
-                    conditions: [&network[..], port].concat(),
-                    verdict,
-                }));
+                for port in &ports {
+                    rules.push(Rule { chain, conditions: [&network[..], port].concat(), verdict });
+                }
             }
         }
         rules

@@ -102,11 +102,8 @@ fn encode_batch(table: &str, rules: &[Rule]) -> Vec<u8> {
     // With these priorities, the rules see the addresses that programs use, before and after address translation.
     for (chain, hook, priority) in [(Chain::Input, 1, 150_i32), (Chain::Output, 3, -150)] {
         let hook = nested(4, &[number(1, hook), number(2, priority.cast_unsigned())]);
-        batch.extend(message(
-            NEW_CHAIN,
-            CREATE,
-            &[text(1, table), text(3, chain.name()), hook, text(7, "filter")],
-        ));
+        let attributes = [text(1, table), text(3, chain.name()), hook, text(7, "filter")];
+        batch.extend(message(NEW_CHAIN, CREATE, &attributes));
     }
     for rule in rules {
         let mut expressions: Vec<_> =
@@ -138,19 +135,14 @@ impl Condition {
                 };
                 let mask = u128::MAX.checked_shl(128 - u32::from(prefix)).unwrap_or(0).to_be_bytes();
                 let offset = source_offset + if end == End::Source { 0 } else { octets.len() as u32 };
-                [
-                    meta_is(META_FAMILY, family),
-                    header_is(NETWORK_HEADER, offset, &mask[..octets.len()], &octets),
-                ]
-                .concat()
+                let is_in_network = header_is(NETWORK_HEADER, offset, &mask[..octets.len()], &octets);
+                [meta_is(META_FAMILY, family), is_in_network].concat()
             }
             Condition::Protocol(protocol) => meta_is(META_PROTOCOL, protocol),
-            Condition::Port(end, port) => header_is(
-                TRANSPORT_HEADER,
-                if end == End::Source { 0 } else { 2 },
-                &[0xff; 2],
-                &port.to_be_bytes(),
-            ),
+            Condition::Port(end, port) => {
+                let offset = if end == End::Source { 0 } else { 2 };
+                header_is(TRANSPORT_HEADER, offset, &[0xff; 2], &port.to_be_bytes())
+            }
             Condition::Bits { offset, mask, value } => header_is(TRANSPORT_HEADER, offset, &[mask], &[value]),
         }
     }
@@ -185,13 +177,8 @@ fn meta_is(key: u32, value: u8) -> Vec<Vec<u8>> {
 fn header_is(header: u32, offset: u32, mask: &[u8], value: &[u8]) -> Vec<Vec<u8>> {
     let length = mask.len() as u32;
     let load = [number(1, REGISTER), number(2, header), number(3, offset), number(4, length)];
-    let and = [
-        number(1, REGISTER),
-        number(2, REGISTER),
-        number(3, length),
-        data(4, mask),
-        data(5, &vec![0; mask.len()]),
-    ];
+    let zeros = vec![0; mask.len()];
+    let and = [number(1, REGISTER), number(2, REGISTER), number(3, length), data(4, mask), data(5, &zeros)];
     let masked: Vec<u8> = value.iter().zip(mask).map(|(value, mask)| value & mask).collect();
     vec![expression("payload", &load), expression("bitwise", &and), equals(&masked)]
 }
@@ -210,16 +197,8 @@ fn message(kind: u16, flags: u16, attributes: &[Vec<u8>]) -> Vec<u8> {
     let (family, subsystem) =
         if matches!(kind, BATCH_BEGIN | BATCH_END) { (0, SUBSYSTEM) } else { (FAMILY_INET, 0) };
     let (kind, flags, sequence_and_port) = (kind.to_ne_bytes(), (REQUEST | flags).to_ne_bytes(), [0; 8]);
-    [
-        &length.to_ne_bytes()[..],
-        &kind,
-        &flags,
-        &sequence_and_port,
-        &[family, 0],
-        &subsystem.to_be_bytes(),
-        &body,
-    ]
-    .concat()
+    let header = [&length.to_ne_bytes()[..], &kind, &flags, &sequence_and_port].concat();
+    [&header[..], &[family, 0], &subsystem.to_be_bytes(), &body].concat()
 }
 
 fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {

@@ -9,8 +9,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::UnixStream;
 use tokio::time::timeout;
 use tokio_postgres::config::SslMode;
 use tokio_postgres::tls::TlsConnect;
@@ -19,6 +18,7 @@ use tokio_postgres::{Client, Config, Error, NoTls};
 use super::params::Postgres;
 use super::stream::{Encryption, UntilClosed};
 use crate::actions::call::NativeCall;
+use crate::actions::stream::{Stream, connect_tcp};
 
 /// A connection on which the SQL can be executed.
 pub(super) struct Session {
@@ -98,22 +98,11 @@ impl Postgres {
         if !startup_options.is_empty() {
             config.options(startup_options);
         }
-        let unreachable = |error: io::Error| {
-            LoginError::Other(format!("{} cannot be reached: {error}", self.server_label()))
-        };
+        let unreachable = |error| format!("{} cannot be reached: {error}", self.server_label());
+        let stream = self.open_stream(port).await.map_err(unreachable).map_err(LoginError::Other)?;
         let started = match self.tls() {
-            _ if self.is_local() => {
-                config.ssl_mode(SslMode::Disable);
-                start_session(&config, self.connect_unix(port).await.map_err(unreachable)?, NoTls).await
-            }
-            Some(tls) => {
-                config.ssl_mode(SslMode::Require);
-                start_session(&config, self.connect_tcp(port).await.map_err(unreachable)?, tls).await
-            }
-            None => {
-                config.ssl_mode(SslMode::Disable);
-                start_session(&config, self.connect_tcp(port).await.map_err(unreachable)?, NoTls).await
-            }
+            Some(tls) => start_session(config.ssl_mode(SslMode::Require), stream, tls).await,
+            None => start_session(config.ssl_mode(SslMode::Disable), stream, NoTls).await,
         };
         started.map_err(|error| {
             let why = format!("{} lets nobody in: {}", self.server_label(), describe_error(&error));
@@ -136,14 +125,11 @@ impl Postgres {
         let Ok(port) = self.port() else { return };
         let token = session.client.cancel_token();
         let canceled = async {
-            match self.tls() {
-                _ if self.is_local() => {
-                    drop(token.cancel_query_raw(UntilClosed(self.connect_unix(port).await?), NoTls).await)
-                }
-                Some(tls) => drop(token.cancel_query_raw(self.connect_tcp(port).await?, tls).await),
-                None => drop(token.cancel_query_raw(UntilClosed(self.connect_tcp(port).await?), NoTls).await),
-            }
-            Ok::<_, io::Error>(())
+            let Ok(stream) = self.open_stream(port).await else { return };
+            let _ = match self.tls() {
+                Some(tls) => token.cancel_query_raw(stream, tls).await,
+                None => token.cancel_query_raw(UntilClosed(stream), NoTls).await,
+            };
         };
         let _ = timeout(Duration::from_millis(self.connect_timeout), canceled).await;
     }
@@ -153,7 +139,7 @@ impl Postgres {
     }
 
     fn tls(&self) -> Option<Encryption> {
-        let tls = self.tls.clone().filter(|tls| !tls.is_off())?;
+        let tls = self.tls.clone().filter(|tls| !tls.is_off() && !self.is_local())?;
         Some(Encryption { tls, host: self.host.clone() })
     }
 
@@ -162,22 +148,17 @@ impl Postgres {
         self.host.starts_with('/')
     }
 
-    async fn connect_unix(&self, port: u16) -> io::Result<UnixStream> {
-        UnixStream::connect(Path::new(&self.host).join(format!(".s.PGSQL.{port}"))).await
-    }
-
-    async fn connect_tcp(&self, port: u16) -> io::Result<TcpStream> {
-        let stream = TcpStream::connect((self.host.as_str(), port)).await?;
-        // A statement is one small write, which Nagle's algorithm would only delay.
-        let _ = stream.set_nodelay(true);
-        Ok(stream)
+    async fn open_stream(&self, port: u16) -> io::Result<Stream> {
+        if !self.is_local() {
+            return connect_tcp(&self.host, port).await;
+        }
+        Ok(Box::new(UnixStream::connect(Path::new(&self.host).join(format!(".s.PGSQL.{port}"))).await?))
     }
 }
 
-async fn start_session<S, T>(config: &Config, stream: S, tls: T) -> Result<Client, Error>
+async fn start_session<T>(config: &Config, stream: Stream, tls: T) -> Result<Client, Error>
 where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    T: TlsConnect<S>,
+    T: TlsConnect<Stream>,
     T::Stream: Send + 'static,
 {
     let (client, connection) = config.connect_raw(stream, tls).await?;

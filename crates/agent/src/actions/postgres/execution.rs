@@ -1,12 +1,12 @@
 //! Executes the SQL: as a text of one or several statements, or as one statement with parameters.
 
 use futures::StreamExt;
-use tokio_postgres::types::Type;
+use tokio_postgres::types::{FromSql as _, Type};
 use tokio_postgres::{Client, Error, RowStream, SimpleQueryMessage, Statement};
 
 use super::connection::{Limits, Session, describe_error};
 use super::params::Postgres;
-use super::values;
+use super::values::{TextParam, TextValue};
 
 /// The result of the SQL: the first row with its column names, and the number of rows.
 #[derive(Debug, Default)]
@@ -71,27 +71,21 @@ impl Postgres {
 
     /// Executes one statement with parameters. Preparing it first shows the result's types before anything is executed.
     async fn execute_prepared(&self, client: &Client) -> Result<Rows, ExecutionError> {
-        let prepared = client.prepare(&self.sql).await;
-        let refused = |error: Error| {
-            ExecutionError::Before(format!(
-                "{} refuses the SQL: {}",
-                self.server_label(),
-                describe_error(&error)
-            ))
-        };
-        let statement = prepared.map_err(refused)?;
+        let statement = client.prepare(&self.sql).await.map_err(|error| {
+            let why = format!("{} refuses the SQL: {}", self.server_label(), describe_error(&error));
+            ExecutionError::Before(why)
+        })?;
         let (wanted, given) = (statement.params().len(), self.args.len());
         if wanted != given {
-            return Err(ExecutionError::Before(format!(
-                "the SQL has {wanted} parameters, and `args` has {given}"
-            )));
+            let why = format!("the SQL has {wanted} parameters, and `args` has {given}");
+            return Err(ExecutionError::Before(why));
         }
-        if let Some(column) = statement.columns().iter().find(|column| !values::can_format(column.type_())) {
+        if let Some(column) = statement.columns().iter().find(|column| !TextValue::accepts(column.type_())) {
             let (name, kind) = (column.name(), column.type_());
             let why = format!("the column `{name}` is of type {kind}; make text of it, as in `{name}::text`");
             return Err(ExecutionError::Before(why));
         }
-        let args: Vec<_> = self.args.iter().map(|arg| values::TextParam(arg)).collect();
+        let args: Vec<_> = self.args.iter().map(|arg| TextParam(arg)).collect();
         let rows = read(client.query_raw(&statement, args).await).await?;
         forget_types(client, &statement).await;
         Ok(rows)
@@ -100,7 +94,7 @@ impl Postgres {
     /// As `execute_prepared`, but in one message: a pooler may send the next message to another server, which does not
     /// know the prepared statement.
     async fn execute_at_once(&self, client: &Client) -> Result<Rows, ExecutionError> {
-        let args = self.args.iter().map(|arg| (values::TextParam(arg), Type::UNKNOWN));
+        let args = self.args.iter().map(|arg| (TextParam(arg), Type::UNKNOWN));
         read(client.query_typed_raw(&self.sql, args.collect::<Vec<_>>()).await).await
     }
 }
@@ -113,7 +107,7 @@ async fn read(answered: Result<RowStream, Error>) -> Result<Rows, ExecutionError
         let row = row.map_err(within)?;
         if rows.count == 0 {
             let columns = row.columns().iter().enumerate();
-            let value = |index| row.try_get::<_, Option<values::TextValue>>(index).ok().flatten();
+            let value = |index| row.try_get::<_, Option<TextValue>>(index).ok().flatten();
             rows.first = columns
                 .map(|(index, column)| (column.name().to_owned(), value(index).map(|shown| shown.0)))
                 .collect();

@@ -138,11 +138,8 @@ mod tests {
             ("42P01", Some("PL/pgSQL function pay(integer,text) line 1 at RAISE"), SqlOutcome::Failed),
         ];
         for (code, context, expected) in table {
-            assert_eq!(
-                meaning(ServerError { code, context, ..PLAIN }, RollbackSafety::Changes, 0),
-                expected,
-                "{context:?}"
-            );
+            let error = ServerError { code, context, ..PLAIN };
+            assert_eq!(meaning(error, RollbackSafety::Changes, 0), expected, "{context:?}");
         }
         let sequence = ServerError { code: "25006", message: "cannot execute nextval() in …", ..PLAIN };
         assert_eq!(meaning(sequence, RollbackSafety::Calls, 0), SqlOutcome::Failed);

@@ -5,10 +5,9 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
-use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream as PostgresTlsStream};
-use tokio_rustls::client::TlsStream;
+use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
 
+use crate::actions::stream::Stream;
 use crate::actions::tls::{self, Tls};
 
 /// Starts TLS after PostgreSQL's own negotiation.
@@ -17,12 +16,12 @@ pub(super) struct Encryption {
     pub(super) host: String,
 }
 
-impl TlsConnect<TcpStream> for Encryption {
-    type Stream = UntilClosed<TlsStream<TcpStream>>;
+impl TlsConnect<Stream> for Encryption {
+    type Stream = UntilClosed;
     type Error = io::Error;
     type Future = Pin<Box<dyn Future<Output = io::Result<Self::Stream>> + Send>>;
 
-    fn connect(self, stream: TcpStream) -> Self::Future {
+    fn connect(self, stream: Stream) -> Self::Future {
         Box::pin(async move {
             tls::connect(&self.tls, &self.host, stream).await.map(UntilClosed).map_err(io::Error::other)
         })
@@ -31,15 +30,15 @@ impl TlsConnect<TcpStream> for Encryption {
 
 /// A stream that waits for the other side to close first. PgBouncer drops a cancellation whose sender disconnects
 /// earlier.
-pub(super) struct UntilClosed<S>(pub(super) S);
+pub(super) struct UntilClosed(pub(super) Stream);
 
-impl PostgresTlsStream for UntilClosed<TlsStream<TcpStream>> {
+impl TlsStream for UntilClosed {
     fn channel_binding(&self) -> ChannelBinding {
         ChannelBinding::none()
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for UntilClosed<S> {
+impl AsyncRead for UntilClosed {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -49,7 +48,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for UntilClosed<S> {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for UntilClosed<S> {
+impl AsyncWrite for UntilClosed {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

@@ -50,11 +50,8 @@ const NON_TRANSACTIONAL_WORDS: [&str; 5] =
 pub(super) fn read(sql: &str) -> SqlProperties {
     let statements = statements(sql);
     let safety = statements.iter().map(|words| rollback_safety(words)).max().unwrap_or(RollbackSafety::Calls);
-    SqlProperties {
-        safety,
-        fits_in_transaction: safety != RollbackSafety::Commits
-            && !statements.iter().any(|words| is_non_transactional(words)),
-    }
+    let is_transactional = !statements.iter().any(|words| is_non_transactional(words));
+    SqlProperties { safety, fits_in_transaction: safety != RollbackSafety::Commits && is_transactional }
 }
 
 fn rollback_safety(words: &[String]) -> RollbackSafety {
@@ -171,28 +168,25 @@ mod tests {
 
     #[test]
     fn the_least_safe_statement_classifies_the_whole_text() {
+        use RollbackSafety::{Calls, Changes, Commits};
         let table = [
-            ("INSERT INTO orders VALUES (1, 'COMMIT; CALL pay()')", RollbackSafety::Changes, true),
-            ("UPDATE orders SET paid = true; DELETE FROM cart -- ; COMMIT", RollbackSafety::Changes, true),
-            ("insert into orders select * from cart", RollbackSafety::Calls, true),
-            ("SELECT pg_promote(true, 60)", RollbackSafety::Calls, true),
-            (
-                "/* a /* b */ COMMIT; */ SELECT E'it\\'s; COMMIT;' AS \"x;COMMIT\"",
-                RollbackSafety::Calls,
-                true,
-            ),
-            ("SELECT $a$; COMMIT; $$; $a$, $1", RollbackSafety::Calls, true),
-            ("CHECKPOINT;", RollbackSafety::Calls, true),
-            ("DO $$ BEGIN RAISE 'not ready'; END $$", RollbackSafety::Calls, true),
-            ("DO $$ BEGIN INSERT INTO t VALUES (1); COMMIT; END $$", RollbackSafety::Commits, false),
-            ("DO 'BEGIN call pay(); END'", RollbackSafety::Commits, false),
-            (" call pay()", RollbackSafety::Commits, false),
-            ("BEGIN; CREATE TABLE t (); COMMIT; SELECT 1", RollbackSafety::Commits, false),
-            ("CREATE DATABASE shop", RollbackSafety::Calls, false),
-            ("CREATE INDEX CONCURRENTLY ON orders (id)", RollbackSafety::Calls, false),
-            ("VACUUM orders", RollbackSafety::Calls, false),
-            ("", RollbackSafety::Calls, true),
-            ("SELECT 'never closed; COMMIT", RollbackSafety::Calls, true),
+            ("INSERT INTO orders VALUES (1, 'COMMIT; CALL pay()')", Changes, true),
+            ("UPDATE orders SET paid = true; DELETE FROM cart -- ; COMMIT", Changes, true),
+            ("insert into orders select * from cart", Calls, true),
+            ("SELECT pg_promote(true, 60)", Calls, true),
+            ("/* a /* b */ COMMIT; */ SELECT E'it\\'s; COMMIT;' AS \"x;COMMIT\"", Calls, true),
+            ("SELECT $a$; COMMIT; $$; $a$, $1", Calls, true),
+            ("CHECKPOINT;", Calls, true),
+            ("DO $$ BEGIN RAISE 'not ready'; END $$", Calls, true),
+            ("DO $$ BEGIN INSERT INTO t VALUES (1); COMMIT; END $$", Commits, false),
+            ("DO 'BEGIN call pay(); END'", Commits, false),
+            (" call pay()", Commits, false),
+            ("BEGIN; CREATE TABLE t (); COMMIT; SELECT 1", Commits, false),
+            ("CREATE DATABASE shop", Calls, false),
+            ("CREATE INDEX CONCURRENTLY ON orders (id)", Calls, false),
+            ("VACUUM orders", Calls, false),
+            ("", Calls, true),
+            ("SELECT 'never closed; COMMIT", Calls, true),
         ];
         for (sql, safety, fits_in_transaction) in table {
             assert_eq!(read(sql), SqlProperties { safety, fits_in_transaction }, "{sql}");

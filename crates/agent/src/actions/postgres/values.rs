@@ -32,11 +32,6 @@ impl ToSql for TextParam<'_> {
 #[derive(Debug)]
 pub(super) struct TextValue(pub(super) String);
 
-/// Whether [`TextValue`] supports a type.
-pub(super) fn can_format(of: &Type) -> bool {
-    TextValue::accepts(of)
-}
-
 impl<'a> FromSql<'a> for TextValue {
     fn from_sql(of: &Type, raw: &'a [u8]) -> Result<Self> {
         let text = match *of {

@@ -10,8 +10,7 @@ use baton_storage::sabotage::{self, Bug};
 use super::limits;
 use crate::attempt::{Assignment, ENDS_WITHOUT_CONTACT};
 use crate::attempt_dir::AttemptDir;
-use crate::secret::KnownSources;
-use crate::secret::Secrets;
+use crate::secret::{KnownSources, Secrets};
 
 /// A variable from the coordinator: the names, separated by spaces, of the agent's variables that the step uses as
 /// secrets in its action, its probe or its undo. Only the supervisor reads it.
@@ -39,9 +38,9 @@ impl Environment {
         argv: &[String],
         secrets: &Secrets,
         attempt: &AttemptDir,
-        home: &Path,
         first: bool,
     ) -> io::Result<Environment> {
+        let home = attempt.home();
         let mut given = assignment.environment.clone();
         let withheld = withheld(given.remove(NAMED_SECRETS), home);
         given.remove(ENDS_WITHOUT_CONTACT);

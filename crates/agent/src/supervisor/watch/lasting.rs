@@ -22,7 +22,7 @@ impl Watch {
     }
 
     /// Runs the process of a step with `lasts`, and returns how it ended.
-    pub(in crate::supervisor) fn run_lasting(&mut self, call: &Call) -> ActionEnd {
+    pub(super) fn run_lasting(&mut self, call: &Call) -> ActionEnd {
         let end = self.run(call);
         if end == ActionEnd::Exited(0) {
             self.check_ready();

@@ -25,8 +25,7 @@ impl Watch {
         }
         let now_ns = boottime_ns();
         if self.until_ns.is_some_and(|until_ns| now_ns >= until_ns) {
-            let note = String::new();
-            return Some(ActionEnd::TimedOut { note });
+            return Some(ActionEnd::TimedOut { note: String::new() });
         }
         let has_lapsed = |watch: &Watch| watch.lapses_at_ns().is_some_and(|at_ns| now_ns >= at_ns);
         if has_lapsed(self) {

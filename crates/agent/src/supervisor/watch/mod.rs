@@ -1,14 +1,16 @@
 //! Watches one attempt: its process, its output, requests to end it, and its time.
 //!
-//! `run` starts processes and waits for them, `limits` decides when the attempt has to end, `events` waits until
-//! something happens, `output` keeps what is written, and `finish` ends or leaves what the attempt started. `lasting`
-//! has what differs for a step with `lasts`.
+//! `perform` decides which processes an action needs, `run` starts them and waits for them, `limits` decides when the
+//! attempt has to end, `events` waits until something happens, `output` keeps what is written, `finish` ends or leaves what
+//! the attempt started, and `report` sums it up. `lasting` has what differs for a step with `lasts`.
 
 mod events;
 mod finish;
 mod lasting;
 mod limits;
 mod output;
+mod perform;
+mod report;
 mod run;
 
 use std::io;
@@ -22,7 +24,6 @@ use super::signals;
 use super::spawn::Environment;
 use crate::attempt::Assignment;
 use crate::attempt_dir::{AttemptDir, SupervisorIdentity};
-use crate::footprint::Footprint;
 use crate::os::cgroup::Cgroup;
 use crate::os::host::{boot_id, boottime_ns};
 use crate::os::process::Process;
@@ -37,9 +38,9 @@ pub(super) struct Watch {
     signals: OwnedFd,
     attempt: AttemptDir,
     home: PathBuf,
-    assignment: Assignment,
+    pub(super) assignment: Assignment,
     /// `executing` is written: the action may have happened.
-    marked: bool,
+    pub(super) is_marked_executing: bool,
     /// SIGTERM has arrived.
     must_stop: bool,
     stdout: Pipe,
@@ -72,7 +73,7 @@ impl Watch {
         // The agent starts `/proc/self/exe`, which `top` would show as `exe`.
         rustix::thread::set_name(c"baton")?;
         let (assignment, boot, signals) = (attempt.assignment()?, boot_id()?, signals::listen()?);
-        let home = attempt.home().unwrap_or(attempt.path()).to_owned();
+        let home = attempt.home().to_owned();
         // A cgroup is named after its token, which all queries share.
         let cgroup =
             if assignment.is_query() { None } else { Cgroup::create(&home, assignment.key.token).ok() };
@@ -90,7 +91,7 @@ impl Watch {
             home,
             attempt,
             assignment,
-            marked: false,
+            is_marked_executing: false,
             must_stop: false,
             stdout: Pipe::default(),
             stderr: Pipe::default(),
@@ -105,40 +106,8 @@ impl Watch {
         })
     }
 
-    pub(super) fn assignment(&self) -> &Assignment {
-        &self.assignment
-    }
-
-    pub(super) fn attempt(&self) -> &AttemptDir {
-        &self.attempt
-    }
-
-    /// Whether `executing` is written, so that the action may have happened.
-    pub(super) fn is_marked_executing(&self) -> bool {
-        self.marked
-    }
-
-    /// What the attempt's processes have used.
-    pub(super) fn footprint(&self) -> Footprint {
-        Footprint::of_children(self.cgroup.as_ref(), &self.assignment)
-    }
-
-    /// The last bytes of stdout and stderr.
-    pub(super) fn tails(&mut self) -> (String, String) {
-        (self.stdout.tail.text(&self.secrets), self.stderr.tail.text(&self.secrets))
-    }
-
-    pub(super) fn secrets(&self) -> &Secrets {
-        &self.secrets
-    }
-
     /// From now on, also masks what other steps of this agent have named as secrets.
-    pub(super) fn mask_known_secrets(&mut self) {
+    fn mask_known_secrets(&mut self) {
         self.secrets.mask_also(&KnownSources::read(&self.home));
-    }
-
-    /// What people should know about the environment of the attempt's process.
-    pub(super) fn notes(&self, succeeded: bool) -> impl Iterator<Item = String> {
-        self.environment.notes(succeeded)
     }
 }

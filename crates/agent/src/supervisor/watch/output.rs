@@ -2,7 +2,6 @@
 
 use super::Watch;
 use crate::os::host::boottime_ns;
-use crate::secret::KnownSources;
 use crate::step_output::Stream;
 
 /// A shorter attempt with little output needs no file: its report has all of it.
@@ -35,7 +34,7 @@ impl Watch {
     }
 
     /// Completes the record of the output, if there is one.
-    pub(in crate::supervisor) fn finish_output(&mut self) {
+    pub(super) fn finish_output(&mut self) {
         if self.output.is_open() && !self.output_failed {
             self.output.finish((boottime_ns() - self.began_ns) / 1_000_000);
             self.write_output();
@@ -44,7 +43,7 @@ impl Watch {
 
     fn write_output(&mut self) {
         if !self.output.is_open() {
-            self.secrets.mask_also(&KnownSources::read(&self.home));
+            self.mask_known_secrets();
         }
         let (token, secrets) = (self.assignment.key.token, &self.secrets);
         let written = self.output.write(&self.home, token, |text| secrets.mask(text));

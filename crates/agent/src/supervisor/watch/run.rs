@@ -14,7 +14,7 @@ use crate::supervisor::spawn::{self, Child, Environment};
 
 impl Watch {
     /// Runs one call in its own process, and returns how it ended.
-    pub(in crate::supervisor) fn run(&mut self, call: &Call) -> ActionEnd {
+    pub(super) fn run(&mut self, call: &Call) -> ActionEnd {
         match Secrets::of(call) {
             Ok(secrets) => self.secrets = secrets,
             Err(reason) => return secret_failure(call, reason),
@@ -82,40 +82,35 @@ impl Watch {
 
     /// Makes the last checks and starts the process, with nothing between the two (rule Z02).
     fn start(&mut self, argv: &[String]) -> Result<Child, ActionEnd> {
+        let not_started = |reason| ActionEnd::NotStarted { reason };
         let first = self.until_ns.is_none();
-        let (assignment, home) = (&self.assignment, &self.home);
-        let environment = Environment::of(assignment, argv, &self.secrets, &self.attempt, home, first);
-        self.environment = environment.map_err(|error| ActionEnd::NotStarted {
-            reason: format!("the outputs that it gets could not be written down: {error}"),
+        let environment = Environment::of(&self.assignment, argv, &self.secrets, &self.attempt, first);
+        self.environment = environment.map_err(|error| {
+            not_started(format!("the outputs that it gets could not be written down: {error}"))
         })?;
         if first {
             let marked = self.attempt.mark_executing(&self.identity);
-            marked.map_err(|error| ActionEnd::NotStarted {
-                reason: format!("it could not be noted that it starts: {error}"),
-            })?;
-            self.marked = true;
+            marked.map_err(|error| not_started(format!("it could not be noted that it starts: {error}")))?;
+            self.is_marked_executing = true;
         }
         if let Some(reason) = self.attempt.stop_reason() {
-            let reason = format!("stopped before it started: {reason}");
-            return Err(ActionEnd::NotStarted { reason });
+            return Err(not_started(format!("stopped before it started: {reason}")));
         }
         self.lease_until_ns = Deadline::read(&self.home, &self.identity.boot);
         let now_ns = boottime_ns();
-        if first && now_ns >= self.lease_until_ns {
-            let reason = "the agent's lease ran out before it started".into();
-            return Err(ActionEnd::NotStarted { reason });
-        }
         if first {
+            if now_ns >= self.lease_until_ns {
+                return Err(not_started("the agent's lease ran out before it started".into()));
+            }
             let timeout_ms = self.assignment.timeout_ms;
-            let timeout_ns = timeout_ms.saturating_mul(1_000_000);
-            let until_ns = now_ns.saturating_add(timeout_ns);
+            let until_ns = now_ns.saturating_add(timeout_ms.saturating_mul(1_000_000));
             self.until_ns = Some(if timeout_ms == 0 { u64::MAX } else { until_ns });
         }
         spawn::spawn(argv, &self.environment, self.cgroup.as_ref(), first, self.is_lasting())
     }
 
     /// Waits between two processes. Returns an end if the attempt has to end meanwhile.
-    pub(in crate::supervisor) fn pause(&mut self, pause_ms: u64) -> Option<ActionEnd> {
+    pub(super) fn pause(&mut self, pause_ms: u64) -> Option<ActionEnd> {
         let until_ns = boottime_ns().saturating_add(pause_ms.saturating_mul(1_000_000));
         loop {
             reap(None);

@@ -1,0 +1,39 @@
+//! Makes the report of an attempt: its outcome, its outputs and the last lines that it wrote, without secrets.
+
+use super::Watch;
+use crate::attempt::{Assignment, FOOTPRINT, MISSING_OUTPUTS, Outcome, Report};
+use crate::footprint::Footprint;
+use crate::supervisor::action_end::{ActionEnd, conclude};
+use crate::supervisor::outputs::{self, Outputs};
+
+impl Watch {
+    pub(in crate::supervisor) fn build_report(&mut self, end: &ActionEnd) -> Report {
+        let (outcome, exit_code, reason) = conclude(end, &self.assignment);
+        self.finish_output();
+        self.mask_known_secrets();
+        let Assignment { ref key, probe, ref environment, .. } = self.assignment;
+        let Outputs { mut values, mut problems } = outputs::read(&self.attempt.output());
+        for (name, value) in &mut values {
+            let masked = self.secrets.mask(value);
+            if *value != masked {
+                let why = "it holds a secret, which is named and never passed on";
+                problems.push(format!("output {name} is masked: {why}"));
+                *value = masked;
+            }
+        }
+        // Nothing uses the outputs of an undo or a probe, so nothing is missing if they are incomplete.
+        let counts = !probe && environment.get("BATON_DIRECTION").is_none_or(|way| way != "undo");
+        if counts && !problems.is_empty() {
+            values.insert(MISSING_OUTPUTS.into(), self.secrets.mask(&problems.join("; ")));
+        }
+        if !probe && !self.assignment.is_query() && self.is_marked_executing {
+            let footprint = Footprint::of_children(self.cgroup.as_ref(), &self.assignment);
+            values.extend(serde_json::to_string(&footprint).map(|json| (FOOTPRINT.to_owned(), json)));
+        }
+        let notes = self.environment.notes(outcome == Outcome::Succeeded);
+        let notes = std::iter::once(reason).chain(problems).chain(notes).filter(|note| !note.is_empty());
+        let reason = self.secrets.mask(&notes.collect::<Vec<_>>().join("; "));
+        let (stdout, stderr) = (self.stdout.tail.text(&self.secrets), self.stderr.tail.text(&self.secrets));
+        Report { key: key.clone(), probe, outcome, exit_code, reason, outputs: values, stdout, stderr }
+    }
+}
