@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use baton_agent::{Config, act, run, supervise};
+use tokio::signal::unix::{SignalKind, signal};
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -40,9 +41,8 @@ fn agent(name: &str, servers: &str, data_dir: &str, supervisor: Vec<OsString>) -
         certs: None,
     };
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
-    let mut terminated = runtime
-        .block_on(async { tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate()) })
-        .expect("a signal to listen to");
+    let mut terminated =
+        runtime.block_on(async { signal(SignalKind::terminate()) }).expect("a signal to listen to");
     let shutdown = async move {
         terminated.recv().await;
     };

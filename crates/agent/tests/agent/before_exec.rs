@@ -4,7 +4,8 @@ use std::fs;
 
 use baton_api::Outcome;
 
-use crate::bench::{Bench, eventually, key, kill};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, eventually, key, kill, until};
 use crate::leader::SHORT_LEASE_MS;
 
 /// A03: started by the journal, never acted, and now it never will.
@@ -16,9 +17,9 @@ async fn a_supervisor_that_dies_before_it_acts_never_acted() {
     bench.leader.script(|script| script.acknowledges = false);
     bench.kill_agent();
     kill(pid);
-    fs::write(bench.path("breathe"), "").unwrap();
+    bench.write("breathe", "");
     bench.come_back().await;
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::NotStarted);
+    bench.leader.report(7).await.assert_outcome(Outcome::NotStarted);
     // A late supervisor finds the tombstone. It may have to try again, because the agent holds the lock for a moment
     // whenever it inspects the directory.
     let attempt = bench.attempt(7);
@@ -40,10 +41,9 @@ async fn a_supervisor_that_acts_after_its_agent_died_is_adopted() {
     let mut bench = Bench::start_holding().await;
     bench.leader.assign(bench.script(7, "echo did >> $D/effects"));
     bench.pid_in("holding").await;
-    bench.kill_agent();
-    assert_eq!(bench.come_back().await.held.len(), 1);
-    fs::write(bench.path("breathe"), "").unwrap();
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::Succeeded);
+    assert_eq!(bench.restart_agent().await.held.len(), 1);
+    bench.write("breathe", "");
+    bench.leader.report(7).await.assert_success();
     assert_eq!(bench.lines("effects"), ["did"]);
 }
 
@@ -59,9 +59,9 @@ async fn a_lease_that_expires_right_before_exec_means_never_started() {
     bench.leader.assign(bench.script(7, "echo did >> $D/effects"));
     bench.pid_in("holding").await;
     bench.leader.let_lease_expire().await;
-    fs::write(bench.path("breathe"), "").unwrap();
+    bench.write("breathe", "");
     let report = bench.leader.report(7).await;
-    assert_eq!(report.outcome(), Outcome::NotStarted);
+    report.assert_outcome(Outcome::NotStarted);
     assert_eq!(report.reason, "the agent's lease ran out before it started");
     assert!(bench.lines("effects").is_empty());
 }
@@ -72,11 +72,10 @@ async fn a_stop_right_before_exec_means_never_started() {
     bench.leader.assign(bench.script(7, "echo did >> $D/effects"));
     bench.pid_in("holding").await;
     bench.leader.stop(key(7), "the run is cancelled");
-    let told = || bench.attempt(7).join("stop").exists().then_some(());
-    eventually("the supervisor is told", told).await;
-    fs::write(bench.path("breathe"), "").unwrap();
+    until("the supervisor is told", || bench.attempt(7).join("stop").exists()).await;
+    bench.write("breathe", "");
     let report = bench.leader.report(7).await;
-    assert_eq!(report.outcome(), Outcome::NotStarted);
+    report.assert_outcome(Outcome::NotStarted);
     assert_eq!(report.reason, "stopped before it started: the run is cancelled");
     assert!(bench.lines("effects").is_empty());
 }
@@ -85,9 +84,8 @@ async fn a_stop_right_before_exec_means_never_started() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_error_of_a_failed_supervisor_is_in_the_report() {
     let bench = Bench::start_holding().await;
-    fs::write(bench.path("hold"), "#!/bin/sh\necho no such luck >&2\nexit 1\n").unwrap();
-    bench.leader.assign(bench.script(7, "echo did >> $D/effects"));
-    let report = bench.leader.report(7).await;
-    assert_eq!(report.outcome(), Outcome::NotStarted);
+    bench.write("hold", "#!/bin/sh\necho no such luck >&2\nexit 1\n");
+    let report = bench.done(bench.script(7, "echo did >> $D/effects")).await;
+    report.assert_outcome(Outcome::NotStarted);
     assert_eq!(report.reason, "its supervisor ended before the action started: no such luck");
 }

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use baton_api::{Action, Assignment, AttemptKey, Hello, Native, Noop, Report, Wait, action};
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::leader::Leader;
+use crate::leader::{Leader, SHORT_LEASE_MS};
 
 /// How long a condition may take before the test fails. Generous: nothing is asserted on it.
 const DEADLINE: Duration = Duration::from_secs(120);
@@ -29,17 +32,23 @@ pub(crate) struct Bench {
 impl Bench {
     /// A leader and an agent that greeted it.
     pub(crate) async fn start() -> Bench {
-        let leader = Leader::start().await;
-        let servers = leader.address.clone();
-        Bench::start_with(leader, servers).await
+        Bench::start_in("").await
     }
 
-    /// A leader of a cluster of version 2, and an agent that greeted it.
+    /// A leader of this cluster, and an agent that greeted it. A cluster with an id has version 2.
     pub(crate) async fn start_in(cluster: &str) -> Bench {
         let leader = Leader::start().await;
         leader.script(|script| script.cluster = cluster.into());
         let servers = leader.address.clone();
         Bench::start_with(leader, servers).await
+    }
+
+    /// An agent whose lease is short enough to wait for its end.
+    pub(crate) async fn start_with_short_lease() -> Bench {
+        let mut bench = Bench::start().await;
+        bench.leader.script(|script| script.lease_ms = SHORT_LEASE_MS);
+        bench.restart_agent().await;
+        bench
     }
 
     /// Starts an agent with these servers, and waits until it has found the leader.
@@ -61,12 +70,9 @@ impl Bench {
             "#!/bin/sh\necho $$ > {folder}/holding\n\
              until [ -e {folder}/breathe ]; do sleep 0.01; done\nexec {own} supervise \"$1\"\n"
         );
-        fs::write(&path, script).unwrap();
-        let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-        fs::set_permissions(&path, executable).unwrap();
+        write_with_mode(&path, &script, 0o755);
         bench.supervisor = Some(path);
-        bench.kill_agent();
-        bench.come_back().await;
+        bench.restart_agent().await;
         bench
     }
 
@@ -79,6 +85,12 @@ impl Bench {
             self.leader.script(|script| script.hellos[before..].iter().find(|hello| hello.starts).cloned())
         };
         eventually("the new agent greets", hello).await
+    }
+
+    /// Kills the agent, starts another one, and waits for its greeting.
+    pub(crate) async fn restart_agent(&mut self) -> Hello {
+        self.kill_agent();
+        self.come_back().await
     }
 
     fn start_agent(&mut self) {
@@ -116,8 +128,7 @@ impl Bench {
     /// SIGTERM, and a clean end.
     pub(crate) fn terminate_agent(&mut self) {
         let mut agent = self.agent.take().expect("an agent runs");
-        let pid = rustix::process::Pid::from_raw(agent.id().try_into().unwrap()).unwrap();
-        rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();
+        kill_process(Pid::from_child(&agent), Signal::TERM).unwrap();
         assert!(agent.wait().unwrap().success());
     }
 
@@ -135,6 +146,24 @@ impl Bench {
         self.folder.path().join(name)
     }
 
+    pub(crate) fn path_text(&self, name: &str) -> String {
+        self.path(name).display().to_string()
+    }
+
+    pub(crate) fn write(&self, name: &str, text: &str) {
+        fs::write(self.path(name), text).unwrap();
+    }
+
+    pub(crate) fn remove(&self, name: &str) {
+        fs::remove_file(self.path(name)).unwrap();
+    }
+
+    /// Writes a secret to a file, and returns its place as a plan names it.
+    pub(crate) fn secret(&self, value: &str) -> String {
+        self.write("secret", value);
+        format!("file:{}", self.path_text("secret"))
+    }
+
     pub(crate) fn attempt(&self, token: u64) -> PathBuf {
         self.data_dir().join("attempts").join(token.to_string())
     }
@@ -150,13 +179,11 @@ impl Bench {
     }
 
     pub(crate) async fn until_exists(&self, name: &str) {
-        let path = self.path(name);
-        eventually(name, || path.exists().then_some(())).await;
+        until(name, || self.path(name).exists()).await;
     }
 
     pub(crate) async fn until_gone(&self, pids: &[i32]) {
-        let gone = || pids.iter().all(|pid| !alive(*pid)).then_some(());
-        eventually(&format!("{pids:?} are gone"), gone).await;
+        until(&format!("{pids:?} are gone"), || !pids.iter().any(|pid| alive(*pid))).await;
     }
 
     /// The pid that a step wrote to a file.
@@ -167,36 +194,41 @@ impl Bench {
 
     /// An assignment of a shell script, which finds the test's folder in `$D`.
     pub(crate) fn script(&self, token: u64, text: &str) -> Assignment {
-        let folder = self.folder.path().display().to_string();
-        let argv = ["sh", "-c", text].map(str::to_owned).to_vec();
-        Assignment {
-            environment: BTreeMap::from([("D".to_owned(), folder)]),
-            ..assignment(token, action::Action::Command(baton_api::Command { argv, ..Default::default() }))
-        }
+        self.command(token, &["sh", "-c", text], &[])
+    }
+
+    /// An assignment of a program, with secrets by the names of their variables.
+    pub(crate) fn command(&self, token: u64, argv: &[&str], secrets: &[(&str, &str)]) -> Assignment {
+        let environment = BTreeMap::from([("D".to_owned(), self.folder.path().display().to_string())]);
+        Assignment { environment, ..assignment(token, command(argv, secrets)) }
     }
 
     /// An assignment of a native action.
-    pub(crate) fn native(&self, token: u64, kind: &str, asked: serde_json::Value) -> Assignment {
-        let native = Native { kind: kind.into(), asked: asked.to_string() };
+    pub(crate) fn native(&self, token: u64, kind: &str, params: Value) -> Assignment {
+        let native = Native { kind: kind.into(), asked: params.to_string() };
         let request_id = BTreeMap::from([("BATON_REQUEST_ID".to_owned(), format!("request-{token}"))]);
         Assignment { environment: request_id, ..assignment(token, action::Action::Native(native)) }
     }
 
     /// Its report.
     pub(crate) async fn done(&self, assignment: Assignment) -> Report {
-        let token = assignment.key.as_ref().unwrap().token;
-        self.leader.assign(assignment);
-        self.leader.report(token).await
+        self.leader.carry_out(assignment).await
+    }
+
+    /// Has the agent carry out a native action.
+    pub(crate) async fn act(&self, kind: &str, params: Value) -> Report {
+        self.done(self.native(self.leader.next_token(), kind, params)).await
+    }
+
+    /// Has the agent ask a native action as a question.
+    pub(crate) async fn ask(&self, kind: &str, params: Value) -> Report {
+        self.done(Assignment { probe: true, ..self.native(self.leader.next_token(), kind, params) }).await
     }
 
     pub(crate) fn wait(&self, token: u64, text: &str) -> Assignment {
-        let argv = ["sh", "-c", text].map(str::to_owned).to_vec();
-        let wait = Wait { until: argv, interval_ms: 1, ..Wait::default() };
-        Assignment {
-            action: Some(action_of(action::Action::Wait(wait))),
-            idempotent: true,
-            ..self.script(token, "")
-        }
+        let until = ["sh", "-c", text].map(str::to_owned).to_vec();
+        let wait = action::Action::Wait(Wait { until, interval_ms: 1, ..Wait::default() });
+        Assignment { action: Some(action_of(wait)), idempotent: true, ..self.script(token, "") }
     }
 }
 
@@ -215,23 +247,24 @@ pub(crate) fn noop(token: u64) -> Assignment {
     assignment(token, action::Action::Noop(Noop {}))
 }
 
-pub(crate) fn action_of(action: action::Action) -> Action {
-    let action = Some(action);
-    Action { action }
+pub(crate) fn command(argv: &[&str], secrets: &[(&str, &str)]) -> action::Action {
+    let argv = argv.iter().map(|word| word.to_string()).collect();
+    let secrets = secrets.iter().map(|(name, place)| (name.to_string(), place.to_string())).collect();
+    action::Action::Command(baton_api::Command { argv, secrets })
 }
 
-fn assignment(token: u64, action: action::Action) -> Assignment {
-    Assignment {
-        key: Some(key(token)),
-        direction: "do".into(),
-        probe: false,
-        idempotent: false,
-        action: Some(action_of(action)),
-        environment: BTreeMap::new(),
-        timeout_ms: 60_000,
-        begun: false,
-        lasting: None,
-    }
+pub(crate) fn action_of(action: action::Action) -> Action {
+    Action { action: Some(action) }
+}
+
+pub(crate) fn assignment(token: u64, action: action::Action) -> Assignment {
+    let (key, action) = (Some(key(token)), Some(action_of(action)));
+    Assignment { key, direction: "do".into(), action, timeout_ms: 60_000, ..Assignment::default() }
+}
+
+pub(crate) fn write_with_mode(path: &Path, text: &str, mode: u32) {
+    fs::write(path, text).unwrap();
+    fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
 }
 
 /// Each token is the first attempt of a step of its own.
@@ -240,6 +273,11 @@ pub(crate) fn key(token: u64) -> AttemptKey {
 }
 
 /// Waits for a condition.
+pub(crate) async fn until(what: &str, mut holds: impl FnMut() -> bool) {
+    eventually(what, || holds().then_some(())).await;
+}
+
+/// Waits for a value.
 pub(crate) async fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let start = Instant::now();
     loop {
@@ -284,6 +322,5 @@ pub(crate) fn marked_supervisors(data_dir: &Path) -> Vec<i32> {
 
 /// `kill -9`; one that is gone already is fine.
 pub(crate) fn kill(pid: i32) {
-    let pid = rustix::process::Pid::from_raw(pid).expect("a pid");
-    let _ = rustix::process::kill_process(pid, rustix::process::Signal::KILL);
+    let _ = kill_process(Pid::from_raw(pid).expect("a pid"), Signal::KILL);
 }

@@ -5,7 +5,8 @@ use std::io::Read;
 
 use baton_api::{Assignment, Outcome};
 
-use crate::bench::{Bench, alive, eventually, kill, marked};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, alive, kill, marked, until};
 
 const SLOW: &str = "echo $$ > $D/pid; echo did >> $D/effects;
                     until [ -e $D/go ]; do sleep 0.01; done; exit 5";
@@ -14,6 +15,23 @@ fn supervisor_of(pid: i32) -> i32 {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
     let fields = stat.rsplit_once(") ").unwrap().1;
     fields.split(' ').nth(1).unwrap().parse().unwrap()
+}
+
+/// Starts attempt 7, with a child in a session of its own. Returns the pids of the step and of that child.
+async fn start_with_child(bench: &Bench) -> (i32, i32) {
+    bench.leader.assign(bench.script(7, &format!("setsid sleep 1000 & echo $! > $D/child; {SLOW}")));
+    (bench.pid_in("pid").await, bench.pid_in("child").await)
+}
+
+/// Runs attempt 7, and lets it end after its agent was killed.
+async fn end_without_agent() -> Bench {
+    let mut bench = Bench::start().await;
+    bench.leader.assign(bench.script(7, SLOW));
+    let supervisor = supervisor_of(bench.pid_in("pid").await);
+    bench.kill_agent();
+    bench.write("go", "");
+    bench.until_gone(&[supervisor]).await;
+    bench
 }
 
 /// A04: the step runs on, and its true exit status is reported by the next agent.
@@ -29,24 +47,17 @@ async fn a_restarted_agent_adopts_its_running_step() {
     assert!(alive(pid));
     // The new leader sends what it believes to be under way.
     bench.leader.assign(bench.script(7, SLOW));
-    fs::write(bench.path("go"), "").unwrap();
-    let report = bench.leader.report(7).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(5)));
+    bench.write("go", "");
+    bench.leader.report(7).await.assert_failure(5);
     assert_eq!(bench.lines("effects"), ["did"]);
 }
 
 /// A06, A07: it ended while no agent was there.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_end_that_no_agent_saw_is_reported_later() {
-    let mut bench = Bench::start().await;
-    bench.leader.assign(bench.script(7, SLOW));
-    let supervisor = supervisor_of(bench.pid_in("pid").await);
-    bench.kill_agent();
-    fs::write(bench.path("go"), "").unwrap();
-    bench.until_gone(&[supervisor]).await;
+    let mut bench = end_without_agent().await;
     bench.come_back().await;
-    let report = bench.leader.report(7).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(5)));
+    bench.leader.report(7).await.assert_failure(5);
     assert_eq!(bench.lines("effects"), ["did"]);
 }
 
@@ -54,12 +65,9 @@ async fn an_end_that_no_agent_saw_is_reported_later() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_killed_supervisor_leaves_an_unknown_outcome_and_nothing_running() {
     let bench = Bench::start().await;
-    let text = format!("setsid sleep 1000 & echo $! > $D/child; {SLOW}");
-    bench.leader.assign(bench.script(7, &text));
-    let (pid, child) = (bench.pid_in("pid").await, bench.pid_in("child").await);
+    let (pid, child) = start_with_child(&bench).await;
     kill(supervisor_of(pid));
-    let report = bench.leader.report(7).await;
-    assert_eq!(report.outcome(), Outcome::Unknown, "{}", report.reason);
+    bench.leader.report(7).await.assert_outcome(Outcome::Unknown);
     assert!(!alive(pid) && !alive(child));
 }
 
@@ -67,14 +75,12 @@ async fn a_killed_supervisor_leaves_an_unknown_outcome_and_nothing_running() {
 #[tokio::test(flavor = "multi_thread")]
 async fn agent_and_supervisor_killed_together() {
     let mut bench = Bench::start().await;
-    let text = format!("setsid sleep 1000 & echo $! > $D/child; {SLOW}");
-    bench.leader.assign(bench.script(7, &text));
-    let (pid, child) = (bench.pid_in("pid").await, bench.pid_in("child").await);
+    let (pid, child) = start_with_child(&bench).await;
     let supervisor = supervisor_of(pid);
     bench.kill_agent();
     kill(supervisor);
     bench.come_back().await;
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::Unknown);
+    bench.leader.report(7).await.assert_outcome(Outcome::Unknown);
     assert!(!alive(pid) && !alive(child));
 }
 
@@ -82,12 +88,10 @@ async fn agent_and_supervisor_killed_together() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_journal_means_a_new_incarnation_and_a_swept_host() {
     let mut bench = Bench::start().await;
-    let text = format!("setsid sleep 1000 & echo $! > $D/child; {SLOW}");
-    bench.leader.assign(bench.script(7, &text));
-    let (pid, child) = (bench.pid_in("pid").await, bench.pid_in("child").await);
+    let (pid, child) = start_with_child(&bench).await;
     let supervisor = supervisor_of(pid);
     bench.kill_agent();
-    fs::remove_file(bench.data_dir().join("journal")).unwrap();
+    bench.remove("data/journal");
     let (first, second) = (bench.leader.hello(1).await, bench.come_back().await);
     assert_ne!(first.incarnation, second.incarnation);
     assert!(second.swept);
@@ -128,13 +132,8 @@ async fn a_journal_that_forgot_an_attempt_is_not_trusted() {
 /// R7: an end that is on disk is reported even by an agent that lost its journal.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_exit_record_outlives_the_journal() {
-    let mut bench = Bench::start().await;
-    bench.leader.assign(bench.script(7, SLOW));
-    let supervisor = supervisor_of(bench.pid_in("pid").await);
-    bench.kill_agent();
-    fs::write(bench.path("go"), "").unwrap();
-    bench.until_gone(&[supervisor]).await;
-    fs::remove_file(bench.data_dir().join("journal")).unwrap();
+    let mut bench = end_without_agent().await;
+    bench.remove("data/journal");
     bench.come_back().await;
     assert_eq!(bench.leader.report(7).await.exit_code, Some(5));
 }
@@ -144,12 +143,11 @@ async fn an_exit_record_outlives_the_journal() {
 async fn a_sweep_spares_what_finished_steps_started() {
     let mut bench = Bench::start().await;
     let text = "setsid sleep 1000 > /dev/null 2>&1 & echo $! > $D/daemon";
-    bench.leader.assign(bench.script(6, text));
-    bench.leader.report(6).await;
+    bench.done(bench.script(6, text)).await;
     bench.leader.assign(bench.script(7, SLOW));
     let (pid, daemon) = (bench.pid_in("pid").await, bench.pid_in("daemon").await);
     bench.kill_agent();
-    fs::remove_file(bench.data_dir().join("journal")).unwrap();
+    bench.remove("data/journal");
     bench.come_back().await;
     assert!(!alive(pid));
     assert!(alive(daemon));
@@ -159,8 +157,7 @@ async fn a_sweep_spares_what_finished_steps_started() {
 async fn the_report_is_offered_until_it_is_acknowledged() {
     let mut bench = Bench::start().await;
     bench.leader.script(|script| script.acknowledges = false);
-    bench.leader.assign(bench.script(7, "exit 4"));
-    bench.leader.report(7).await;
+    bench.done(bench.script(7, "exit 4")).await;
     bench.kill_agent();
     bench.leader.script(|script| {
         script.reports.clear();
@@ -168,12 +165,10 @@ async fn the_report_is_offered_until_it_is_acknowledged() {
     });
     bench.come_back().await;
     assert_eq!(bench.leader.report(7).await.exit_code, Some(4));
-    let gone = || (!bench.attempt(7).exists()).then_some(());
-    eventually("it is forgotten", gone).await;
+    until("it is forgotten", || !bench.attempt(7).exists()).await;
     // That it was acknowledged is written at leisure; until it is, the report comes once more.
     for _ in 0..20 {
-        bench.kill_agent();
-        if bench.come_back().await.held.is_empty() {
+        if bench.restart_agent().await.held.is_empty() {
             return;
         }
     }
@@ -199,6 +194,6 @@ async fn a_terminated_agent_leaves_its_step_running() {
     bench.terminate_agent();
     assert!(alive(pid));
     bench.come_back().await;
-    fs::write(bench.path("go"), "").unwrap();
+    bench.write("go", "");
     assert_eq!(bench.leader.report(7).await.exit_code, Some(5));
 }

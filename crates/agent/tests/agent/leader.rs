@@ -1,7 +1,6 @@
 //! A simulated leader: it welcomes agents, answers as the test says, and records their messages.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -12,18 +11,18 @@ use baton_api::{
 };
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
+use tokio_stream::StreamExt;
 use tokio_stream::wrappers::UnboundedReceiverStream;
-use tokio_stream::{Stream, StreamExt};
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::bench::eventually;
+use crate::bench::{eventually, until};
 
 /// A lease whose end a test can wait for, and that outlasts a stall of a loaded machine.
 pub(crate) const SHORT_LEASE_MS: u64 = 4000;
 
 /// How the leader behaves, and the messages that it has received.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Script {
     pub(crate) lease_ms: u64,
     /// Answers renewals.
@@ -37,6 +36,8 @@ pub(crate) struct Script {
     /// The cluster that it leads, where that has version 2.
     pub(crate) cluster: String,
     pub(crate) term: u64,
+    /// How many tokens it has chosen itself.
+    granted: u64,
     /// The open assignments and stop requests. They are sent again to every agent that connects.
     assigned: BTreeMap<u64, Assignment>,
     stopped: BTreeMap<u64, Stop>,
@@ -44,7 +45,6 @@ pub(crate) struct Script {
     pub(crate) begun: Vec<AttemptKey>,
     pub(crate) reports: Vec<Report>,
     pub(crate) query_answers: BTreeMap<u64, QueryAnswer>,
-    /// Its agent is being stopped.
     /// The sessions that carried a goodbye, by number. An agent may repeat it within a session.
     pub(crate) goodbyes: BTreeSet<usize>,
     pub(crate) dies_at_goodbye: bool,
@@ -65,29 +65,16 @@ pub(crate) struct Leader {
 impl Leader {
     pub(crate) async fn start() -> Leader {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let leader = Leader {
-            address: listener.local_addr().unwrap().to_string(),
-            script: Arc::new(Mutex::new(Script {
-                lease_ms: 30_000,
-                renews: true,
-                begins: true,
-                hesitates: false,
-                acknowledges: true,
-                cluster: String::new(),
-                term: 1,
-                assigned: BTreeMap::new(),
-                stopped: BTreeMap::new(),
-                hellos: Vec::new(),
-                begun: Vec::new(),
-                reports: Vec::new(),
-                query_answers: BTreeMap::new(),
-                goodbyes: BTreeSet::new(),
-                dies_at_goodbye: false,
-                succeeded_by: None,
-                refuses: None,
-                session: None,
-            })),
+        let script = Script {
+            lease_ms: 30_000,
+            renews: true,
+            begins: true,
+            acknowledges: true,
+            term: 1,
+            ..Script::default()
         };
+        let address = listener.local_addr().unwrap().to_string();
+        let leader = Leader { address, script: Arc::new(Mutex::new(script)) };
         let door = AgentsServer::new(leader.clone());
         let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
         let server = tonic::transport::Server::builder().add_service(door);
@@ -101,10 +88,8 @@ impl Leader {
 
     /// Sends on the newest session. The message is lost if the agent has just left it.
     pub(crate) fn send(&self, message: to_agent::Message) {
-        let message = Some(message);
-        let session = self.script(|script| script.session.clone());
-        if let Some(session) = session {
-            let _ = session.send(Ok(ToAgent { message }));
+        if let Some(session) = self.script(|script| script.session.clone()) {
+            let _ = session.send(Ok(ToAgent { message: Some(message) }));
         }
     }
 
@@ -112,6 +97,21 @@ impl Leader {
         let token = assignment.key.as_ref().map_or(0, |key| key.token);
         self.script(|script| script.assigned.insert(token, assignment.clone()));
         self.send(to_agent::Message::Assignment(assignment));
+    }
+
+    /// Sends an assignment, and waits for its report.
+    pub(crate) async fn carry_out(&self, assignment: Assignment) -> Report {
+        let token = assignment.key.as_ref().unwrap().token;
+        self.assign(assignment);
+        self.report(token).await
+    }
+
+    /// A new token, above those that tests choose themselves.
+    pub(crate) fn next_token(&self) -> u64 {
+        self.script(|script| {
+            script.granted += 1;
+            1000 + script.granted
+        })
     }
 
     pub(crate) fn stop(&self, key: AttemptKey, reason: &str) {
@@ -149,7 +149,7 @@ impl Leader {
     pub(crate) async fn let_lease_expire(&self) {
         self.script(|script| script.renews = false);
         let (since, lease) = (Instant::now(), Duration::from_millis(self.script(|script| script.lease_ms)));
-        eventually("the lease runs out", || (since.elapsed() > lease).then_some(())).await;
+        until("the lease runs out", || since.elapsed() > lease).await;
     }
 
     /// Ends the agent's session, as a death of the leader does.
@@ -159,11 +159,6 @@ impl Leader {
 
     fn hear(&self, message: from_agent::Message) {
         let answer = self.script(|script| match message {
-            from_agent::Message::Hello(_)
-            | from_agent::Message::Ready(_)
-            | from_agent::Message::Recount(_)
-            | from_agent::Message::DrillMarks(_)
-            | from_agent::Message::Output(_) => None,
             from_agent::Message::QueryAnswer(answer) => {
                 script.query_answers.insert(answer.question, answer);
                 None
@@ -176,16 +171,10 @@ impl Leader {
                 Some(to_agent::Message::Goodbye(baton_api::Goodbye {}))
             }
             from_agent::Message::Renew(renew) => {
-                let sequence = renew.sequence;
-                let renews = script.renews;
                 // It has nothing for an agent that is leaving beyond what it has assigned.
                 let may_end = Some(renew.leaving && script.assigned.is_empty());
-                renews.then_some(to_agent::Message::Renewed(Renewed {
-                    sequence,
-                    renew_ms: None,
-                    may_end,
-                    servers: Vec::new(),
-                }))
+                let answer = Renewed { sequence: renew.sequence, may_end, ..Renewed::default() };
+                script.renews.then_some(to_agent::Message::Renewed(answer))
             }
             from_agent::Message::Begin(begin) => {
                 script.begun.extend(begin.key.clone());
@@ -199,16 +188,17 @@ impl Leader {
                 script.assigned.remove(&token);
                 script.stopped.remove(&token);
                 script.reports.push(report);
-                let acknowledges = script.acknowledges;
-                let answer = ReportAcknowledged { key };
-                acknowledges.then_some(to_agent::Message::ReportAcknowledged(answer))
+                script
+                    .acknowledges
+                    .then_some(to_agent::Message::ReportAcknowledged(ReportAcknowledged { key }))
             }
+            _ => None,
         });
         answer.into_iter().for_each(|answer| self.send(answer));
     }
 }
 
-type Down = Pin<Box<dyn Stream<Item = Result<ToAgent, Status>> + Send>>;
+type Down = UnboundedReceiverStream<Result<ToAgent, Status>>;
 
 #[tonic::async_trait]
 impl Agents for Leader {
@@ -256,7 +246,6 @@ impl Agents for Leader {
                 message.into_iter().for_each(|message| leader.hear(message));
             }
         });
-        let outbound = UnboundedReceiverStream::new(outbound);
-        Ok(Response::new(Box::pin(outbound)))
+        Ok(Response::new(UnboundedReceiverStream::new(outbound)))
     }
 }

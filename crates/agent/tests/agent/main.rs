@@ -1,5 +1,6 @@
 //! The agent against a simulated leader, with real processes and real kills.
 
+mod assert_report;
 mod before_exec;
 mod bench;
 mod catalogue;

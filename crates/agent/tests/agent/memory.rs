@@ -5,6 +5,7 @@ use std::path::Path;
 
 use baton_api::Outcome;
 
+use crate::assert_report::AssertReport;
 use crate::bench::{Bench, alive, eventually};
 
 /// A02: the agent asked to begin, got no answer, and died. Its journal proves that nothing was started.
@@ -22,7 +23,7 @@ async fn an_agent_that_only_asked_to_begin_begins_after_a_restart() {
     bench.kill_agent();
     bench.leader.script(|script| script.hesitates = false);
     assert_eq!(bench.come_back().await.held.len(), 1);
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::Succeeded);
+    bench.leader.report(7).await.assert_success();
     assert_eq!(bench.lines("effects"), ["did"]);
 }
 
@@ -42,7 +43,7 @@ async fn an_agent_whose_folder_was_put_back_does_not_begin_again() {
     copy_folder(&copy, &bench.data_dir());
     bench.come_back().await;
     let report = bench.leader.report(7).await;
-    assert_eq!(report.outcome(), Outcome::Unknown);
+    report.assert_outcome(Outcome::Unknown);
     assert_eq!(report.reason, "its agent came back with an older journal");
     assert!(!alive(pid));
     assert_eq!(bench.lines("effects"), ["did"]);
@@ -52,8 +53,7 @@ async fn an_agent_whose_folder_was_put_back_does_not_begin_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_journal_of_one_cluster_is_not_shown_to_an_older_one() {
     let mut bench = Bench::start_in("c1").await;
-    bench.leader.assign(bench.script(7, "true"));
-    bench.leader.report(7).await;
+    bench.done(bench.script(7, "true")).await;
     bench.kill_agent();
     bench.leader.script(|script| script.cluster = String::new());
     let hello = bench.come_back().await;

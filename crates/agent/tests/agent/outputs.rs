@@ -3,6 +3,7 @@
 
 use baton_api::{Assignment, Outcome};
 
+use crate::assert_report::AssertReport;
 use crate::bench::Bench;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -10,7 +11,7 @@ async fn an_output_that_cannot_be_kept_is_reported_as_missing() {
     let bench = Bench::start().await;
     let text = r#"printf 'cert<<END\na\nb\nEND\nfolder=gr\374n\nlag=5\n' > "$BATON_OUTPUT""#;
     let report = bench.done(bench.script(7, text)).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Succeeded, Some(0)));
+    report.assert_exit(Outcome::Succeeded, Some(0));
     let kept: Vec<_> = report.outputs.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
     assert_eq!(kept, [("cert", "a\nb"), ("lag", "5")]);
     let why = "BATON_OUTPUT line 5 is left out: the value is not UTF-8";
@@ -40,7 +41,7 @@ async fn an_output_too_long_for_a_variable_is_passed_in_a_file() {
     // More than the first release took in one message.
     let length = 5 << 20;
     let report = bench.done(with_output(&bench, 8, length)).await;
-    assert_eq!(report.outcome(), Outcome::Succeeded, "{report:?}");
+    report.assert_success();
     assert_eq!(report.stdout, format!("0 short\n{}\n{{\"BATON_OUTPUT_A_B\":\n", around + length));
     assert!(report.reason.ends_with("BATON_OUTPUTS_FILE names: BATON_OUTPUT_A_B"), "{}", report.reason);
 }
@@ -50,10 +51,7 @@ async fn an_argument_that_linux_does_not_take_is_named() {
     let bench = Bench::start().await;
     let text = format!(": {}", "x".repeat(200_000));
     let report = bench.done(bench.script(7, &text)).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(126)));
-    assert!(
-        report.reason.starts_with("argument 2 of sh has 200002 bytes, and Linux takes 131071"),
-        "{}",
-        report.reason
-    );
+    report.assert_failure(126);
+    let reason = "argument 2 of sh has 200002 bytes, and Linux takes 131071";
+    assert!(report.reason.starts_with(reason), "{}", report.reason);
 }

@@ -6,16 +6,16 @@ use std::io::Read;
 use std::net::TcpListener;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use baton_api::{Action, Command, Native, Outcome, Query, QueryAnswer, action, to_agent};
+use baton_api::{Action, Native, Outcome, Query, QueryAnswer, action, to_agent};
 
-use crate::bench::{Bench, eventually};
+use crate::bench::{Bench, command, eventually, until};
 
 /// Sends the query until the agent, which needs a lease for it, has started it. A query is lost with its session.
 async fn query(bench: &Bench, action: action::Action, purpose: &str, timeout_ms: u64) -> QueryAnswer {
     static QUESTIONS: AtomicU64 = AtomicU64::new(1);
     let environment = BTreeMap::from([("BATON_QUERY".to_owned(), purpose.to_owned())]);
     let query = Query { question: 0, action: Some(Action { action: Some(action) }), environment, timeout_ms };
-    eventually("the agent has a lease", || bench.data_dir().join("lease").exists().then_some(())).await;
+    until("the agent has a lease", || bench.data_dir().join("lease").exists()).await;
     loop {
         let question = QUESTIONS.fetch_add(1, Ordering::Relaxed);
         let sessions = bench.leader.script(|script| script.hellos.len());
@@ -33,28 +33,28 @@ async fn query(bench: &Bench, action: action::Action, purpose: &str, timeout_ms:
     }
 }
 
-fn shell(script: &str, secrets: BTreeMap<String, String>) -> action::Action {
-    action::Action::Command(Command { argv: vec!["sh".into(), "-c".into(), script.into()], secrets })
+fn shell(script: &str) -> action::Action {
+    command(&["sh", "-c", script], &[])
 }
 
 #[tokio::test]
 async fn a_query_has_outputs_secrets_and_a_timeout_and_leaves_nothing() {
     let bench = Bench::start().await;
-    let answer = query(&bench, shell("echo lag=7 >$BATON_OUTPUT", BTreeMap::new()), "perform", 60_000).await;
+    let answer = query(&bench, shell("echo lag=7 >$BATON_OUTPUT"), "perform", 60_000).await;
     assert_eq!(answer.outcome(), Outcome::Succeeded);
     assert_eq!(answer.outputs, BTreeMap::from([("lag".to_owned(), "7".to_owned())]));
 
-    fs::write(bench.path("key"), "open-sesame").unwrap();
-    let secrets = BTreeMap::from([("KEY".to_owned(), format!("file:{}", bench.path("key").display()))]);
-    let answer = query(&bench, shell("echo $KEY is refused >&2; exit 4", secrets), "ask", 60_000).await;
+    let refused =
+        command(&["sh", "-c", "echo $KEY is refused >&2; exit 4"], &[("KEY", &bench.secret("open-sesame"))]);
+    let answer = query(&bench, refused, "ask", 60_000).await;
     assert_eq!((answer.exit_code, answer.message.as_str()), (Some(4), "*** is refused"));
 
-    let answer = query(&bench, shell("sleep 600", BTreeMap::new()), "ask", 100).await;
+    let answer = query(&bench, shell("sleep 600"), "ask", 100).await;
     assert_eq!((answer.outcome(), answer.message.as_str()), (Outcome::Unknown, "timed out after 100ms"));
 
     // A query of a lost session may still be running.
     let left = || fs::read_dir(bench.data_dir().join("queries")).unwrap().count();
-    eventually("nothing is left of the queries", || (left() == 0).then_some(())).await;
+    until("nothing is left of the queries", || left() == 0).await;
     assert!(bench.leader.script(|script| script.reports.is_empty()));
 }
 
@@ -75,6 +75,6 @@ async fn the_output_of_a_query_does_not_pile_up_in_its_supervisor() {
     let bench = Bench::start().await;
     let script =
         r#"head -c 128M /dev/zero; awk '/VmHWM/ { print "kib=" $2 }' /proc/$PPID/status >> "$BATON_OUTPUT""#;
-    let answer = query(&bench, shell(script, BTreeMap::new()), "ask", 60_000).await;
+    let answer = query(&bench, shell(script), "ask", 60_000).await;
     assert!(answer.outputs["kib"].parse::<u32>().unwrap() < 64 << 10, "{:?}", answer.outputs);
 }

@@ -1,26 +1,21 @@
 //! Secrets reach the steps that name them, and appear nowhere else.
 
-use std::collections::HashMap;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::path::Path;
 use std::thread;
 
-use baton_api::{Action, Assignment, Command, Outcome, action};
+use baton_api::Assignment;
 use serde_json::json;
 
+use crate::assert_report::AssertReport;
 use crate::bench::{Bench, eventually};
 
 const SECRET: &str = "correct-horse-battery";
 
 fn with_secret(bench: &Bench, token: u64, text: &str) -> Assignment {
-    fs::write(bench.path("secret"), format!("{SECRET}\n")).unwrap();
-    let place = format!("file:{}", bench.path("secret").display());
-    let argv = ["sh", "-c", text].map(str::to_owned).to_vec();
-    let secrets = HashMap::from([("PASSWORD".to_owned(), place)]).into_iter().collect();
-    let action = Some(action::Action::Command(Command { argv, secrets }));
-    Assignment { action: Some(Action { action }), ..bench.script(token, "") }
+    bench.command(token, &["sh", "-c", text], &[("PASSWORD", &bench.secret(&format!("{SECRET}\n")))])
 }
 
 /// Files below a folder that hold the secret.
@@ -30,11 +25,7 @@ fn that_tell(folder: &Path) -> Vec<String> {
         let path = entry.path();
         if path.is_dir() {
             tell.extend(that_tell(&path));
-        } else if fs::read(&path)
-            .unwrap_or_default()
-            .windows(SECRET.len())
-            .any(|bytes| bytes == SECRET.as_bytes())
-        {
+        } else if String::from_utf8_lossy(&fs::read(&path).unwrap_or_default()).contains(SECRET) {
             tell.push(path.display().to_string());
         }
     }
@@ -57,19 +48,18 @@ async fn a_secret_reaches_the_process_and_no_report_no_journal_and_no_process_li
         assert!(!String::from_utf8_lossy(&line).contains(SECRET), "{}", entry.path().display());
     }
     assert!(Path::new(&format!("/proc/{pid}")).exists());
-    fs::write(bench.path("go"), "").unwrap();
+    bench.write("go", "");
     let report = bench.leader.report(7).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(3)));
+    report.assert_failure(3);
     assert_eq!(bench.lines("length")[0].trim(), SECRET.len().to_string(), "without the file's line end");
     assert_eq!((report.stdout.as_str(), report.stderr.as_str()), ("pass=***\n", "no: ***\n"));
-    assert_eq!(report.outputs["key"], "<***>");
+    report.assert_output("key", "<***>");
     assert!(report.lacks.is_some_and(|why| why.starts_with("output key is masked")));
     // The agent's own files (journal, exit record, assignment) do not contain the secret. The step's files may.
     let told = that_tell(&bench.data_dir());
     assert!(told.iter().all(|path| path.ends_with("attempts/7/output")), "{told:?}");
     // A restarted agent does not report it either.
-    bench.kill_agent();
-    bench.come_back().await;
+    bench.restart_agent().await;
     let again = || bench.leader.script(|script| (script.reports.len() > 1).then(|| script.reports.clone()));
     let reports = eventually("the report again", again).await;
     assert!(!format!("{reports:?}").contains(SECRET));
@@ -81,28 +71,22 @@ async fn the_end_of_a_long_output_shows_no_part_of_a_secret() {
     // The tail of 4096 bytes begins in the middle of the secret.
     let text = format!("printf '%s' \"$PASSWORD\"; printf '%0{}d' 0", 4096 - SECRET.len() / 2);
     let report = bench.done(with_secret(&bench, 7, &text)).await;
-    assert_eq!(report.outcome(), Outcome::Succeeded);
+    report.assert_success();
     assert!(report.stdout.starts_with("***000"), "{:.40}", report.stdout);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_secret_that_is_not_there_means_that_nothing_was_started() {
     let bench = Bench::start().await;
-    let command = Command {
-        argv: vec!["sh".into(), "-c".into(), "echo did >> $D/effects".into()],
-        secrets: HashMap::from([("P".to_owned(), "env:BATON_NO_SUCH".to_owned())]).into_iter().collect(),
-    };
-    let action = Some(action::Action::Command(command));
-    let report = bench.done(Assignment { action: Some(Action { action }), ..bench.script(7, "") }).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(126)));
-    assert!(
-        report.reason.starts_with("the secret env:BATON_NO_SUCH cannot be read on the agent"),
-        "{report:?}"
-    );
+    let argv = ["sh", "-c", "echo did >> $D/effects"];
+    let report = bench.done(bench.command(7, &argv, &[("P", "env:BATON_NO_SUCH")])).await;
+    report.assert_failure(126);
+    let reason = "the secret env:BATON_NO_SUCH cannot be read on the agent";
+    assert!(report.reason.starts_with(reason), "{report:?}");
     assert!(bench.lines("effects").is_empty());
     let asked = json!({"url": "http://127.0.0.1:1", "headers": {"a": {"secret": "file:/nonexistent"}}});
     let report = bench.done(bench.native(8, "http", asked)).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(75)));
+    report.assert_failure(75);
     assert!(report.reason.starts_with("the secret file:/nonexistent cannot be read"), "{report:?}");
 }
 
@@ -126,11 +110,9 @@ async fn a_secret_reaches_only_the_steps_that_name_it() {
     in_environment(&mut bench);
     bench.leader.hello(2).await;
     let show = "echo \"$DEPLOY_TOKEN $PLAIN $BATON_SECRETS\"";
-    let mut uses = naming(&bench, 7, "DEPLOY_TOKEN", "echo \"$T $DEPLOY_TOKEN\" | tee $D/seen");
-    let secrets = [("T".to_owned(), "env:DEPLOY_TOKEN".to_owned())];
-    if let Some(Action { action: Some(action::Action::Command(command)) }) = &mut uses.action {
-        command.secrets = secrets.into_iter().collect();
-    }
+    let argv = ["sh", "-c", "echo \"$T $DEPLOY_TOKEN\" | tee $D/seen"];
+    let mut uses = bench.command(7, &argv, &[("T", "env:DEPLOY_TOKEN")]);
+    uses.environment.insert("BATON_SECRETS".into(), "DEPLOY_TOKEN".into());
     assert_eq!(bench.done(uses).await.stdout, "*** ***\n");
     assert_eq!(bench.lines("seen"), [format!("{SECRET} {SECRET}")]);
     // From now on the variable counts as a secret, even after a restart of the agent.
@@ -151,8 +133,7 @@ async fn a_secret_reaches_only_the_steps_that_name_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_error_that_repeats_a_secret_is_masked() {
     let bench = Bench::start().await;
-    fs::write(bench.path("secret"), SECRET).unwrap();
-    let place = format!("file:{}", bench.path("secret").display());
+    let place = bench.secret(SECRET);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let served = thread::spawn(move || {
@@ -167,7 +148,7 @@ async fn an_error_that_repeats_a_secret_is_masked() {
     let asked = json!({"url": url, "headers": {"x-key": {"secret": place}}});
     let report = bench.done(bench.native(7, "http", asked)).await;
     assert!(served.join().unwrap().contains(SECRET), "it was sent");
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(1)), "{report:?}");
+    report.assert_failure(1);
     assert!(report.reason.ends_with("answered 403: x-key: ***"), "{report:?}");
     assert!(!format!("{report:?}").contains(SECRET), "{report:?}");
 }

@@ -1,8 +1,8 @@
 //! Finding the leader, and finding the next one.
 
-use baton_api::Outcome;
 use tokio::net::TcpListener;
 
+use crate::assert_report::AssertReport;
 use crate::bench::{Bench, eventually};
 use crate::leader::Leader;
 use crate::targets::server::free_port;
@@ -18,9 +18,7 @@ async fn the_leader_is_found_through_a_follower_past_the_dead_and_the_silent() {
     let silent_address = silent.local_addr().unwrap();
     let servers = format!("{dead},{silent_address},{}", follower.address);
     let bench = Bench::start_with(leader, servers).await;
-    bench.leader.assign(bench.script(7, "exit 0"));
-    let report = bench.leader.report(7).await;
-    assert_eq!(report.outcome(), Outcome::Succeeded, "{}", report.reason);
+    bench.done(bench.script(7, "exit 0")).await.assert_success();
 }
 
 /// M03 to M06 from the agent's side: nothing that runs notices that leaders come and go.
@@ -42,8 +40,8 @@ async fn a_takeover_disturbs_nothing_that_runs() {
     assert_eq!(hello.held.len(), 1);
     bench.leader = second;
     bench.leader.assign(bench.script(7, "echo did >> $D/effects; until [ -e $D/go ]; do sleep 0.01; done"));
-    std::fs::write(bench.path("go"), "").unwrap();
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::Succeeded);
+    bench.write("go", "");
+    bench.leader.report(7).await.assert_success();
     assert_eq!(bench.lines("effects"), ["did"]);
 }
 
@@ -55,9 +53,7 @@ async fn a_refused_agent_comes_back_when_it_may() {
     let bench = Bench::start_with(leader, servers).await;
     bench.leader.script(|script| script.refuses = None);
     bench.leader.hello(2).await;
-    bench.leader.assign(bench.script(7, "exit 0"));
-    let report = bench.leader.report(7).await;
-    assert_eq!(report.outcome(), Outcome::Succeeded, "{}", report.reason);
+    bench.done(bench.script(7, "exit 0")).await.assert_success();
 }
 
 /// A list of coordinators with one of another cluster on it.
@@ -67,8 +63,7 @@ async fn a_refusal_from_another_cluster_does_not_keep_an_agent_from_its_leader()
     stranger.script(|script| script.refuses = Some("its journal belongs elsewhere".into()));
     let servers = format!("{},{}", stranger.address, leader.address);
     let bench = Bench::start_with(leader, servers).await;
-    bench.leader.assign(bench.script(7, "exit 0"));
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::Succeeded);
+    bench.done(bench.script(7, "exit 0")).await.assert_success();
 }
 
 /// A leader that is cut off is left, and its successor is found.

@@ -5,7 +5,8 @@ use std::fs;
 use baton_api::Outcome;
 use rustix::process::{Pid, Resource, Rlimit};
 
-use crate::bench::{Bench, alive, eventually, kill, marked, marked_supervisors};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, alive, kill, marked, marked_supervisors, until};
 
 const SLOW: &str = "echo $PPID > $D/supervisor-$BATON_TOKEN; echo $BATON_TOKEN >> $D/effects;
                     until [ -e $D/go ]; do sleep 0.01; done; exit 5";
@@ -33,11 +34,8 @@ async fn a_step_has_its_own_process_group_in_the_session_of_its_supervisor_and_d
     let bench = Bench::start().await;
     let text = "set -- $(cat /proc/$$/stat); [ $5 = $$ ] && [ $6 = $PPID ]";
     assert_eq!(bench.done(bench.script(7, text)).await.exit_code, Some(0));
-    let argv = ["grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"].map(str::to_owned).to_vec();
-    let command = baton_api::action::Action::Command(baton_api::Command { argv, ..Default::default() });
-    let step =
-        baton_api::Assignment { action: Some(crate::bench::action_of(command)), ..bench.script(8, "") };
-    let stdout = bench.done(step).await.stdout;
+    let argv = ["grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"];
+    let stdout = bench.done(bench.command(8, &argv, &[])).await.stdout;
     let masks = stdout.lines().map(|line| u64::from_str_radix(&line[8..], 16).unwrap());
     let [blocked, ignored] = masks.collect::<Vec<_>>()[..] else { panic!("{stdout}") };
     assert_eq!((blocked, ignored & (1 << (libc::SIGPIPE - 1))), (0, 0), "{stdout}");
@@ -49,10 +47,10 @@ async fn an_attempt_leaves_no_process_and_nothing_for_the_next_one() {
     for token in [7, 8, 1_000_000] {
         let text = "echo $BATON_TOKEN; echo key$BATON_TOKEN=value >> $BATON_OUTPUT; exit 3";
         let report = bench.done(bench.script(token, text)).await;
-        assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(3)));
+        report.assert_failure(3);
         assert_eq!(report.stdout, format!("{token}\n"));
         assert_eq!(report.outputs.into_keys().collect::<Vec<_>>(), [format!("key{token}")]);
-        eventually("no process is left", || marked(&bench.data_dir()).is_empty().then_some(())).await;
+        until("no process is left", || marked(&bench.data_dir()).is_empty()).await;
     }
 }
 
@@ -60,12 +58,11 @@ async fn an_attempt_leaves_no_process_and_nothing_for_the_next_one() {
 async fn a_daemon_outlives_its_supervisor_and_later_attempts() {
     let bench = Bench::start().await;
     let text = "setsid sleep 1000 > /dev/null 2>&1 & echo $! > $D/daemon";
-    assert_eq!(bench.done(bench.script(7, text)).await.outcome(), Outcome::Succeeded);
+    bench.done(bench.script(7, text)).await.assert_success();
     let daemon = bench.pid_in("daemon").await;
-    let is_gone = || marked_supervisors(&bench.data_dir()).is_empty().then_some(());
-    eventually("its supervisor has exited", is_gone).await;
+    until("its supervisor has exited", || marked_supervisors(&bench.data_dir()).is_empty()).await;
     let text = "setsid sh -c 'echo $$ > $D/child; sleep 1000' & until [ -s $D/child ]; do sleep 0.01; done; kill -9 $$";
-    assert_eq!(bench.done(bench.script(8, text)).await.outcome(), Outcome::Unknown);
+    bench.done(bench.script(8, text)).await.assert_outcome(Outcome::Unknown);
     assert_eq!(bench.done(bench.script(9, "exit 4")).await.exit_code, Some(4));
     assert!(alive(daemon));
 }
@@ -77,9 +74,9 @@ async fn a_killed_supervisor_affects_no_other_attempt() {
     bench.leader.assign(bench.script(8, SLOW));
     bench.pid_in("supervisor-7").await;
     kill(bench.pid_in("supervisor-8").await);
-    assert_eq!(bench.leader.report(8).await.outcome(), Outcome::Unknown);
+    bench.leader.report(8).await.assert_outcome(Outcome::Unknown);
     assert_eq!(bench.done(bench.script(9, "exit 4")).await.exit_code, Some(4));
-    fs::write(bench.path("go"), "").unwrap();
+    bench.write("go", "");
     assert_eq!(bench.leader.report(7).await.exit_code, Some(5));
     assert_eq!(bench.count("effects", 7), 1);
 }
@@ -90,8 +87,8 @@ async fn an_attempt_whose_supervisor_is_killed_at_its_start_never_started() {
     let bench = Bench::start_holding().await;
     bench.leader.assign(bench.script(7, "echo did >> $D/effects"));
     kill(bench.pid_in("holding").await);
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::NotStarted);
-    fs::write(bench.path("breathe"), "").unwrap();
+    bench.leader.report(7).await.assert_outcome(Outcome::NotStarted);
+    bench.write("breathe", "");
     assert_eq!(bench.done(bench.script(8, "echo next >> $D/effects")).await.exit_code, Some(0));
     assert_eq!(bench.lines("effects"), ["next"]);
 }
@@ -103,7 +100,7 @@ async fn an_agent_without_a_journal_ends_supervisors_that_have_not_acted_yet() {
     bench.leader.assign(bench.script(7, "echo did >> $D/effects"));
     let supervisor = bench.pid_in("holding").await;
     bench.kill_agent();
-    fs::remove_file(bench.data_dir().join("journal")).unwrap();
+    bench.remove("data/journal");
     assert!(bench.come_back().await.swept);
     assert!(!alive(supervisor));
     assert!(bench.lines("effects").is_empty());
@@ -118,15 +115,14 @@ async fn a_step_that_lacks_descriptors_never_started() {
         let supervisor = Pid::from_raw(bench.pid_in("holding").await);
         let limit = Rlimit { current: Some(descriptors), maximum: Some(1024) };
         rustix::process::prlimit(supervisor, Resource::Nofile, limit).unwrap();
-        fs::write(bench.path("breathe"), "").unwrap();
+        bench.write("breathe", "");
         let report = bench.leader.report(token).await;
         let expected =
             if bench.count("effects", token) > 0 { Outcome::Succeeded } else { Outcome::NotStarted };
         assert_eq!(report.outcome(), expected, "{descriptors} descriptors: {}", report.reason);
         reasons.push(report.reason);
-        for name in ["holding", "breathe"] {
-            fs::remove_file(bench.path(name)).unwrap();
-        }
+        bench.remove("holding");
+        bench.remove("breathe");
     }
     assert!(reasons.iter().any(|reason| reason.contains("no room for its process")), "{reasons:?}");
     assert!(reasons.contains(&String::new()), "{reasons:?}");
@@ -137,11 +133,10 @@ async fn a_step_that_lacks_descriptors_never_started() {
 async fn kill_agent_with_reused_directory() -> (Bench, i32) {
     let mut bench = Bench::start_holding().await;
     bench.leader.script(|script| script.acknowledges = false);
-    fs::write(bench.path("breathe"), "").unwrap();
+    bench.write("breathe", "");
     bench.done(bench.script(7, "echo an exit record that is longer than the next one")).await;
-    for name in ["holding", "breathe"] {
-        fs::remove_file(bench.path(name)).unwrap();
-    }
+    bench.remove("holding");
+    bench.remove("breathe");
     bench.leader.assign(bench.script(9, "echo did >> $D/effects; exit 5"));
     let supervisor = bench.pid_in("holding").await;
     bench.kill_agent();
@@ -158,7 +153,7 @@ async fn the_records_in_a_reused_directory_do_not_count_for_the_new_attempt() {
     let (mut bench, supervisor) = kill_agent_with_reused_directory().await;
     kill(supervisor);
     bench.come_back().await;
-    assert_eq!(bench.leader.report(9).await.outcome(), Outcome::NotStarted);
+    bench.leader.report(9).await.assert_outcome(Outcome::NotStarted);
     assert!(bench.lines("effects").is_empty());
     assert!(!bench.data_dir().join("attempts/spare-7").exists());
 }
@@ -170,8 +165,8 @@ async fn an_attempt_in_a_reused_directory_is_adopted() {
     let lease = bench.data_dir().join("lease");
     fs::remove_file(&lease).unwrap();
     bench.come_back().await;
-    eventually("the next agent has a lease", || lease.exists().then_some(())).await;
-    fs::write(bench.path("breathe"), "").unwrap();
+    until("the next agent has a lease", || lease.exists()).await;
+    bench.write("breathe", "");
     assert_eq!(bench.leader.report(9).await.exit_code, Some(5));
     assert_eq!(bench.lines("effects"), ["did"]);
 }

@@ -2,8 +2,8 @@
 
 use baton_api::{Assignment, Outcome};
 
-use crate::bench::{Bench, alive, eventually, key};
-use crate::leader::SHORT_LEASE_MS;
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, alive, eventually, key, until};
 
 /// A tree that ignores requests, with a grandchild in a session of its own.
 const STUBBORN: &str = "trap '' TERM; echo $$ > $D/pid;
@@ -14,13 +14,13 @@ const STUBBORN: &str = "trap '' TERM; echo $$ > $D/pid;
 async fn a_timeout_ends_the_whole_tree() {
     let bench = Bench::start().await;
     for (token, idempotent, outcome) in [(7, false, Outcome::Unknown), (8, true, Outcome::Failed)] {
-        bench.leader.assign(Assignment { timeout_ms: 3000, idempotent, ..bench.script(token, STUBBORN) });
-        let report = bench.leader.report(token).await;
-        assert_eq!(report.outcome(), outcome);
+        let report =
+            bench.done(Assignment { timeout_ms: 3000, idempotent, ..bench.script(token, STUBBORN) }).await;
+        report.assert_outcome(outcome);
         assert_eq!(report.reason, "timed out after 3s");
         let (pid, grandchild) = (bench.pid_in("pid").await, bench.pid_in("grandchild").await);
         assert!(!alive(pid) && !alive(grandchild));
-        std::fs::remove_file(bench.path("pid")).unwrap();
+        bench.remove("pid");
     }
 }
 
@@ -30,16 +30,15 @@ async fn a_step_that_is_killed_from_outside_leaves_no_process_that_could_still_a
     bench.leader.assign(bench.script(7, STUBBORN));
     let (pid, grandchild) = (bench.pid_in("pid").await, bench.pid_in("grandchild").await);
     crate::bench::kill(pid);
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::Unknown);
+    bench.leader.report(7).await.assert_outcome(Outcome::Unknown);
     assert!(!alive(grandchild));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wait_that_times_out_reports_the_last_answer() {
     let bench = Bench::start().await;
-    bench.leader.assign(Assignment { timeout_ms: 3000, ..bench.wait(7, "exit 4") });
-    let report = bench.leader.report(7).await;
-    assert_eq!(report.outcome(), Outcome::Failed);
+    let report = bench.done(Assignment { timeout_ms: 3000, ..bench.wait(7, "exit 4") }).await;
+    report.assert_outcome(Outcome::Failed);
     assert_eq!(report.reason, "timed out after 3s, and the last answer was exit 4");
 }
 
@@ -51,21 +50,18 @@ async fn a_stop_ends_the_tree_and_says_why() {
         let (pid, grandchild) = (bench.pid_in("pid").await, bench.pid_in("grandchild").await);
         bench.leader.stop(key(token), "the run is cancelled");
         let report = bench.leader.report(token).await;
-        assert_eq!(report.outcome(), outcome);
+        report.assert_outcome(outcome);
         assert_eq!(report.reason, "stopped: the run is cancelled");
         assert!(!alive(pid) && !alive(grandchild));
-        std::fs::remove_file(bench.path("pid")).unwrap();
-        std::fs::remove_file(bench.path("grandchild")).unwrap();
+        bench.remove("pid");
+        bench.remove("grandchild");
     }
 }
 
 /// R5 and R11: the leader falls silent, and only what may be repeated is ended.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lapsed_lease_ends_only_idempotent_steps() {
-    let mut bench = Bench::start().await;
-    bench.leader.script(|script| script.lease_ms = SHORT_LEASE_MS);
-    bench.kill_agent();
-    bench.come_back().await;
+    let bench = Bench::start_with_short_lease().await;
     let slow = |name: &str| format!("echo $$ > $D/{name}; until [ -e $D/go ]; do sleep 0.01; done");
     bench.leader.assign(bench.script(7, &slow("once")));
     bench.leader.assign(Assignment { idempotent: true, ..bench.script(8, &slow("again")) });
@@ -75,15 +71,11 @@ async fn a_lapsed_lease_ends_only_idempotent_steps() {
     assert!(alive(once));
     // Nothing new starts meanwhile, though a leader is there to ask for it.
     let connected = bench.leader.script(|script| script.hellos.len());
-    eventually("a fresh session", || {
-        let now = bench.leader.script(|script| script.hellos.len());
-        (now > connected).then_some(())
-    })
-    .await;
+    until("a fresh session", || bench.leader.script(|script| script.hellos.len() > connected)).await;
     bench.leader.assign(bench.script(9, "echo did >> $D/effects"));
-    std::fs::write(bench.path("go"), "").unwrap();
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::Succeeded);
-    assert_eq!(bench.leader.report(8).await.outcome(), Outcome::Unknown);
+    bench.write("go", "");
+    bench.leader.report(7).await.assert_success();
+    bench.leader.report(8).await.assert_outcome(Outcome::Unknown);
     assert!(bench.lines("effects").is_empty());
     bench.leader.script(|script| script.renews = true);
     eventually("the step runs once the lease does", || {

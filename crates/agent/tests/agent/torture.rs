@@ -6,7 +6,8 @@ use std::fs;
 use baton_api::{Assignment, Outcome};
 use fastrand::Rng;
 
-use crate::bench::{Bench, eventually, kill, marked_supervisors};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, kill, marked_supervisors, until};
 
 const STEPS: u64 = 40;
 const SEED: u64 = 7;
@@ -27,7 +28,7 @@ async fn some_progress(bench: &Bench, random: &mut Rng) {
     let heard = || bench.leader.script(|script| script.begun.len() + script.reports.len());
     let goal = heard() + random.usize(1..5);
     let over = || (1..=STEPS).all(|token| bench.leader.reported(token).is_some());
-    eventually("something is said", || (heard() >= goal || over()).then_some(())).await;
+    until("something is said", || heard() >= goal || over()).await;
 }
 
 /// P1, and rule 6: when only agents die, every step happens once and every outcome is known.
@@ -39,8 +40,7 @@ async fn agents_killed_at_random_repeat_nothing_and_lose_nothing() {
     for _ in 0..11 {
         assign_open(&bench, &steps);
         some_progress(&bench, &mut random).await;
-        bench.kill_agent();
-        bench.come_back().await;
+        bench.restart_agent().await;
     }
     assign_open(&bench, &steps);
     for token in 1..=STEPS {
@@ -56,7 +56,7 @@ async fn agents_killed_at_random_repeat_nothing_and_lose_nothing() {
             bench.leader.assign(step);
             report = bench.leader.report(again).await;
         }
-        assert_eq!(report.outcome(), Outcome::Succeeded, "{}", report.reason);
+        report.assert_success();
     }
     let wrong: Vec<u64> = (1..=STEPS).filter(|token| bench.count("effects", *token) > 1).collect();
     assert!(wrong.is_empty(), "happened more than once: {wrong:?}");

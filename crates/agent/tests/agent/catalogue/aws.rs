@@ -4,24 +4,10 @@ use std::fs;
 
 use baton_api::Outcome;
 
-use super::{Part, Step, step};
-use crate::bench::{Bench, eventually};
+use super::{DONE_ONCE, REPLACED_AND_PUT_BACK};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, until};
 use crate::targets::aws;
-
-/// Does the parts one after the other and compares their outcomes.
-async fn ends(bench: &Bench, step: &Step, first_token: u64, parts: &[(Part, Outcome)]) {
-    for (token, (part, outcome)) in (first_token..).zip(parts) {
-        let report = step.carry_out(bench, token, *part).await;
-        assert_eq!(report.outcome(), *outcome, "{token}, {part:?}: {report:?}");
-    }
-}
-
-const ONCE: [(Part, Outcome); 4] = [
-    (Part::Probe, Outcome::Failed),
-    (Part::Do, Outcome::Succeeded),
-    (Part::Do, Outcome::Succeeded),
-    (Part::Probe, Outcome::Succeeded),
-];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clusters_of_rds_are_failed_over_and_promoted() {
@@ -38,11 +24,9 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
     aws.run(&bench, &format!("--region eu-central-1 rds create-db-cluster --db-cluster-identifier copy {new} --replication-source-identifier {source}"));
     let place =
         [("region", "eu-west-1"), ("kind", "cluster"), ("database", "orders"), ("to", "two"), ("poll", "0")];
-    let failover = step("aws-rds-failover", &place).with_stub(&bench, "aws", &aws.command);
-    ends(&bench, &failover, 1, &ONCE).await;
+    bench.step("aws-rds-failover", &place).with_stub("aws", &aws.command).assert_course(&DONE_ONCE).await;
     let place = [("region", "eu-central-1"), ("kind", "cluster"), ("database", "copy"), ("poll", "0")];
-    let promote = step("aws-rds-promote", &place).with_stub(&bench, "aws", &aws.command);
-    ends(&bench, &promote, 11, &ONCE).await;
+    bench.step("aws-rds-promote", &place).with_stub("aws", &aws.command).assert_course(&DONE_ONCE).await;
     let asked = bench.lines("asked");
     for request in ["failover-db-cluster", "promote-read-replica-db-cluster"] {
         assert_eq!(asked.iter().filter(|line| line.contains(request)).count(), 1, "{asked:?}");
@@ -69,33 +53,33 @@ async fn a_database_whose_answer_is_lost_is_moved_once() {
         ("aws-rds-failover", "global-switchover", arn, "arn:aws:rds:us-east-2:1:cluster:orders", arn),
         ("aws-rds-promote", "instance", "", "replica", "promoted"),
     ];
-    fs::write(bench.path("events"), "0").unwrap();
-    for (first_token, (name, kind, to, before, after)) in (1..).step_by(10).zip(table) {
-        fs::write(bench.path("state"), format!("{before} available")).unwrap();
-        fs::write(bench.path("after"), format!("{after} available")).unwrap();
-        fs::write(bench.path("requests"), "").unwrap();
+    bench.write("events", "0");
+    for (name, kind, to, before, after) in table {
+        bench.write("state", &format!("{before} available"));
+        bench.write("after", &format!("{after} available"));
+        bench.write("requests", "");
         let with =
             [("region", "eu-west-1"), ("kind", kind), ("database", "orders"), ("poll", "0"), ("to", to)];
         let with = if to.is_empty() { &with[..4] } else { &with };
-        let moved = step(name, with).with_stub(&bench, "aws", LOST);
-        let mut parts = ONCE;
+        let moved = bench.step(name, with).with_stub("aws", LOST);
+        let mut parts = DONE_ONCE;
         if before == "eu-west-1a" {
             // It may be the zone before a failover.
             parts[0].1 = Outcome::Unknown;
         }
-        ends(&bench, &moved, first_token, &parts).await;
+        moved.assert_course(&parts).await;
         assert_eq!(bench.lines("requests"), ["1"], "{kind}: one request, which `aws` does not repeat");
-        fs::write(bench.path("state"), format!("{before} available")).unwrap();
-        fs::write(bench.path("refusal"), "An error occurred (InvalidDBInstanceState) when calling").unwrap();
-        let refused = moved.carry_out(&bench, first_token + 5, Part::Do).await;
+        bench.write("state", &format!("{before} available"));
+        bench.write("refusal", "An error occurred (InvalidDBInstanceState) when calling");
+        let refused = moved.run().await;
         assert_eq!(refused.exit_code, Some(75), "{kind}: {refused:?}");
-        fs::remove_file(bench.path("refusal")).unwrap();
+        bench.remove("refusal");
         // The request never arrives.
-        fs::write(bench.path("after"), format!("{before} available")).unwrap();
-        let lost = moved.carry_out(&bench, first_token + 7, Part::Do).await;
+        bench.write("after", &format!("{before} available"));
+        let lost = moved.run().await;
         assert_eq!(lost.exit_code, Some(1), "{kind}: {lost:?}");
-        fs::write(bench.path("state"), format!("{before} rebooting")).unwrap();
-        let under_way = moved.carry_out(&bench, first_token + 6, Part::Probe).await;
+        bench.write("state", &format!("{before} rebooting"));
+        let under_way = moved.probe().await;
         assert_eq!(under_way.outcome(), Outcome::Unknown, "{kind}: {under_way:?}");
     }
 }
@@ -104,28 +88,25 @@ async fn a_database_whose_answer_is_lost_is_moved_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_instance_that_aws_has_just_failed_over_is_left_where_it_is() {
     let bench = Bench::start().await;
-    fs::write(bench.path("events"), "2").unwrap();
-    fs::write(bench.path("state"), "eu-west-1a available").unwrap();
-    let with = [
-        ("region", "eu-west-1"),
-        ("kind", "instance"),
-        ("database", "shop"),
-        ("to", "eu-west-1b"),
-        ("poll", "0"),
-    ];
-    let failover = step("aws-rds-failover", &with).with_stub(&bench, "aws", LOST);
+    bench.write("events", "2");
+    bench.write("state", "eu-west-1a available");
+    let failover = |to| {
+        let with =
+            [("region", "eu-west-1"), ("kind", "instance"), ("database", "shop"), ("to", to), ("poll", "0")];
+        bench.step("aws-rds-failover", &with).with_stub("aws", LOST)
+    };
+    let (there, elsewhere) = (failover("eu-west-1b"), failover("eu-west-1c"));
     let shown = async {
-        let asked = || bench.lines("asked").iter().any(|line| line.contains("describe-events")).then_some(());
-        eventually("a question for events", asked).await;
-        fs::write(bench.path("new"), "eu-west-1b available").unwrap();
+        until("a question for events", || {
+            bench.lines("asked").iter().any(|line| line.contains("describe-events"))
+        })
+        .await;
+        bench.write("new", "eu-west-1b available");
         fs::rename(bench.path("new"), bench.path("state")).unwrap();
     };
-    let (report, ()) = tokio::join!(failover.carry_out(&bench, 1, Part::Do), shown);
-    assert_eq!(report.outcome(), Outcome::Succeeded, "{report:?}");
-    let with = [with[0], with[1], with[2], ("to", "eu-west-1c"), with[4]];
-    let elsewhere =
-        step("aws-rds-failover", &with).with_stub(&bench, "aws", LOST).carry_out(&bench, 2, Part::Do).await;
-    assert!(elsewhere.stderr.contains("standby of shop is in eu-west-1b"), "{elsewhere:?}");
+    let (report, ()) = tokio::join!(there.run(), shown);
+    report.assert_success();
+    elsewhere.run().await.assert_stderr_has("standby of shop is in eu-west-1b");
     assert!(!bench.path("requests").exists(), "nothing was asked for");
 }
 
@@ -147,7 +128,7 @@ async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
         record(r#""Name":"shop.example.com","SetIdentifier":"east","Weight":100"#, "192.0.2.1"),
         record(r#""Name":"shop.example.com","SetIdentifier":"west","Weight":0"#, "192.0.2.2"),
     ];
-    fs::write(bench.path("records"), format!(r#"{{"Changes":[{}]}}"#, records.join(","))).unwrap();
+    bench.write("records", &format!(r#"{{"Changes":[{}]}}"#, records.join(",")));
     aws.run(
         &bench,
         &format!("route53 change-resource-record-sets --hosted-zone-id {zone} --change-batch file://records"),
@@ -157,19 +138,10 @@ async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
         ("app.example.com", "192.0.2.1", "192.0.2.8,192.0.2.9"),
         ("shop.example.com", "east=100,west=0", "west=10,east=90"),
     ];
-    for (first_token, (name, from, to)) in (1..).step_by(10).zip(table) {
+    for (name, from, to) in table {
         let with = [("zone", zone), ("name", name), ("from", from), ("to", to), ("poll", "0")];
-        let change = step("route53-change", &with).with_stub(&bench, "aws", &aws.command);
-        let parts = [
-            (Part::Probe, Outcome::Failed),
-            (Part::Do, Outcome::Succeeded),
-            (Part::Probe, Outcome::Succeeded),
-            // The records are not what is expected any more.
-            (Part::Do, Outcome::Failed),
-            (Part::Undo, Outcome::Succeeded),
-            (Part::Probe, Outcome::Failed),
-        ];
-        ends(&bench, &change, first_token, &parts).await;
+        let change = bench.step("route53-change", &with).with_stub("aws", &aws.command);
+        change.assert_course(&REPLACED_AND_PUT_BACK).await;
     }
     let list = format!("route53 list-resource-record-sets --hosted-zone-id {zone} --output text --query");
     let shown = "ResourceRecordSets[?Type=='A'].[Name, SetIdentifier, Weight, ResourceRecords[0].Value]";

@@ -4,7 +4,7 @@ use std::fs;
 
 use baton_api::Outcome;
 
-use super::{Part, step};
+use crate::assert_report::AssertReport;
 use crate::bench::Bench;
 use crate::targets::http;
 use crate::targets::server::{Server, free_port, program};
@@ -30,11 +30,11 @@ async fn the_newest_backup_is_judged_by_age_size_and_checksum() {
         (&[("checksum", "md5")], 6, "there is no checksum"),
         (&[("checksum", "sha512")], 6, "its checksum is wrong\n"),
     ];
-    for (token, (with, code, output)) in (1..).zip(table) {
+    for (with, code, output) in table {
         let with = [&[("dir", dir.as_str())][..], with].concat();
-        let report = step("backup-verify", &with).done(&bench, token).await;
+        let report = bench.step("backup-verify", &with).run().await;
         assert_eq!(report.exit_code, Some(code), "{report:?}");
-        assert!(report.stderr.contains(output), "{report:?}");
+        report.assert_stderr_has(output);
         assert!(code != 0 || report.outputs["bytes"] == "7", "{report:?}");
     }
 }
@@ -48,10 +48,10 @@ async fn free_capacity_is_compared_with_what_is_needed() {
         ("echo none", Outcome::Failed, None),
         ("echo 12; exit 1", Outcome::Failed, None),
     ];
-    for (token, (script, outcome, spare)) in (1..).zip(table) {
+    for (script, outcome, spare) in table {
         let command = format!("sh,-c,{script}");
         let with = [("command", command.as_str()), ("needed", "10")];
-        let report = step("capacity-check", &with).done(&bench, token).await;
+        let report = bench.step("capacity-check", &with).run().await;
         assert_eq!(report.outcome(), outcome, "{script}: {report:?}");
         assert_eq!(report.outputs.get("spare").map(String::as_str), spare, "{script}: {report:?}");
     }
@@ -68,15 +68,13 @@ async fn a_backup_whose_answer_is_lost_is_found_again() {
   delete) rm -f "$D/backup" ;;
 esac"#;
     let program = ("program", "backup-tool,vol-1");
-    let mut start = step("backup-start", &[program]).with_stub(&bench, "backup-tool", answers);
-    assert_eq!(start.done(&bench, 1).await.outcome(), Outcome::Failed);
-    let found = start.done(&bench, 2).await;
-    assert_eq!((found.outcome(), found.outputs["id"].as_str()), (Outcome::Succeeded, "b-1"), "{found:?}");
+    let start = bench.step("backup-start", &[program]).with_stub("backup-tool", answers);
+    start.run().await.assert_outcome(Outcome::Failed);
+    start.run().await.assert_success().assert_output("id", "b-1");
     assert_eq!(bench.lines("made"), ["made"], "there is one backup");
     let with = [program, ("id", "b-1"), ("poll", "0")];
-    let waited = step("backup-wait", &with).with_stub(&bench, "backup-tool", answers).done(&bench, 3).await;
-    assert_eq!(waited.outcome(), Outcome::Succeeded, "{waited:?}");
-    assert_eq!(start.carry_out(&bench, 4, Part::Undo).await.outcome(), Outcome::Succeeded);
+    bench.step("backup-wait", &with).with_stub("backup-tool", answers).run().await.assert_success();
+    start.undo().await.assert_success();
     assert!(!bench.path("backup").exists());
 }
 
@@ -87,8 +85,8 @@ async fn a_mail_is_given_to_sendmail_and_never_blocks() {
     // Mail servers refuse lines of more than 998 characters.
     let message = format!("{}\nmoved", "all orders ".repeat(200));
     let with = [("to", "ops@shop.test,me@shop.test"), ("from", "baton@shop.test"), ("message", &message)];
-    let mut mail = step("notify-mail", &with).with_stub(&bench, "sendmail", answers);
-    assert_eq!(mail.done(&bench, 1).await.outputs["delivered"], "true");
+    let mut mail = bench.step("notify-mail", &with).with_stub("sendmail", answers);
+    assert_eq!(mail.run().await.outputs["delivered"], "true");
     assert_eq!(bench.lines("asked"), ["sendmail -i -f baton@shop.test -- ops@shop.test me@shop.test"]);
     let lines = bench.lines("mail");
     assert!(
@@ -98,14 +96,13 @@ async fn a_mail_is_given_to_sendmail_and_never_blocks() {
     assert!(lines.iter().all(|line| line.len() <= 998), "{lines:?}");
     assert_eq!(lines.concat().matches("all orders ").count(), 200);
     mail.environment.insert("REFUSES".into(), "1".into());
-    let refused = mail.done(&bench, 2).await;
-    assert_eq!((refused.outcome(), refused.outputs["delivered"].as_str()), (Outcome::Succeeded, "false"));
+    mail.run().await.assert_success().assert_output("delivered", "false");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_system_is_mounted_and_takes_writes() {
     let bench = Bench::start().await;
-    let folder = bench.path("").display().to_string();
+    let folder = bench.path_text("");
     let table = [
         ("/dev/shm", ".", Outcome::Succeeded, ""),
         ("/dev/shm", "nowhere", Outcome::Failed, "No such file or directory"),
@@ -113,9 +110,9 @@ async fn a_file_system_is_mounted_and_takes_writes() {
         // It takes no new files.
         ("/proc", ".", Outcome::Failed, "/proc/./.baton-"),
     ];
-    for (token, (mount, folder, outcome, output)) in (1..).zip(table) {
+    for (mount, folder, outcome, output) in table {
         let with = [("mount", mount), ("folder", folder)];
-        let report = step("filesystem-writable", &with).with_path().carry_out(&bench, token, Part::Ask).await;
+        let report = bench.step("filesystem-writable", &with).with_path().ask().await;
         assert_eq!(report.outcome(), outcome, "{mount}/{folder}: {report:?}");
         assert!(report.stderr.contains(output), "{mount}/{folder}: {report:?}");
     }
@@ -132,34 +129,23 @@ async fn members_of_a_redis_cluster_are_counted() {
     server.args(["--bind", "127.0.0.1", "--port", &port, "--cluster-port", &bus, "--cluster-enabled", "yes"]);
     server.args(["--save", "", "--requirepass", "hush"]).current_dir(bench.path(""));
     let _server = Server::start(&mut server);
-    fs::write(bench.path("password"), "hush").unwrap();
-    let (member, password) =
-        (format!("127.0.0.1:{port}"), format!("file:{}", bench.path("password").display()));
+    let (member, password) = (format!("127.0.0.1:{port}"), bench.secret("hush"));
     let members = |count| {
         let with = [("kind", "redis"), ("member", &member), ("count", count), ("password", &password)];
-        step("members-joined", &with).with_path()
+        bench.step("members-joined", &with).with_path()
     };
     // Without its slots the cluster is not whole.
-    let mut token = 0;
     let alone = loop {
-        token += 1;
-        let report = members("1").carry_out(&bench, token, Part::Ask).await;
+        let report = members("1").ask().await;
         if report.outcome() != Outcome::Unknown {
             break report;
         }
     };
-    assert!(alone.stderr.contains("1 of 1 members have joined; its state is fail"), "{alone:?}");
+    alone.assert_stderr_has("1 of 1 members have joined; its state is fail");
     let slots = format!("REDISCLI_AUTH=hush redis-cli -p {port} cluster addslotsrange 0 16383");
     assert!(std::process::Command::new("sh").args(["-c", &slots]).status().unwrap().success());
-    loop {
-        token += 1;
-        let report = members("1").carry_out(&bench, token, Part::Ask).await;
-        if report.outcome() == Outcome::Succeeded {
-            break;
-        }
-    }
-    let missing = members("2").carry_out(&bench, token + 1, Part::Ask).await;
-    assert!(missing.stderr.contains("1 of 2 members have joined; its state is ok"), "{missing:?}");
+    while members("1").ask().await.outcome() != Outcome::Succeeded {}
+    members("2").ask().await.assert_stderr_has("1 of 2 members have joined; its state is ok");
 }
 
 /// The answers are those of the products' documentation.
@@ -176,16 +162,12 @@ async fn members_of_hazelcast_and_infinispan_are_counted() {
     },
     "cache_health":[{"status":"HEALTHY", "cache_name":"mycache"}]
 }"#;
-    for (first_token, (kind, answer)) in
-        (1..).step_by(10).zip([("hazelcast", hazelcast), ("infinispan", infinispan)])
-    {
+    for (kind, answer) in [("hazelcast", hazelcast), ("infinispan", infinispan)] {
         let played = http::Played::start(&[&http::answer("200 OK", answer)]);
         let member = played.address.trim_start_matches("http://");
-        for (token, (count, outcome)) in
-            (first_token..).zip([("2", Outcome::Succeeded), ("3", Outcome::Failed)])
-        {
+        for (count, outcome) in [("2", Outcome::Succeeded), ("3", Outcome::Failed)] {
             let with = [("kind", kind), ("member", member), ("count", count)];
-            let report = step("members-joined", &with).with_path().carry_out(&bench, token, Part::Ask).await;
+            let report = bench.step("members-joined", &with).with_path().ask().await;
             assert_eq!(report.outcome(), outcome, "{kind}, {count}: {report:?}");
         }
     }

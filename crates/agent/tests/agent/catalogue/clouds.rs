@@ -1,11 +1,32 @@
 //! AWS, Azure Site Recovery and Google Cloud SQL, played by stubs of their commands that keep a state in files.
 
-use std::fs;
-
 use baton_api::Outcome;
 
-use super::{Part, step};
-use crate::bench::Bench;
+use super::{DONE_ONCE, Part, Step};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, kill, marked_supervisors};
+
+/// Runs a step until it polls its job. Then its supervisor and the agent die, and another agent starts.
+async fn interrupt_while_polling(bench: &mut Bench, step: &Step) {
+    let killed = async {
+        bench.until_exists("polls").await;
+        marked_supervisors(&bench.data_dir()).into_iter().for_each(kill);
+    };
+    let (report, ()) = tokio::join!(step.run(), killed);
+    report.assert_outcome(Outcome::Unknown);
+    bench.restart_agent().await;
+}
+
+fn aws_restore(bench: &Bench, metadata: &str, answers: &str) -> Step {
+    let with = [
+        ("region", "eu-west-1"),
+        ("recovery-point", "arn:aws:backup:x"),
+        ("role", "arn:aws:iam::1:role/r"),
+        ("metadata", metadata),
+        ("poll", "0"),
+    ];
+    bench.step("aws-backup-restore", &with).with_stub("aws", answers)
+}
 
 /// AWS answers a token that it knows with the job that it has for it.
 const AWS: &str = r#"token=$(echo "$*" | sed -n 's/.*--idempotency-token \([^ ]*\).*/\1/p')
@@ -19,34 +40,15 @@ esac"#;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_of_aws_is_started_once_and_found_again_by_another_agent() {
     let mut bench = Bench::start().await;
-    let with = [
-        ("region", "eu-west-1"),
-        ("recovery-point", "arn:aws:backup:x"),
-        ("role", "arn:aws:iam::1:role/r"),
-        ("metadata", "{}"),
-        ("poll", "0"),
-    ];
-    let mut restore = step("aws-backup-restore", &with).with_stub(&bench, "aws", AWS);
-    {
-        // The agent and its supervisor die while the job runs.
-        let attempt = restore.carry_out(&bench, 1, Part::Do);
-        let killed = async {
-            bench.until_exists("polls").await;
-            crate::bench::marked_supervisors(&bench.data_dir()).into_iter().for_each(crate::bench::kill);
-        };
-        let (report, ()) = tokio::join!(attempt, killed);
-        assert_eq!(report.outcome(), Outcome::Unknown, "{report:?}");
-    }
-    bench.kill_agent();
-    bench.come_back().await;
-    fs::write(bench.path("status"), "COMPLETED\n").unwrap();
-    let again = restore.done(&bench, 2).await;
-    assert_eq!(again.outcome(), Outcome::Succeeded, "{again:?}");
-    assert_eq!(again.outputs["job"], "job-of-run-1:step");
-    assert_eq!(again.outputs["resource"], "arn:aws:rds:west:1:db:orders");
+    let restore = aws_restore(&bench, "{}", AWS);
+    interrupt_while_polling(&mut bench, &restore).await;
+    bench.write("status", "COMPLETED\n");
+    let again = restore.run().await;
+    again.assert_success().assert_output("job", "job-of-run-1:step");
+    again.assert_output("resource", "arn:aws:rds:west:1:db:orders");
     assert_eq!(bench.lines("jobs"), ["new"], "there was one job");
-    fs::write(bench.path("status"), "FAILED\n").unwrap();
-    let failed = restore.done(&bench, 3).await;
+    bench.write("status", "FAILED\n");
+    let failed = restore.run().await;
     assert_eq!((failed.outcome(), failed.stderr.as_str()), (Outcome::Failed, "the key is gone\n"));
 }
 
@@ -61,13 +63,13 @@ async fn instances_of_aws_are_off_once_all_say_so() {
   *InstanceId*) cat "$D/instances" ;;
 esac"#;
     let with = [("region", "eu-west-1"), ("tag", "site=east")];
-    let mut off = step("aws-machines-off", &with).with_stub(&bench, "aws", answers);
-    fs::write(bench.path("instances"), "i-1:on-demand\ti-2:on-demand\n").unwrap();
-    assert_eq!(off.done(&bench, 10).await.outcome(), Outcome::Succeeded);
+    let off = bench.step("aws-machines-off", &with).with_stub("aws", answers);
+    bench.write("instances", "i-1:on-demand\ti-2:on-demand\n");
+    off.run().await.assert_success();
     assert!(bench.lines("stopped")[0].contains("--force --instance-ids i-1 i-2"));
     // AWS rejects the whole request if it includes a one-time Spot instance.
-    fs::write(bench.path("instances"), "i-3:spot\ti-1:on-demand\n").unwrap();
-    assert_eq!(off.done(&bench, 11).await.outcome(), Outcome::Succeeded);
+    bench.write("instances", "i-3:spot\ti-1:on-demand\n");
+    off.run().await.assert_success();
     assert!(bench.lines("stopped")[1].contains("terminate-instances --instance-ids i-3"));
     assert!(bench.lines("stopped")[2].contains("stop-instances --force --instance-ids i-1"));
     let probes = [
@@ -75,9 +77,9 @@ esac"#;
         ("stopped terminated", Outcome::Succeeded),
         ("None", Outcome::Unknown),
     ];
-    for (token, (states, outcome)) in (2..).zip(probes) {
-        fs::write(bench.path("states"), states).unwrap();
-        assert_eq!(off.carry_out(&bench, token, Part::Probe).await.outcome(), outcome, "{states}");
+    for (states, outcome) in probes {
+        bench.write("states", states);
+        assert_eq!(off.probe().await.outcome(), outcome, "{states}");
     }
 }
 
@@ -92,22 +94,12 @@ async fn a_restore_of_aws_whose_token_is_forgotten_is_not_started_again() {
   *start-restore-job*) echo new >> "$D/jobs"; echo "new" ;;
   *"--query Status "*) echo COMPLETED ;;
 esac"#;
-    let with = [
-        ("region", "eu-west-1"),
-        ("recovery-point", "arn:aws:backup:x"),
-        ("role", "arn:aws:iam::1:role/r"),
-        ("metadata", r#"{"name": "orders", "size": "2"}"#),
-        ("poll", "0"),
-    ];
-    let mut restore = step("aws-backup-restore", &with).with_stub(&bench, "aws", answers);
+    let mut restore = aws_restore(&bench, r#"{"name": "orders", "size": "2"}"#, answers);
     restore.environment.insert("BATON_ATTEMPT".into(), "2".into());
     restore.environment.insert("MINE".into(), "orders".into());
-    let found = restore.done(&bench, 1).await;
-    assert_eq!((found.outcome(), found.outputs["job"].as_str()), (Outcome::Succeeded, "mine"), "{found:?}");
+    restore.run().await.assert_success().assert_output("job", "mine");
     restore.environment.insert("MINE".into(), "another".into());
-    let unsure = restore.done(&bench, 2).await;
-    assert_eq!(unsure.outcome(), Outcome::Failed, "{unsure:?}");
-    assert!(unsure.stderr.contains("nothing else was started"), "{unsure:?}");
+    restore.run().await.assert_outcome(Outcome::Failed).assert_stderr_has("nothing else was started");
     assert!(!bench.path("jobs").exists(), "there was no other job");
 }
 
@@ -124,33 +116,21 @@ esac"#;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failover_of_azure_is_asked_for_once() {
     let mut bench = Bench::start().await;
-    fs::write(bench.path("location"), "Primary\n").unwrap();
+    bench.write("location", "Primary\n");
     // A job of an earlier failover.
-    fs::write(bench.path("state"), "UnplannedFailoverFailed\n").unwrap();
+    bench.write("state", "UnplannedFailoverFailed\n");
     let item = "/subscriptions/1/replicationProtectedItems/shop";
     let with = [("item", item), ("poll", "0")];
-    let mut failover = step("azure-site-recovery-failover", &with).with_stub(&bench, "az", AZ);
-    assert_eq!(failover.carry_out(&bench, 1, Part::Probe).await.outcome(), Outcome::Failed);
-    {
-        let attempt = failover.carry_out(&bench, 2, Part::Do);
-        let killed = async {
-            bench.until_exists("polls").await;
-            crate::bench::marked_supervisors(&bench.data_dir()).into_iter().for_each(crate::bench::kill);
-        };
-        let (report, ()) = tokio::join!(attempt, killed);
-        assert_eq!(report.outcome(), Outcome::Unknown, "{report:?}");
-    }
-    bench.kill_agent();
-    bench.come_back().await;
-    let under_way = failover.carry_out(&bench, 5, Part::Probe).await;
+    let failover = bench.step("azure-site-recovery-failover", &with).with_stub("az", AZ);
+    failover.probe().await.assert_outcome(Outcome::Failed);
+    interrupt_while_polling(&mut bench, &failover).await;
+    let under_way = failover.probe().await;
     assert_eq!(under_way.outcome(), Outcome::Unknown, "a failover under way is no \"no\": {under_way:?}");
-    fs::remove_file(bench.path("job")).unwrap();
-    fs::write(bench.path("location"), "Recovery\n").unwrap();
-    fs::write(bench.path("state"), "UnplannedFailoverCommitPending\n").unwrap();
-    assert_eq!(failover.carry_out(&bench, 3, Part::Probe).await.outcome(), Outcome::Succeeded);
-    let again = failover.done(&bench, 4).await;
-    assert_eq!(again.outcome(), Outcome::Succeeded, "{again:?}");
-    assert_eq!(again.outputs["state"], "UnplannedFailoverCommitPending");
+    bench.remove("job");
+    bench.write("location", "Recovery\n");
+    bench.write("state", "UnplannedFailoverCommitPending\n");
+    failover.probe().await.assert_success();
+    failover.run().await.assert_success().assert_output("state", "UnplannedFailoverCommitPending");
     assert_eq!(bench.lines("failovers"), ["failover"]);
 }
 
@@ -164,15 +144,14 @@ async fn a_failover_of_azure_that_ends_without_a_move_has_failed() {
     else touch "$D/seen"; echo "Primary Protected UnplannedFailover /replicationJobs/7"; fi ;;
 esac"#;
     let with = [("item", "/Subscriptions/1/shop"), ("poll", "0")];
-    let mut failover = step("azure-site-recovery-failover", &with).with_stub(&bench, "az", answers);
+    let failover = bench.step("azure-site-recovery-failover", &with).with_stub("az", answers);
     // A copy that a test has left is in the way.
-    fs::write(bench.path("scenario"), "TestFailover /replicationJobs/3").unwrap();
-    let refused = failover.done(&bench, 1).await;
-    assert_eq!((refused.outcome(), refused.exit_code), (Outcome::Failed, Some(75)), "{refused:?}");
-    fs::remove_file(bench.path("scenario")).unwrap();
-    let failed = failover.done(&bench, 2).await;
+    bench.write("scenario", "TestFailover /replicationJobs/3");
+    failover.run().await.assert_failure(75);
+    bench.remove("scenario");
+    let failed = failover.run().await;
     assert_eq!(failed.exit_code, Some(1), "{failed:?}");
-    assert!(failed.stderr.contains("still active at Primary"), "{failed:?}");
+    failed.assert_stderr_has("still active at Primary");
     assert_eq!(bench.lines("failovers"), ["failover"]);
 }
 
@@ -190,23 +169,12 @@ case "$*" in
     echo "${state:-None} ${scenario:+$scenario }$jobs/$job" ;;
 esac"#;
     let with = [("item", "/subscriptions/1/shop"), ("network", "/subscriptions/1/test"), ("poll", "0")];
-    let mut test = step("azure-site-recovery-test-failover", &with).with_stub(&bench, "az", answers);
-    for (token, part, outcome) in [
-        (1, Part::Probe, Outcome::Failed),
-        (2, Part::Do, Outcome::Succeeded),
-        (3, Part::Do, Outcome::Succeeded),
-        (4, Part::Probe, Outcome::Succeeded),
-        (5, Part::Undo, Outcome::Succeeded),
-        (6, Part::Undo, Outcome::Succeeded),
-        (7, Part::Probe, Outcome::Failed),
-        (8, Part::Do, Outcome::Succeeded),
-    ] {
-        let report = match part {
-            Part::Do => test.done(&bench, token).await,
-            part => test.carry_out(&bench, token, part).await,
-        };
-        assert_eq!(report.outcome(), outcome, "{part:?}: {report:?}");
-    }
+    let test = bench.step("azure-site-recovery-test-failover", &with).with_stub("az", answers);
+    test.assert_course(&DONE_ONCE).await;
+    test.undo().await.assert_success();
+    test.undo().await.assert_success();
+    test.probe().await.assert_outcome(Outcome::Failed);
+    test.run().await.assert_success();
     assert_eq!(bench.lines("copies"), ["new", "new"]);
 }
 
@@ -223,32 +191,21 @@ async fn a_recovery_plan_of_azure_is_failed_over_once() {
 esac"#;
     let plan = "/subscriptions/1/vaults/shop/replicationRecoveryPlans/shop";
     let with = [("plan", plan), ("providers", "A2A,InMageRcm"), ("poll", "0")];
-    let failover = step("azure-site-recovery-plan-failover", &with).with_stub(&bench, "az", answers);
-    let put = |name: &str, text: &str| fs::write(bench.path(name), text).unwrap();
+    let failover = bench.step("azure-site-recovery-plan-failover", &with).with_stub("az", answers);
     let table = [
         ("Recovery\nRecovery\n", "Succeeded", Outcome::Succeeded, Outcome::Succeeded),
         ("Recovery\nPrimary\n", "Failed", Outcome::Failed, Outcome::Unknown),
     ];
-    for (first_token, (after, ends, done, probed)) in (1..).step_by(10).zip(table) {
-        [
-            ("job", "None None"),
-            ("places", "Primary\nPrimary\n"),
-            ("after", after),
-            ("ends", ends),
-            ("failovers", ""),
-        ]
-        .into_iter()
-        .for_each(|(name, text)| put(name, text));
-        for (token, part, outcome) in [
-            (first_token, Part::Probe, Outcome::Failed),
-            (first_token + 1, Part::Do, done),
-            (first_token + 2, Part::Probe, probed),
-            // If only some of them have moved, a person has to decide.
-            (first_token + 3, Part::Do, done),
-        ] {
-            let report = failover.carry_out(&bench, token, part).await;
-            assert_eq!(report.outcome(), outcome, "{token}, {part:?}: {report:?}");
-        }
+    for (after, ends, done, probed) in table {
+        bench.write("job", "None None");
+        bench.write("places", "Primary\nPrimary\n");
+        bench.write("after", after);
+        bench.write("ends", ends);
+        bench.write("failovers", "");
+        // If only some of them have moved, a person has to decide.
+        let course =
+            [(Part::Probe, Outcome::Failed), (Part::Do, done), (Part::Probe, probed), (Part::Do, done)];
+        failover.assert_course(&course).await;
         let asked = bench.lines("failovers");
         assert_eq!(asked.len(), 1, "{asked:?}");
         let providers =
@@ -284,30 +241,22 @@ cp "$D/after" "$D/state"; printf ' HTTP 000'; exit 52"#;
         ),
         ("google-sql-promote", ("kind", "switchover"), replica, "/switchover", "SWITCHOVER"),
     ];
-    for (first_token, (name, own, (before, after), request, operation)) in (1..).step_by(10).zip(table) {
-        let put = |name: &str, text: &str| fs::write(bench.path(name), text).unwrap();
-        [("state", before), ("after", after), ("requests", ""), ("operations", "BACKUP_VOLUME,RUNNING\n")]
-            .into_iter()
-            .for_each(|(name, text)| put(name, text));
+    for (name, own, (before, after), request, operation) in table {
+        bench.write("state", before);
+        bench.write("after", after);
+        bench.write("requests", "");
+        bench.write("operations", "BACKUP_VOLUME,RUNNING\n");
         let with = [("project", "shop"), ("instance", "orders"), own, ("poll", "0")];
-        let moved = step(name, &with).with_stub(&bench, "gcloud", gcloud).with_stub(&bench, "curl", curl);
-        for (token, part, outcome) in [
-            (first_token, Part::Probe, Outcome::Failed),
-            (first_token + 1, Part::Do, Outcome::Succeeded),
-            (first_token + 2, Part::Do, Outcome::Succeeded),
-            (first_token + 3, Part::Probe, Outcome::Succeeded),
-        ] {
-            let report = moved.carry_out(&bench, token, part).await;
-            assert_eq!(report.outcome(), outcome, "{request}, {part:?}: {report:?}");
-        }
+        let moved = bench.step(name, &with).with_stub("gcloud", gcloud).with_stub("curl", curl);
+        moved.assert_course(&DONE_ONCE).await;
         let asked = bench.lines("requests");
         assert!(asked.len() == 1 && asked[0].ends_with(&format!("instances/orders{request}")), "{asked:?}");
-        put("state", before);
-        put("refuses", "");
-        assert_eq!(moved.carry_out(&bench, first_token + 5, Part::Do).await.exit_code, Some(75), "{request}");
-        fs::remove_file(bench.path("refuses")).unwrap();
-        put("operations", &format!("{operation},RUNNING\n"));
-        let under_way = moved.carry_out(&bench, first_token + 6, Part::Probe).await;
+        bench.write("state", before);
+        bench.write("refuses", "");
+        assert_eq!(moved.run().await.exit_code, Some(75), "{request}");
+        bench.remove("refuses");
+        bench.write("operations", &format!("{operation},RUNNING\n"));
+        let under_way = moved.probe().await;
         assert_eq!(under_way.outcome(), Outcome::Unknown, "{request}: {under_way:?}");
     }
 }

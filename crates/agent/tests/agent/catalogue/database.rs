@@ -6,9 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use baton_api::Outcome;
+use rustix::fs::{FlockOperation, flock};
+use rustix::process::{Pid, Signal, kill_process};
 
-use super::{Part, Step, step};
-use crate::bench::{Bench, eventually};
+use super::{DONE_ONCE, Step};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, until};
 use crate::targets::postgres::{BIN, as_user, user};
 use crate::targets::server::{free_port, program};
 
@@ -33,13 +36,11 @@ impl Pair {
         for name in ["repo", "log", "lock", "spool"] {
             pair.make(name);
         }
-        pair.run("pg_ctl", &["start", "-w", "-D", &pair.data(0), "-l", &pair.path("log/a.log")]);
+        pair.control("start", 0);
         pair.backrest(0, &["stanza-create"]);
         pair.sql(0, "SELECT pg_create_physical_replication_slot('b')");
-        pair.run(
-            "pg_basebackup",
-            &["-D", &pair.data(1), "-R", "-S", "b", "-d", &pair.source(0), "--no-sync"],
-        );
+        let (standby, source) = (pair.data(1), pair.source(0));
+        pair.run("pg_basebackup", &["-D", &standby, "-R", "-S", "b", "-d", &source, "--no-sync"]);
         pair.configure(1);
         Some(pair)
     }
@@ -115,14 +116,25 @@ impl Pair {
         self.run("psql", &["-X", "-At", "-d", &self.source(which), "-c", sql]).trim().to_owned()
     }
 
-    fn step(&self, name: &str, which: usize, more: &[(&str, &str)]) -> Step {
+    fn step(&self, bench: &Bench, name: &str, which: usize, more: &[(&str, &str)]) -> Step {
         let port = self.ports[which].to_string();
-        step(name, &[&[("host", "127.0.0.1"), ("port", port.as_str())][..], more].concat())
+        bench.step(name, &[&[("host", "127.0.0.1"), ("port", port.as_str())][..], more].concat())
+    }
+
+    /// Starts a server, or restarts it.
+    fn control(&self, command: &str, which: usize) {
+        let log = self.path(["log/a.log", "log/b.log"][which]);
+        self.run("pg_ctl", &[command, "-w", "-D", &self.data(which), "-l", &log]);
+    }
+
+    async fn until_streaming(&self, bench: &Bench, primary: usize, standby: &str) {
+        let streaming = self.step(bench, "postgres-wait-streaming", primary, &[("standby", standby)]);
+        streaming.run().await.assert_success();
     }
 }
 
 /// A process that is frozen until this is dropped.
-struct Frozen(i32);
+struct Frozen(Pid);
 
 impl Pair {
     /// The process of a server whose title says this.
@@ -130,20 +142,16 @@ impl Pair {
         let postmaster = fs::read_to_string(format!("{}/postmaster.pid", self.data(which))).unwrap();
         let postmaster = postmaster.lines().next().unwrap();
         let found = Command::new("pgrep").args(["-P", postmaster, "-f", title]).output().unwrap();
-        let pid = String::from_utf8(found.stdout).unwrap().trim().parse().unwrap();
-        signal(pid, rustix::process::Signal::STOP);
+        let pid = Pid::from_raw(String::from_utf8(found.stdout).unwrap().trim().parse().unwrap()).unwrap();
+        let _ = kill_process(pid, Signal::STOP);
         Frozen(pid)
     }
 }
 
 impl Drop for Frozen {
     fn drop(&mut self) {
-        signal(self.0, rustix::process::Signal::CONT);
+        let _ = kill_process(self.0, Signal::CONT);
     }
-}
-
-fn signal(pid: i32, signal: rustix::process::Signal) {
-    let _ = rustix::process::kill_process(rustix::process::Pid::from_raw(pid).unwrap(), signal);
 }
 
 impl Drop for Pair {
@@ -155,39 +163,16 @@ impl Drop for Pair {
     }
 }
 
-/// Every step gets its own token.
-struct Tokens(u64);
-
-impl Tokens {
-    fn next(&mut self) -> u64 {
-        self.0 += 1;
-        self.0
-    }
-}
-
-async fn succeeds(bench: &Bench, step: &mut Step, tokens: &mut Tokens) -> baton_api::Report {
-    let report = step.done(bench, tokens.next()).await;
-    assert_eq!(report.outcome(), Outcome::Succeeded, "{report:?}");
-    report
-}
-
-async fn says(bench: &Bench, step: &Step, tokens: &mut Tokens, outcome: Outcome) {
-    let report = step.carry_out(bench, tokens.next(), Part::Probe).await;
-    assert_eq!(report.outcome(), outcome, "{report:?}");
-}
-
 /// A promotion that takes longer than the server waits for it: the answer is `f`, and it happens all the same. It leaves
 /// the checkpointer standing still.
-async fn a_promotion_that_hangs_is_no_no(bench: &Bench, pair: &Pair, t: &mut Tokens) -> Frozen {
+async fn a_promotion_that_hangs_is_no_no(bench: &Bench, pair: &Pair) -> Frozen {
     let checkpointer = pair.freeze(1, "checkpointer");
     let startup = pair.freeze(1, "startup");
-    let mut promote = pair.step("postgres-promote", 1, &[("wait", "1")]);
-    let asked = promote.done(bench, t.next()).await;
-    assert_eq!((asked.outcome(), asked.exit_code), (Outcome::Failed, Some(1)), "{asked:?}");
-    assert!(asked.reason.contains("the SQL answered `f`, not `t`"), "{asked:?}");
-    says(bench, &promote, t, Outcome::Failed).await;
+    let promote = pair.step(&bench, "postgres-promote", 1, &[("wait", "1")]);
+    promote.run().await.assert_failure(1).assert_reason_has("the SQL answered `f`, not `t`");
+    promote.probe().await.assert_outcome(Outcome::Failed);
     drop(startup);
-    while promote.carry_out(bench, t.next(), Part::Probe).await.outcome() != Outcome::Succeeded {}
+    while promote.probe().await.outcome() != Outcome::Succeeded {}
     checkpointer
 }
 
@@ -196,22 +181,19 @@ async fn a_promotion_that_hangs_is_no_no(bench: &Bench, pair: &Pair, t: &mut Tok
 async fn writes_are_stopped_and_allowed_again() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
-    let mut tokens = Tokens(0);
-    let t = &mut tokens;
-    let mut stop = pair.step("postgres-stop-writes", 0, &[("database", "postgres")]);
+    let stop = pair.step(&bench, "postgres-stop-writes", 0, &[("database", "postgres")]);
     let is_read_only = || pair.sql(0, "SHOW default_transaction_read_only");
-    says(&bench, &stop, t, Outcome::Failed).await;
+    stop.probe().await.assert_outcome(Outcome::Failed);
     for _ in 0..2 {
-        succeeds(&bench, &mut stop, t).await;
-        says(&bench, &stop, t, Outcome::Succeeded).await;
+        stop.run().await.assert_success();
+        stop.probe().await.assert_success();
         assert_eq!(is_read_only(), "on");
     }
-    let undone = stop.carry_out(&bench, t.next(), Part::Undo).await;
+    let undone = stop.undo().await;
     assert_eq!((undone.outcome(), is_read_only().as_str()), (Outcome::Succeeded, "off"), "{undone:?}");
     // Nothing is replicated into it.
-    let conflicts =
-        pair.step("postgres-conflicts", 0, &[("database", "postgres")]).done(&bench, t.next()).await;
-    assert_eq!(conflicts.outcome(), Outcome::Failed, "{conflicts:?}");
+    let conflicts = pair.step(&bench, "postgres-conflicts", 0, &[("database", "postgres")]).run().await;
+    conflicts.assert_outcome(Outcome::Failed);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -221,13 +203,12 @@ async fn a_directory_is_restored_to_a_position() {
     pair.backrest(0, &["--type=full", "backup"]);
     let (config, data) = (pair.conf(0), pair.path("c"));
     let with = [("stanza", "shop"), ("config", config.as_str()), ("data", data.as_str())];
-    let aimless = step("pgbackrest-restore", &[&with[..], &[("type", "lsn")]].concat()).done(&bench, 1).await;
+    let aimless = bench.step("pgbackrest-restore", &[&with[..], &[("type", "lsn")]].concat()).run().await;
     assert_eq!(aimless.exit_code, Some(38), "{aimless:?}");
     let position = pair.sql(0, "SELECT pg_current_wal_lsn()");
     let to = |kind, target| [("type", kind), ("target", target), ("target-action", "promote")];
     let more = [&with[..], &to("lsn", &position), &[("processes", "2")]].concat();
-    let restored = step("pgbackrest-restore", &more).done(&bench, 2).await;
-    assert_eq!(restored.outcome(), Outcome::Succeeded, "{restored:?}");
+    bench.step("pgbackrest-restore", &more).run().await.assert_success();
     let settings = fs::read_to_string(format!("{data}/postgresql.auto.conf")).unwrap();
     assert!(settings.contains(&format!("recovery_target_lsn = '{position}'")), "{settings}");
 
@@ -238,8 +219,7 @@ async fn a_directory_is_restored_to_a_position() {
     pair.backrest(0, &["--type=full", "backup"]);
     fs::write(format!("{data}/standby.signal"), "").unwrap();
     let more = [&with[..], &to("name", "before"), &[("set", first)]].concat();
-    let restored = step("pgbackrest-restore", &more).done(&bench, 3).await;
-    assert_eq!(restored.outcome(), Outcome::Succeeded, "{restored:?}");
+    bench.step("pgbackrest-restore", &more).run().await.assert_success();
     assert!(!Path::new(&data).join("standby.signal").exists());
     pair.write(&Path::new(&data).join("postgresql.auto.conf"), &{
         let settings = fs::read_to_string(format!("{data}/postgresql.auto.conf")).unwrap();
@@ -248,7 +228,7 @@ async fn a_directory_is_restored_to_a_position() {
     pair.run("pg_ctl", &["start", "-w", "-D", &data, "-l", &pair.path("log/c.log")]);
     // The server counts as started once it serves reads, which is before it has reached the restore point.
     let read_log = || fs::read_to_string(pair.path("log/c.log")).unwrap();
-    eventually("the recovery stops", || read_log().contains("recovery stopping").then_some(())).await;
+    until("the recovery stops", || read_log().contains("recovery stopping")).await;
     pair.run("pg_ctl", &["stop", "-w", "-D", &data]);
     let log = read_log();
     assert!(log.contains("recovery stopping at restore point \"before\""), "{log}");
@@ -260,13 +240,11 @@ async fn a_restore_without_a_repository_leaves_the_fence() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
     let data = pair.data(0);
-    let fenced = step("postgres-fence", &[("data", &data)]).done(&bench, 1).await;
-    assert_eq!(fenced.outcome(), Outcome::Succeeded, "{fenced:?}");
+    bench.step("postgres-fence", &[("data", &data)]).run().await.assert_success();
     fs::rename(pair.path("repo"), pair.path("away")).unwrap();
     let with = [("stanza", "shop"), ("config", &pair.conf(0)), ("data", &data)];
-    let failed = step("pgbackrest-restore", &with).done(&bench, 2).await;
-    assert_eq!((failed.outcome(), failed.exit_code), (Outcome::Failed, Some(75)), "{failed:?}");
-    pair.run("pg_ctl", &["start", "-w", "-D", &data, "-l", &pair.path("log/a.log")]);
+    bench.step("pgbackrest-restore", &with).run().await.assert_failure(75);
+    pair.control("start", 0);
     assert_eq!(pair.sql(0, "SELECT pg_is_in_recovery()"), "t");
 }
 
@@ -275,7 +253,6 @@ async fn a_restore_without_a_repository_leaves_the_fence() {
 async fn a_conflict_stops_replication_until_it_is_solved() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
-    let mut tokens = Tokens(0);
     let (a, log) = (pair.data(0), pair.path("log/a.log"));
     pair.run("pg_ctl", &["restart", "-w", "-D", &a, "-l", &log, "-o", "-c wal_level=logical"]);
     let copy = pair.source(0).replace("dbname=postgres", "dbname=copy");
@@ -289,21 +266,20 @@ async fn a_conflict_stops_replication_until_it_is_solved() {
     in_copy(&format!(
         "CREATE SUBSCRIPTION copy CONNECTION '{from}' PUBLICATION shop WITH (create_slot = false, copy_data = false)"
     ));
-    let ask = |errors| pair.step("postgres-conflicts", 0, &[("database", "copy"), ("errors", errors)]);
-    while ask("0").done(&bench, tokens.next()).await.outcome() != Outcome::Succeeded {}
+    let ask =
+        |errors| pair.step(&bench, "postgres-conflicts", 0, &[("database", "copy"), ("errors", errors)]);
+    while ask("0").run().await.outcome() != Outcome::Succeeded {}
 
     in_copy("INSERT INTO orders VALUES (1)");
     pair.sql(0, "INSERT INTO orders VALUES (1), (2)");
     let counted = "SELECT apply_error_count > 0 FROM pg_stat_subscription_stats";
-    eventually("a conflict", || (in_copy(counted) == "t").then_some(())).await;
-    let found = ask("0").done(&bench, tokens.next()).await;
-    assert_eq!(found.outcome(), Outcome::Failed, "{found:?}");
+    until("a conflict", || in_copy(counted) == "t").await;
+    ask("0").run().await.assert_outcome(Outcome::Failed);
     in_copy("DELETE FROM orders");
-    eventually("the other row", || (in_copy("SELECT count(*) FROM orders") == "2").then_some(())).await;
-    let solved = ask("0").done(&bench, tokens.next()).await;
+    until("the other row", || in_copy("SELECT count(*) FROM orders") == "2").await;
+    let solved = ask("0").run().await;
     assert_eq!(solved.outcome(), Outcome::Failed, "it was counted: {solved:?}");
-    let known = ask("100").done(&bench, tokens.next()).await;
-    assert_eq!(known.outcome(), Outcome::Succeeded, "{known:?}");
+    ask("100").run().await.assert_success();
 }
 
 /// A server that was restored to a moment has that in its settings, and a standby with them promotes itself.
@@ -312,19 +288,17 @@ async fn a_fenced_server_follows_the_new_primary_and_does_not_promote_itself() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
     let (a, b) = (pair.data(0), pair.data(1));
-    pair.run("pg_ctl", &["start", "-w", "-D", &b, "-l", &pair.path("log/b.log")]);
+    pair.control("start", 1);
     pair.sql(0, "ALTER SYSTEM SET recovery_target_time = '2020-01-01 00:00:00+00'");
     pair.sql(0, "ALTER SYSTEM SET recovery_target_action = 'promote'");
     pair.sql(0, &format!("ALTER SYSTEM SET primary_conninfo = '{}'", pair.source(1)));
-    let mut streaming = pair.step("postgres-wait-streaming", 0, &[("standby", "region-b")]);
-    succeeds(&bench, &mut streaming, &mut Tokens(0)).await;
-    let mut fence = step("postgres-fence", &[("data", &a), ("mode", "fast")]);
-    succeeds(&bench, &mut fence, &mut Tokens(1)).await;
+    pair.until_streaming(&bench, 0, "region-b").await;
+    bench.step("postgres-fence", &[("data", &a), ("mode", "fast")]).run().await.assert_success();
     pair.run("pg_ctl", &["promote", "-w", "-D", &b]);
     pair.sql(1, "CREATE TABLE orders AS SELECT 1 AS id");
-    pair.run("pg_ctl", &["start", "-w", "-D", &a, "-l", &pair.path("log/a.log")]);
+    pair.control("start", 0);
     let follows = "SELECT pg_is_in_recovery() AND to_regclass('orders') IS NOT NULL";
-    eventually("the old primary follows", || (pair.sql(0, follows) == "t").then_some(())).await;
+    until("the old primary follows", || pair.sql(0, follows) == "t").await;
 }
 
 /// Debian keeps the settings outside of the data directory. The server crashed with a write of its own, so it recovers first.
@@ -334,13 +308,11 @@ async fn a_cluster_of_debian_is_rewound_and_started() {
     let Some(pair) = Pair::start() else { return };
     let Some(create) = program("postgresql-common", &["/usr/bin/pg_createcluster"]) else { return };
     let (a, b) = (pair.data(0), pair.data(1));
-    let mut tokens = Tokens(0);
-    let t = &mut tokens;
-    pair.run("pg_ctl", &["start", "-w", "-D", &b, "-l", &pair.path("log/b.log")]);
-    succeeds(&bench, &mut pair.step("postgres-wait-streaming", 0, &[("standby", "region-b")]), t).await;
+    pair.control("start", 1);
+    pair.until_streaming(&bench, 0, "region-b").await;
     pair.run("pg_ctl", &["promote", "-w", "-D", &b]);
     pair.sql(0, "CREATE TABLE lost AS SELECT 1 AS id");
-    succeeds(&bench, &mut step("postgres-fence", &[("data", &a)]), t).await;
+    bench.step("postgres-fence", &[("data", &a)]).run().await.assert_success();
 
     let settings = pair.path("etc");
     let (port, log) = (pair.ports[0].to_string(), pair.path("log/a.log"));
@@ -352,15 +324,14 @@ async fn a_cluster_of_debian_is_rewound_and_started() {
 
     let get = format!("pgbackrest --config={} --stanza=shop archive-get %f \"%p\"", pair.conf(0));
     let with = [("data", a.as_str()), ("source", &pair.source(1)), ("restore-command", &get)];
-    let mut rewind = step("postgres-rewind", &with);
-    let mut start = step("postgres-start-standby", &[("data", &a)]);
-    for step in [&mut rewind, &mut start] {
-        step.environment.insert("PG_CLUSTER_CONF_ROOT".into(), settings.clone());
-    }
-    succeeds(&bench, &mut rewind, t).await;
-    let again = rewind.done(&bench, t.next()).await;
+    let rewind = bench.step("postgres-rewind", &with).with_variable("PG_CLUSTER_CONF_ROOT", &settings);
+    let start = bench
+        .step("postgres-start-standby", &[("data", &a)])
+        .with_variable("PG_CLUSTER_CONF_ROOT", &settings);
+    rewind.run().await.assert_success();
+    let again = rewind.run().await;
     assert_eq!(again.exit_code, Some(75), "it is ready to be started: {again:?}");
-    succeeds(&bench, &mut start, t).await;
+    start.run().await.assert_success();
     assert_eq!(pair.sql(0, "SELECT pg_is_in_recovery(), to_regclass('lost') IS NULL"), "t|t");
     assert!(pair.sql(0, "SHOW config_file").starts_with(&settings));
 }
@@ -369,25 +340,23 @@ async fn a_cluster_of_debian_is_rewound_and_started() {
 async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
-    let mut tokens = Tokens(0);
-    let t = &mut tokens;
     let (a, b) = (pair.data(0), pair.data(1));
 
     // The standby is started, twice to the same effect, and streams.
-    let mut start = step("postgres-start-standby", &[("data", &b), ("log", &pair.path("log/b.log"))]);
-    says(&bench, &start, t, Outcome::Failed).await;
-    succeeds(&bench, &mut start, t).await;
-    succeeds(&bench, &mut start, t).await;
-    says(&bench, &start, t, Outcome::Succeeded).await;
-    succeeds(&bench, &mut pair.step("postgres-wait-streaming", 0, &[("standby", "region-b")]), t).await;
-    succeeds(&bench, &mut step("pgbackrest-check", &[("stanza", "shop"), ("config", &pair.conf(0))]), t)
-        .await;
-    succeeds(&bench, &mut pair.step("postgres-verify-write", 0, &[]), t).await;
-    let lag = succeeds(&bench, &mut pair.step("postgres-lag", 1, &[]), t).await;
+    let start = bench.step("postgres-start-standby", &[("data", &b), ("log", &pair.path("log/b.log"))]);
+    start.assert_course(&DONE_ONCE).await;
+    pair.until_streaming(&bench, 0, "region-b").await;
+    bench
+        .step("pgbackrest-check", &[("stanza", "shop"), ("config", &pair.conf(0))])
+        .run()
+        .await
+        .assert_success();
+    pair.step(&bench, "postgres-verify-write", 0, &[]).run().await.assert_success();
+    let lag = pair.step(&bench, "postgres-lag", 1, &[]).run().await;
+    lag.assert_success();
     assert!(lag.outputs["seconds"].parse::<f64>().unwrap() < 3600.0, "{lag:?}");
     assert!(lag.outputs["replayed"].contains('/'), "{lag:?}");
-    let own = succeeds(&bench, &mut pair.step("postgres-lag", 0, &[]), t).await;
-    assert_eq!(own.outputs["seconds"], "0");
+    pair.step(&bench, "postgres-lag", 0, &[]).run().await.assert_success().assert_output("seconds", "0");
 
     pair.backrest(0, &["--type=full", "backup"]);
 
@@ -395,61 +364,56 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     pair.sql(0, "CHECKPOINT");
     let end = pair.sql(0, "SELECT pg_current_wal_lsn()");
     let replayed = format!("SELECT pg_last_wal_replay_lsn() >= '{end}'");
-    eventually("the standby has replayed it", || (pair.sql(1, &replayed) == "t").then_some(())).await;
+    until("the standby has replayed it", || pair.sql(1, &replayed) == "t").await;
     pair.sql(1, "CHECKPOINT");
 
     // The old primary is fenced: stopped, and marked.
-    let mut fence = step("postgres-fence", &[("data", &a)]);
-    says(&bench, &fence, t, Outcome::Failed).await;
-    succeeds(&bench, &mut fence, t).await;
-    succeeds(&bench, &mut fence, t).await;
-    says(&bench, &fence, t, Outcome::Succeeded).await;
+    bench.step("postgres-fence", &[("data", &a)]).assert_course(&DONE_ONCE).await;
 
-    pair.run("pg_ctl", &["restart", "-w", "-D", &b, "-l", &pair.path("log/b.log")]);
-    let lag = succeeds(&bench, &mut pair.step("postgres-lag", 1, &[]), t).await;
+    pair.control("restart", 1);
+    let lag = pair.step(&bench, "postgres-lag", 1, &[]).run().await;
+    lag.assert_success();
     assert!(lag.outputs["seconds"].parse::<f64>().unwrap() > 0.0, "unknown is not zero: {lag:?}");
 
     // Repeated requests cause only one promotion.
-    let mut promote = pair.step("postgres-promote", 1, &[]);
-    says(&bench, &promote, t, Outcome::Failed).await;
-    let checkpointer = a_promotion_that_hangs_is_no_no(&bench, &pair, t).await;
-    let promoted = succeeds(&bench, &mut promote, t).await;
-    assert_eq!(promoted.outputs["already"], "true");
-    let again = succeeds(&bench, &mut promote, t).await;
-    assert_eq!(again.outputs["already"], "true");
-    says(&bench, &promote, t, Outcome::Succeeded).await;
+    let promote = pair.step(&bench, "postgres-promote", 1, &[]);
+    promote.probe().await.assert_outcome(Outcome::Failed);
+    let checkpointer = a_promotion_that_hangs_is_no_no(&bench, &pair).await;
+    promote.run().await.assert_success().assert_output("already", "true");
+    promote.run().await.assert_success().assert_output("already", "true");
+    promote.probe().await.assert_success();
     let with = [("stanza", "shop"), ("config", &pair.conf(1)), ("type", "full")];
-    let mut backup = step("pgbackrest-backup", &with);
+    let backup = bench.step("pgbackrest-backup", &with);
     // It reads the old timeline out of the control file before the checkpoint, and finds the new one in the log.
-    let token = t.next();
-    let (early, ()) = tokio::join!(backup.done(&bench, token), async {
+    let (early, ()) = tokio::join!(backup.run(), async {
         let asks = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%pg_backup_start(%' AND pid <> pg_backend_pid()";
-        eventually("a backup that waits for a checkpoint", || (pair.sql(1, asks) == "1").then_some(())).await;
+        until("a backup that waits for a checkpoint", || pair.sql(1, asks) == "1").await;
         drop(checkpointer);
     });
-    assert_eq!((early.outcome(), early.exit_code), (Outcome::Failed, Some(58)), "{early:?}");
-    says(&bench, &backup, t, Outcome::Failed).await;
-    succeeds(&bench, &mut pair.step("postgres-checkpoint", 1, &[]), t).await;
-    let written = succeeds(&bench, &mut pair.step("postgres-verify-write", 1, &[]), t).await;
+    early.assert_failure(58);
+    backup.probe().await.assert_outcome(Outcome::Failed);
+    pair.step(&bench, "postgres-checkpoint", 1, &[]).run().await.assert_success();
+    let written = pair.step(&bench, "postgres-verify-write", 1, &[]).run().await;
+    written.assert_success();
     assert_eq!(written.outputs["timeline"], "2", "one promotion, one timeline");
 
     // The run makes one backup. The undo removes it and can be repeated, and then the backup can be made again.
     let backups = || pair.backrest(1, &["info", "--output=json"]).matches("\"run-id\":\"run-1\"").count();
     for _ in 0..2 {
-        let made = succeeds(&bench, &mut backup, t).await;
-        says(&bench, &backup, t, Outcome::Succeeded).await;
+        let made = backup.run().await;
+        made.assert_success();
+        backup.probe().await.assert_success();
         let info = pair.backrest(1, &["info", "--output=json"]);
         assert!(info.contains(&format!("\"label\":\"{}\"", made.outputs["label"])), "{made:?}: {info}");
         assert_eq!(backups(), 1);
         for _ in 0..2 {
-            let undone = backup.carry_out(&bench, t.next(), Part::Undo).await;
-            assert_eq!(undone.outcome(), Outcome::Succeeded, "{undone:?}");
+            backup.undo().await.assert_success();
             assert_eq!(backups(), 0);
         }
-        says(&bench, &backup, t, Outcome::Failed).await;
+        backup.probe().await.assert_outcome(Outcome::Failed);
     }
-    succeeds(&bench, &mut backup, t).await;
-    says(&bench, &backup, t, Outcome::Succeeded).await;
+    backup.run().await.assert_success();
+    backup.probe().await.assert_success();
 
     // The old primary comes back: rewound.
     pair.sql(1, "SELECT pg_create_physical_replication_slot('a')");
@@ -457,14 +421,12 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     let get = format!("pgbackrest --config={} --stanza=shop archive-get %f \"%p\"", pair.conf(0));
     let with =
         [("data", a.as_str()), ("source", source.as_str()), ("slot", "a"), ("restore-command", get.as_str())];
-    succeeds(&bench, &mut step("postgres-rewind", &with), t).await;
-    let mut start = step("postgres-start-standby", &[("data", &a), ("log", &pair.path("log/a.log"))]);
-    succeeds(&bench, &mut start, t).await;
-    let mut streaming = pair.step("postgres-wait-streaming", 1, &[("standby", "region-a")]);
-    succeeds(&bench, &mut streaming, t).await;
+    bench.step("postgres-rewind", &with).run().await.assert_success();
+    let start = bench.step("postgres-start-standby", &[("data", &a), ("log", &pair.path("log/a.log"))]);
+    start.run().await.assert_success();
+    pair.until_streaming(&bench, 1, "region-a").await;
     assert_eq!(pair.sql(0, "SELECT pg_is_in_recovery(), count(*) FROM baton_writes"), "t|1");
-    let busy = step("postgres-rewind", &with).done(&bench, t.next()).await;
-    assert_eq!((busy.outcome(), busy.exit_code), (Outcome::Failed, Some(75)), "{busy:?}");
+    bench.step("postgres-rewind", &with).run().await.assert_failure(75);
 
     // And once more, restored from the backup: refused while it runs, then done, and done again.
     pair.make("settings");
@@ -479,39 +441,36 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
         ("slot", "a"),
         ("conf", settings.as_str()),
     ];
-    let mut restore = step("pgbackrest-restore", &with);
-    let refused = restore.done(&bench, t.next()).await;
-    assert_eq!((refused.outcome(), refused.exit_code), (Outcome::Failed, Some(38)), "{refused:?}");
+    let restore = bench.step("pgbackrest-restore", &with);
+    restore.run().await.assert_failure(38);
     assert!(Path::new(&a).join("standby.signal").exists(), "a standby that runs stays one");
-    let stopped = start.carry_out(&bench, t.next(), Part::Undo).await;
-    assert_eq!(stopped.outcome(), Outcome::Succeeded, "{stopped:?}");
-    succeeds(&bench, &mut restore, t).await;
+    start.undo().await.assert_success();
+    restore.run().await.assert_success();
     fs::remove_file(format!("{a}/global/pg_control")).unwrap();
-    succeeds(&bench, &mut restore, t).await;
-    succeeds(&bench, &mut start, t).await;
-    succeeds(&bench, &mut streaming, t).await;
+    restore.run().await.assert_success();
+    start.run().await.assert_success();
+    pair.until_streaming(&bench, 1, "region-a").await;
     assert_eq!(pair.sql(0, "SELECT pg_is_in_recovery(), count(*) FROM baton_writes"), "t|1");
 
     // The undo leaves a later nightly backup alone, and keeps this run's backup if a later one depends on it.
     let whole = || pair.backrest(1, &["info", "--output=json"]).matches("\"label\":").count();
     pair.backrest(1, &["--type=full", "backup"]);
     let before = whole();
-    let undone = backup.carry_out(&bench, t.next(), Part::Undo).await;
+    let undone = backup.undo().await;
     assert_eq!((undone.outcome(), backups(), whole()), (Outcome::Succeeded, 0, before - 1), "{undone:?}");
-    succeeds(&bench, &mut backup, t).await;
+    backup.run().await.assert_success();
     pair.backrest(1, &["--type=incr", "backup"]);
     let before = whole();
-    let refused = backup.carry_out(&bench, t.next(), Part::Undo).await;
+    let refused = backup.undo().await;
     assert_eq!((refused.outcome(), backups(), whole()), (Outcome::Failed, 1, before), "{refused:?}");
-    assert!(refused.stderr.contains("another backup builds upon"), "{refused:?}");
-    says(&bench, &backup, t, Outcome::Succeeded).await;
+    refused.assert_stderr_has("another backup builds upon");
+    backup.probe().await.assert_success();
 
     // A backup that another process's lock prevents did not happen.
     let lock = PathBuf::from(pair.path("lock")).join("shop-backup.lock");
     pair.write(&lock, "");
     let held = fs::File::options().write(true).open(&lock).unwrap();
-    rustix::fs::flock(&held, rustix::fs::FlockOperation::NonBlockingLockExclusive).unwrap();
-    let locked = backup.done(&bench, t.next()).await;
-    assert_eq!((locked.outcome(), locked.exit_code), (Outcome::Failed, Some(50)), "{locked:?}");
+    flock(&held, FlockOperation::NonBlockingLockExclusive).unwrap();
+    backup.run().await.assert_failure(50);
     drop(held);
 }

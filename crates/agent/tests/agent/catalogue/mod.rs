@@ -11,29 +11,34 @@ mod proxies;
 mod redis;
 mod tools;
 
-use std::collections::{BTreeMap, HashMap};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
 
-use baton_api::{Assignment, Native, Report, action};
+use baton_api::{Assignment, Native, Outcome, Report, action};
 use baton_plan::native::Kind;
 use baton_plan::plan::{Action, Command, Work};
 use baton_plan::reference::{RunField, Scope, Template};
 use baton_plan::{StepTemplate, builtin};
 
-use crate::bench::{Bench, action_of};
+use crate::bench::{Bench, assignment, write_with_mode};
+use crate::leader::Leader;
 
 /// A step template with its values, and what its step left behind.
-pub(super) struct Step {
+struct Step {
+    leader: Leader,
+    /// The bench's folder.
+    folder: PathBuf,
     template: StepTemplate,
     values: BTreeMap<String, String>,
-    outputs: HashMap<String, String>,
+    outputs: RefCell<BTreeMap<String, String>>,
     environment: BTreeMap<String, String>,
 }
 
 /// The part of a step template to carry out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Part {
+enum Part {
     Do,
     Probe,
     Undo,
@@ -41,50 +46,96 @@ pub(super) enum Part {
     Ask,
 }
 
-/// A step that uses a template.
-pub(super) fn step(name: &str, with: &[(&str, &str)]) -> Step {
-    let (_, template) = builtin().find(name, None).unwrap_or_else(|| panic!("no step template {name}"));
-    let defaults =
-        template.params.iter().filter_map(|param| Some((param.name.clone(), param.default.clone()?)));
-    let mut values: BTreeMap<String, String> = defaults.collect();
-    for (name, value) in with {
-        let param = template.params.iter().find(|param| param.name == *name);
-        assert!(param.is_some(), "{} has no {name}", template.name);
-        values.insert((*name).to_owned(), (*value).to_owned());
+/// The course of a step that takes effect once, although it is done twice.
+const DONE_ONCE: [(Part, Outcome); 4] = [
+    (Part::Probe, Outcome::Failed),
+    (Part::Do, Outcome::Succeeded),
+    (Part::Do, Outcome::Succeeded),
+    (Part::Probe, Outcome::Succeeded),
+];
+
+/// The course of a step that replaces records only if they are as expected.
+const REPLACED_AND_PUT_BACK: [(Part, Outcome); 6] = [
+    (Part::Probe, Outcome::Failed),
+    (Part::Do, Outcome::Succeeded),
+    (Part::Probe, Outcome::Succeeded),
+    // The records are not what is expected any more.
+    (Part::Do, Outcome::Failed),
+    (Part::Undo, Outcome::Succeeded),
+    (Part::Probe, Outcome::Failed),
+];
+
+impl Bench {
+    /// A step that uses a template.
+    fn step(&self, name: &str, with: &[(&str, &str)]) -> Step {
+        let (_, template) = builtin().find(name, None).unwrap_or_else(|| panic!("no step template {name}"));
+        let defaults =
+            template.params.iter().filter_map(|param| Some((param.name.clone(), param.default.clone()?)));
+        let mut values: BTreeMap<String, String> = defaults.collect();
+        for (name, value) in with {
+            let param = template.params.iter().find(|param| param.name == *name);
+            assert!(param.is_some(), "{} has no {name}", template.name);
+            values.insert((*name).to_owned(), (*value).to_owned());
+        }
+        let missing: Vec<_> =
+            template.params.iter().filter(|param| !values.contains_key(&param.name)).collect();
+        assert!(missing.is_empty(), "{missing:?}");
+        let (leader, folder) = (self.leader.clone(), self.path(""));
+        Step { leader, folder, template, values, outputs: RefCell::default(), environment: BTreeMap::new() }
     }
-    let missing: Vec<_> = template.params.iter().filter(|param| !values.contains_key(&param.name)).collect();
-    assert!(missing.is_empty(), "{missing:?}");
-    Step { template, values, outputs: HashMap::new(), environment: BTreeMap::new() }
 }
 
 impl Step {
     /// Replaces a program with a stub: a shell script that finds its arguments in `$*` and writes them to `$D/asked`
     /// first.
-    pub(super) fn with_stub(mut self, bench: &Bench, program: &str, answers: &str) -> Step {
-        let folder = bench.path("stubs");
-        fs::create_dir_all(&folder).unwrap();
-        let path = folder.join(program);
-        let asked = bench.path("asked");
-        let script = format!("#!/bin/sh\necho \"{program} $*\" >> {}\n{answers}\n", asked.display());
-        fs::write(&path, script).unwrap();
-        fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
-        let search = format!("{}:{}", folder.display(), std::env::var("PATH").unwrap());
-        self.environment.insert("PATH".into(), search);
-        self.environment.insert("D".into(), bench.path("").display().to_string());
-        self
+    fn with_stub(self, program: &str, answers: &str) -> Step {
+        let (stubs, folder) = (self.folder.join("stubs"), self.folder.display().to_string());
+        fs::create_dir_all(&stubs).unwrap();
+        let script = format!("#!/bin/sh\necho \"{program} $*\" >> {folder}/asked\n{answers}\n");
+        write_with_mode(&stubs.join(program), &script, 0o755);
+        let search = format!("{}:{}", stubs.display(), std::env::var("PATH").unwrap());
+        self.with_variable("PATH", &search).with_variable("D", &folder)
     }
 
     /// With the programs that the tests find.
-    pub(super) fn with_path(mut self) -> Step {
-        self.environment.insert("PATH".into(), std::env::var("PATH").unwrap());
+    fn with_path(self) -> Step {
+        self.with_variable("PATH", &std::env::var("PATH").unwrap())
+    }
+
+    fn with_variable(mut self, name: &str, value: &str) -> Step {
+        self.environment.insert(name.into(), value.into());
         self
     }
 
-    /// Has the agent carry out a part of it.
-    pub(super) async fn carry_out(&self, bench: &Bench, token: u64, part: Part) -> Report {
+    async fn run(&self) -> Report {
+        self.carry_out(Part::Do).await
+    }
+
+    async fn probe(&self) -> Report {
+        self.carry_out(Part::Probe).await
+    }
+
+    async fn undo(&self) -> Report {
+        self.carry_out(Part::Undo).await
+    }
+
+    async fn ask(&self) -> Report {
+        self.carry_out(Part::Ask).await
+    }
+
+    /// Carries out the parts one after the other, and compares their outcomes.
+    async fn assert_course(&self, course: &[(Part, Outcome)]) {
+        for (index, (part, outcome)) in course.iter().enumerate() {
+            let report = self.carry_out(*part).await;
+            assert_eq!(report.outcome(), *outcome, "{part:?} at {index} with {:?}: {report:?}", self.values);
+        }
+    }
+
+    /// Has the agent carry out a part of it. The outputs of `Do` are kept for the other parts.
+    async fn carry_out(&self, part: Part) -> Report {
         let undo = self.template.undo.as_ref();
         let work = if part == Part::Undo { undo.expect("an undo") } else { &self.template.work };
-        let (action, is_idempotent) = match part {
+        let (action, idempotent) = match part {
             Part::Probe => (self.call(&work.probe.as_ref().expect("a probe").command), true),
             Part::Ask => match &work.action {
                 Action::WaitUntil { probe, .. } => (self.call(probe), true),
@@ -95,20 +146,12 @@ impl Step {
         let mut environment = self.environment.clone();
         environment.entry("BATON_RUN".into()).or_insert("run-1".into());
         environment.insert("BATON_REQUEST_ID".into(), "run-1:step".into());
-        let assignment = Assignment {
-            action: Some(action_of(action)),
-            idempotent: is_idempotent,
-            probe: matches!(part, Part::Probe | Part::Ask),
-            environment,
-            ..bench.script(token, "")
-        };
-        bench.done(assignment).await
-    }
-
-    /// Does it, and keeps what it leaves behind.
-    pub(super) async fn done(&mut self, bench: &Bench, token: u64) -> Report {
-        let report = self.carry_out(bench, token, Part::Do).await;
-        self.outputs = report.outputs.clone().into_iter().collect();
+        let probe = matches!(part, Part::Probe | Part::Ask);
+        let plain = assignment(self.leader.next_token(), action);
+        let report = self.leader.carry_out(Assignment { idempotent, probe, environment, ..plain }).await;
+        if part == Part::Do {
+            self.outputs.replace(report.outputs.clone());
+        }
         report
     }
 
@@ -169,7 +212,7 @@ impl Scope for Step {
     }
 
     fn output(&self, step: &str, key: &str) -> Option<String> {
-        (step == self.template.name).then(|| self.outputs.get(key).cloned())?
+        (step == self.template.name).then(|| self.outputs.borrow().get(key).cloned())?
     }
 
     fn item(&self) -> Option<String> {

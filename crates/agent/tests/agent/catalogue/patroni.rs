@@ -4,7 +4,7 @@ use std::fs;
 
 use baton_api::Outcome;
 
-use super::{Part, step};
+use crate::assert_report::AssertReport;
 use crate::bench::Bench;
 use crate::targets::http::{Played, answer};
 use crate::targets::server::program;
@@ -15,9 +15,7 @@ fn json_answer(body: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
-    if program("curl", &["/usr/bin/curl"]).is_none() {
-        return;
-    }
+    let Some(_) = program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
     let own = Played::start(&[
         &json_answer("{}"),
@@ -30,23 +28,18 @@ async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
             r#"{"state": "running", "role": "standby_leader", "xlog": {"received_location": 8, "replayed_location": 9}}"#,
         ),
     ]);
-    fs::write(bench.path("key"), "Basic x").unwrap();
-    let key = format!("file:{}", bench.path("key").display());
-    for (token, state, outcome) in [(1, "stopped", Outcome::Failed), (2, "running", Outcome::Succeeded)] {
+    let key = bench.secret("Basic x");
+    for (state, outcome) in [("stopped", Outcome::Failed), ("running", Outcome::Succeeded)] {
         let other =
             Played::start(&[&json_answer(&format!(r#"{{"state": "{state}", "role": "standby_leader"}}"#))]);
         let with = [("url", own.address.as_str()), ("leader", &other.address), ("authorization", &key)];
-        let mut demote = step("patroni-demote", &with).with_path();
-        let report = demote.done(&bench, token).await;
-        assert_eq!(report.outcome(), outcome, "{report:?}");
+        let report = bench.step("patroni-demote", &with).with_path().run().await;
+        report.assert_outcome(outcome);
         if outcome == Outcome::Failed {
-            assert_eq!(
-                (report.exit_code, own.asked().len()),
-                (Some(75), 0),
-                "nothing was demoted: {report:?}"
-            );
+            report.assert_failure(75);
+            assert!(own.asked().is_empty(), "nothing was demoted: {report:?}");
         } else {
-            assert_eq!(report.outputs["position"], "9");
+            report.assert_output("position", "9");
         }
     }
     let change = &own.asked()[0];
@@ -57,26 +50,21 @@ async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_demotion_is_not_undone_once_the_other_cluster_leads() {
-    if program("curl", &["/usr/bin/curl"]).is_none() {
-        return;
-    }
+    let Some(_) = program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
     let own = Played::start(&[&json_answer("{}")]);
     let follows = r#"{"standby_cluster": {"host": "pg.east.shop"}}"#;
-    for (token, config, outcome) in [(1, "{}", Outcome::Failed), (2, follows, Outcome::Succeeded)] {
+    for (config, outcome) in [("{}", Outcome::Failed), (follows, Outcome::Succeeded)] {
         let other = Played::start(&[&json_answer(config)]);
         let with = [("url", own.address.as_str()), ("leader", &other.address)];
-        let undone = step("patroni-demote", &with).with_path().carry_out(&bench, token, Part::Undo).await;
-        assert_eq!(undone.outcome(), outcome, "{undone:?}");
+        bench.step("patroni-demote", &with).with_path().undo().await.assert_outcome(outcome);
     }
     assert_eq!(own.asked().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_is_promoted_once_it_has_everything() {
-    if program("curl", &["/usr/bin/curl"]).is_none() {
-        return;
-    }
+    let Some(_) = program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
     let standby = |replayed| {
         let body = format!(r#"{{"role": "standby_leader", "xlog": {{"replayed_location": {replayed}}}}}"#);
@@ -85,8 +73,7 @@ async fn a_cluster_is_promoted_once_it_has_everything() {
     let primary = json_answer(r#"{"role": "primary", "xlog": {"location": 9}}"#);
     let own = Played::start(&[&standby(7), &standby(8), &json_answer("{}"), &standby(8), &primary]);
     let with = [("url", own.address.as_str()), ("position", "8")];
-    let report = step("patroni-promote", &with).with_path().done(&bench, 1).await;
-    assert_eq!(report.outcome(), Outcome::Succeeded, "{report:?}");
+    bench.step("patroni-promote", &with).with_path().run().await.assert_success();
     let asked: Vec<_> =
         own.asked().iter().map(|request| request.split(' ').next().unwrap().to_owned()).collect();
     assert_eq!(asked, ["GET", "GET", "PATCH", "GET", "GET"]);
@@ -94,8 +81,7 @@ async fn a_cluster_is_promoted_once_it_has_everything() {
 
     let own = Played::start(&[&standby(7), &json_answer("{}"), &primary]);
     let with = [("url", own.address.as_str()), ("position", "lost")];
-    let report = step("patroni-promote", &with).with_path().done(&bench, 2).await;
-    assert_eq!(report.outcome(), Outcome::Succeeded, "{report:?}");
+    bench.step("patroni-promote", &with).with_path().run().await.assert_success();
     let change = &own.asked()[1];
     let change: serde_json::Value = serde_json::from_str(change.split("\r\n\r\n").nth(1).unwrap()).unwrap();
     let alone = serde_json::json!({"parameters": {"synchronous_standby_names": ""}});
@@ -104,20 +90,17 @@ async fn a_cluster_is_promoted_once_it_has_everything() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_data_of_a_standby_are_thrown_away() {
-    if program("curl", &["/usr/bin/curl"]).is_none() {
-        return;
-    }
+    let Some(_) = program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
     let data = bench.path("database");
     let standby = r#"{"standby_cluster": {"host": "pg.west.shop", "create_replica_methods": ["copy"]}}"#;
-    for (token, config, outcome) in [(1, "{}", Outcome::Failed), (2, standby, Outcome::Succeeded)] {
+    for (config, outcome) in [("{}", Outcome::Failed), (standby, Outcome::Succeeded)] {
         fs::create_dir_all(&data).unwrap();
         // After a restart of the host, another process has this pid.
         fs::write(data.join("postmaster.pid"), format!("{}\n", std::process::id())).unwrap();
         let own = Played::start(&[&json_answer(config)]);
         let with = [("url", own.address.as_str()), ("data", data.to_str().unwrap())];
-        let report = step("patroni-rebuild", &with).with_path().done(&bench, token).await;
-        assert_eq!(report.outcome(), outcome, "{report:?}");
+        bench.step("patroni-rebuild", &with).with_path().run().await.assert_outcome(outcome);
         assert_eq!(data.exists(), outcome == Outcome::Failed);
     }
 }

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use baton_api::Outcome;
 
-use super::{Part, step};
-use crate::bench::{Bench, eventually};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, until};
 use crate::targets::server::{Server, free_port, program};
 
 /// Sends one command on a connection of its own and returns the answer's last line.
@@ -69,47 +69,37 @@ async fn a_master_moves_without_losing_a_write() {
         start(port, &watch, &["--sentinel"]);
     }
 
-    fs::write(bench.path("password"), "hush").unwrap();
-    let password = format!("file:{}", bench.path("password").display());
+    let password = bench.secret("hush");
     let listed = sentinels.map(|port| format!("127.0.0.1:{port}")).join(",");
-    let to = |port: u16| {
-        let to = format!("127.0.0.1:{port}");
-        let with = [("sentinels", listed.as_str()), ("master", "shop"), ("to", &to), ("password", &password)];
-        step("redis-failover", &with).with_path()
-    };
-    let mut failover = to(new);
+    let to = format!("127.0.0.1:{new}");
+    let with = [("sentinels", listed.as_str()), ("master", "shop"), ("to", &to), ("password", &password)];
+    let failover = bench.step("redis-failover", &with).with_path();
     // The Sentinels find the replica by themselves.
-    eventually("a replica to be known", || {
-        let known = sentinels.iter().all(|port| {
-            ask(*port, "SENTINEL ckquorum shop").is_some_and(|answer| answer.starts_with("+OK 3"))
-                && ask(*port, "SENTINEL replicas shop").is_some()
-        });
-        known.then_some(())
-    })
-    .await;
-    assert_eq!(failover.carry_out(&bench, 1, Part::Probe).await.outcome(), Outcome::Failed);
+    let knows_replica = |port| {
+        ask(port, "SENTINEL ckquorum shop").is_some_and(|answer| answer.starts_with("+OK 3"))
+            && ask(port, "SENTINEL replicas shop").is_some()
+    };
+    until("a replica to be known", || sentinels.into_iter().all(knows_replica)).await;
+    failover.probe().await.assert_outcome(Outcome::Failed);
 
     let stop = Arc::new(AtomicBool::new(false));
     let writer = thread::spawn({
         let stop = stop.clone();
         move || write_orders(sentinels[0], &stop)
     });
-    let mut token = 1;
     let moved = loop {
-        token += 1;
-        let report = failover.done(&bench, token).await;
+        let report = failover.run().await;
         // Until a Sentinel has seen the replica's state, it refuses.
         if report.exit_code != Some(75) {
             break report;
         }
     };
-    assert_eq!(moved.outcome(), Outcome::Succeeded, "{moved:?}");
-    assert_eq!(failover.carry_out(&bench, token + 1, Part::Probe).await.outcome(), Outcome::Succeeded);
+    moved.assert_success();
+    failover.probe().await.assert_success();
     assert!(ask(old, "SET late 1").unwrap().starts_with("-READONLY"), "the old master takes no writes");
     stop.store(true, Ordering::Relaxed);
     let acknowledged = writer.join().unwrap();
     assert_eq!(ask(new, "SCARD orders"), Some(format!(":{acknowledged}")));
 
-    let again = failover.done(&bench, token + 2).await;
-    assert_eq!((again.outcome(), again.outputs["held"].as_str()), (Outcome::Succeeded, "0"), "{again:?}");
+    failover.run().await.assert_success().assert_output("held", "0");
 }

@@ -1,25 +1,22 @@
 //! systemd, Terraform, Ansible and Chef.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use baton_api::Outcome;
 
-use super::{Part, step};
-use crate::bench::Bench;
+use super::Part;
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, write_with_mode};
 use crate::targets::server::program;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_unit_is_restarted_and_checked() {
     let bench = Bench::start().await;
     let answers = "case $1 in restart) [ \"$3\" = good.service ] ;; is-active) [ \"$4\" = good.service ] || exit 3 ;; esac";
-    for (token, unit, outcome) in
-        [(1, "good.service", Outcome::Succeeded), (3, "bad.service", Outcome::Failed)]
-    {
-        let mut step = step("systemd-restart", &[("unit", unit)]).with_stub(&bench, "systemctl", answers);
-        assert_eq!(step.done(&bench, token).await.outcome(), outcome);
-        assert_eq!(step.carry_out(&bench, token + 1, Part::Probe).await.outcome(), outcome);
+    for (unit, outcome) in [("good.service", Outcome::Succeeded), ("bad.service", Outcome::Failed)] {
+        let step = bench.step("systemd-restart", &[("unit", unit)]).with_stub("systemctl", answers);
+        step.assert_course(&[(Part::Do, outcome), (Part::Probe, outcome)]).await;
     }
     assert_eq!(bench.lines("asked")[0], "systemctl restart -- good.service");
 }
@@ -36,12 +33,10 @@ async fn machines_are_off_once_every_controller_says_so() {
         ("cold-1,hot", Outcome::Failed),
         ("cold-1,silent", Outcome::Unknown),
     ];
-    for (token, (controllers, outcome)) in (1..).step_by(2).zip(probes) {
+    for (controllers, outcome) in probes {
         let with = [("controllers", controllers), ("user", "admin")];
-        let mut off = step("ipmi-machines-off", &with).with_stub(&bench, "ipmitool", answers);
-        assert_eq!(off.done(&bench, token).await.outcome(), Outcome::Succeeded);
-        let probed = off.carry_out(&bench, token + 1, Part::Probe).await;
-        assert_eq!(probed.outcome(), outcome, "{controllers}: {probed:?}");
+        let off = bench.step("ipmi-machines-off", &with).with_stub("ipmitool", answers);
+        off.assert_course(&[(Part::Do, Outcome::Succeeded), (Part::Probe, outcome)]).await;
     }
 }
 
@@ -50,12 +45,11 @@ async fn machines_are_off_once_every_controller_says_so() {
 async fn a_oneshot_unit_counts_as_restarted() {
     let bench = Bench::start().await;
     let answers = "case $1 in is-active) exit 3 ;; show) printf 'Type=oneshot\\nResult=%s\\n' ${RESULT:-success} ;; esac";
-    let mut step =
-        step("systemd-restart", &[("unit", "load.service")]).with_stub(&bench, "systemctl", answers);
-    assert_eq!(step.done(&bench, 1).await.outcome(), Outcome::Succeeded);
-    assert_eq!(step.carry_out(&bench, 2, Part::Probe).await.outcome(), Outcome::Unknown);
+    let mut step = bench.step("systemd-restart", &[("unit", "load.service")]).with_stub("systemctl", answers);
+    step.run().await.assert_success();
+    step.probe().await.assert_outcome(Outcome::Unknown);
     step.environment.insert("RESULT".into(), "exit-code".into());
-    assert_eq!(step.done(&bench, 3).await.outcome(), Outcome::Failed);
+    step.run().await.assert_outcome(Outcome::Failed);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -75,54 +69,43 @@ async fn a_saved_terraform_plan_is_applied_once() {
     run(&["init", "-input=false"]);
     run(&["plan", "-input=false", "-out=saved"]);
     let dir = dir.display().to_string();
-    let mut apply = step("terraform-apply", &[("dir", &dir), ("plan", "saved")]);
-    let before = apply.carry_out(&bench, 1, Part::Probe).await;
+    let mut apply = bench.step("terraform-apply", &[("dir", &dir), ("plan", "saved")]);
+    let before = apply.probe().await;
     assert_eq!(before.outcome(), Outcome::Unknown, "nobody has applied it: {before:?}");
-    let done = apply.done(&bench, 2).await;
-    assert_eq!(done.outcome(), Outcome::Succeeded, "{done:?}");
-    assert_eq!(apply.carry_out(&bench, 3, Part::Probe).await.outcome(), Outcome::Succeeded);
-    let again = apply.done(&bench, 4).await;
-    assert_eq!(again.outcome(), Outcome::Failed, "{again:?}");
-    assert!(again.stderr.contains("stale"), "{again:?}");
+    apply.run().await.assert_success();
+    apply.probe().await.assert_success();
+    apply.run().await.assert_outcome(Outcome::Failed).assert_stderr_has("stale");
     // A different plan under the same name, which a plain `terraform plan` does not know.
     run(&["plan", "-input=false", "-out=saved", "-replace=terraform_data.a"]);
-    let other = apply.carry_out(&bench, 6, Part::Probe).await;
+    let other = apply.probe().await;
     assert_eq!(other.outcome(), Outcome::Unknown, "nothing says that it was applied: {other:?}");
     apply.values.insert("plan".into(), "/nonexistent".into());
-    let nothing = apply.done(&bench, 5).await;
-    assert_eq!((nothing.outcome(), nothing.exit_code), (Outcome::Failed, Some(75)));
+    apply.run().await.assert_failure(75);
 }
 
 /// Writes Ansible's files, with the hosts `near` and `far`. `far` cannot be reached.
 fn ansible_files(bench: &Bench) {
-    let write = |name: &str, text: &str| fs::write(bench.path(name), text).unwrap();
-    write("ssh", "#!/bin/sh\nexit 255\n");
-    fs::set_permissions(bench.path("ssh"), fs::Permissions::from_mode(0o755)).unwrap();
-    let (folder, ssh) = (bench.path(""), bench.path("ssh"));
-    let (folder, ssh) = (folder.display(), ssh.display());
-    write("near", "near ansible_connection=local\n");
-    write(
-        "both",
-        &format!("near ansible_connection=local\nfar ansible_connection=ssh ansible_ssh_executable={ssh}\n"),
-    );
+    write_with_mode(&bench.path("ssh"), "#!/bin/sh\nexit 255\n", 0o755);
+    let (folder, ssh) = (bench.path_text(""), bench.path_text("ssh"));
+    let near = "near ansible_connection=local\n";
+    bench.write("near", near);
+    bench.write("both", &format!("{near}far ansible_connection=ssh ansible_ssh_executable={ssh}\n"));
     let play = |tasks: &str| {
         format!(
             "- hosts: all\n  gather_facts: false\n  tasks:\n\
              \x20   - ansible.builtin.copy: {{content: moved, dest: \"{folder}/moved\"}}\n{tasks}"
         )
     };
-    write("good.yaml", &play(""));
-    write("fails.yaml", &play("    - ansible.builtin.fail: {msg: no}\n"));
-    write("broken.yaml", "foo: [\n");
-    write("in-the-middle.yaml", &play("    - ansible.builtin.include_tasks: broken.yaml\n"));
+    bench.write("good.yaml", &play(""));
+    bench.write("fails.yaml", &play("    - ansible.builtin.fail: {msg: no}\n"));
+    bench.write("broken.yaml", "foo: [\n");
+    bench.write("in-the-middle.yaml", &play("    - ansible.builtin.include_tasks: broken.yaml\n"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_of_ansible_are_counted_and_the_causes_of_exit_4_are_distinguished() {
     let bench = Bench::start().await;
-    if program("ansible", &["/usr/bin/ansible-playbook"]).is_none() {
-        return;
-    }
+    let Some(_) = program("ansible", &["/usr/bin/ansible-playbook"]) else { return };
     ansible_files(&bench);
     let nothing = "cannot be read\n";
     // The playbook and the inventory, then the exit code, the counts of changed and unreachable hosts, and the end of
@@ -137,20 +120,14 @@ async fn changes_of_ansible_are_counted_and_the_causes_of_exit_4_are_distinguish
         ("good.yaml", "missing", 75, None, "no host was found\n"),
         ("in-the-middle.yaml", "near", 4, None, ""),
     ];
-    for (token, (playbook, inventory, code, counted, reply)) in (1..).zip(table) {
-        let [playbook, inventory] = [playbook, inventory].map(|name| bench.path(name).display().to_string());
-        let mut step =
-            step("ansible-playbook", &[("playbook", playbook.as_str()), ("inventory", inventory.as_str())]);
-        step.environment.insert("HOME".into(), bench.path("home").display().to_string());
-        step.environment.insert("PATH".into(), std::env::var("PATH").unwrap());
-        let report = step.done(&bench, token).await;
+    for (playbook, inventory, code, counted, reply) in table {
+        let [playbook, inventory] = [playbook, inventory].map(|name| bench.path_text(name));
+        let step = bench.step("ansible-playbook", &[("playbook", &playbook), ("inventory", &inventory)]);
+        let report = step.with_path().with_variable("HOME", &bench.path_text("home")).run().await;
         assert_eq!(report.exit_code, Some(code), "{playbook}: {report:?}");
         let output = |key: &str| report.outputs.get(key).map(String::as_str);
-        assert_eq!(
-            [output("changed"), output("unreachable")],
-            counted.map_or([None; 2], |counted| counted.map(Some)),
-            "{playbook}: {report:?}"
-        );
+        let counted = counted.map_or([None; 2], |counted| counted.map(Some));
+        assert_eq!([output("changed"), output("unreachable")], counted, "{playbook}: {report:?}");
         assert!(report.stderr.ends_with(reply), "{playbook}: {report:?}");
     }
     assert_eq!(bench.lines("moved"), ["moved"]);
@@ -163,22 +140,17 @@ async fn what_chef_changed_is_counted() {
     let answers =
         "echo \"$SAID\"; echo 'Infra Phase complete, 3/17 resources updated in 04 seconds'; exit ${CHEF:-0}";
     let with = [("run-list", "recipe[shop::standby]")];
-    let mut step = step("chef-converge", &with).with_stub(&bench, "chef-client", answers);
-    let report = step.done(&bench, 1).await;
-    assert_eq!(
-        (report.outcome(), report.outputs["updated"].as_str()),
-        (Outcome::Succeeded, "3"),
-        "{report:?}"
-    );
+    let mut step = bench.step("chef-converge", &with).with_stub("chef-client", answers);
+    step.run().await.assert_success().assert_output("updated", "3");
     step.environment.insert("CHEF".into(), "37".into());
-    assert_eq!(step.done(&bench, 2).await.exit_code, Some(37));
+    assert_eq!(step.run().await.exit_code, Some(37));
     // A restart at the end of the run comes after all of it, one in its middle does not.
     step.environment.insert("CHEF".into(), "35".into());
     step.environment.insert("SAID".into(), "- request a system reboot to occur if the run succeeds".into());
-    let through = step.done(&bench, 3).await;
+    let through = step.run().await;
     assert_eq!((through.exit_code, through.outputs["restarts"].as_str()), (Some(0), "true"), "{through:?}");
     step.environment.insert("SAID".into(), "- rebooting the system immediately".into());
-    assert_eq!(step.done(&bench, 4).await.exit_code, Some(35));
+    assert_eq!(step.run().await.exit_code, Some(35));
 }
 
 /// The answers are RMAN's of Oracle 19.
@@ -188,24 +160,24 @@ async fn rman_is_judged_by_its_text() {
     let answers = "cat > $D/script; cat $D/said; exit $(cat $D/code)";
     let failed = "RMAN-00571: ====\nRMAN-03002: failure of restore command\nRMAN-06026: some targets not found - aborting restore\n";
     let unread = "RMAN-00571: ====\nRMAN-00569: === ERROR MESSAGE STACK FOLLOWS ===\nRMAN-01009: syntax error\nRMAN-06026: x\n";
-    for (token, reply, code, outcome) in [
-        (1, "Finished recover at 21-NOV-26\n", "0", Outcome::Succeeded),
-        (2, failed, "1", Outcome::Failed),
-        (3, failed, "0", Outcome::Failed),
-        (4, unread, "0", Outcome::Failed),
+    for (reply, code, outcome) in [
+        ("Finished recover at 21-NOV-26\n", "0", Outcome::Succeeded),
+        (failed, "1", Outcome::Failed),
+        (failed, "0", Outcome::Failed),
+        (unread, "0", Outcome::Failed),
     ] {
-        fs::write(bench.path("said"), reply).unwrap();
-        fs::write(bench.path("code"), code).unwrap();
-        let mut step = step("rman-restore", &[("until", "SCN 42")]).with_stub(&bench, "rman", answers);
-        let report = step.done(&bench, token).await;
-        assert_eq!(report.outcome(), outcome, "{report:?}");
+        bench.write("said", reply);
+        bench.write("code", code);
+        let step = bench.step("rman-restore", &[("until", "SCN 42")]).with_stub("rman", answers);
+        let report = step.run().await;
+        report.assert_outcome(outcome);
         assert!(outcome == Outcome::Succeeded || report.stderr.starts_with("RMAN-06026"), "{report:?}");
     }
     let script = ["RUN {", "  SET UNTIL SCN 42;", "  RESTORE DATABASE;", "  RECOVER DATABASE;", "}"];
     assert_eq!(bench.lines("script"), script);
     let with = [("channels", "2"), ("device", "SBT PARMS 'ENV=(POOL=shop)'")];
-    let channels = step("rman-restore", &with).with_stub(&bench, "rman", answers);
-    channels.carry_out(&bench, 5, Part::Do).await;
+    let channels = bench.step("rman-restore", &with).with_stub("rman", answers);
+    channels.run().await;
     let tape = |name| format!("  ALLOCATE CHANNEL {name} DEVICE TYPE SBT PARMS 'ENV=(POOL=shop)';");
     assert_eq!(bench.lines("script")[1..3], [tape("c1"), tape("c2")]);
 }
@@ -221,35 +193,26 @@ async fn publishers_are_stopped_until_queues_are_empty() {
   *list_queues*) printf '3\torders\n0\tmail box\n' ;;
   *eval*) echo '{ok,{absolute,"1GiB"}}' ;;
 esac"#;
-    for (token, limit, before) in [(10, "relative 0.6", "0.6"), (20, "absolute 1024", "absolute 1024")] {
-        fs::write(bench.path("limit"), limit).unwrap();
-        let mut drain = step("rabbitmq-drain", &[]).with_stub(&bench, "rabbitmqctl", answers);
-        assert_eq!(drain.carry_out(&bench, token, Part::Probe).await.outcome(), Outcome::Failed);
-        let done = drain.done(&bench, token + 1).await;
-        assert_eq!(
-            (done.outcome(), done.outputs["before"].as_str()),
-            (Outcome::Succeeded, before),
-            "{done:?}"
-        );
-        assert_eq!(drain.carry_out(&bench, token + 2, Part::Probe).await.outcome(), Outcome::Succeeded);
-        assert_eq!(drain.carry_out(&bench, token + 3, Part::Undo).await.outcome(), Outcome::Succeeded);
+    for (limit, before) in [("relative 0.6", "0.6"), ("absolute 1024", "absolute 1024")] {
+        bench.write("limit", limit);
+        let drain = bench.step("rabbitmq-drain", &[]).with_stub("rabbitmqctl", answers);
+        drain.probe().await.assert_outcome(Outcome::Failed);
+        drain.run().await.assert_success().assert_output("before", before);
+        drain.probe().await.assert_success();
+        drain.undo().await.assert_success();
         assert_eq!(bench.lines("limit"), [limit]);
     }
     // If the node's limit is 0 already, the configured limit is the best guess.
-    let again = step("rabbitmq-drain", &[]).with_stub(&bench, "rabbitmqctl", answers);
-    fs::write(bench.path("limit"), "relative 0.0").unwrap();
-    assert_eq!(again.carry_out(&bench, 31, Part::Do).await.outputs["before"], "absolute 1GiB");
-    assert_eq!(again.carry_out(&bench, 32, Part::Undo).await.outcome(), Outcome::Succeeded);
+    let drain = || bench.step("rabbitmq-drain", &[]).with_stub("rabbitmqctl", answers);
+    bench.write("limit", "relative 0.0");
+    drain().run().await.assert_output("before", "absolute 1GiB");
+    // This undo has no outputs to go by.
+    drain().undo().await.assert_success();
     assert_eq!(bench.lines("limit"), ["absolute 1GiB"]);
     let with = [("max", "3"), ("poll", "0")];
-    let depth =
-        step("rabbitmq-depth", &with).with_stub(&bench, "rabbitmqctl", answers).done(&bench, 40).await;
-    assert_eq!(
-        (depth.outputs["queues"].as_str(), depth.outputs["messages"].as_str()),
-        ("2", "3"),
-        "{depth:?}"
-    );
+    let depth = bench.step("rabbitmq-depth", &with).with_stub("rabbitmqctl", answers).run().await;
+    depth.assert_output("queues", "2").assert_output("messages", "3");
     let with = [("queues", "nobody"), ("poll", "0")];
-    let none = step("rabbitmq-depth", &with).with_stub(&bench, "rabbitmqctl", answers).done(&bench, 41).await;
+    let none = bench.step("rabbitmq-depth", &with).with_stub("rabbitmqctl", answers).run().await;
     assert_eq!(none.exit_code, Some(3), "{none:?}");
 }

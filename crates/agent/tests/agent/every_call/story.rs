@@ -1,10 +1,8 @@
 //! The steps that an agent finds, gets and runs while one of its calls fails.
 
-use std::fs;
-
 use baton_api::{Assignment, Outcome, Report};
 
-use crate::bench::{Bench, eventually, key};
+use crate::bench::{Bench, eventually, key, until};
 
 /// Steps that an earlier agent began, steps for the agent with the fault, and steps that follow when those have ended.
 const FOUND: [u64; 3] = [1, 2, 3];
@@ -31,10 +29,8 @@ fn step(bench: &Bench, token: u64) -> Assignment {
         Kind::Fails => ("", "; exit 5"),
         Kind::IsStopped => ("until [ -e $D/never ]; do sleep 0.01; done;", ""),
     };
-    bench.script(
-        token,
-        &format!("echo $BATON_TOKEN >> $D/begun; {between} echo $BATON_TOKEN >> $D/ended{end}"),
-    )
+    let text = format!("echo $BATON_TOKEN >> $D/begun; {between} echo $BATON_TOKEN >> $D/ended{end}");
+    bench.script(token, &text)
 }
 
 fn assign(bench: &Bench, tokens: &[u64]) {
@@ -54,7 +50,7 @@ pub(super) async fn left_alone() -> Bench {
     assign(&bench, &FOUND);
     bench.leader.report(1).await;
     bench.leader.report(3).await;
-    eventually("the slow one has begun", || (bench.count("begun", 2) > 0).then_some(())).await;
+    until("the slow one has begun", || bench.count("begun", 2) > 0).await;
     bench.kill_agent();
     bench.leader.script(|script| {
         script.reports.clear();
@@ -77,7 +73,7 @@ pub(super) async fn goes_on(bench: &mut Bench, mut look: impl FnMut()) {
         let quick = |bench: &Bench| wave.iter().all(|token| is_quick(bench, *token));
         unless_it_dies(bench, &mut look, "the quick ones end", quick).await;
         stop(bench, &wave);
-        fs::write(bench.path("go"), "").unwrap();
+        bench.write("go", "");
         let all = |bench: &Bench| wave.iter().chain(&FOUND).all(|token| is_reported(bench, *token));
         unless_it_dies(bench, &mut look, "all are over", all).await;
     }
@@ -109,8 +105,7 @@ pub(super) async fn is_true_in_the_end(bench: &Bench, known: bool, context: &str
                 "{context}, token {token}: begun and ended {happened:?}, {report:?}"
             );
         }
-        let gone = || wave.iter().all(|token| !bench.attempt(*token).exists());
-        eventually("nothing is left of them", || gone().then_some(())).await;
+        until("nothing is left of them", || wave.iter().all(|token| !bench.attempt(*token).exists())).await;
     }
 }
 

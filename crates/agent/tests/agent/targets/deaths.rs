@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::wire::Wire;
 use super::{dns, haproxy, postgres};
+use crate::assert_report::AssertReport;
 use crate::bench::{Bench, kill, marked};
 
 /// An action that passes through the proxy, and a way to ask the target whether it happened exactly once.
@@ -21,7 +22,7 @@ async fn cases(bench: &Bench) -> Vec<Case> {
     let mut cases = Vec::new();
     if let Some(database) = postgres::start(bench, false).await {
         let made = database.asked(json!({"sql": "CREATE TABLE effects ()"}));
-        assert_eq!(bench.done(bench.native(9900, "postgres", made)).await.outcome(), Outcome::Succeeded);
+        bench.act("postgres", made).await.assert_success();
         let is_commit = |request: &[u8]| request.windows(6).any(|words| words == b"COMMIT");
         let wire = Wire::to(format!("127.0.0.1:{}", database.port), is_commit);
         let mut asked = database.asked(json!({"sql": "INSERT INTO effects DEFAULT VALUES"}));
@@ -55,9 +56,8 @@ impl Case {
         bench.native(token, self.kind, self.asked.clone())
     }
 
-    async fn has_happened(&self, bench: &Bench, token: u64) {
-        let question = bench.native(token, self.kind, self.question.clone());
-        let answer = bench.done(Assignment { probe: true, ..question }).await;
+    async fn assert_happened(&self, bench: &Bench) {
+        let answer = bench.ask(self.kind, self.question.clone()).await;
         assert_eq!(answer.outcome(), Outcome::Succeeded, "{}: {answer:?}", self.kind);
     }
 }
@@ -66,17 +66,16 @@ impl Case {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_agent_that_is_killed_learns_the_true_end() {
     let mut bench = Bench::start().await;
-    for (token, case) in (1..).step_by(2).zip(cases(&bench).await) {
+    for (token, case) in (1..).zip(cases(&bench).await) {
         bench.leader.assign(case.assignment(&bench, token));
         case.wire.until_answered().await;
-        bench.kill_agent();
-        bench.come_back().await;
+        bench.restart_agent().await;
         // The leader sends what it believes to be under way.
         bench.leader.assign(case.assignment(&bench, token));
         case.wire.release();
         let report = bench.leader.report(token).await;
         assert_eq!(report.outcome(), Outcome::Succeeded, "{}: {report:?}", case.kind);
-        case.has_happened(&bench, token + 1).await;
+        case.assert_happened(&bench).await;
     }
 }
 
@@ -85,7 +84,7 @@ async fn an_agent_that_is_killed_learns_the_true_end() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_host_that_dies_leaves_a_doubt_that_the_target_settles() {
     let mut bench = Bench::start().await;
-    for (token, case) in (1..).step_by(2).zip(cases(&bench).await) {
+    for (token, case) in (1..).zip(cases(&bench).await) {
         bench.leader.assign(case.assignment(&bench, token));
         case.wire.until_answered().await;
         bench.kill_agent();
@@ -93,14 +92,9 @@ async fn a_host_that_dies_leaves_a_doubt_that_the_target_settles() {
         all.iter().copied().for_each(kill);
         bench.until_gone(&all).await;
         bench.come_back().await;
-        bench.leader.assign(case.assignment(&bench, token));
-        let report = bench.leader.report(token).await;
-        assert_eq!(
-            (report.outcome(), report.exit_code),
-            (Outcome::Unknown, None),
-            "{}: {report:?}",
-            case.kind
-        );
-        case.has_happened(&bench, token + 1).await;
+        let report = bench.done(case.assignment(&bench, token)).await;
+        println!("against {}", case.kind);
+        report.assert_exit(Outcome::Unknown, None);
+        case.assert_happened(&bench).await;
     }
 }

@@ -7,10 +7,12 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::thread;
 
-use baton_api::{Assignment, Outcome};
+use baton_api::Outcome;
 use serde_json::{Value, json};
 
+use super::merged;
 use super::server::{Server, free_port, program};
+use crate::assert_report::AssertReport;
 use crate::bench::{Bench, eventually};
 
 pub(crate) const KEY: &str = "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMzQ=";
@@ -21,8 +23,6 @@ pub(crate) struct Zone {
     pub(crate) address: String,
     /// The name server.
     pub(crate) by: &'static str,
-    /// The first token for steps against this server.
-    pub(crate) tokens: u64,
 }
 
 /// The zone `shop.test`, in which `app` is 127.0.1.30; the key may change A, TXT and SRV records.
@@ -51,7 +51,7 @@ fn knot(bench: &Bench) -> Option<Zone> {
     );
     fs::write(folder.join("knot.conf"), config).unwrap();
     let server = Server::start(Command::new(knotd).arg("-c").arg(folder.join("knot.conf")));
-    Some(Zone { _server: server, address: format!("127.0.0.1:{port}"), by: "Knot", tokens: 0 })
+    Some(Zone { _server: server, address: format!("127.0.0.1:{port}"), by: "Knot" })
 }
 
 fn bind(bench: &Bench) -> Option<Zone> {
@@ -68,7 +68,7 @@ fn bind(bench: &Bench) -> Option<Zone> {
     fs::write(folder.join("named.conf"), config).unwrap();
     let server =
         Server::start(Command::new(named).args(["-g", "-n", "1", "-c"]).arg(folder.join("named.conf")));
-    Some(Zone { _server: server, address: format!("127.0.0.1:{port}"), by: "BIND", tokens: 2000 })
+    Some(Zone { _server: server, address: format!("127.0.0.1:{port}"), by: "BIND" })
 }
 
 /// A port, and a folder with the zone's file.
@@ -81,15 +81,8 @@ fn place(bench: &Bench, name: &str) -> (u16, PathBuf) {
 
 /// A name server listens before its zone is there.
 async fn until_served(bench: &Bench, zone: &Zone) {
-    let mut token = zone.tokens + 900;
     eventually("a name server listens", || TcpStream::connect(&zone.address).ok()).await;
-    loop {
-        token += 1;
-        let there = bench.native(token, "dns", asked(&zone.address, "127.0.1.30"));
-        if bench.done(Assignment { probe: true, ..there }).await.outcome() == Outcome::Succeeded {
-            return;
-        }
-    }
+    while bench.ask("dns", asked(&zone.address, "127.0.1.30")).await.outcome() != Outcome::Succeeded {}
 }
 
 pub(super) fn asked(server: &str, to: &str) -> Value {
@@ -100,45 +93,25 @@ pub(super) fn asked(server: &str, to: &str) -> Value {
 }
 
 pub(super) fn shift(server: &str, from: &str, to: &str) -> Value {
-    let mut asked = asked(server, to);
-    asked["from"] = json!([from]);
-    asked
+    merged(asked(server, to), json!({"from": [from]}))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_record_is_changed_once_and_only_from_the_expected_value() {
     let bench = Bench::start().await;
     for zone in zones(&bench).await {
-        shifts_once(&bench, &zone).await;
-    }
-}
-
-async fn shifts_once(bench: &Bench, zone: &Zone) {
-    let does = async |token, asked| bench.done(bench.native(zone.tokens + token, "dns", asked)).await;
-    let (east, west, other) = ("127.0.1.30", "127.0.2.30", "127.0.9.9");
-    let first = does(1, shift(&zone.address, east, west)).await;
-    assert_eq!((first.outcome(), first.outputs["records"].as_str()), (Outcome::Succeeded, west), "{first:?}");
-    // An earlier attempt has made the change already.
-    let again = does(2, shift(&zone.address, east, west)).await;
-    assert_eq!(
-        (again.outcome(), again.outputs["already"].as_str()),
-        (Outcome::Succeeded, "true"),
-        "{}: {again:?}",
-        zone.by
-    );
-    // Another client has moved the record meanwhile, so nothing is changed.
-    let blind = does(3, asked(&zone.address, other)).await;
-    assert_eq!(blind.outcome(), Outcome::Succeeded, "{}: {blind:?}", zone.by);
-    let refused = does(4, shift(&zone.address, west, east)).await;
-    assert_eq!((refused.outcome(), refused.exit_code), (Outcome::Failed, Some(75)), "{refused:?}");
-    assert_eq!(
-        refused.reason,
-        "app.shop.test is 127.0.9.9, where 127.0.2.30 was expected; nothing was changed"
-    );
-    for (token, is, outcome) in [(5, other, Outcome::Succeeded), (6, west, Outcome::Failed)] {
-        let question = bench.native(zone.tokens + token, "dns", asked(&zone.address, is));
-        let answered = bench.done(Assignment { probe: true, ..question }).await;
-        assert_eq!(answered.outcome(), outcome, "{}: {answered:?}", zone.by);
+        println!("against {}", zone.by);
+        let shift = async |from, to| bench.act("dns", shift(&zone.address, from, to)).await;
+        let (east, west, other) = ("127.0.1.30", "127.0.2.30", "127.0.9.9");
+        shift(east, west).await.assert_success().assert_output("records", west);
+        // An earlier attempt has made the change already.
+        shift(east, west).await.assert_success().assert_output("already", "true");
+        // Another client has moved the record meanwhile, so nothing is changed.
+        bench.act("dns", asked(&zone.address, other)).await.assert_success();
+        let reason = "app.shop.test is 127.0.9.9, where 127.0.2.30 was expected; nothing was changed";
+        assert_eq!(shift(west, east).await.assert_failure(75).reason, reason);
+        bench.ask("dns", asked(&zone.address, other)).await.assert_success();
+        bench.ask("dns", asked(&zone.address, west)).await.assert_outcome(Outcome::Failed);
     }
 }
 
@@ -147,34 +120,20 @@ async fn shifts_once(bench: &Bench, zone: &Zone) {
 async fn an_alias_is_not_taken_for_a_name_that_was_moved() {
     let bench = Bench::start().await;
     for zone in zones(&bench).await {
+        println!("against {}", zone.by);
         let mut address = asked(&zone.address, "127.0.2.30");
         address["name"] = json!("www.shop.test");
-        let report = bench.done(bench.native(zone.tokens + 1, "dns", address)).await;
-        assert_eq!(
-            (report.outcome(), report.exit_code),
-            (Outcome::Failed, Some(75)),
-            "{}: {report:?}",
-            zone.by
-        );
-        let reason = report.reason.to_lowercase();
-        assert!(reason.contains("is an alias of lb-east.shop.test."), "{}: {report:?}", zone.by);
+        let reason = bench.act("dns", address).await.assert_failure(75).reason.to_lowercase();
+        assert!(reason.contains("is an alias of lb-east.shop.test."), "{reason}");
         let mut alias = asked(&zone.address, "www.shop.test");
         alias["type"] = json!("CNAME");
-        let report = bench.done(bench.native(zone.tokens + 3, "dns", alias)).await;
-        assert_eq!(
-            (report.outcome(), report.exit_code),
-            (Outcome::Failed, Some(75)),
-            "{}: {report:?}",
-            zone.by
-        );
+        bench.act("dns", alias).await.assert_failure(75);
         // Names are compared without case.
         let question = json!({
             "server": zone.address, "zone": "shop.test", "name": "WWW.shop.test", "type": "CNAME",
             "to": ["lb-EAST.shop.test"],
         });
-        let question = bench.native(zone.tokens + 2, "dns", question);
-        let answered = bench.done(Assignment { probe: true, ..question }).await;
-        assert_eq!(answered.outcome(), Outcome::Succeeded, "{}: {answered:?}", zone.by);
+        bench.ask("dns", question).await.assert_success();
     }
 }
 
@@ -182,47 +141,28 @@ async fn an_alias_is_not_taken_for_a_name_that_was_moved() {
 async fn each_refusal_is_a_value_and_not_a_text() {
     let bench = Bench::start().await;
     for zone in zones(&bench).await {
-        refuses(&bench, &zone).await;
+        println!("against {}", zone.by);
+        let with = |changes: Value| merged(shift(&zone.address, "127.0.1.30", "127.0.2.30"), changes);
+        let signed = |name: &str, key: &str| with(json!({"tsig": {"name": name, "key": key}}));
+        let mut unsigned = with(json!({}));
+        unsigned.as_object_mut().unwrap().remove("tsig");
+        let nobody = with(json!({"server": format!("127.0.0.1:{}", free_port())}));
+        let table = [
+            (signed("coordinator", WRONG), "the key was not accepted"),
+            (signed("stranger", KEY), "the key was not accepted"),
+            (signed("coordinator", "no base64!"), "is not base64"),
+            (unsigned, "refused the update"),
+            (nobody.clone(), "Connection refused"),
+            (with(json!({"zone": "other.test"})), "is not in the zone"),
+            (with(json!({"to": ["west"]})), "no IPv4 address"),
+            (with(json!({"type": "AAAA", "to": ["::1"], "from": []})), "refused the update"),
+        ];
+        for (asked, reason) in table {
+            bench.act("dns", asked).await.assert_reason_has(reason).assert_failure(75);
+        }
+        bench.ask("dns", asked(&zone.address, "127.0.1.30")).await.assert_success();
+        bench.ask("dns", nobody).await.assert_outcome(Outcome::Unknown);
     }
-}
-
-async fn refuses(bench: &Bench, zone: &Zone) {
-    let with = |change: &dyn Fn(&mut Value)| {
-        let mut asked = shift(&zone.address, "127.0.1.30", "127.0.2.30");
-        change(&mut asked);
-        asked
-    };
-    let nobody = format!("127.0.0.1:{}", free_port());
-    let table = [
-        (1, with(&|asked| asked["tsig"]["key"] = json!(WRONG)), "the key was not accepted"),
-        (2, with(&|asked| asked["tsig"]["name"] = json!("stranger")), "the key was not accepted"),
-        (3, with(&|asked| asked["tsig"]["key"] = json!("no base64!")), "is not base64"),
-        (4, with(&|asked| drop(asked.as_object_mut().unwrap().remove("tsig"))), "refused the update"),
-        (5, with(&|asked| asked["server"] = json!(nobody)), "Connection refused"),
-        (6, with(&|asked| asked["zone"] = json!("other.test")), "is not in the zone"),
-        (7, with(&|asked| asked["to"] = json!(["west"])), "no IPv4 address"),
-        (
-            8,
-            with(&|asked| {
-                (asked["type"], asked["to"], asked["from"]) = (json!("AAAA"), json!(["::1"]), json!([]));
-            }),
-            "refused the update",
-        ),
-    ];
-    for (token, asked, reason) in table {
-        let report = bench.done(bench.native(zone.tokens + token, "dns", asked)).await;
-        assert_eq!(
-            (report.outcome(), report.exit_code),
-            (Outcome::Failed, Some(75)),
-            "{}: {report:?}",
-            zone.by
-        );
-        assert!(report.reason.contains(reason), "{}: {report:?}", zone.by);
-    }
-    let still = bench.native(zone.tokens + 9, "dns", asked(&zone.address, "127.0.1.30"));
-    assert_eq!(bench.done(Assignment { probe: true, ..still }).await.outcome(), Outcome::Succeeded);
-    let stranger = bench.native(zone.tokens + 10, "dns", with(&|asked| asked["server"] = json!(nobody)));
-    assert_eq!(bench.done(Assignment { probe: true, ..stranger }).await.outcome(), Outcome::Unknown);
 }
 
 /// The update arrives and its answer is lost. The outcome is unknown until the name server is asked.
@@ -230,13 +170,10 @@ async fn refuses(bench: &Bench, zone: &Zone) {
 async fn a_lost_answer_leaves_a_doubt_that_the_probe_settles() {
     let bench = Bench::start().await;
     for zone in zones(&bench).await {
-        let relayed = relay_that_drops_answers(&zone);
-        let lost = bench.native(zone.tokens + 1, "dns", shift(&relayed, "127.0.1.30", "127.0.2.30"));
-        let lost = bench.done(lost).await;
-        assert_eq!((lost.outcome(), lost.exit_code), (Outcome::Unknown, None), "{}: {lost:?}", zone.by);
-        let probe = bench.native(zone.tokens + 2, "dns", shift(&zone.address, "127.0.1.30", "127.0.2.30"));
-        let settled = bench.done(Assignment { probe: true, ..probe }).await;
-        assert_eq!(settled.outcome(), Outcome::Succeeded, "{}: {settled:?}", zone.by);
+        println!("against {}", zone.by);
+        let lost = shift(&relay_that_drops_answers(&zone), "127.0.1.30", "127.0.2.30");
+        bench.act("dns", lost).await.assert_exit(Outcome::Unknown, None);
+        bench.ask("dns", shift(&zone.address, "127.0.1.30", "127.0.2.30")).await.assert_success();
     }
 }
 

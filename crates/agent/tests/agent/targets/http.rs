@@ -9,7 +9,8 @@ use baton_api::{Assignment, Outcome, Wait, action};
 use serde_json::json;
 
 use super::server::free_port;
-use crate::bench::{Bench, action_of, eventually};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, action_of, until};
 
 /// A server that answers every request with the next of these texts (the last one again and again) and keeps what
 /// was asked. An empty text closes the connection.
@@ -72,22 +73,15 @@ pub(crate) fn answer(status: &str, body: &str) -> String {
 async fn a_request_carries_the_key_and_the_token_and_leaves_outputs() {
     let bench = Bench::start().await;
     let played = Played::start(&[&answer("201 Created", r#"{"id": "db-7", "size": {"gb": 12}}"#)]);
-    let report = bench
-        .done(bench.native(
-            7,
-            "http",
-            json!({
-                "url": format!("{}/databases?x=1", played.address), "method": "POST",
-                "headers": {"X-Reason": "failover"}, "json": {"region": "west", "gb": 12},
-                "idempotencyKey": "Idempotency-Key", "tokenHeader": "X-Fencing-Token",
-                "outputs": {"id": "/id", "gb": "/size/gb", "etag": "header:etag", "none": "/none"},
-            }),
-        ))
-        .await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Succeeded, Some(0)), "{report:?}");
+    let params = json!({
+        "url": format!("{}/databases?x=1", played.address), "method": "POST",
+        "headers": {"X-Reason": "failover"}, "json": {"region": "west", "gb": 12},
+        "idempotencyKey": "Idempotency-Key", "tokenHeader": "X-Fencing-Token",
+        "outputs": {"id": "/id", "gb": "/size/gb", "etag": "header:etag", "none": "/none"},
+    });
+    let report = bench.done(bench.native(7, "http", params)).await;
+    report.assert_exit(Outcome::Succeeded, Some(0));
     let outputs: Vec<_> = report.outputs.iter().map(|(key, value)| format!("{key}={value}")).collect();
-    let mut outputs = outputs;
-    outputs.sort();
     assert_eq!(outputs, ["etag=\"v7\"", "gb=12", "id=db-7", "status=201"]);
     assert!(report.stdout.contains("db-7"));
     let asked = played.asked().remove(0).to_lowercase();
@@ -114,25 +108,26 @@ async fn each_answer_has_its_meaning() {
     let asked = |url: &str| json!({"url": url, "method": "PUT", "noEffect": [503], "already": [409]});
     let whole = |url: &str| json!({"url": url, "method": "PUT", "where": {"/state": "done"}});
     let table = [
-        (1, asked(&refused), Outcome::Failed, Some(75), "cannot be reached: Connection refused"),
-        (2, asked(&oops), Outcome::Failed, Some(1), "answered 500: sorry"),
-        (3, asked(&busy), Outcome::Failed, Some(75), "answered 503: sorry"),
-        (4, asked(&conflict), Outcome::Succeeded, Some(0), ""),
-        (5, asked(&broken.address), Outcome::Unknown, None, "the request was sent to"),
-        (6, whole(&fine), Outcome::Failed, Some(1), "and there is no `/state` in it"),
-        (7, json!({"url": "gopher://x"}), Outcome::Failed, Some(75), "neither http nor https"),
+        (asked(&refused), Outcome::Failed, Some(75), "cannot be reached: Connection refused"),
+        (asked(&oops), Outcome::Failed, Some(1), "answered 500: sorry"),
+        (asked(&busy), Outcome::Failed, Some(75), "answered 503: sorry"),
+        (asked(&conflict), Outcome::Succeeded, Some(0), ""),
+        (asked(&broken.address), Outcome::Unknown, None, "the request was sent to"),
+        (whole(&fine), Outcome::Failed, Some(1), "and there is no `/state` in it"),
+        (json!({"url": "gopher://x"}), Outcome::Failed, Some(75), "neither http nor https"),
         // A proxy in front of the server does not know what the server did.
-        (9, asked(&late), Outcome::Unknown, None, "answered 504: sorry"),
-        (10, asked(&see), Outcome::Unknown, None, "answered 303: sorry"),
-        (8, json!({"url": refused, "colour": 1}), Outcome::Failed, Some(75), "unknown field `colour`"),
+        (asked(&late), Outcome::Unknown, None, "answered 504: sorry"),
+        (asked(&see), Outcome::Unknown, None, "answered 303: sorry"),
+        (json!({"url": refused, "colour": 1}), Outcome::Failed, Some(75), "unknown field `colour`"),
     ];
-    for (token, asked, outcome, code, reason) in table {
-        let report = bench.done(bench.native(token, "http", asked)).await;
-        assert_eq!((report.outcome(), report.exit_code), (outcome, code), "{report:?}");
-        assert!(report.reason.contains(reason), "{report:?}");
+    for (asked, outcome, code, reason) in table {
+        let is_conflict = asked["url"] == conflict;
+        let report = bench.act("http", asked).await;
+        report.assert_exit(outcome, code).assert_reason_has(reason);
+        if is_conflict {
+            report.assert_output("already", "true");
+        }
     }
-    let already = bench.leader.reported(4).unwrap();
-    assert_eq!(already.outputs["already"], "true");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -141,30 +136,29 @@ async fn an_answer_that_does_not_come_leaves_the_outcome_unknown_but_may_be_aske
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let asked = json!({"url": url, "method": "POST", "timeout": 300});
-    let once = bench.done(bench.native(1, "http", asked.clone())).await;
-    assert_eq!((once.outcome(), once.exit_code), (Outcome::Unknown, None));
+    let once = bench.act("http", asked.clone()).await;
+    once.assert_exit(Outcome::Unknown, None);
     assert!(once.reason.ends_with("no answer came within 300ms"), "{once:?}");
     let again = bench.done(Assignment { idempotent: true, ..bench.native(2, "http", asked) }).await;
-    assert_eq!((again.outcome(), again.exit_code), (Outcome::Failed, None));
+    again.assert_exit(Outcome::Failed, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_question_is_answered_with_yes_no_or_cannot_tell() {
     let bench = Bench::start().await;
     let table = [
-        (1, "200 OK", r#"{"state": "done"}"#, Outcome::Succeeded),
-        (2, "200 OK", r#"{"state": "busy"}"#, Outcome::Failed),
-        (3, "404 Not Found", "", Outcome::Failed),
-        (4, "500 Oops", "", Outcome::Unknown),
+        ("200 OK", r#"{"state": "done"}"#, Outcome::Succeeded),
+        ("200 OK", r#"{"state": "busy"}"#, Outcome::Failed),
+        ("404 Not Found", "", Outcome::Failed),
+        ("500 Oops", "", Outcome::Unknown),
     ];
-    for (token, status, body, outcome) in table {
+    for (status, body, outcome) in table {
         let played = Played::start(&[&answer(status, body)]);
         let asked = json!({"url": played.address, "where": {"/state": "done"}});
-        let report = bench.done(Assignment { probe: true, ..bench.native(token, "http", asked) }).await;
-        assert_eq!(report.outcome(), outcome, "{report:?}");
+        bench.ask("http", asked).await.assert_outcome(outcome);
     }
     let nobody = json!({"url": format!("http://127.0.0.1:{}", free_port())});
-    let report = bench.done(Assignment { probe: true, ..bench.native(5, "http", nobody) }).await;
+    let report = bench.ask("http", nobody).await;
     assert_eq!(report.outcome(), Outcome::Unknown, "nobody who could tell");
 }
 
@@ -180,8 +174,7 @@ async fn a_wait_wants_the_answer_to_be_stable() {
     };
     let wait = Wait { interval_ms: 1, stable_ms: 200, native: Some(native), ..Wait::default() };
     let action = Some(action_of(action::Action::Wait(wait)));
-    let report = bench.done(Assignment { action, idempotent: true, ..asked }).await;
-    assert_eq!(report.outcome(), Outcome::Succeeded, "{report:?}");
+    bench.done(Assignment { action, idempotent: true, ..asked }).await.assert_success();
     assert!(played.asked().len() >= 5, "once was not enough: {}", played.asked().len());
 }
 
@@ -203,29 +196,26 @@ async fn a_request_outlives_its_agent() {
         }
     });
     bench.leader.assign(bench.native(7, "http", json!({"url": url, "method": "POST"})));
-    eventually("the request", || (asked.lock().unwrap().len() == 1).then_some(())).await;
-    bench.kill_agent();
-    assert_eq!(bench.come_back().await.held.len(), 1);
+    until("the request", || asked.lock().unwrap().len() == 1).await;
+    assert_eq!(bench.restart_agent().await.held.len(), 1);
     go.send(()).unwrap();
-    assert_eq!(bench.leader.report(7).await.outcome(), Outcome::Succeeded);
+    bench.leader.report(7).await.assert_success();
     assert_eq!(asked.lock().unwrap().len(), 1);
 }
 
 mod tls {
-    use std::fs;
     use std::sync::Arc;
 
     use rustls::pki_types::PrivatePkcs8KeyDer;
     use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
     use super::*;
-    use crate::leader::SHORT_LEASE_MS;
 
     /// A server with a self-signed certificate, which it writes into the test's folder. It begins the handshake when
     /// the test says so.
     fn start(bench: &Bench) -> (u16, mpsc::Sender<()>, Arc<Mutex<Vec<String>>>) {
         let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        fs::write(bench.path("ca.pem"), made.cert.pem()).unwrap();
+        bench.write("ca.pem", &made.cert.pem());
         let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let config =
@@ -258,35 +248,27 @@ mod tls {
         let (port, go, asked) = start(&bench);
         (0..2).for_each(|_| go.send(()).unwrap());
         let url = format!("https://localhost:{port}/");
-        let stranger = bench.done(bench.native(1, "http", json!({"url": url}))).await;
-        assert_eq!((stranger.outcome(), stranger.exit_code), (Outcome::Failed, Some(75)), "{stranger:?}");
-        assert!(stranger.reason.contains("no TLS with localhost"), "{stranger:?}");
+        let stranger = bench.act("http", json!({"url": url})).await;
+        stranger.assert_failure(75).assert_reason_has("no TLS with localhost");
         assert!(asked.lock().unwrap().is_empty());
-        let ca = bench.path("ca.pem").display().to_string();
-        let known = bench.done(bench.native(2, "http", json!({"url": url, "tls": {"ca": ca}}))).await;
-        assert_eq!(known.outcome(), Outcome::Succeeded, "{known:?}");
+        let ca = bench.path_text("ca.pem");
+        bench.act("http", json!({"url": url, "tls": {"ca": ca}})).await.assert_success();
     }
 
     /// Z02, for an action that has to connect first: the last check of the lease comes right before the request.
     #[tokio::test(flavor = "multi_thread")]
     async fn a_lease_that_runs_out_while_connecting_means_that_nothing_is_sent() {
-        let mut bench = Bench::start().await;
-        bench.leader.script(|script| script.lease_ms = SHORT_LEASE_MS);
-        bench.kill_agent();
-        bench.come_back().await;
+        let bench = Bench::start_with_short_lease().await;
         let (port, go, asked) = start(&bench);
-        let ca = bench.path("ca.pem").display().to_string();
+        let ca = bench.path_text("ca.pem");
         let url = format!("https://localhost:{port}/");
-        bench.leader.assign(bench.native(
-            7,
-            "http",
-            json!({"url": url, "method": "POST", "tls": {"ca": ca}}),
-        ));
+        let params = json!({"url": url, "method": "POST", "tls": {"ca": ca}});
+        bench.leader.assign(bench.native(7, "http", params));
         bench.until_exists("data/attempts/7/executing").await;
         bench.leader.let_lease_expire().await;
         go.send(()).unwrap();
         let report = bench.leader.report(7).await;
-        assert_eq!(report.outcome(), Outcome::NotStarted, "{report:?}");
+        report.assert_outcome(Outcome::NotStarted);
         assert_eq!(report.reason, "the agent's lease ran out before anything was sent");
         assert!(asked.lock().unwrap().is_empty());
     }

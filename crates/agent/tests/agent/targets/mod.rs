@@ -11,3 +11,11 @@ mod pooler;
 pub(crate) mod postgres;
 pub(crate) mod server;
 mod wire;
+
+use serde_json::Value;
+
+/// The parameters of an action, with some of them added or replaced.
+fn merged(mut params: Value, changes: Value) -> Value {
+    params.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+    params
+}

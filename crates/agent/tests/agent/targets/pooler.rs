@@ -7,11 +7,12 @@ use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::thread;
 
-use baton_api::{Outcome, Report};
+use baton_api::Outcome;
 use serde_json::{Value, json};
 
 use super::postgres::{Database, as_user, start, user};
 use super::server::{Server, free_port, program};
+use crate::assert_report::AssertReport;
 use crate::bench::{Bench, eventually};
 
 struct Pooler {
@@ -38,20 +39,12 @@ async fn pool(database: &Database) -> Option<Pooler> {
     Some(Pooler { _server: server, _folder: folder, port })
 }
 
-async fn does(bench: &Bench, token: u64, asked: Value) -> Report {
-    bench.done(bench.native(token, "postgres", asked)).await
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_left_behind_on_a_pooled_connection() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
     let Some(pooler) = pool(&database).await else { return };
-    let pooled = |more: Value| {
-        let mut asked = database.asked(more);
-        asked["port"] = json!(pooler.port.to_string());
-        asked
-    };
+    let pooled = |more: Value| database.asked_at(pooler.port, more);
     let made = "CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE TABLE said (mood mood);
         CREATE PROCEDURE say(what text) LANGUAGE plpgsql AS $$ BEGIN INSERT INTO said VALUES (what::mood); COMMIT; END $$";
     let asked = [
@@ -63,29 +56,22 @@ async fn nothing_is_left_behind_on_a_pooled_connection() {
         json!({"sql": "VACUUM said", "timeout": 10_000}),
         json!({"sql": "INSERT INTO said VALUES ($1) RETURNING mood::text", "args": ["glad"], "timeout": 10_000}),
     ];
-    for (token, asked) in (1..).zip(asked) {
-        let outcome = if token == 4 { Outcome::Failed } else { Outcome::Succeeded };
-        let report = does(&bench, token, pooled(asked)).await;
-        assert_eq!(report.outcome(), outcome, "{report:?}");
+    for (index, asked) in asked.into_iter().enumerate() {
+        let outcome = if index == 3 { Outcome::Failed } else { Outcome::Succeeded };
+        bench.act("postgres", pooled(asked)).await.assert_outcome(outcome);
     }
     // The state in which another client finds the connection.
     let sql = "SELECT current_setting('statement_timeout') AS timeout, current_setting('client_connection_check_interval') AS
         interval, (SELECT count(*) FROM pg_prepared_statements) AS prepared, (SELECT count(*) FROM said) AS said";
-    let found = does(&bench, 20, pooled(json!({"sql": format!("COMMIT; {sql}")}))).await;
+    let found = bench.act("postgres", pooled(json!({"sql": format!("COMMIT; {sql}")}))).await;
     let outputs = ["timeout", "interval", "prepared", "said"].map(|name| found.outputs[name].as_str());
     assert_eq!(outputs, ["0", "0", "0", "4"], "{found:?}");
     // The pooler forwards the timeout.
     let slow =
-        does(&bench, 21, pooled(json!({"sql": "CALL say(pg_sleep(600)::text)", "timeout": 200}))).await;
-    assert_eq!(slow.outcome(), Outcome::Unknown, "{slow:?}");
+        bench.act("postgres", pooled(json!({"sql": "CALL say(pg_sleep(600)::text)", "timeout": 200}))).await;
+    slow.assert_outcome(Outcome::Unknown);
     let runs = json!({"sql": "SELECT count(*) = 0 FROM pg_stat_activity WHERE state = 'active' AND query LIKE 'CALL%'"});
-    let mut token = 100;
-    loop {
-        token += 1;
-        if does(&bench, token, database.asked(runs.clone())).await.outputs["_column_"] == "t" {
-            break;
-        }
-    }
+    while bench.act("postgres", database.asked(runs.clone())).await.outputs["_column_"] != "t" {}
 }
 
 /// A proxy that gives one of the limits an unknown name, as on platforms that lack it.
@@ -116,12 +102,9 @@ fn without_check(port: u16) -> u16 {
 async fn a_limit_that_the_server_refuses_is_left_out() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
-    let port = without_check(database.port).to_string();
-    for (token, sql) in (1..).zip(["CREATE TABLE t (a int)", "VACUUM t", "DO $$ BEGIN COMMIT; END $$"]) {
-        let mut asked = database.asked(json!({"sql": sql}));
-        asked["port"] = json!(port);
-        let report = does(&bench, token, asked).await;
-        assert_eq!(report.outcome(), Outcome::Succeeded, "{report:?}");
+    let port = without_check(database.port);
+    for sql in ["CREATE TABLE t (a int)", "VACUUM t", "DO $$ BEGIN COMMIT; END $$"] {
+        bench.act("postgres", database.asked_at(port, json!({"sql": sql}))).await.assert_success();
     }
 }
 
@@ -138,23 +121,23 @@ async fn a_procedure_that_commits_and_fails_leaves_a_doubt() {
             COMMIT;
             RAISE 'no' USING ERRCODE = state;
         END $$";
-    assert_eq!(does(&bench, 1, database.asked(json!({"sql": made}))).await.outcome(), Outcome::Succeeded);
+    bench.act("postgres", database.asked(json!({"sql": made}))).await.assert_success();
     let ports = [Some(database.port), pooler.as_ref().map(|pooler| pooler.port)];
     let mut payments = 0;
     for port in ports.into_iter().flatten() {
         for state in ["40001", "40P01", "42P01", "25006", "23505"] {
-            for mut asked in [
+            for asked in [
                 json!({"sql": format!("CALL pay('{state}')")}),
                 json!({"sql": "CALL pay($1)", "args": [state]}),
                 json!({"sql": format!("DO $$ BEGIN CALL pay('{state}'); END $$")}),
             ] {
                 payments += 1;
-                asked["port"] = json!(port.to_string());
-                let report = does(&bench, 1 + payments, database.asked(asked)).await;
-                assert_eq!((report.outcome(), report.exit_code), (Outcome::Unknown, None), "{report:?}");
+                let report = bench.act("postgres", database.asked_at(port, asked)).await;
+                report.assert_exit(Outcome::Unknown, None);
             }
         }
     }
-    let count = does(&bench, 900, database.asked(json!({"sql": "SELECT count(*) AS n FROM payments"}))).await;
+    let count =
+        bench.act("postgres", database.asked(json!({"sql": "SELECT count(*) AS n FROM payments"}))).await;
     assert_eq!(count.outputs["n"], payments.to_string());
 }

@@ -8,11 +8,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread;
 
-use baton_api::{Assignment, Outcome};
+use baton_api::Outcome;
 use serde_json::{Value, json};
 
+use super::merged;
 use super::server::{Server, free_port, program};
-use crate::bench::{Bench, eventually};
+use crate::assert_report::AssertReport;
+use crate::bench::{Bench, eventually, write_with_mode};
 
 pub(crate) const BIN: &str = "/usr/lib/postgresql/15/bin";
 
@@ -28,14 +30,12 @@ pub(crate) fn user() -> Option<(u32, u32)> {
         return Some((rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw()));
     }
     let users = fs::read_to_string("/etc/passwd").unwrap();
-    let line = users.lines().find(|line| line.starts_with("postgres:"));
-    let numbers =
-        line.map(|line| line.split(':').skip(2).take(2).map(|number| number.parse().unwrap()).collect());
-    let Some([user, group]) = numbers.map(|numbers: Vec<u32>| [numbers[0], numbers[1]]) else {
+    let Some(line) = users.lines().find(|line| line.starts_with("postgres:")) else {
         eprintln!("skipped: PostgreSQL does not run as root, and there is no user postgres");
         return None;
     };
-    Some((user, group))
+    let field = |index| line.split(':').nth(index).unwrap().parse().unwrap();
+    Some((field(2), field(3)))
 }
 
 pub(crate) fn as_user(program: PathBuf, (user, group): (u32, u32)) -> Command {
@@ -55,9 +55,7 @@ pub(super) async fn start(bench: &Bench, tls: bool) -> Option<Database> {
     let folder = tempfile::tempdir().unwrap();
     chown(folder.path(), Some(user.0), Some(user.1)).unwrap();
     let data = folder.path().join("data");
-    fs::write(folder.path().join("password"), "open sesame").unwrap();
-    fs::set_permissions(folder.path().join("password"), std::os::unix::fs::PermissionsExt::from_mode(0o644))
-        .unwrap();
+    write_with_mode(&folder.path().join("password"), "open sesame", 0o644);
     let mut command = as_user(initdb, user);
     let command = command.args(["--no-sync", "-U", "boss", "-A", "scram-sha-256", "--pwfile"]);
     let made = command.arg(folder.path().join("password")).arg("-D").arg(&data).output().unwrap();
@@ -72,37 +70,34 @@ pub(super) async fn start(bench: &Bench, tls: bool) -> Option<Database> {
     let command = command.arg("-c").arg(format!("unix_socket_directories={}", folder.path().display()));
     let server = Server::start(command.arg("-c").arg(format!("ssl={}", if tls { "on" } else { "off" })));
     let database = Database { _server: server, _folder: folder, port };
-    let mut token = 9000;
     eventually("PostgreSQL listens", || TcpStream::connect(("127.0.0.1", port)).ok()).await;
-    loop {
-        token += 1;
-        let asked = json!({"sql": "SELECT true"});
-        let there = bench.native(token, "postgres", database.asked(asked));
-        if tls || bench.done(Assignment { probe: true, ..there }).await.outcome() == Outcome::Succeeded {
-            return Some(database);
-        }
-    }
+    let there = database.asked(json!({"sql": "SELECT true"}));
+    while !tls && bench.ask("postgres", there.clone()).await.outcome() != Outcome::Succeeded {}
+    Some(database)
 }
 
 fn certify(bench: &Bench, data: &Path, user: (u32, u32)) {
     let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    fs::write(bench.path("ca.pem"), made.cert.pem()).unwrap();
+    bench.write("ca.pem", &made.cert.pem());
     for (name, text) in [("server.crt", made.cert.pem()), ("server.key", made.signing_key.serialize_pem())] {
         let path = data.join(name);
-        fs::write(&path, text).unwrap();
-        fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
+        write_with_mode(&path, &text, 0o600);
         chown(&path, Some(user.0), Some(user.1)).unwrap();
     }
 }
 
 impl Database {
     pub(super) fn asked(&self, more: Value) -> Value {
-        let mut asked = json!({
-            "host": "127.0.0.1", "port": self.port.to_string(), "database": "postgres", "user": "boss",
+        self.asked_at(self.port, more)
+    }
+
+    /// The parameters for reaching it through a proxy on this port.
+    pub(super) fn asked_at(&self, port: u16, more: Value) -> Value {
+        let login = json!({
+            "host": "127.0.0.1", "port": port.to_string(), "database": "postgres", "user": "boss",
             "password": "open sesame",
         });
-        asked.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-        asked
+        merged(login, more)
     }
 }
 
@@ -111,10 +106,10 @@ async fn the_first_row_becomes_outputs() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
     let sql = "CREATE TABLE orders (id int PRIMARY KEY, at pg_lsn); INSERT INTO orders VALUES (1, '0/30'), (2, '0/40')";
-    let made = bench.done(bench.native(1, "postgres", database.asked(json!({"sql": sql})))).await;
-    assert_eq!((made.outcome(), made.outputs["rows"].as_str()), (Outcome::Succeeded, "2"), "{made:?}");
+    let made = bench.act("postgres", database.asked(json!({"sql": sql}))).await;
+    made.assert_success().assert_output("rows", "2");
     let sql = "SELECT id, at, 1.50::numeric AS price, NULL AS none FROM orders ORDER BY id DESC";
-    let text = bench.done(bench.native(2, "postgres", database.asked(json!({"sql": sql})))).await;
+    let text = bench.act("postgres", database.asked(json!({"sql": sql}))).await;
     let outputs: Vec<_> =
         ["id", "at", "price", "rows"].iter().map(|key| text.outputs[*key].as_str()).collect();
     assert_eq!(outputs, ["2", "0/40", "1.50", "2"], "{text:?}");
@@ -122,16 +117,13 @@ async fn the_first_row_becomes_outputs() {
     // The same with values, which are never pasted into the text.
     let sql = "UPDATE orders SET at = $2 WHERE id = $1 RETURNING id, at, id > 1 AS late, $3::text AS said";
     let args = json!(["1", "0/50", "'; DROP TABLE orders; --"]);
-    let set =
-        bench.done(bench.native(3, "postgres", database.asked(json!({"sql": sql, "args": args})))).await;
+    let set = bench.act("postgres", database.asked(json!({"sql": sql, "args": args}))).await;
     let outputs: Vec<_> =
         ["id", "at", "late", "said", "rows"].iter().map(|key| set.outputs[*key].as_str()).collect();
     assert_eq!(outputs, ["1", "0/50", "f", "'; DROP TABLE orders; --", "1"], "{set:?}");
     // What cannot be shown is refused before it happens.
     let asked = json!({"sql": "DELETE FROM orders RETURNING id::numeric AS n, $1::text", "args": ["x"]});
-    let refused = bench.done(bench.native(4, "postgres", database.asked(asked))).await;
-    assert_eq!((refused.outcome(), refused.exit_code), (Outcome::Failed, Some(75)), "{refused:?}");
-    assert!(refused.reason.contains("`n::text`"), "{refused:?}");
+    bench.act("postgres", database.asked(asked)).await.assert_failure(75).assert_reason_has("`n::text`");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -142,48 +134,34 @@ async fn each_end_has_its_meaning() {
     let nobody =
         json!({"host": "127.0.0.1", "port": free_port().to_string(), "user": "boss", "sql": "SELECT 1"});
     let raise = |state: &str| asked(&format!("DO $$ BEGIN RAISE 'no' USING ERRCODE = '{state}'; END $$"));
-    let mut wrong_password = asked("SELECT 1");
-    wrong_password["password"] = json!("let me in");
-    let mut again = asked("CREATE ROLE boss");
-    again["already"] = json!(["42710"]);
-    let mut known = raise("40P01");
-    known["noEffect"] = json!(["40P01"]);
-    let mut promoted = asked("SELECT pg_promote(false)");
-    promoted["expect"] = json!("t");
-    let mut value = asked("SELECT false");
-    value["expect"] = json!("t");
+    let wrong_password = merged(asked("SELECT 1"), json!({"password": "let me in"}));
+    let again = merged(asked("CREATE ROLE boss"), json!({"already": ["42710"]}));
+    let known = merged(raise("40P01"), json!({"noEffect": ["40P01"]}));
+    let promoted = merged(asked("SELECT pg_promote(false)"), json!({"expect": "t"}));
+    let value = merged(asked("SELECT false"), json!({"expect": "t"}));
     let table = [
-        (1, nobody, Outcome::Failed, Some(75), "Connection refused"),
-        (2, wrong_password, Outcome::Failed, Some(75), "password authentication failed"),
-        (3, asked("SELECT nonsense"), Outcome::Failed, Some(75), "does not exist (SQLSTATE 42703)"),
+        (nobody, Outcome::Failed, Some(75), "Connection refused"),
+        (wrong_password, Outcome::Failed, Some(75), "password authentication failed"),
+        (asked("SELECT nonsense"), Outcome::Failed, Some(75), "does not exist (SQLSTATE 42703)"),
         // The code that raises it may have had effects outside the database.
-        (4, raise("40001"), Outcome::Failed, Some(1), "(SQLSTATE 40001)"),
-        (5, known, Outcome::Failed, Some(75), "(SQLSTATE 40P01)"),
-        (6, raise("23505"), Outcome::Failed, Some(1), "(SQLSTATE 23505)"),
-        (
-            7,
-            asked("SELECT pg_terminate_backend(pg_backend_pid())"),
-            Outcome::Unknown,
-            None,
-            "(SQLSTATE 57P01)",
-        ),
-        (8, again, Outcome::Succeeded, Some(0), ""),
-        (9, promoted, Outcome::Failed, Some(1), "recovery is not in progress (SQLSTATE 55000)"),
-        (10, value, Outcome::Failed, Some(1), "the SQL answered `f`, not `t`"),
+        (raise("40001"), Outcome::Failed, Some(1), "(SQLSTATE 40001)"),
+        (known, Outcome::Failed, Some(75), "(SQLSTATE 40P01)"),
+        (raise("23505"), Outcome::Failed, Some(1), "(SQLSTATE 23505)"),
+        (asked("SELECT pg_terminate_backend(pg_backend_pid())"), Outcome::Unknown, None, "(SQLSTATE 57P01)"),
+        (again, Outcome::Succeeded, Some(0), ""),
+        (promoted, Outcome::Failed, Some(1), "recovery is not in progress (SQLSTATE 55000)"),
+        (value, Outcome::Failed, Some(1), "the SQL answered `f`, not `t`"),
         // An earlier statement has stayed.
-        (11, asked("BEGIN; CREATE TABLE t (); COMMIT; SELECT nonsense"), Outcome::Unknown, None, "42703"),
-        (13, asked("INSERT INTO nowhere VALUES (1)"), Outcome::Failed, Some(75), "(SQLSTATE 42P01)"),
-        (14, asked("CALL nobody()"), Outcome::Failed, Some(75), "(SQLSTATE 42883)"),
+        (asked("BEGIN; CREATE TABLE t (); COMMIT; SELECT nonsense"), Outcome::Unknown, None, "42703"),
+        (asked("INSERT INTO nowhere VALUES (1)"), Outcome::Failed, Some(75), "(SQLSTATE 42P01)"),
+        (asked("CALL nobody()"), Outcome::Failed, Some(75), "(SQLSTATE 42883)"),
     ];
-    for (token, asked, outcome, code, reason) in table {
-        let report = bench.done(bench.native(token, "postgres", asked)).await;
-        assert_eq!((report.outcome(), report.exit_code), (outcome, code), "{report:?}");
-        assert!(report.reason.contains(reason), "{report:?}");
+    for (asked, outcome, code, reason) in table {
+        bench.act("postgres", asked).await.assert_exit(outcome, code).assert_reason_has(reason);
     }
-    let mut slow = asked("SELECT pg_sleep(60)");
-    slow["timeout"] = json!(200);
-    let report = bench.done(bench.native(12, "postgres", slow)).await;
-    assert_eq!(report.outcome(), Outcome::Unknown, "{report:?}");
+    let slow = merged(asked("SELECT pg_sleep(60)"), json!({"timeout": 200}));
+    let report = bench.act("postgres", slow).await;
+    report.assert_outcome(Outcome::Unknown);
     assert!(report.reason.contains("statement timeout"), "the server itself ended it: {report:?}");
 }
 
@@ -192,15 +170,14 @@ async fn a_question_is_answered_by_the_first_column() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
     let table = [
-        (1, "SELECT NOT pg_is_in_recovery()", Outcome::Succeeded),
-        (2, "SELECT pg_is_in_recovery()", Outcome::Failed),
-        (3, "SELECT true WHERE false", Outcome::Failed),
-        (4, "SELECT nonsense", Outcome::Unknown),
+        ("SELECT NOT pg_is_in_recovery()", Outcome::Succeeded),
+        ("SELECT pg_is_in_recovery()", Outcome::Failed),
+        ("SELECT true WHERE false", Outcome::Failed),
+        ("SELECT nonsense", Outcome::Unknown),
     ];
-    for (token, sql, outcome) in table {
+    for (sql, outcome) in table {
         let asked = database.asked(json!({"sql": sql}));
-        let report = bench.done(Assignment { probe: true, ..bench.native(token, "postgres", asked) }).await;
-        assert_eq!(report.outcome(), outcome, "{report:?}");
+        bench.ask("postgres", asked).await.assert_outcome(outcome);
     }
 }
 
@@ -210,10 +187,7 @@ async fn a_connection_that_is_lost_leaves_the_outcome_unknown() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
     let made = json!({"sql": "CREATE TABLE effects (token bigint)"});
-    assert_eq!(
-        bench.done(bench.native(1, "postgres", database.asked(made))).await.outcome(),
-        Outcome::Succeeded
-    );
+    bench.act("postgres", database.asked(made)).await.assert_success();
     let relay = TcpListener::bind("127.0.0.1:0").unwrap();
     let relayed = relay.local_addr().unwrap().port();
     let to = database.port;
@@ -235,14 +209,11 @@ async fn a_connection_that_is_lost_leaves_the_outcome_unknown() {
             });
         }
     });
-    let mut asked = database.asked(json!({"sql": "INSERT INTO effects VALUES (2)"}));
-    asked["port"] = json!(relayed.to_string());
-    let report = bench.done(bench.native(2, "postgres", asked)).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Unknown, None), "{report:?}");
+    let asked = database.asked_at(relayed, json!({"sql": "INSERT INTO effects VALUES (2)"}));
+    bench.act("postgres", asked).await.assert_exit(Outcome::Unknown, None);
     let probe =
         database.asked(json!({"sql": "SELECT count(*) = 1 FROM effects WHERE token = $1", "args": ["2"]}));
-    let settled = bench.done(Assignment { probe: true, ..bench.native(3, "postgres", probe) }).await;
-    assert_eq!(settled.outcome(), Outcome::Succeeded, "{settled:?}");
+    bench.ask("postgres", probe).await.assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -250,19 +221,16 @@ async fn tls_is_demanded_where_it_is_asked_for() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, true).await else { return };
     let sql = "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
-    let ca = bench.path("ca.pem").display().to_string();
+    let ca = bench.path_text("ca.pem");
     let asked = database.asked(json!({"host": "localhost", "sql": sql, "tls": {"ca": ca}}));
     // The first answer says that the server is still starting.
-    let mut token = 100;
     let report = loop {
-        token += 1;
-        let report = bench.done(bench.native(token, "postgres", asked.clone())).await;
+        let report = bench.act("postgres", asked.clone()).await;
         if !report.reason.contains("starting up") {
             break report;
         }
     };
-    assert_eq!((report.outcome(), report.outputs["ssl"].as_str()), (Outcome::Succeeded, "t"), "{report:?}");
+    report.assert_success().assert_output("ssl", "t");
     let stranger = database.asked(json!({"host": "localhost", "sql": sql, "tls": {}}));
-    let report = bench.done(bench.native(1, "postgres", stranger)).await;
-    assert_eq!((report.outcome(), report.exit_code), (Outcome::Failed, Some(75)), "{report:?}");
+    bench.act("postgres", stranger).await.assert_failure(75);
 }

@@ -5,7 +5,7 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread;
 
-use crate::bench::eventually;
+use crate::bench::until;
 
 /// Recognises that request.
 type Is = fn(&[u8]) -> bool;
@@ -50,7 +50,7 @@ impl Wire {
 
     /// Waits until the request has been carried out and its answer is kept back.
     pub(crate) async fn until_answered(&self) {
-        eventually("an answer", || self.shared.state.lock().unwrap().keeps.then_some(())).await;
+        until("an answer", || self.shared.state.lock().unwrap().keeps).await;
     }
 
     /// Lets all answers through from now on.

@@ -98,10 +98,8 @@ fn list(request: &Request, of: &Key, world: &World) -> Answer {
     let kind =
         items.first().map_or(String::new(), |item| item["kind"].as_str().unwrap_or_default().to_owned());
     let api = items.first().map_or(Value::Null, |item| item["apiVersion"].clone());
-    whole(
-        200,
-        &json!({"apiVersion": api, "kind": kind + "List", "metadata": {"resourceVersion": version}, "items": items}),
-    )
+    let metadata = json!({"resourceVersion": version});
+    whole(200, &json!({"apiVersion": api, "kind": kind + "List", "metadata": metadata, "items": items}))
 }
 
 fn patch(request: &Request, key: &Key, world: &mut World) -> Answer {
@@ -132,21 +130,16 @@ fn scale(request: &Request, key: &Key, world: &mut World) -> Answer {
     if world.objects.get(key).is_none() {
         return get_object(key, world);
     }
-    world.objects.merge(
-        key,
-        &json!({"spec": {"replicas": request.body["spec"]["replicas"]}}),
-        request.setter(),
-    );
+    let patch = json!({"spec": {"replicas": request.body["spec"]["replicas"]}});
+    world.objects.merge(key, &patch, request.setter());
     let object = world.objects.get(key).cloned().unwrap_or_default();
-    whole(
-        200,
-        &json!({
+    let scale = json!({
             "apiVersion": "autoscaling/v1", "kind": "Scale",
             "metadata": {"name": key.name, "namespace": key.namespace},
             "spec": {"replicas": object["spec"]["replicas"]},
             "status": {"replicas": object["status"]["readyReplicas"].as_u64().unwrap_or(0)},
-        }),
-    )
+    });
+    whole(200, &scale)
 }
 
 fn conflict(conflicts: &[Conflict]) -> Answer {
