@@ -342,6 +342,10 @@ fn log(fact: &Fact) {
             Outcome::NotStarted => tracing::info!(%key, reason, "never started"),
         },
         Fact::Abandoned { key, reason } => tracing::info!(%key, reason, "never started"),
-        _ => {}
+        Fact::Started(_)
+        | Fact::Acknowledged { .. }
+        | Fact::Remembered { .. }
+        | Fact::Belongs(_)
+        | Fact::Asked { .. } => {}
     }
 }

@@ -75,9 +75,8 @@ impl NativeCall {
         }
         let boot = boot_id().unwrap_or_default();
         if boottime_ns() >= Deadline::read(self.attempt.home(), &boot) {
-            return Err(ActionResult::NotStarted(
-                "the agent's lease ran out before anything was sent".into(),
-            ));
+            let why = "the agent's lease ran out before anything was sent";
+            return Err(ActionResult::NotStarted(why.into()));
         }
         Ok(())
     }

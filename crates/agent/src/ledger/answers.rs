@@ -94,16 +94,12 @@ impl Ledger {
         let has_lease = self.has_lease();
         let Some(attempt) = self.attempts.get_mut(key.token) else { return };
         let Stage::Asking(assignment) = attempt.stage().clone() else { return };
-        let key = assignment.key.clone();
+        let (key, token) = (assignment.key.clone(), key.token);
         if !begun {
             if attempt.asked_in.is_some() || attempt.journaled {
-                self.decisions.push(Decision::Forget {
-                    token: key.token,
-                    journaled: true,
-                    has_folder: false,
-                });
+                self.decisions.push(Decision::Forget { token, journaled: true, has_folder: false });
             }
-            self.attempts.remove(key.token);
+            self.attempts.remove(token);
             self.decisions.push(Decision::Refuse { key, reason });
         } else if let Some(stop) = &attempt.stop {
             let reason = format!("stopped before it started: {stop}");

@@ -73,8 +73,8 @@ impl Ledger {
         match event {
             Event::Connected => self.handle_connected(),
             Event::AskedToRecount => {
-                self.decisions
-                    .push(Decision::Recount { held: self.held(), over: self.newest.keys().collect() });
+                let (held, over) = (self.held(), self.newest.keys().collect());
+                self.decisions.push(Decision::Recount { held, over });
             }
             Event::Disconnected => self.drop_waiting(),
             Event::Unheard { for_ms } => self.end_without_contact(for_ms),
@@ -206,8 +206,7 @@ impl Ledger {
     }
 
     fn is_older_attempt_running(&self, key: &Key) -> bool {
-        self.attempts
-            .older(key)
-            .any(|older| older.is_running() || matches!(older.stage(), Stage::Starting(_)))
+        let mut older = self.attempts.older(key);
+        older.any(|attempt| matches!(attempt.stage(), Stage::Starting(_) | Stage::Running { .. }))
     }
 }

@@ -36,6 +36,10 @@ pub(super) struct Link {
 }
 
 impl Link {
+    fn epoch_and_term(&self) -> (u64, u64) {
+        (self.welcome.epoch, self.welcome.term)
+    }
+
     /// Refuses a leader that does not name its cluster, if the journal has an owner. Such a cluster has not finalized
     /// version 2, but the owner has, and that cannot be undone. So it is a different cluster.
     pub(super) fn require_own_cluster(self, owner: Option<&Owner>) -> Result<Link, String> {
@@ -175,10 +179,8 @@ impl LeaderSearch {
             };
             search.record_answer(&server, answer.last());
             let reason = match answer {
-                CoordinatorAnswer::Welcome(link)
-                    if (link.welcome.epoch, link.welcome.term) >= self.highest =>
-                {
-                    self.highest = (link.welcome.epoch, link.welcome.term);
+                CoordinatorAnswer::Welcome(link) if link.epoch_and_term() >= self.highest => {
+                    self.highest = link.epoch_and_term();
                     self.learned.clone_from(&link.welcome.servers);
                     // Only the session uses this connection from now on.
                     self.connections.forget(&server);

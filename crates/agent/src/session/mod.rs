@@ -128,8 +128,8 @@ pub(crate) async fn run(
         starts = false;
         store_servers(&identity.config, &link.welcome.servers);
         if !link.welcome.cluster.is_empty() {
-            owner =
-                Some(Owner { cluster: link.welcome.cluster.clone(), agent: identity.config.name.clone() });
+            let (cluster, agent) = (link.welcome.cluster.clone(), identity.config.name.clone());
+            owner = Some(Owner { cluster, agent });
         }
         let now_ns = identity.platform.boottime_ns();
         let session = Session {

@@ -188,9 +188,8 @@ impl Leader {
                 script.assigned.remove(&token);
                 script.stopped.remove(&token);
                 script.reports.push(report);
-                script
-                    .acknowledges
-                    .then_some(to_agent::Message::ReportAcknowledged(ReportAcknowledged { key }))
+                let answer = ReportAcknowledged { key };
+                script.acknowledges.then_some(to_agent::Message::ReportAcknowledged(answer))
             }
             _ => None,
         });

@@ -153,14 +153,9 @@ impl Traffic {
 
     /// Rules that give the traffic this verdict.
     fn rules(&self, verdict: Verdict) -> Vec<Rule> {
-        let ports = self.port.map_or(vec![Vec::new()], |port| {
+        let ports: Vec<Vec<Condition>> = self.port.map_or(vec![Vec::new()], |port| {
             let at = |protocol, end| vec![Condition::Protocol(protocol), Condition::Port(end, port)];
-            vec![
-                at(TCP, End::Source),
-                at(TCP, End::Destination),
-                at(UDP, End::Source),
-                at(UDP, End::Destination),
-            ]
+            [TCP, UDP].map(|protocol| [at(protocol, End::Source), at(protocol, End::Destination)]).concat()
         });
         let mut rules = Vec::new();
         for (chain, remote) in REMOTE_ENDS {

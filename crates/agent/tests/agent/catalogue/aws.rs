@@ -97,10 +97,8 @@ async fn an_instance_that_aws_has_just_failed_over_is_left_where_it_is() {
     };
     let (there, elsewhere) = (failover("eu-west-1b"), failover("eu-west-1c"));
     let shown = async {
-        until("a question for events", || {
-            bench.lines("asked").iter().any(|line| line.contains("describe-events"))
-        })
-        .await;
+        let asked = || bench.lines("asked").iter().any(|line| line.contains("describe-events"));
+        until("a question for events", asked).await;
         bench.write("new", "eu-west-1b available");
         fs::rename(bench.path("new"), bench.path("state")).unwrap();
     };

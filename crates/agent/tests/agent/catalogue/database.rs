@@ -168,7 +168,7 @@ impl Drop for Pair {
 async fn a_promotion_that_hangs_is_no_no(bench: &Bench, pair: &Pair) -> Frozen {
     let checkpointer = pair.freeze(1, "checkpointer");
     let startup = pair.freeze(1, "startup");
-    let promote = pair.step(&bench, "postgres-promote", 1, &[("wait", "1")]);
+    let promote = pair.step(bench, "postgres-promote", 1, &[("wait", "1")]);
     promote.run().await.assert_failure(1).assert_reason_has("the SQL answered `f`, not `t`");
     promote.probe().await.assert_outcome(Outcome::Failed);
     drop(startup);
@@ -324,10 +324,9 @@ async fn a_cluster_of_debian_is_rewound_and_started() {
 
     let get = format!("pgbackrest --config={} --stanza=shop archive-get %f \"%p\"", pair.conf(0));
     let with = [("data", a.as_str()), ("source", &pair.source(1)), ("restore-command", &get)];
-    let rewind = bench.step("postgres-rewind", &with).with_variable("PG_CLUSTER_CONF_ROOT", &settings);
-    let start = bench
-        .step("postgres-start-standby", &[("data", &a)])
-        .with_variable("PG_CLUSTER_CONF_ROOT", &settings);
+    let of_debian = |step: Step| step.with_variable("PG_CLUSTER_CONF_ROOT", &settings);
+    let rewind = of_debian(bench.step("postgres-rewind", &with));
+    let start = of_debian(bench.step("postgres-start-standby", &[("data", &a)]));
     rewind.run().await.assert_success();
     let again = rewind.run().await;
     assert_eq!(again.exit_code, Some(75), "it is ready to be started: {again:?}");
@@ -346,11 +345,8 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     let start = bench.step("postgres-start-standby", &[("data", &b), ("log", &pair.path("log/b.log"))]);
     start.assert_course(&DONE_ONCE).await;
     pair.until_streaming(&bench, 0, "region-b").await;
-    bench
-        .step("pgbackrest-check", &[("stanza", "shop"), ("config", &pair.conf(0))])
-        .run()
-        .await
-        .assert_success();
+    let check = bench.step("pgbackrest-check", &[("stanza", "shop"), ("config", &pair.conf(0))]);
+    check.run().await.assert_success();
     pair.step(&bench, "postgres-verify-write", 0, &[]).run().await.assert_success();
     let lag = pair.step(&bench, "postgres-lag", 1, &[]).run().await;
     lag.assert_success();

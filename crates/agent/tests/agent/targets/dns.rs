@@ -2,16 +2,15 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::{Shutdown, TcpListener, TcpStream};
+use std::net::{Shutdown, TcpStream};
 use std::path::PathBuf;
 use std::process::Command;
-use std::thread;
 
 use baton_api::Outcome;
 use serde_json::{Value, json};
 
 use super::merged;
-use super::server::{Server, free_port, program};
+use super::server::{Server, free_port, listen, program};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, eventually};
 
@@ -178,18 +177,14 @@ async fn a_lost_answer_leaves_a_doubt_that_the_probe_settles() {
 }
 
 fn relay_that_drops_answers(zone: &Zone) -> String {
-    let relay = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = relay.local_addr().unwrap().to_string();
     let to = zone.address.clone();
-    thread::spawn(move || {
-        for stream in relay.incoming() {
-            let (mut stream, mut server) = (stream.unwrap(), TcpStream::connect(&to).unwrap());
-            let mut message = vec![0; 4096];
-            let length = stream.read(&mut message).unwrap();
-            server.write_all(&message[..length]).unwrap();
-            let _ = server.read(&mut message);
-            let _ = stream.shutdown(Shutdown::Both);
-        }
+    let relay = listen(move |mut stream| {
+        let mut server = TcpStream::connect(&to).unwrap();
+        let mut message = vec![0; 4096];
+        let length = stream.read(&mut message).unwrap();
+        server.write_all(&message[..length]).unwrap();
+        let _ = server.read(&mut message);
+        let _ = stream.shutdown(Shutdown::Both);
     });
-    address
+    relay.to_string()
 }

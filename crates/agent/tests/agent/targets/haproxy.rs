@@ -2,11 +2,12 @@
 
 use std::os::unix::net::UnixStream;
 use std::process::Command;
+use std::{io, thread};
 
 use baton_api::Outcome;
 use serde_json::{Value, json};
 
-use super::server::{Server, free_port, program};
+use super::server::{Server, free_port, listen, program};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, eventually};
 
@@ -22,11 +23,7 @@ pub(crate) struct Proxy {
 pub(crate) async fn start(bench: &Bench) -> Option<Proxy> {
     let haproxy = program("haproxy", &["/usr/sbin/haproxy"])?;
     let (port, dead, entry) = (free_port(), free_port(), free_port());
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let alive = listener.local_addr().unwrap().port();
-    let echo =
-        |stream: std::net::TcpStream| std::thread::spawn(move || std::io::copy(&mut &stream, &mut &stream));
-    std::thread::spawn(move || listener.incoming().flatten().for_each(|stream| drop(echo(stream))));
+    let alive = listen(|stream| drop(thread::spawn(move || io::copy(&mut &stream, &mut &stream)))).port();
     let socket = bench.path_text("haproxy.sock");
     let config = format!(
         "global\n  stats socket {socket} level admin\n  stats socket ipv4@127.0.0.1:{port} level admin\n\
@@ -34,7 +31,7 @@ pub(crate) async fn start(bench: &Bench) -> Option<Proxy> {
          listen app\n  bind 127.0.0.1:{entry}\n  server one 127.0.0.1:{alive} check inter 50ms rise 1 fall 1\n\
          \x20 server two 127.0.0.1:{dead} check inter 50ms rise 1 fall 1\n  server three 127.0.0.1:{alive} disabled\n"
     );
-    bench.write("haproxy.cfg", config);
+    bench.write("haproxy.cfg", &config);
     let server = Server::start(Command::new(haproxy).arg("-db").arg("-f").arg(bench.path("haproxy.cfg")));
     eventually("HAProxy answers", || UnixStream::connect(&socket).ok()).await;
     Some(Proxy { _server: server, socket, port, entry })

@@ -1,14 +1,13 @@
 //! `http` against a server that does as the test says.
 
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::sync::{Arc, Mutex, mpsc};
-use std::thread;
 
 use baton_api::{Assignment, Outcome, Wait, action};
 use serde_json::json;
 
-use super::server::free_port;
+use super::server::{free_port, listen};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, action_of, until};
 
@@ -21,29 +20,21 @@ pub(crate) struct Played {
 
 impl Played {
     pub(crate) fn start(answers: &[&str]) -> Played {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
         let asked = Arc::new(Mutex::new(Vec::new()));
         let mut answers: Vec<String> = answers.iter().map(|answer| (*answer).to_owned()).collect();
         let heard = asked.clone();
-        thread::spawn(move || {
-            for stream in listener.incoming() {
-                let answer = if answers.len() > 1 { answers.remove(0) } else { answers[0].clone() };
-                serve(stream.unwrap(), &answer, &heard);
-            }
+        let address = listen(move |mut stream| {
+            let answer = if answers.len() > 1 { answers.remove(0) } else { answers[0].clone() };
+            let request = read(&mut stream);
+            heard.lock().unwrap().push(request);
+            let _ = stream.write_all(answer.as_bytes());
         });
-        Played { address, asked }
+        Played { address: format!("http://{address}"), asked }
     }
 
     pub(crate) fn asked(&self) -> Vec<String> {
         self.asked.lock().unwrap().clone()
     }
-}
-
-fn serve(mut stream: TcpStream, answer: &str, heard: &Mutex<Vec<String>>) {
-    let request = read(&mut stream);
-    heard.lock().unwrap().push(request);
-    let _ = stream.write_all(answer.as_bytes());
 }
 
 /// A whole request: its head, and as much of a body as it announces.
@@ -182,19 +173,15 @@ async fn a_wait_wants_the_answer_to_be_stable() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_outlives_its_agent() {
     let mut bench = Bench::start().await;
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
     let (go, gone) = mpsc::channel::<()>();
     let asked = Arc::new(Mutex::new(Vec::new()));
     let heard = asked.clone();
-    thread::spawn(move || {
-        for stream in listener.incoming() {
-            let mut stream = stream.unwrap();
-            heard.lock().unwrap().push(read(&mut stream));
-            let _ = gone.recv();
-            let _ = stream.write_all(answer("200 OK", "{}").as_bytes());
-        }
+    let address = listen(move |mut stream| {
+        heard.lock().unwrap().push(read(&mut stream));
+        let _ = gone.recv();
+        let _ = stream.write_all(answer("200 OK", "{}").as_bytes());
     });
+    let url = format!("http://{address}");
     bench.leader.assign(bench.native(7, "http", json!({"url": url, "method": "POST"})));
     until("the request", || asked.lock().unwrap().len() == 1).await;
     assert_eq!(bench.restart_agent().await.held.len(), 1);
@@ -222,24 +209,20 @@ mod tls {
             ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
         let config = config.with_no_client_auth().with_single_cert(vec![made.cert.der().clone()], key.into());
         let config = Arc::new(config.unwrap());
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = listener.local_addr().unwrap().port();
         let (go, gone) = mpsc::channel();
         let asked = Arc::new(Mutex::new(Vec::new()));
         let heard = asked.clone();
-        thread::spawn(move || {
-            for stream in listener.incoming() {
-                let _ = gone.recv();
-                let server = ServerConnection::new(config.clone()).unwrap();
-                let mut stream = StreamOwned::new(server, stream.unwrap());
-                let request = read(&mut stream);
-                if !request.is_empty() {
-                    heard.lock().unwrap().push(request);
-                }
-                let _ = stream.write_all(answer("200 OK", "{}").as_bytes());
+        let address = listen(move |stream| {
+            let _ = gone.recv();
+            let server = ServerConnection::new(config.clone()).unwrap();
+            let mut stream = StreamOwned::new(server, stream);
+            let request = read(&mut stream);
+            if !request.is_empty() {
+                heard.lock().unwrap().push(request);
             }
+            let _ = stream.write_all(answer("200 OK", "{}").as_bytes());
         });
-        (port, go, asked)
+        (address.port(), go, asked)
     }
 
     #[tokio::test(flavor = "multi_thread")]

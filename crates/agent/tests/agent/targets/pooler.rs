@@ -3,7 +3,7 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::thread;
 
@@ -11,7 +11,7 @@ use baton_api::Outcome;
 use serde_json::{Value, json};
 
 use super::postgres::{Database, as_user, start, user};
-use super::server::{Server, free_port, program};
+use super::server::{Server, free_port, listen, program};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, eventually};
 
@@ -76,26 +76,22 @@ async fn nothing_is_left_behind_on_a_pooled_connection() {
 
 /// A proxy that gives one of the limits an unknown name, as on platforms that lack it.
 fn without_check(port: u16) -> u16 {
-    let relay = TcpListener::bind("127.0.0.1:0").unwrap();
-    let relayed = relay.local_addr().unwrap().port();
-    thread::spawn(move || {
-        for near in relay.incoming().flatten() {
-            let far = TcpStream::connect(("127.0.0.1", port)).unwrap();
-            let (mut near_up, mut far_up) = (near.try_clone().unwrap(), far.try_clone().unwrap());
-            thread::spawn(move || {
-                let mut bytes = [0; 4096];
-                while let Ok(length @ 1..) = near_up.read(&mut bytes) {
-                    let name = b"client_connection_check";
-                    if let Some(at) = bytes[..length].windows(name.len()).position(|found| found == name) {
-                        bytes[at] = b'x';
-                    }
-                    let _ = far_up.write_all(&bytes[..length]);
+    let relay = listen(move |near| {
+        let far = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        let (mut near_up, mut far_up) = (near.try_clone().unwrap(), far.try_clone().unwrap());
+        thread::spawn(move || {
+            let mut bytes = [0; 4096];
+            while let Ok(length @ 1..) = near_up.read(&mut bytes) {
+                let name = b"client_connection_check";
+                if let Some(at) = bytes[..length].windows(name.len()).position(|found| found == name) {
+                    bytes[at] = b'x';
                 }
-            });
-            thread::spawn(move || std::io::copy(&mut &far, &mut &near));
-        }
+                let _ = far_up.write_all(&bytes[..length]);
+            }
+        });
+        thread::spawn(move || std::io::copy(&mut &far, &mut &near));
     });
-    relayed
+    relay.port()
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::{Shutdown, TcpListener, TcpStream};
+use std::net::{Shutdown, TcpStream};
 use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -12,7 +12,7 @@ use baton_api::Outcome;
 use serde_json::{Value, json};
 
 use super::merged;
-use super::server::{Server, free_port, program};
+use super::server::{Server, free_port, listen, program};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, eventually, write_with_mode};
 
@@ -188,28 +188,22 @@ async fn a_connection_that_is_lost_leaves_the_outcome_unknown() {
     let Some(database) = start(&bench, false).await else { return };
     let made = json!({"sql": "CREATE TABLE effects (token bigint)"});
     bench.act("postgres", database.asked(made)).await.assert_success();
-    let relay = TcpListener::bind("127.0.0.1:0").unwrap();
-    let relayed = relay.local_addr().unwrap().port();
-    let to = database.port;
-    thread::spawn(move || {
-        for stream in relay.incoming() {
-            let (stream, server) = (stream.unwrap(), TcpStream::connect(("127.0.0.1", to)).unwrap());
-            let (mut up, mut down) =
-                ((stream.try_clone().unwrap(), server.try_clone().unwrap()), (server, stream));
-            thread::spawn(move || std::io::copy(&mut up.0, &mut up.1));
-            thread::spawn(move || {
-                let mut answer = [0; 4096];
-                while let Ok(length @ 1..) = down.0.read(&mut answer) {
-                    if answer[..length].windows(6).any(|bytes| bytes == b"COMMIT") {
-                        let _ = down.1.shutdown(Shutdown::Both);
-                        return;
-                    }
-                    let _ = down.1.write_all(&answer[..length]);
+    let relay = listen(move |mut near| {
+        let mut far = TcpStream::connect(("127.0.0.1", database.port)).unwrap();
+        let (mut near_up, mut far_up) = (near.try_clone().unwrap(), far.try_clone().unwrap());
+        thread::spawn(move || std::io::copy(&mut near_up, &mut far_up));
+        thread::spawn(move || {
+            let mut answer = [0; 4096];
+            while let Ok(length @ 1..) = far.read(&mut answer) {
+                if answer[..length].windows(6).any(|bytes| bytes == b"COMMIT") {
+                    let _ = near.shutdown(Shutdown::Both);
+                    return;
                 }
-            });
-        }
+                let _ = near.write_all(&answer[..length]);
+            }
+        });
     });
-    let asked = database.asked_at(relayed, json!({"sql": "INSERT INTO effects VALUES (2)"}));
+    let asked = database.asked_at(relay.port(), json!({"sql": "INSERT INTO effects VALUES (2)"}));
     bench.act("postgres", asked).await.assert_exit(Outcome::Unknown, None);
     let probe =
         database.asked(json!({"sql": "SELECT count(*) = 1 FROM effects WHERE token = $1", "args": ["2"]}));

@@ -1,9 +1,10 @@
 //! A real server that a test starts, on a loopback port of its own, and ends with itself.
 
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::thread;
 
 /// Ended when dropped.
 pub(crate) struct Server(Child);
@@ -19,6 +20,14 @@ impl Drop for Server {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
+}
+
+/// Listens on a loopback port, and handles one connection after the other on a thread of its own.
+pub(super) fn listen(handle: impl FnMut(TcpStream) + Send + 'static) -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    thread::spawn(move || listener.incoming().flatten().for_each(handle));
+    address
 }
 
 /// The first of these programs that is installed. If there is none, prints what is skipped.

@@ -1,10 +1,11 @@
 //! A proxy between an action and its target. Once a certain request has passed, it holds back the target's answers.
 
 use std::io::{Read, Write};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread;
 
+use super::server::listen;
 use crate::bench::until;
 
 /// Recognises that request.
@@ -32,20 +33,16 @@ pub(crate) struct Wire {
 
 impl Wire {
     pub(crate) fn to(target: String, is: Is) -> Wire {
-        let near = TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = near.local_addr().unwrap();
         let shared = Arc::new(Shared::default());
-        let wire = Wire { address, shared: Arc::clone(&shared) };
-        thread::spawn(move || {
-            for near in near.incoming().flatten() {
-                let Ok(far) = TcpStream::connect(&target) else { continue };
-                let (Ok(near_up), Ok(far_up)) = (near.try_clone(), far.try_clone()) else { continue };
-                let (up, down) = (Arc::clone(&shared), Arc::clone(&shared));
-                thread::spawn(move || up.carry(near_up, far_up, |up, bytes| up.hold_at(bytes, is)));
-                thread::spawn(move || down.carry(far, near, |down, _| down.keep()));
-            }
+        let own = Arc::clone(&shared);
+        let address = listen(move |near| {
+            let Ok(far) = TcpStream::connect(&target) else { return };
+            let (Ok(near_up), Ok(far_up)) = (near.try_clone(), far.try_clone()) else { return };
+            let (up, down) = (Arc::clone(&own), Arc::clone(&own));
+            thread::spawn(move || up.carry(near_up, far_up, |up, bytes| up.hold_at(bytes, is)));
+            thread::spawn(move || down.carry(far, near, |down, _| down.keep()));
         });
-        wire
+        Wire { address, shared }
     }
 
     /// Waits until the request has been carried out and its answer is kept back.

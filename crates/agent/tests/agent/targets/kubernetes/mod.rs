@@ -8,14 +8,14 @@ mod requests;
 
 use std::fs;
 use std::io::{self, BufReader, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread;
 
 use serde_json::{Value, json};
 
-use super::server::program;
+use super::server::{listen, program};
 use crate::bench::Bench;
 use objects::{Key, Objects};
 use requests::{Answer, Request};
@@ -48,9 +48,14 @@ impl Cluster {
     /// `None` where there is no `kubectl`.
     pub(crate) fn start(bench: &Bench) -> Option<Cluster> {
         program("kubernetes-client", &["/usr/bin/kubectl", "/usr/local/bin/kubectl"])?;
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let config = bench.path("kubeconfig");
-        let server = format!("http://{}", listener.local_addr().unwrap());
+        let shared = Arc::new(Shared::default());
+        let served = Arc::clone(&shared);
+        let address = listen(move |stream| {
+            let shared = Arc::clone(&served);
+            // The client may have disconnected.
+            thread::spawn(move || drop(shared.serve(stream)));
+        });
+        let (config, server) = (bench.path("kubeconfig"), format!("http://{address}"));
         let written = json!({
             "apiVersion": "v1", "kind": "Config",
             "clusters": [{"name": "west", "cluster": {"server": server}}],
@@ -58,16 +63,7 @@ impl Cluster {
             "contexts": [{"name": "west", "context": {"cluster": "west", "user": "baton"}}],
         });
         fs::write(&config, written.to_string()).unwrap();
-        let shared = Arc::new(Shared::default());
-        let cluster = Cluster { shared: Arc::clone(&shared), config };
-        thread::spawn(move || {
-            for stream in listener.incoming().flatten() {
-                let shared = Arc::clone(&shared);
-                // The client may have disconnected.
-                thread::spawn(move || drop(shared.serve(stream)));
-            }
-        });
-        Some(cluster)
+        Some(Cluster { shared, config })
     }
 
     /// Adds an object that exists before the test begins.
