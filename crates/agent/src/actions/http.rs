@@ -133,7 +133,7 @@ async fn connect(uri: &Uri, tls: &Tls) -> Result<SendRequest<Full<Bytes>>, Strin
     let (sender, connection) =
         http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
     // If the connection breaks, the request fails too, so this result is not needed.
-    tokio::spawn(async move { drop(connection.await) });
+    tokio::spawn(connection);
     Ok(sender)
 }
 

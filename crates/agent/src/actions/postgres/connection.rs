@@ -163,7 +163,7 @@ where
 {
     let (client, connection) = config.connect_raw(stream, tls).await?;
     // If the connection breaks, the statement fails too, so this result is not needed.
-    tokio::spawn(async move { drop(connection.await) });
+    tokio::spawn(connection);
     Ok(client)
 }
 
