@@ -2,9 +2,13 @@
 //!
 //! The order of the variants and fields is the format on disk: only append.
 
+pub(crate) mod about;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+
+pub use about::About;
 
 use crate::dataset::Dataset;
 use crate::plan::{Plan, RegionLoss};
@@ -95,17 +99,6 @@ impl Automation {
             _ => None,
         }
     }
-}
-
-/// The `metadata` of the file.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct About {
-    /// `metadata.name`.
-    pub name: String,
-    /// `metadata.owner`.
-    pub owner: Option<String>,
-    /// `metadata.description`.
-    pub description: Option<String>,
 }
 
 /// Starts a plan when something happens.
@@ -221,13 +214,7 @@ pub struct TriggerLimits {
 
 impl Default for TriggerLimits {
     fn default() -> TriggerLimits {
-        TriggerLimits {
-            after_ms: 3_600_000,
-            per_day: 3,
-            at_once: 1,
-            unless_silent_percent: 50,
-            per: Since(Vec::new()),
-        }
+        Self { after_ms: 3_600_000, per_day: 3, at_once: 1, unless_silent_percent: 50, per: Since::default() }
     }
 }
 
@@ -394,10 +381,7 @@ impl NotificationEvent {
 
     /// The word in files.
     pub fn word(self) -> &'static str {
-        NotificationEvent::WORDS
-            .into_iter()
-            .find(|(_, occasion)| *occasion == self)
-            .map_or("", |(word, _)| word)
+        Self::WORDS.into_iter().find(|(_, event)| *event == self).map_or("", |(word, _)| word)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::{LazyLock, OnceLock};
 
-use crate::check::step_template;
+use crate::check::file::step_template;
 use crate::plan::Uses;
 use crate::template::{Catalogue, StepTemplate};
 

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::automation::Automation;
-use crate::check::CheckedDocument;
+use crate::check::{Checked, CheckedDocument};
 use crate::problem::Problem;
 use crate::regions::{RegionNeed, region_needs};
 use crate::review::Finding;
@@ -60,14 +60,10 @@ impl CheckReport {
     /// Adds a plan or a step template.
     pub fn add_document(&mut self, file: &str, checked: Result<CheckedDocument, Vec<Problem>>) {
         let (summary, warnings, findings) = match checked {
-            Ok(CheckedDocument::Plan(checked)) => {
-                append(&mut self.regions, file, region_needs(&checked.plan));
-                let steps = Some(checked.plan.steps.len());
-                (
-                    CheckedFile { steps, ..valid(file, "Plan", checked.plan.name) },
-                    checked.warnings,
-                    checked.findings,
-                )
+            Ok(CheckedDocument::Plan(Checked { plan, warnings, findings })) => {
+                append(&mut self.regions, file, region_needs(&plan));
+                let steps = Some(plan.steps.len());
+                (CheckedFile { steps, ..valid(file, "Plan", plan.name) }, warnings, findings)
             }
             Ok(CheckedDocument::StepTemplate { template, warnings, findings, .. }) => {
                 (valid(file, "StepTemplate", template.name), warnings, findings)
@@ -98,23 +94,16 @@ impl CheckReport {
     }
 
     fn add_invalid(&mut self, file: &str, problems: Vec<Problem>) {
-        self.files.push(CheckedFile {
-            file: file.to_owned(),
-            problems: problems.len(),
-            ..CheckedFile::default()
-        });
+        let summary =
+            CheckedFile { file: file.to_owned(), problems: problems.len(), ..CheckedFile::default() };
+        self.files.push(summary);
         append(&mut self.problems, file, problems);
     }
 }
 
 fn valid(file: &str, kind: &'static str, name: String) -> CheckedFile {
-    CheckedFile {
-        file: file.to_owned(),
-        valid: true,
-        kind: Some(kind),
-        name: Some(name),
-        ..CheckedFile::default()
-    }
+    let (file, kind, name) = (file.to_owned(), Some(kind), Some(name));
+    CheckedFile { file, valid: true, kind, name, ..CheckedFile::default() }
 }
 
 fn append<T>(list: &mut Vec<InFile<T>>, file: &str, items: Vec<T>) {

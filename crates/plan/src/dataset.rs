@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::automation::About;
+use crate::automation::about::About;
 use crate::params::ParamScope;
+pub use crate::plan::RecoveredData;
 use crate::plan::{Command, Plan, StepIndex};
 
 /// Data with one home and copies in other regions.
@@ -68,15 +69,6 @@ pub struct LagProbe {
     pub params: BTreeMap<String, String>,
     /// Its time limit, in milliseconds.
     pub timeout_ms: u64,
-}
-
-/// A dataset that a plan recovers.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct RecoveredData {
-    /// The dataset's name.
-    pub name: String,
-    /// The step that promotes a copy; `None` means the success of the whole plan.
-    pub step: Option<StepIndex>,
 }
 
 impl CopyMethod {

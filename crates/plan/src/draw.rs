@@ -51,9 +51,10 @@ pub fn draw_run(
         }
         None => graph.critical_path(),
     };
-    let on_path = path.iter().copied().zip(0..).collect();
+    let path_positions = path.iter().copied().zip(0..).collect();
     let status = plan.steps.iter().map(|step| status(&step.name)).collect();
-    let drawing = Drawing { plan, on_path, path, is_estimated: actual_path.is_none(), graph, status };
+    let is_path_estimated = actual_path.is_none();
+    let drawing = Drawing { plan, graph, path, is_path_estimated, path_positions, status };
     match format {
         Format::Text => drawing.text(),
         Format::Mermaid => drawing.mermaid(),
@@ -64,11 +65,12 @@ pub fn draw_run(
 struct Drawing<'a> {
     plan: &'a Plan,
     graph: Graph,
+    /// The critical path.
     path: Vec<StepIndex>,
-    /// The path is the longest by the estimates.
-    is_estimated: bool,
+    /// The path is the longest by the estimates, and not the one that a run has taken.
+    is_path_estimated: bool,
     /// The position of each step on the critical path.
-    on_path: BTreeMap<StepIndex, usize>,
+    path_positions: BTreeMap<StepIndex, usize>,
     /// The status of each step, if there is a run.
     status: Vec<Option<String>>,
 }
@@ -78,9 +80,9 @@ impl Drawing<'_> {
         let mut text = "flowchart LR\n".to_owned();
         let mut classes: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
         for (index, step) in self.plan.steps.iter().enumerate() {
-            let mark = if self.on_path.contains_key(&index) { ":::critical" } else { "" };
-            let label =
-                self.lines(index).iter().map(|line| mermaid_text(line)).collect::<Vec<_>>().join("<br/>");
+            let mark = if self.is_critical(index) { ":::critical" } else { "" };
+            let lines: Vec<_> = self.label_lines(index).iter().map(|line| mermaid_text(line)).collect();
+            let label = lines.join("<br/>");
             let (open, close) = mermaid_shape(&step.work.action);
             // Writing to a string cannot fail.
             let _ = writeln!(text, "  s{index}{open}\"{label}\"{close}{mark}");
@@ -89,7 +91,7 @@ impl Drawing<'_> {
             }
         }
         for (from, to) in self.edges() {
-            let arrow = if self.is_on_path(from, to) { "==>" } else { "-->" };
+            let arrow = if self.is_critical_edge(from, to) { "==>" } else { "-->" };
             let _ = writeln!(text, "  s{from} {arrow} s{to}");
         }
         for ((status, colour), steps) in classes {
@@ -105,7 +107,7 @@ impl Drawing<'_> {
         for (index, step) in self.plan.steps.iter().enumerate() {
             let shape =
                 dot_shape(&step.work.action).map(|shape| format!(", shape={shape}")).unwrap_or_default();
-            let mark = self.on_path.contains_key(&index).then_some("bold");
+            let mark = self.is_critical(index).then_some("bold");
             let colour = self.status[index].as_deref().and_then(status_class).map(|(_, colour)| colour);
             let styles: Vec<_> = mark.into_iter().chain(colour.map(|_| "filled")).collect();
             let style = match styles.as_slice() {
@@ -114,17 +116,18 @@ impl Drawing<'_> {
                 all => format!(", style=\"{}\"", all.join(",")),
             };
             let fill = colour.map(|colour| format!(", fillcolor=\"{colour}\"")).unwrap_or_default();
-            let label = quoted(&self.lines(index).join("\n"));
+            let label = quoted(&self.label_lines(index).join("\n"));
             let _ = writeln!(text, "  {} [label={label}{shape}{style}{fill}];", name(index));
         }
         for (from, to) in self.edges() {
-            let mark = if self.is_on_path(from, to) { " [style=bold]" } else { "" };
+            let mark = if self.is_critical_edge(from, to) { " [style=bold]" } else { "" };
             let _ = writeln!(text, "  {} -> {}{mark};", name(from), name(to));
         }
         text + "}\n"
     }
 
-    fn lines(&self, index: StepIndex) -> Vec<String> {
+    /// The lines of a step's node, with its status last.
+    fn label_lines(&self, index: StepIndex) -> Vec<String> {
         let mut lines = label(&self.plan.steps[index], self.plan);
         lines.extend(self.status[index].clone());
         lines
@@ -135,8 +138,12 @@ impl Drawing<'_> {
         steps.flat_map(|(index, step)| step.needs.iter().map(move |need| (*need, index)))
     }
 
-    fn is_on_path(&self, from: StepIndex, to: StepIndex) -> bool {
-        self.on_path.get(&from).is_some_and(|at| self.path.get(at + 1) == Some(&to))
+    fn is_critical(&self, index: StepIndex) -> bool {
+        self.path_positions.contains_key(&index)
+    }
+
+    fn is_critical_edge(&self, from: StepIndex, to: StepIndex) -> bool {
+        self.path_positions.get(&from).is_some_and(|at| self.path.get(at + 1) == Some(&to))
     }
 }
 

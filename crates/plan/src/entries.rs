@@ -4,10 +4,12 @@
 mod step;
 mod work;
 
+use std::fmt::Display;
+
 use serde::Serialize;
 
 use crate::duration::format;
-use crate::plan::{OnFailure, Param, ParamKind, Pattern, Plan};
+use crate::plan::{OnFailure, Param, Pattern, Plan};
 use crate::reference::Template;
 
 /// The value of one field of a plan.
@@ -23,7 +25,7 @@ pub struct PlanField {
 
 /// All entries of a plan, in its order. A field without a value has no entry.
 pub fn entries(plan: &Plan) -> Vec<PlanField> {
-    let mut list = List { of: "plan".to_owned(), entries: Vec::new() };
+    let mut list = List { plan, of: "plan".to_owned(), prefix: String::new(), entries: Vec::new() };
     add_plan_entries(plan, &mut list);
     for param in &plan.params {
         list.of = format!("param {}", param.name);
@@ -31,109 +33,126 @@ pub fn entries(plan: &Plan) -> Vec<PlanField> {
     }
     for resource in &plan.resources {
         list.of = format!("resource {}", resource.name);
-        list.add_entry("capacity", Some(plan.written_number(resource.capacity)));
+        list.add_number("capacity", Some(resource.capacity));
     }
     for step in &plan.steps {
         list.of = format!("step {}", step.name);
-        step::list(plan, step, &mut list);
+        step::list(step, &mut list);
     }
     list.entries
 }
 
-/// Collects entries. `of` is the current owner.
-struct List {
+/// Collects the entries of a plan.
+struct List<'a> {
+    plan: &'a Plan,
+    /// The current owner.
     of: String,
+    /// What the names of the current fields begin with, such as `undo.`.
+    prefix: String,
     entries: Vec<PlanField>,
 }
 
-impl List {
-    fn add_entry(&mut self, field: impl Into<String>, value: Option<String>) {
-        let entry =
-            |value: String| PlanField { of: self.of.clone(), field: field.into(), value: one_line(&value) };
-        self.entries.extend(value.map(entry));
+impl List<'_> {
+    fn add(&mut self, field: &str, value: impl Display) {
+        let (field, value) = (format!("{}{field}", self.prefix), one_line(&value.to_string()));
+        self.entries.push(PlanField { of: self.of.clone(), field, value });
+    }
+
+    fn add_some(&mut self, field: &str, value: Option<impl Display>) {
+        if let Some(value) = value {
+            self.add(field, value);
+        }
+    }
+
+    /// Adds an entry for each name, below this field.
+    fn add_by_name(&mut self, field: &str, values: &[(String, Template)]) {
+        for (name, value) in values {
+            self.add(&format!("{field}.{name}"), value);
+        }
+    }
+
+    fn add_duration(&mut self, field: &str, stored: Option<u64>) {
+        self.add_some(field, stored.map(|ms| self.plan.written_duration(ms)));
+    }
+
+    fn add_number(&mut self, field: &str, stored: Option<u32>) {
+        self.add_some(field, stored.map(|number| self.plan.written_number(number)));
+    }
+
+    /// Adds a flag if it is set.
+    fn add_flag(&mut self, field: &str, is_set: bool) {
+        self.add_some(field, is_set.then_some("true"));
+    }
+
+    /// Adds words with commas between them, if there are any.
+    fn add_words(&mut self, field: &str, words: impl Iterator<Item = impl Display>) {
+        let words: Vec<_> = words.map(|word| word.to_string()).collect();
+        self.add_some(field, (!words.is_empty()).then(|| words.join(", ")));
+    }
+
+    /// Adds a list of texts in quotes, if there are any.
+    fn add_texts(&mut self, field: &str, texts: &[impl Display]) {
+        self.add_some(field, (!texts.is_empty()).then(|| json(texts)));
+    }
+
+    /// Puts the entries that `add` adds below this field.
+    fn within(&mut self, field: &str, add: impl FnOnce(&mut Self)) {
+        let length = self.prefix.len();
+        self.prefix += &format!("{field}.");
+        add(self);
+        self.prefix.truncate(length);
     }
 }
 
-fn add_plan_entries(plan: &Plan, list: &mut List) {
-    list.add_entry("name", Some(plan.name.clone()));
-    list.add_entry("owner", plan.owner.clone());
-    list.add_entry("description", plan.description.clone());
-    for (label, value) in &plan.labels {
-        list.add_entry(format!("labels.{label}"), Some(value.clone()));
-    }
-    list.add_entry("pattern", plan.pattern.map(|pattern| pattern_name(pattern).to_owned()));
-    list.add_entry("objectives.rto", plan.recovery.rto_ms().map(format));
-    list.add_entry("objectives.rpo", plan.rpo_ms.map(format));
+fn add_plan_entries(plan: &Plan, list: &mut List<'_>) {
+    list.add("name", &plan.name);
+    list.add_some("owner", plan.owner.as_ref());
+    list.add_some("description", plan.description.as_ref());
+    plan.labels.iter().for_each(|(label, value)| list.add(&format!("labels.{label}"), value));
+    list.add_some("pattern", plan.pattern.map(Pattern::name));
+    list.add_some("objectives.rto", plan.recovery.rto_ms().map(format));
+    list.add_some("objectives.rpo", plan.rpo_ms.map(format));
     for data in &plan.data.0 {
         let step = data.step.map_or("the whole run", |step| &plan.steps[step].name);
-        list.add_entry(format!("data.{}", data.name), Some(format!("promoted by {step}")));
+        list.add(&format!("data.{}", data.name), format!("promoted by {step}"));
     }
-    list.add_entry("clock.stop", plan.recovery.stop().map(|stop| plan.steps[stop].name.clone()));
-    list.add_entry("limits.parallel", plan.limits.parallel.map(|most| plan.written_number(most)));
-    list.add_entry("limits.perRegion", plan.limits.per_region.map(|most| plan.written_number(most)));
-    list.add_entry("locks", texts(&plan.locks));
-    list.add_entry("timeout", plan.timeout_ms.map(|ms| plan.written_duration(ms)));
-    list.add_entry("onFailure", Some(on_failure(plan.on_failure).to_owned()));
+    list.add_some("clock.stop", plan.recovery.stop().map(|stop| &plan.steps[stop].name));
+    list.add_number("limits.parallel", plan.limits.parallel);
+    list.add_number("limits.perRegion", plan.limits.per_region);
+    list.add_texts("locks", &plan.locks);
+    list.add_duration("timeout", plan.timeout_ms);
+    list.add("onFailure", on_failure(plan.on_failure));
     if let Some(finally) = &plan.finally.0 {
-        let names: Vec<_> = finally.steps.iter().map(|step| step.name.clone()).collect();
-        list.add_entry("finally", Some(names.join(", ")));
+        list.add_words("finally", finally.steps.iter().map(|step| &step.name));
     }
     for (number, rule) in plan.rules.0.iter().enumerate() {
-        list.add_entry(format!("rules[{number}]"), Some(rule.to_string()));
-        list.add_entry(format!("rules[{number}].message"), rule.message.clone());
+        list.add(&format!("rules[{number}]"), rule);
+        list.add_some(&format!("rules[{number}].message"), rule.message.as_ref());
     }
     for (profile, set) in &plan.profiles.0 {
-        for (name, value) in set {
-            list.add_entry(format!("profiles.{profile}.{name}"), Some(value.clone()));
-        }
+        set.iter().for_each(|(name, value)| list.add(&format!("profiles.{profile}.{name}"), value));
     }
-    for (name, value) in &plan.outputs.0 {
-        list.add_entry(format!("outputs.{name}"), Some(value.to_string()));
-    }
-    list.add_entry("drills", plan.drills_as_written.0.then(|| "as-written".to_owned()));
+    list.add_by_name("outputs", &plan.outputs.0);
+    list.add_some("drills", plan.drills_as_written.0.then_some("as-written"));
     if let Some(ready) = &plan.ready.0 {
-        list.add_entry("ready.every", Some(ready.every_ms.map_or_else(|| "off".to_owned(), format)));
-        list.add_entry("ready.ifLost", ready.if_lost.clone());
-        for (name, value) in &ready.params {
-            list.add_entry(format!("ready.params.{name}"), Some(value.clone()));
-        }
+        list.add("ready.every", ready.every_ms.map_or_else(|| "off".to_owned(), format));
+        list.add_some("ready.ifLost", ready.if_lost.as_ref());
+        ready.params.iter().for_each(|(name, value)| list.add(&format!("ready.params.{name}"), value));
     }
     if let Some(region_loss) = plan.region_loss.0 {
-        list.add_entry("regionLoss.after", Some(format(region_loss.after_ms)));
-        list.add_entry("regionLoss.agree", Some(region_loss.agree.to_string()));
+        list.add("regionLoss.after", format(region_loss.after_ms));
+        list.add("regionLoss.agree", region_loss.agree);
     }
 }
 
-fn param(param: &Param, list: &mut List) {
-    list.add_entry("type", Some(kind_name(param.kind).to_owned()));
-    list.add_entry("default", param.default.clone());
-    list.add_entry("description", param.description.clone());
-    let choices = (!param.choices.is_empty()).then(|| json(&param.choices));
-    list.add_entry("enum", choices);
-    list.add_entry("pattern", param.pattern.clone());
-    list.add_entry("min", param.min.map(|min| param.kind.format_bound(min)));
-    list.add_entry("max", param.max.map(|max| param.kind.format_bound(max)));
-}
-
-fn pattern_name(pattern: Pattern) -> &'static str {
-    match pattern {
-        Pattern::BackupRestore => "backup-restore",
-        Pattern::PilotLight => "pilot-light",
-        Pattern::WarmStandby => "warm-standby",
-        Pattern::ActiveActive => "active-active",
-    }
-}
-
-/// The name of the type in a plan file.
-fn kind_name(kind: ParamKind) -> &'static str {
-    match kind {
-        ParamKind::String => "string",
-        ParamKind::Region => "region",
-        ParamKind::Integer => "integer",
-        ParamKind::Boolean => "boolean",
-        ParamKind::Duration => "duration",
-        ParamKind::List => "list",
-    }
+fn param(param: &Param, list: &mut List<'_>) {
+    list.add("type", param.kind.name());
+    list.add_some("default", param.default.as_ref());
+    list.add_some("description", param.description.as_ref());
+    list.add_texts("enum", &param.choices);
+    list.add_some("pattern", param.pattern.as_ref());
+    list.add_some("min", param.min.map(|min| param.kind.format_bound(min)));
+    list.add_some("max", param.max.map(|max| param.kind.format_bound(max)));
 }
 
 fn on_failure(on_failure: OnFailure) -> &'static str {
@@ -143,24 +162,20 @@ fn on_failure(on_failure: OnFailure) -> &'static str {
     }
 }
 
-fn texts(texts: &[Template]) -> Option<String> {
-    let texts: Vec<_> = texts.iter().map(ToString::to_string).collect();
-    (!texts.is_empty()).then(|| json(&texts))
+/// A list of quoted texts, which is valid JSON and YAML.
+fn json(texts: &[impl Display]) -> String {
+    let texts: Vec<_> = texts.iter().map(|text| quoted(&text.to_string())).collect();
+    format!("[{}]", texts.join(", "))
 }
 
-/// A list of quoted texts, which is valid JSON and YAML.
-fn json(texts: &[String]) -> String {
-    let texts: Vec<_> = texts.iter().map(|text| serde_json::Value::from(text.as_str()).to_string()).collect();
-    format!("[{}]", texts.join(", "))
+fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
 }
 
 /// The text unchanged if it is one unambiguous line, otherwise in quotes.
 fn one_line(text: &str) -> String {
     let is_plain = !text.is_empty() && text.trim() == text && !text.starts_with('"');
-    match is_plain && !text.contains(char::is_control) {
-        true => text.to_owned(),
-        false => serde_json::Value::from(text).to_string(),
-    }
+    if is_plain && !text.contains(char::is_control) { text.to_owned() } else { quoted(text) }
 }
 
 #[cfg(test)]

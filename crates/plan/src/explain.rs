@@ -28,11 +28,8 @@ pub fn explain(path: &str) -> Result<String, String> {
     match find(root, &parts) {
         Ok(None) if std::ptr::eq(root, &PLAN) => {
             let others: Vec<_> = KINDS[1..].iter().map(|(kind, _)| *kind).collect();
-            Ok(format!(
-                "{}\nFor other files, begin with their kind: {}.\n",
-                render_page(root, trimmed, None),
-                others.join(", ")
-            ))
+            let page = render_page(root, trimmed, None);
+            Ok(format!("{page}\nFor other files, begin with their kind: {}.\n", others.join(", ")))
         }
         Ok(key) => Ok(render_page(root, trimmed, key)),
         Err(PathError::NoFields(depth, shape)) => {
@@ -143,16 +140,11 @@ fn find_longer_path(root: &'static Object, parts: &[&str]) -> Option<String> {
 
 fn render_page(root: &'static Object, path: &str, key: Option<&'static Key>) -> String {
     let object = key.map_or(Some(root), |key| key.shape.object());
-    let (name, doc) = match key {
-        Some(key) => (path, key.doc),
-        None => (root.name, root.doc),
+    let mut text = match key {
+        Some(key) => format!("{path} <{}>\n\n{}\n", format_shape(&key.shape), key.doc),
+        None => format!("{}\n\n{}\n", root.name, root.doc),
     };
     // Writing to a string cannot fail.
-    let mut text = String::new();
-    let _ = match key {
-        Some(key) => writeln!(text, "{name} <{}>\n\n{doc}", format_shape(&key.shape)),
-        None => writeln!(text, "{name}\n\n{doc}"),
-    };
     if let Some(inner) = object.filter(|inner| key.is_some_and(|key| key.doc != inner.doc)) {
         let _ = writeln!(text, "{}", inner.doc);
     }

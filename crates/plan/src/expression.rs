@@ -99,19 +99,14 @@ impl Expression {
 
     /// The names that it uses.
     pub fn references(&self) -> UsedNames {
-        let used_names = with_large_stack(|| {
-            compile(&self.source, ExpressionScope::Answer).map(|(_, used_names)| used_names)
-        });
-        used_names.and_then(|used_names| used_names).unwrap_or_default()
+        Self::read(&self.source, ExpressionScope::Answer)
+            .map(|(_, used_names)| used_names)
+            .unwrap_or_default()
     }
 
     /// Whether it can be true in some run, judged only by its questions about the status of steps.
     pub(crate) fn can_hold(&self, ends: &FinalStatuses<'_>) -> bool {
-        let possible = || {
-            compile(&self.source, ExpressionScope::Run)
-                .map(|(program, _)| possible(&program.expression().expr, ends).yes)
-        };
-        with_large_stack(possible).and_then(|can| can).unwrap_or(true)
+        Self::parse_with(&self.source, |condition| possible(&condition.expr, ends).yes).unwrap_or(true)
     }
 
     /// Evaluates the condition. This may take milliseconds and starts a thread with its own stack, so do not call it

@@ -70,13 +70,13 @@ impl Graph {
     /// The longest path through the plan. No run can be faster. Empty if there are no steps.
     pub fn critical_path(&self) -> Vec<StepIndex> {
         let roots = (0..self.needs.len()).filter(|index| self.needs[*index].is_empty());
-        let mut path: Vec<StepIndex> = self.longest(roots).into_iter().collect();
-        while let Some(next) =
-            path.last().and_then(|last| self.longest(self.dependents[*last].iter().copied()))
-        {
-            path.push(next);
-        }
-        path
+        let next = |last: &StepIndex| self.longest(self.dependents[*last].iter().copied());
+        std::iter::successors(self.longest(roots), next).collect()
+    }
+
+    /// The longest time from the first step of a path to the end of the plan, in milliseconds.
+    pub(crate) fn path_ms(&self, path: &[StepIndex]) -> u64 {
+        path.first().map_or(0, |first| self.remaining_ms(*first))
     }
 
     fn longest(&self, steps: impl Iterator<Item = StepIndex>) -> Option<StepIndex> {

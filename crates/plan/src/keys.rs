@@ -149,8 +149,9 @@ impl Object {
 
     /// The key that was probably meant by an unknown one.
     pub(crate) fn likely_key(&self, name: &str) -> Option<&'static str> {
-        let mut other_words = synonyms::SYNONYMS.iter().filter(|(word, _)| is_same(word, name));
-        let other_word = other_words.find_map(|(_, key)| self.key(key)).map(|key| key.name);
+        let mut meant =
+            synonyms::SYNONYMS.iter().filter(|(_, words)| words.iter().any(|word| is_same(word, name)));
+        let other_word = meant.find_map(|(key, _)| self.key(key)).map(|key| key.name);
         other_word.or_else(|| nearest(name, self.keys.iter().map(|key| key.name)))
     }
 }

@@ -4,7 +4,9 @@
 //! |---|---|
 //! | What is in the YAML, and on which line? | `document` |
 //! | Which keys can a file have? | `keys`, the one table for `check`, [`schema()`] and [`explain()`] |
+//! | What does a checked plan hold? | [`plan`]; `plan/step`, `plan/work`, `plan/action`, `plan/command`, `plan/param` |
 //! | Is a file valid, and what are its defaults? | `check`, which alone makes a [`Plan`] |
+//! | How does a reader of a key report a problem? | `check/field` |
 //! | What does `plan check -o json` print? | [`CheckReport`] |
 //! | How large may a file or an expression be? | `document`, `expression/bounds` |
 //! | What is allowed, but can do harm? | [`review()`] |
@@ -63,7 +65,6 @@ mod step_references;
 mod step_source;
 pub mod stored;
 pub mod template;
-mod work;
 
 pub use automation::Automation;
 pub use catalogue::{builtin, builtin_source};

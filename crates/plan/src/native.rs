@@ -102,49 +102,48 @@ impl Native {
     }
 
     /// Removes `tls` if its authority is empty. Agents of the first release would look for a file with an empty name.
-    pub(crate) fn without_unused(mut self, filled: &impl Fn(&Template) -> Template) -> Native {
+    pub(crate) fn remove_unused(&mut self, filled: &dyn Fn(&Template) -> Template) {
         let is_empty = |(_, given): &(String, FieldValue)| matches!(given, FieldValue::Text(text) if filled(text).as_literal() == Some(""));
         let is_unused =
             |given: &FieldValue| matches!(given, FieldValue::Map(keys) if keys.iter().any(is_empty));
         self.fields.retain(|(name, given)| name != "tls" || !is_unused(given));
-        self
     }
 
     /// All texts in which references are filled in.
     pub(crate) fn texts(&self) -> Vec<&Template> {
-        let mut texts = Vec::new();
-        self.fields.iter().for_each(|(_, given)| given.collect(&mut texts));
-        texts
+        let texts = self.leaves().filter_map(|value| match value {
+            FieldValue::Text(text) | FieldValue::Secret(text) => Some(text),
+            _ => None,
+        });
+        texts.collect()
     }
 
-    /// The same action with each text replaced.
-    pub(crate) fn with_texts(self, change: &impl Fn(&Template) -> Template) -> Self {
-        let fields = self.fields.into_iter().map(|(name, given)| (name, given.with_texts(change)));
-        Self { fields: fields.collect(), ..self }
+    /// All single values, also those in lists and mappings.
+    pub(crate) fn leaves(&self) -> impl Iterator<Item = &FieldValue> {
+        self.fields.iter().flat_map(|(_, value)| value.leaves())
     }
 }
 
 impl FieldValue {
-    fn collect<'a>(&'a self, texts: &mut Vec<&'a Template>) {
+    fn leaves(&self) -> Vec<&FieldValue> {
         match self {
-            FieldValue::Text(text) | FieldValue::Secret(text) => texts.push(text),
-            FieldValue::Scalar(_) | FieldValue::Duration(_) => {}
-            FieldValue::List(items) => items.iter().for_each(|item| item.collect(texts)),
-            FieldValue::Map(entries) => entries.iter().for_each(|(_, value)| value.collect(texts)),
+            FieldValue::List(items) => items.iter().flat_map(FieldValue::leaves).collect(),
+            FieldValue::Map(entries) => entries.iter().flat_map(|(_, value)| value.leaves()).collect(),
+            single => vec![single],
         }
     }
 
-    fn with_texts(self, change: &impl Fn(&Template) -> Template) -> Self {
+    pub(crate) fn secret_source(&self) -> Option<&Template> {
+        let FieldValue::Secret(source) = self else { return None };
+        Some(source)
+    }
+
+    pub(crate) fn change_texts(&mut self, change: &dyn Fn(&mut Template)) {
         match self {
-            FieldValue::Text(text) => FieldValue::Text(change(&text)),
-            FieldValue::Secret(text) => FieldValue::Secret(change(&text)),
-            FieldValue::List(items) => {
-                FieldValue::List(items.into_iter().map(|item| item.with_texts(change)).collect())
-            }
-            FieldValue::Map(entries) => FieldValue::Map(
-                entries.into_iter().map(|(name, value)| (name, value.with_texts(change))).collect(),
-            ),
-            plain => plain,
+            FieldValue::Text(text) | FieldValue::Secret(text) => change(text),
+            FieldValue::Scalar(_) | FieldValue::Duration(_) => {}
+            FieldValue::List(items) => items.iter_mut().for_each(|item| item.change_texts(change)),
+            FieldValue::Map(entries) => entries.iter_mut().for_each(|(_, value)| value.change_texts(change)),
         }
     }
 

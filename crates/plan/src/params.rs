@@ -65,21 +65,14 @@ impl Plan {
             };
             // The parameter that this default refers to has been reported already.
             let Ok(value) = value else { continue };
-            match &value {
+            match value.map(|value| param.normalize(&value, version)) {
                 None if !requires_all => {}
                 None => problems.push(format!(
                     "parameter `{0}` has no default and must be given: `--param {0}=…`",
                     param.name
                 )),
-                Some(value) => {
-                    let plain = param
-                        .check(value, version)
-                        .and_then(|()| normalize_value(param.kind, value, version));
-                    match plain {
-                        Ok(value) => drop(values.insert(param.name.clone(), value)),
-                        Err(problem) => problems.push(problem),
-                    }
-                }
+                Some(Ok(value)) => drop(values.insert(param.name.clone(), value)),
+                Some(Err(problem)) => problems.push(problem),
             }
         }
         if problems.is_empty() {
@@ -87,26 +80,7 @@ impl Plan {
         }
         if problems.is_empty() { Ok(values) } else { Err(problems) }
     }
-}
 
-impl Param {
-    /// The default in a run whose parameters `above` have these values. The first release did not fill defaults in.
-    fn default_for(
-        &self,
-        above: &[Param],
-        values: &BTreeMap<String, String>,
-        version: u32,
-    ) -> Result<Option<String>, Missing> {
-        let Some(default) = &self.default else { return Ok(None) };
-        let known = |name: &str| above.iter().any(|param| param.name == name);
-        match default::parse_with_params(default, known).filter(|_| version >= since::PARAMETER_SYNTAX) {
-            Some(open) => open.render(&ParamScope(values)).map(Some),
-            None => Ok(Some(default.clone())),
-        }
-    }
-}
-
-impl Plan {
     /// The values of a profile, overridden by those in `given`.
     ///
     /// # Errors
@@ -127,15 +101,11 @@ impl Plan {
     /// One sentence for each rule that these values break.
     fn broken_rules(&self, values: &BTreeMap<String, String>) -> Vec<String> {
         let is_known = |rule: &&Rule| rule.test.params().iter().all(|name| values.contains_key(*name));
-        let broken = self.rules.0.iter().filter(is_known).filter(|rule| !rule.holds(&self.params, values));
+        let broken =
+            self.rules.0.iter().filter(is_known).filter(|rule| !rule.test.holds(&self.params, values));
         let messages = broken.map(|rule| {
-            let names = rule.test.params();
-            let given: Vec<_> = names
-                .iter()
-                .map(|name| {
-                    format!("{name} is `{}`", shortened(values.get(*name).map_or("", String::as_str)))
-                })
-                .collect();
+            let shown = |name: &str| format!("{name} is `{}`", shortened(&values[name]));
+            let given: Vec<_> = rule.test.params().into_iter().map(shown).collect();
             let why = rule.message.as_deref().unwrap_or("the plan does not allow that");
             format!("`{rule}` does not hold ({}): {why}", given.join(", "))
         });
@@ -143,12 +113,30 @@ impl Plan {
     }
 }
 
-/// The value in the form that steps get. Lists always have commas between their items.
-fn normalize_value(kind: ParamKind, value: &str, version: u32) -> Result<String, String> {
-    match kind {
-        ParamKind::List => items(value, version).map(|items| items.join(",")),
-        ParamKind::Boolean if version >= since::PARAMETER_SYNTAX => Ok(value.to_ascii_lowercase()),
-        _ => Ok(value.to_owned()),
+impl Param {
+    /// The default in a run whose parameters `above` have these values. The first release did not fill defaults in.
+    fn default_for(
+        &self,
+        above: &[Param],
+        values: &BTreeMap<String, String>,
+        version: u32,
+    ) -> Result<Option<String>, Missing> {
+        let Some(default) = &self.default else { return Ok(None) };
+        let known = |name: &str| above.iter().any(|param| param.name == name);
+        match default::parse_with_params(default, known).filter(|_| version >= since::PARAMETER_SYNTAX) {
+            Some(open) => open.render(&ParamScope(values)).map(Some),
+            None => Ok(Some(default.clone())),
+        }
+    }
+
+    /// Checks a value, and returns it in the form that steps get. Lists always have commas between their items.
+    fn normalize(&self, value: &str, version: u32) -> Result<String, String> {
+        self.check(value, version)?;
+        match self.kind {
+            ParamKind::List => items(value, version).map(|items| items.join(",")),
+            ParamKind::Boolean if version >= since::PARAMETER_SYNTAX => Ok(value.to_ascii_lowercase()),
+            _ => Ok(value.to_owned()),
+        }
     }
 }
 

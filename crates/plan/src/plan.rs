@@ -3,21 +3,29 @@
 //!
 //! Durations and numbers may stand for a parameter or a share: [`crate::open_number`] has their values.
 
+pub(crate) mod action;
+pub(crate) mod command;
+pub(crate) mod param;
+pub(crate) mod step;
+pub(crate) mod work;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::dataset::RecoveredData;
-use crate::expression::Expression;
-use crate::native::Native;
-use crate::ready::{ReadyCheck, ReadySettings};
+pub use action::{Action, Approval, Barrier, Child, Gate, Manual, TimeoutAnswer};
+pub use command::{Command, Probe};
+pub use param::{Param, ParamKind};
+pub use step::{
+    AgentChoice, Binding, Draw, ForEach, Items, OnFailure, Setting, Step, StepIndex, Uses, Variant,
+};
+pub use work::{Retry, Work};
+
+use crate::ready::{DEFAULT_INTERVAL_MS, ReadySettings};
 use crate::reference::Template;
 use crate::rule::Rule;
 use crate::since;
 use crate::stored::{self, Since};
-
-/// The position of a step in [`Plan::steps`].
-pub type StepIndex = usize;
 
 /// A checked plan with all defaults filled in.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -176,11 +184,36 @@ impl Plan {
         self.steps_without_drill_mode()
     }
 
+    /// Whether `baton ready` lists the plan without being given its name.
+    pub fn wants_readiness(&self) -> bool {
+        self.ready.0.as_ref().map_or(self.recovery.rto_ms().is_some(), |ready| ready.every_ms.is_some())
+    }
+
+    /// The time between two regular checks, in milliseconds. `None` if there are none.
+    pub fn ready_interval_ms(&self) -> Option<u64> {
+        match &self.ready.0 {
+            Some(ready) => ready.every_ms,
+            None => {
+                let has_defaults = self.params.iter().all(|param| param.default.is_some());
+                (self.wants_readiness() && has_defaults).then_some(DEFAULT_INTERVAL_MS)
+            }
+        }
+    }
+
     /// The objectives in milliseconds, by their names in the file.
     pub fn objectives(&self) -> BTreeMap<String, u64> {
         let objectives = [("rto", self.recovery.rto_ms()), ("rpo", self.rpo_ms)];
         objectives.into_iter().filter_map(|(name, ms)| Some((name.to_owned(), ms?))).collect()
     }
+}
+
+/// A dataset that a plan recovers.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct RecoveredData {
+    /// The dataset's name.
+    pub name: String,
+    /// The step that promotes a copy; `None` means the success of the whole plan.
+    pub step: Option<StepIndex>,
 }
 
 /// A named capacity. All steps in the cluster that use this name share it.
@@ -206,43 +239,19 @@ pub enum Pattern {
     ActiveActive,
 }
 
-/// A value that is given when a run starts.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Param {
-    /// Its name, unique in the plan.
-    pub name: String,
-    /// Its type.
-    pub kind: ParamKind,
-    /// Used if no value is given at the start. Without a default, a value is required.
-    pub default: Option<String>,
-    /// A description for people.
-    pub description: Option<String>,
-    /// The allowed values; empty means any. For a list, they apply to each item.
-    pub choices: Vec<String>,
-    /// A regular expression that must match the whole value. For a list, it applies to each item.
-    pub pattern: Option<String>,
-    /// The minimum of an integer, or of a duration in milliseconds.
-    pub min: Option<i64>,
-    /// The maximum of an integer, or of a duration in milliseconds.
-    pub max: Option<i64>,
-}
+impl Pattern {
+    /// The words in files.
+    pub(crate) const WORDS: [(&str, Pattern); 4] = [
+        ("backup-restore", Pattern::BackupRestore),
+        ("pilot-light", Pattern::PilotLight),
+        ("warm-standby", Pattern::WarmStandby),
+        ("active-active", Pattern::ActiveActive),
+    ];
 
-/// The type of a parameter. Values are always passed as text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum ParamKind {
-    /// Any text.
-    String,
-    /// The name of a region: lower-case letters, digits and dashes.
-    Region,
-    /// A 64-bit integer.
-    Integer,
-    /// `true` or `false`.
-    Boolean,
-    /// A duration such as `90s`.
-    Duration,
-    /// Items with commas between them.
-    List,
+    /// Its name in files.
+    pub(crate) fn name(self) -> &'static str {
+        Self::WORDS.into_iter().find(|(_, pattern)| *pattern == self).map_or("", |(word, _)| word)
+    }
 }
 
 /// How many steps of a run may run at the same time. `None` means that only the agents' slots limit it.
@@ -252,408 +261,6 @@ pub struct Limits {
     pub parallel: Option<u32>,
     /// In any one region.
     pub per_region: Option<u32>,
-}
-
-/// One step of the plan.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Step {
-    /// Its name, unique in the plan.
-    pub name: String,
-    /// A description for people.
-    pub description: Option<String>,
-    /// Who is responsible for it.
-    pub owner: Option<String>,
-    /// The steps that must be done before it, in the order of the file.
-    pub needs: Vec<StepIndex>,
-    /// Its region. A step that an agent performs always has one.
-    pub region: Option<Template>,
-    /// Whether agents in other regions may perform it after its own region was declared lost.
-    pub elsewhere: bool,
-    /// What it does, and how its outcome is decided.
-    pub work: Work,
-    /// How to undo it. Boxed, because most steps have no undo and a plan may have thousands of steps.
-    pub undo: Option<Box<Work>>,
-    /// The condition for running it. If it is false, the step is skipped.
-    pub when: Option<Expression>,
-    /// Whether the run continues, with an exception, if the step fails or cannot be reached.
-    pub optional: bool,
-    /// The usual duration of one attempt, in milliseconds, for the critical path.
-    pub estimate_ms: Option<u64>,
-    /// What happens to the run if the step fails.
-    pub on_failure: OnFailure,
-    /// The resources that it uses while an attempt is running or in doubt.
-    pub draws: Vec<Draw>,
-    /// The names of the locks that it holds from its start until its end.
-    pub locks: Vec<Template>,
-    /// The list for whose items it is repeated.
-    pub for_each: Option<ForEach>,
-    /// The modes in which it runs; empty means all of them.
-    pub modes: Vec<Setting>,
-    /// What it does differently in some modes.
-    pub variants: Vec<Variant>,
-    /// The parameters of its step template, with their values. In the template's own fields, `work` and `undo`,
-    /// `params` means these. In all other fields (`when`, `region`, `locks`, `for_each` and the values of these
-    /// bindings) it means the plan's parameters.
-    pub with: Vec<Binding>,
-    /// The step template that it uses.
-    pub uses: Option<Uses>,
-    /// The region that can act no more once the step has succeeded and its probe has confirmed it.
-    pub isolates: Since<2, Option<Box<Template>>>,
-    /// The agents that may do it; `None` means all of its region.
-    pub agents: Since<2, Option<Box<AgentChoice>>>,
-    /// The time for all attempts together, pauses included, in milliseconds.
-    pub deadline_ms: Since<2, Option<u64>>,
-    /// The plan itself says `elsewhere: true`: agents of other regions may do it while its own region is only silent.
-    pub moves_on_silence: Since<2, bool>,
-    /// `isolates` means that every machine of the region is off, and not only that this plan's targets are safe from it.
-    #[serde(default)]
-    pub stops_machines: Since<3, bool>,
-    /// It only stops something on its agent's host, so it has nothing to do in a region that is isolated or lost.
-    #[serde(default)]
-    pub only_stops: Since<3, bool>,
-    /// Its own check of readiness, which replaces that of its step template. In it, `params` means the plan's parameters.
-    #[serde(default)]
-    pub ready: Since<3, Option<Box<ReadyCheck>>>,
-    /// How long its process may keep running after it has said that it is ready, in milliseconds.
-    #[serde(default)]
-    pub lasts_ms: Since<3, Option<u64>>,
-}
-
-/// Which agents of its region may do a step.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum AgentChoice {
-    /// Those with all of these labels.
-    Labels(Vec<(String, Template)>),
-    /// The one with this name.
-    Name(Template),
-}
-
-/// What an attempt does, and how its outcome is decided. A step has one for itself and may have one for its undo, and
-/// the engine handles both in the same way.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Work {
-    /// The action.
-    pub action: Action,
-    /// Whether it can safely be repeated.
-    pub idempotent: bool,
-    /// For an idempotent step: whether a new attempt waits for quiescence, as it does for all others (rule R5).
-    pub strict: bool,
-    /// Whether the target refuses older tokens, so that an old attempt can do no harm (rule R5).
-    pub fenced: bool,
-    /// The exit codes which mean that nothing happened.
-    pub no_effect: Vec<i32>,
-    /// The question whether the effect has happened.
-    pub probe: Option<Probe>,
-    /// Decides whether an attempt succeeded. Without it, exit code 0 means success.
-    pub success: Option<Expression>,
-    /// The timeout of one attempt, in milliseconds. Approvals, manual steps, gates and barriers have their own timeout
-    /// in their action. The default for a child plan is 366 days.
-    pub timeout_ms: u64,
-    /// How often to attempt it, and how long to wait between attempts.
-    pub retry: Retry,
-}
-
-/// A mode that `modes` and `inMode` of a step can name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Setting {
-    /// Both sides still answer.
-    Graceful,
-    /// The old side may be gone.
-    Ungraceful,
-    /// An exercise, in either mode.
-    Drill,
-}
-
-impl Setting {
-    /// The name in a plan file.
-    pub fn word(self) -> &'static str {
-        match self {
-            Setting::Graceful => "graceful",
-            Setting::Ungraceful => "ungraceful",
-            Setting::Drill => "drill",
-        }
-    }
-}
-
-/// What a step does differently in one mode. In a drill, `drill` takes precedence over the mode.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Variant {
-    /// The mode.
-    pub setting: Setting,
-    /// The complete work in this mode. `Noop` means that the step is done at once, without an agent, even if it has a
-    /// region: that region may be gone.
-    pub work: Work,
-    /// Whether the step is optional in this mode.
-    pub optional: bool,
-}
-
-/// The use of a resource by a step.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Draw {
-    /// The name of the resource, which the plan declares.
-    pub resource: String,
-    /// The number of units.
-    pub units: u32,
-}
-
-/// Repeats a step for each item of a list.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct ForEach {
-    /// The list.
-    pub items: Items,
-    /// How many items may run at the same time.
-    pub parallel: Option<u32>,
-    /// How many items must succeed; `None` means all of them.
-    pub at_least: Option<u32>,
-    /// Leaves out the items for which it is false.
-    pub when: Since<2, Option<Expression>>,
-}
-
-/// The items of a fan-out.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Items {
-    /// A list in the plan.
-    List(Vec<Template>),
-    /// A text that becomes a list when its references are filled in: a JSON array of scalars, or items between commas
-    /// or line ends.
-    Text(Template),
-}
-
-/// A step template's parameter with its value.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Binding {
-    /// The name.
-    pub name: String,
-    /// Its type.
-    pub kind: ParamKind,
-    /// The value. References in it are those of the plan.
-    pub value: Template,
-}
-
-/// The step template that a step uses.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Uses {
-    /// Its name.
-    pub name: String,
-    /// The version that was found when the plan was checked; 0 for a built-in template.
-    pub version: u32,
-}
-
-/// What a step does.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Action {
-    /// A process that an agent in the step's region starts, or a native action of that agent.
-    Command(Command),
-    /// Nothing. With a region, the step still goes through an agent; without one, it is done at once.
-    Noop,
-    /// Waits for this many milliseconds, without an agent.
-    WaitFor(u64),
-    /// Waits until a probe succeeds. An agent in the step's region asks it.
-    WaitUntil {
-        /// The question. Exit code 0 means yes.
-        probe: Command,
-        /// The pause between two questions, in milliseconds.
-        interval_ms: u64,
-    },
-    /// People have to agree.
-    Approval(Approval),
-    /// A person does something and reports it with evidence.
-    Manual(Manual),
-    /// A condition must be true.
-    Gate(Gate),
-    /// Waits for some of the steps that it needs.
-    Barrier(Barrier),
-    /// Runs another plan inside this run.
-    Child(Child),
-    /// As [`Action::WaitUntil`], but the probe must succeed without interruption for some time.
-    WaitStable {
-        /// The question. Exit code 0 means yes.
-        probe: Command,
-        /// The pause between two questions, in milliseconds.
-        interval_ms: u64,
-        /// How long the probe must succeed, in milliseconds.
-        stable_ms: u64,
-    },
-}
-
-impl Action {
-    /// The action's key in a plan file.
-    pub fn word(&self) -> &'static str {
-        match self {
-            Action::Command(Command::Native(native)) => native.kind.word(),
-            Action::Command(_) => "command",
-            Action::Noop => "noop",
-            Action::WaitFor(_) | Action::WaitUntil { .. } | Action::WaitStable { .. } => "wait",
-            Action::Approval(_) => "approval",
-            Action::Manual(_) => "manual",
-            Action::Gate(_) => "gate",
-            Action::Barrier(_) => "barrier",
-            Action::Child(_) => "plan",
-        }
-    }
-
-    /// The question of a wait.
-    pub fn question(&self) -> Option<&Command> {
-        match self {
-            Action::WaitUntil { probe, .. } | Action::WaitStable { probe, .. } => Some(probe),
-            _ => None,
-        }
-    }
-
-    /// Whether it has an answer from an agent, so that it can be probed, judged and retried.
-    pub(crate) fn is_performed(&self) -> bool {
-        matches!(self, Action::Command(_))
-    }
-}
-
-/// A step that asks people to agree.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Approval {
-    /// The question.
-    pub message: Template,
-    /// How many different people must agree.
-    pub approvers: u32,
-    /// The roles that may decide: one of them is enough. Empty means that anybody may.
-    pub roles: Vec<String>,
-    /// How long to wait for an answer, in milliseconds. `None` means forever.
-    pub timeout_ms: Option<u64>,
-    /// What happens after that time.
-    pub on_timeout: TimeoutAnswer,
-    /// Whether the person who started the run may not agree.
-    pub two_person: bool,
-}
-
-/// The result of an approval that nobody answered in time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum TimeoutAnswer {
-    /// The step fails.
-    Decline,
-    /// The step succeeds.
-    Approve,
-}
-
-/// A step that a person does.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Manual {
-    /// What to do.
-    pub instructions: Template,
-    /// The roles that may report it: one of them is enough. Empty means that anybody may.
-    pub roles: Vec<String>,
-    /// The time limit in milliseconds, after which the step fails.
-    pub timeout_ms: Option<u64>,
-}
-
-/// A condition that must be true. If it is false, an operator can override it; otherwise the step fails.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Gate {
-    /// The condition.
-    pub expression: Expression,
-    /// How long a false gate waits for an override, in milliseconds. `None` means forever.
-    pub timeout_ms: Option<u64>,
-}
-
-/// Waits until enough of the steps that it needs are done.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Barrier {
-    /// How many steps are enough.
-    pub at_least: u32,
-    /// How long to wait, in milliseconds, from the moment when the first of them could start.
-    pub timeout_ms: Option<u64>,
-    /// Whether the run continues after that time with the steps that are done. Otherwise the barrier fails.
-    pub proceed: bool,
-}
-
-/// Another plan that runs inside this run.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Child {
-    /// The plan's name. The run uses its newest version at the start.
-    pub plan: String,
-    /// The values of its parameters, in the order of the file.
-    pub params: Vec<(String, Template)>,
-}
-
-/// A process, or a native action.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Command {
-    /// A script for `sh -c`. Baton does not fill in references, because `${…}` belongs to the shell.
-    Shell(String),
-    /// An argument list. References are filled in, and no shell is involved.
-    Argv(Vec<Template>),
-    /// A process with secrets in its environment.
-    Secretive {
-        /// The process.
-        run: Box<Command>,
-        /// Environment variables, each with the place of its value: `env:NAME` or `file:PATH`.
-        secrets: Vec<(String, Template)>,
-    },
-    /// An action of the agent itself.
-    Native(Native),
-    /// A process with its own environment, working directory or user.
-    Placed {
-        /// The process.
-        run: Box<Command>,
-        /// Environment variables with their values.
-        env: Vec<(String, Template)>,
-        /// The working directory.
-        workdir: Option<Template>,
-        /// The user to run as. The agent must run as root.
-        user: Option<Template>,
-    },
-}
-
-/// The question whether a step's effect has happened. Exit code 0 means yes, 1 means no, and anything else means
-/// unknown.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Probe {
-    /// The command that asks. It must not change anything.
-    pub command: Command,
-    /// The time limit in milliseconds, after which the answer is unknown.
-    pub timeout_ms: u64,
-}
-
-/// How often to attempt a step, and how long to wait between attempts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Retry {
-    /// The total number of attempts, at least 1.
-    pub attempts: u32,
-    /// The pause after the first failure, in milliseconds. It doubles with each further failure.
-    pub backoff_ms: u64,
-    /// The longest pause, in milliseconds.
-    pub max_backoff_ms: u64,
-    /// The random part of a pause, in percent: with 20, it lasts 80 to 100 percent of its length. The random number is
-    /// derived from the attempt's identity, so it is the same on every coordinator.
-    pub jitter_percent: u32,
-}
-
-/// What happens to the run if a step fails.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum OnFailure {
-    /// Nothing new starts. When the running steps have ended, the run has failed.
-    Stop,
-    /// Nothing new starts until an operator decides.
-    Pause,
-    /// Steps that do not need this one continue. Then the run has failed.
-    Continue,
-    /// Everything that was done is undone in reverse order. Then the run is undone.
-    Undo,
-    /// Only what was done for this step alone is undone. The other steps continue. Then the run has failed.
-    UndoBranch,
-}
-
-impl OnFailure {
-    /// The name in a plan file. The undo of a branch is written as `{undo: branch}` there.
-    pub fn word(self) -> &'static str {
-        match self {
-            OnFailure::Stop => "stop",
-            OnFailure::Pause => "pause",
-            OnFailure::Continue => "continue",
-            OnFailure::Undo => "undo",
-            OnFailure::UndoBranch => "undo branch",
-        }
-    }
 }
 
 #[doc(hidden)]

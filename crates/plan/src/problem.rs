@@ -5,6 +5,8 @@ use std::fmt::{self, Write};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::fault::sanitize;
+
 /// What is wrong, where it is, and how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[schemars(rename = "PlanProblem")]
@@ -85,8 +87,7 @@ fn paragraph(
 fn window(line: &str, column: usize) -> (String, usize) {
     const WIDTH: usize = 100;
     let start = column.saturating_sub(WIDTH * 3 / 4);
-    let visible = |c: char| if c.is_control() { '·' } else { c };
-    let shown: String = line.chars().skip(start).take(WIDTH).map(visible).collect();
+    let shown = sanitize(&line.chars().skip(start).take(WIDTH).collect::<String>());
     (shown, (column - 1).saturating_sub(start))
 }
 

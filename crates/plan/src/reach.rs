@@ -1,6 +1,7 @@
 //! Tells whether a step acts on the host of its agent. Such a step makes sense only in its own region.
 
 use crate::native::{FieldValue, Kind, Native};
+use crate::plan::step::substitute_params;
 use crate::plan::{Action, Command, Param, Plan, Step, Variant, Work};
 use crate::reference::{Reference, Template};
 use crate::step_source::StepSource;
@@ -51,30 +52,28 @@ pub(crate) fn reach(step: &Step, params: &[Param]) -> Reach {
     if let Some(reach) = builtin.and_then(|uses| template_reach(&uses.name, step, params)) {
         return reach;
     }
+    let filled = |text: &Template| text_in_plan(&substitute_params(text, &step.with), params);
     let of_command = |command: &Command| match command {
-        Command::Native(native) => native_reach(native, &|text| text_in_step(text, step, params)),
+        Command::Native(native) => native_reach(native, &filled),
         _ if builtin.is_some() => Reach::AnyHost,
         _ => Reach::Unknown,
     };
     step.works().flat_map(Work::commands).map(of_command).max().unwrap_or(Reach::AnyHost)
 }
 
-fn native_reach(native: &Native, text: &impl Fn(&Template) -> String) -> Reach {
-    let field = match native.kind {
-        Kind::Http => "url",
-        Kind::Postgres => "host",
-        Kind::Dns => "server",
-        Kind::Haproxy => "socket",
-        Kind::Fault => return Reach::OwnHost,
+fn native_reach(native: &Native, filled: &impl Fn(&Template) -> String) -> Reach {
+    let of_field = |field: &str, reach: fn(&str) -> Reach| match native.get(field) {
+        Some(FieldValue::Text(place)) => reach(&filled(place)),
+        _ => Reach::AnyHost,
     };
-    let Some(FieldValue::Text(place)) = native.get(field) else { return Reach::AnyHost };
-    let place = text(place);
     match native.kind {
-        Kind::Http => url_reach(&place),
-        Kind::Haproxy => socket_reach(&place),
+        Kind::Http => of_field("url", url_reach),
+        Kind::Postgres => {
+            of_field("host", |host| if host.contains('/') { Reach::OwnHost } else { address_reach(host) })
+        }
+        Kind::Dns => of_field("server", address_reach),
+        Kind::Haproxy => of_field("socket", socket_reach),
         Kind::Fault => Reach::OwnHost,
-        Kind::Postgres if place.contains('/') => Reach::OwnHost,
-        Kind::Postgres | Kind::Dns => address_reach(&place),
     }
 }
 
@@ -139,16 +138,6 @@ fn template_reach(name: &str, step: &Step, params: &[Param]) -> Option<Reach> {
         "backup-check" | "backup-start" | "backup-wait" | "capacity-check" => Reach::Unknown,
         _ => return None,
     })
-}
-
-/// A text of the step's work, with the template's bindings and the parameters' defaults filled in.
-fn text_in_step(text: &Template, step: &Step, params: &[Param]) -> String {
-    let bound = |name: &str| step.with.iter().find(|binding| binding.name == name);
-    let text = text.replace_references(|reference| match reference {
-        Reference::Param(name) if step.uses.is_some() => bound(name).map(|binding| binding.value.clone()),
-        _ => None,
-    });
-    text_in_plan(&text, params)
 }
 
 /// A text of the plan with the defaults of its parameters.

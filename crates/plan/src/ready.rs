@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{Plan, Probe};
+use crate::plan::command::Probe;
 
 /// How often a plan is checked unless it says otherwise, in milliseconds.
 pub const DEFAULT_INTERVAL_MS: u64 = 30 * 60_000;
@@ -30,22 +30,4 @@ pub enum ReadyCheck {
     Off,
     /// A question that is asked in addition to the built-in check. Yes means that the step could start now.
     Ask(Probe),
-}
-
-impl Plan {
-    /// Whether `baton ready` lists the plan without being given its name.
-    pub fn wants_readiness(&self) -> bool {
-        self.ready.0.as_ref().map_or(self.recovery.rto_ms().is_some(), |ready| ready.every_ms.is_some())
-    }
-
-    /// The time between two regular checks, in milliseconds. `None` if there are none.
-    pub fn ready_interval_ms(&self) -> Option<u64> {
-        match &self.ready.0 {
-            Some(ready) => ready.every_ms,
-            None => {
-                let has_defaults = self.params.iter().all(|param| param.default.is_some());
-                (self.wants_readiness() && has_defaults).then_some(DEFAULT_INTERVAL_MS)
-            }
-        }
-    }
 }

@@ -176,6 +176,12 @@ impl Template {
         }
     }
 
+    /// The parameter's name, if the text is only a reference to a parameter.
+    pub(crate) fn as_param(&self) -> Option<&str> {
+        let Some(Reference::Param(name)) = self.references().next() else { return None };
+        (self.to_string() == format!("${{params.{name}}}")).then_some(name)
+    }
+
     /// Replaces some references by other text.
     pub(crate) fn replace_references(&self, by: impl Fn(&Reference) -> Option<Template>) -> Self {
         let mut pieces: Vec<Piece> = Vec::new();

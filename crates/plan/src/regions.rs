@@ -41,10 +41,8 @@ fn add_region_needs(plan: &Plan, needs: &mut BTreeMap<String, Vec<String>>) {
             let can_spare_one = least.is_some_and(|least| (least as usize) < places.len());
             places.contains(&region) && !can_spare_one && is_tied_to_region(step)
         };
-        let steps =
-            stranded_steps(plan, &graph, is_bound).into_iter().map(|index| plan.steps[index].name.clone());
-        let steps: Vec<_> = steps.collect();
-        needs.entry(region).or_default().extend(steps);
+        let stranded = stranded_steps(plan, &graph, is_bound).into_iter();
+        needs.entry(region).or_default().extend(stranded.map(|index| plan.steps[index].name.clone()));
     }
 }
 
@@ -63,12 +61,9 @@ fn regions(region: Option<&Template>, step: &Step, plan: &Plan) -> Vec<String> {
 
 /// Whether an agent does the step, and none of another region may.
 fn is_tied_to_region(step: &Step) -> bool {
-    let of_mode = step.variants.iter().find(|variant| variant.setting == Setting::Ungraceful);
+    let of_mode = step.variant_in(Setting::Ungraceful, false);
     let action = of_mode.map_or(&step.work.action, |variant| &variant.work.action);
-    let is_by_agent = match action {
-        Action::Noop => of_mode.is_none(),
-        action => action.is_performed() || action.question().is_some(),
-    };
+    let is_by_agent = action.is_by_agent() || *action == Action::Noop && of_mode.is_none();
     let is_named = matches!(step.agents.0.as_deref(), Some(AgentChoice::Name(_)));
     is_by_agent && if step.elsewhere { is_named } else { !step.only_stops.0 }
 }
@@ -78,7 +73,7 @@ fn stranded_steps(plan: &Plan, graph: &Graph, is_bound: impl Fn(usize) -> bool) 
     let mut is_stranded = vec![false; plan.steps.len()];
     for index in graph.order() {
         let step = &plan.steps[*index];
-        if !step.modes.is_empty() && !step.modes.contains(&Setting::Ungraceful) {
+        if !step.runs_in(Setting::Ungraceful, false) {
             continue;
         }
         let missing = step.needs.iter().filter(|need| is_stranded[**need] && !may_fail(&plan.steps[**need]));
@@ -97,6 +92,5 @@ fn stranded_steps(plan: &Plan, graph: &Graph, is_bound: impl Fn(usize) -> bool) 
 
 /// Whether the run goes on when the step fails in an ungraceful run.
 fn may_fail(step: &Step) -> bool {
-    let of_mode = step.variants.iter().find(|variant| variant.setting == Setting::Ungraceful);
-    of_mode.map_or(step.optional, |variant| variant.optional)
+    step.variant_in(Setting::Ungraceful, false).map_or(step.optional, |variant| variant.optional)
 }

@@ -23,9 +23,9 @@ pub(crate) use accepted::without_accepted;
 pub(crate) use codes::UNFILLED;
 pub use codes::{Code, Risk, codes};
 pub use data::{review_dataset, review_promotions};
-use parts::{Role, parts};
 pub(crate) use safety::promoting_step;
 
+use crate::document::Position;
 use crate::fault::sanitize;
 use crate::graph::Graph;
 use crate::plan::{Action, Plan, Step, StepIndex};
@@ -74,13 +74,11 @@ pub fn review(plan: &Plan) -> Vec<Finding> {
 pub(crate) fn review_file(
     plan: &Plan,
     written: StepSources<'_>,
-    warnings: Vec<Problem>,
+    mut warnings: Vec<Problem>,
 ) -> (Vec<Problem>, Vec<Finding>) {
-    let found = review_steps(plan, Some(written));
-    let (warned, findings): (Vec<_>, Vec<_>) =
-        found.into_iter().partition(|finding| finding.code == undo::SHARED);
-    let mut warnings = warnings;
-    warnings.extend(warned.iter().map(warning));
+    let mut findings = review_steps(plan, Some(written));
+    let shared = findings.extract_if(.., |finding| finding.code == codes::SHARED);
+    warnings.extend(shared.map(|finding| warning(&finding)));
     warnings.sort();
     (warnings, findings)
 }
@@ -182,11 +180,8 @@ impl<'a> Reviewer<'a> {
     }
 
     /// Adds a finding about a step or the whole plan.
-    fn add_finding(&mut self, code: &'static str, step: Option<StepIndex>, message: String, help: String) {
-        let place = self.written.map(|written| match step {
-            Some(index) => written[index].at,
-            None => crate::document::Position::START,
-        });
+    fn add_finding(&mut self, code: &'static str, step: Option<StepIndex>, message: String, help: &str) {
+        let place = self.written.map(|written| step.map_or(Position::START, |index| written[index].at));
         let path = match (step, self.subject) {
             (Some(index), Subject::Plan) => format!("spec.steps[{index}]"),
             (Some(index), Subject::Finally(_)) => format!("spec.finally[{index}]"),
@@ -200,7 +195,7 @@ impl<'a> Reviewer<'a> {
             code,
             step: step.map(|index| self.plan.steps[index].name.clone()),
             message: sanitize(&message),
-            help: sanitize(&help),
+            help: sanitize(help),
             risk: codes::risk(code),
             path,
             is_certain: false,
@@ -208,7 +203,7 @@ impl<'a> Reviewer<'a> {
     }
 
     /// As [`Self::add_finding`], for something that is certain to make the step fail.
-    fn add_certain_finding(&mut self, code: &'static str, step: StepIndex, message: String, help: String) {
+    fn add_certain_finding(&mut self, code: &'static str, step: StepIndex, message: String, help: &str) {
         self.add_finding(code, Some(step), message, help);
         self.findings.last_mut().into_iter().for_each(|finding| finding.is_certain = true);
     }
@@ -226,12 +221,18 @@ impl<'a> Reviewer<'a> {
 
 /// Whether an agent performs the step, at least in one of its modes.
 fn is_by_agent(step: &Step) -> bool {
-    let mut own = parts(step).filter(|part| part.role != Role::Undo);
-    own.any(|part| match part.work.action {
-        Action::Command(_) | Action::WaitUntil { .. } | Action::WaitStable { .. } => true,
-        Action::Noop => part.role == Role::Own && step.region.is_some(),
-        _ => false,
-    })
+    step.forward_works().any(|work| work.action.is_by_agent())
+        || step.work.action == Action::Noop && step.region.is_some()
+}
+
+/// The names of the first few steps, and how many others there are.
+fn format_names(plan: &Plan, steps: &[StepIndex], most: usize) -> String {
+    let names: Vec<_> =
+        steps.iter().take(most).map(|index| format!("`{}`", plan.steps[*index].name)).collect();
+    match steps.len().saturating_sub(most) {
+        0 => names.join(", "),
+        count => format!("{} and {count} more", names.join(", ")),
+    }
 }
 
 #[cfg(test)]

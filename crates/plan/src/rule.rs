@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::duration;
 use crate::expression::Expression;
-use crate::plan::{Param, ParamKind};
+use crate::plan::param::{Param, ParamKind};
 
 /// A condition on a combination of a run's parameters.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -76,11 +76,6 @@ impl Rule {
         test.check(params)?;
         Ok(test)
     }
-
-    /// Whether the rule holds for these values, which are valid ones of their types.
-    pub(crate) fn holds(&self, params: &[Param], values: &Values) -> bool {
-        self.test.holds(params, values)
-    }
 }
 
 impl fmt::Display for Rule {
@@ -129,12 +124,9 @@ fn term(expression: &IdedExpr) -> Result<Term, String> {
         Expr::Literal(LiteralValue::String(text)) => Ok(Term::Text(text.inner().to_owned())),
         Expr::Literal(LiteralValue::Int(number)) => Ok(Term::Number(*number.inner())),
         Expr::Literal(LiteralValue::Boolean(truth)) => Ok(Term::Truth(*truth.inner())),
-        _ => match Expression::param(expression) {
-            Some(name) => Ok(Term::Param(name)),
-            None => Err(refusal_message(
-                "anything but parameters, texts, numbers and truth values in a comparison",
-            )),
-        },
+        _ => Expression::param(expression).map(Term::Param).ok_or_else(|| {
+            refusal_message("anything but parameters, texts, numbers and truth values in a comparison")
+        }),
     }
 }
 
@@ -179,7 +171,8 @@ impl Test {
         }
     }
 
-    fn holds(&self, params: &[Param], values: &Values) -> bool {
+    /// Whether it holds for these values, which are valid ones of their types.
+    pub(crate) fn holds(&self, params: &[Param], values: &Values) -> bool {
         let value = |term: &Term| term.value(params, values);
         match self {
             Test::Equal(one, other) => compare_values(value(one), value(other), |one, other| one == other),
@@ -208,8 +201,7 @@ impl Test {
                 Test::And(one, other) | Test::Or(one, other) => open.extend([&**one, &**other]),
             }
         }
-        let names = found.into_iter().filter_map(Term::param);
-        names.collect()
+        found.into_iter().filter_map(Term::param).collect()
     }
 }
 

@@ -8,6 +8,8 @@ use std::thread;
 /// is used.
 const STACK_BYTES: usize = 64 << 20;
 
+const DEFECT: &str = "reading this ended in a defect of ours; please report the text";
+
 thread_local! {
     static HAS_LARGE_STACK: Cell<bool> = const { Cell::new(false) };
 }
@@ -21,16 +23,23 @@ pub(crate) fn with_large_stack<T: Send>(act: impl FnOnce() -> T + Send) -> Resul
     if HAS_LARGE_STACK.get() {
         return Ok(act());
     }
+    let (mut act, mut result) = (Some(act), None);
+    run_on_own_thread(&mut || result = act.take().map(|act| act()))?;
+    result.ok_or_else(|| DEFECT.to_owned())
+}
+
+/// Not generic, so that the code that starts a thread is compiled once.
+fn run_on_own_thread(act: &mut (dyn FnMut() + Send)) -> Result<(), String> {
     thread::scope(|scope| {
         let builder = thread::Builder::new().name("plan".to_owned()).stack_size(STACK_BYTES);
         let thread = builder.spawn_scoped(scope, || {
             HAS_LARGE_STACK.set(true);
-            act()
+            act();
         });
         let thread = thread.map_err(|error| {
             format!("no thread could be started to read this ({error}); try again when the machine has room")
         })?;
-        thread.join().map_err(|_| "reading this ended in a defect of ours; please report the text".to_owned())
+        thread.join().map_err(|_| DEFECT.to_owned())
     })
 }
 

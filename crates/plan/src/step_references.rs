@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::expression::Expression;
-use crate::plan::{Action, Items, Plan, Step};
+use crate::plan::{Plan, Step, Work};
 use crate::reference::Template;
 
 impl Plan {
@@ -39,27 +39,13 @@ impl Plan {
 }
 
 fn texts(step: &Step) -> impl Iterator<Item = &Template> {
-    let items = match step.for_each.as_ref().map(|for_each| &for_each.items) {
-        Some(Items::List(items)) => items.as_slice(),
-        Some(Items::Text(text)) => std::slice::from_ref(text),
-        None => &[],
-    };
-    let given = match &step.work.action {
-        Action::Child(child) => child.params.as_slice(),
-        _ => &[],
-    };
-    let works =
-        step.variants.iter().map(|variant| &variant.work).chain([&step.work]).chain(step.undo.as_deref());
+    let items = step.for_each.iter().flat_map(|for_each| for_each.items.texts());
     let around = step.region.iter().chain(&step.locks).chain(items);
     let bound = step.with.iter().map(|binding| &binding.value);
-    works.flat_map(|work| work.texts()).chain(around).chain(bound).chain(given.iter().map(|(_, value)| value))
+    step.works().flat_map(Work::texts).chain(around).chain(bound).chain(step.work.action.child_values())
 }
 
 pub(crate) fn conditions(step: &Step) -> impl Iterator<Item = &Expression> {
-    let gate = match &step.work.action {
-        Action::Gate(gate) => Some(&gate.expression),
-        _ => None,
-    };
     let of_items = step.for_each.as_ref().and_then(|for_each| for_each.when.0.as_ref());
-    step.when.iter().chain(gate).chain(of_items).chain(&step.work.success)
+    step.when.iter().chain(step.work.action.gate()).chain(of_items).chain(&step.work.success)
 }

@@ -41,13 +41,8 @@ fn ten_thousand_steps_are_a_plan() {
     let plan = check(&chain(10_000, |_| String::new())).unwrap().plan;
     assert_eq!(plan.steps.len(), 10_000);
     assert_eq!(plan.steps[9_999].needs, [9_998]);
-    assert_eq!(
-        baton_plan::draw(&plan, baton_plan::Format::Text)
-            .lines()
-            .filter(|line| line.contains("step-"))
-            .count(),
-        10_000
-    );
+    let drawing = baton_plan::draw(&plan, baton_plan::Format::Text);
+    assert_eq!(drawing.lines().filter(|line| line.contains("step-")).count(), 10_000);
 }
 
 #[test]

@@ -1,10 +1,16 @@
-//! Every plan under `good` is read, and every one under `bad` is refused with the recorded words.
+//! Every plan under `good` is read, and every one under `bad` is refused with the recorded words. Each file
+//! under `automation` is read or refused as recorded.
 //! `UPDATE=1 cargo test -p baton-plan` records them anew; read what changed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use baton_plan::{CheckedDocument, builtin, check_document, check_document_bytes};
+use baton_plan::plan::Action;
+use baton_plan::problem::render;
+use baton_plan::{
+    Automation, Checked, CheckedDocument, Finding, Plan, Problem, builtin, check_automation, check_document,
+    check_document_bytes, entries, is_automation,
+};
 
 fn plans(folder: &str) -> Vec<PathBuf> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(folder);
@@ -31,9 +37,9 @@ fn differs(path: &Path, found: &str) -> Option<String> {
 }
 
 /// What the plan says, and what is said of it, a line each.
-fn shown(checked: &baton_plan::Checked) -> String {
+fn shown(checked: &Checked) -> String {
     let (mut text, mut of) = (String::new(), String::new());
-    for entry in baton_plan::entries(&checked.plan) {
+    for entry in entries(&checked.plan) {
         if entry.of != of {
             text.push_str(&format!("{}\n", entry.of));
             of = entry.of;
@@ -44,12 +50,12 @@ fn shown(checked: &baton_plan::Checked) -> String {
 }
 
 /// What a reviewer says, and what cannot run without each region. Only plans about that have it in their record.
-fn reviewed(path: &Path, findings: &[baton_plan::Finding], plan: Option<&baton_plan::Plan>) -> String {
+fn reviewed(path: &Path, findings: &[Finding], plan: Option<&Plan>) -> String {
     if !name(path).starts_with("review-") {
         return String::new();
     }
     let findings = findings.iter().map(|finding| {
-        let baton_plan::Finding { code, line, step, message, help, .. } = finding;
+        let Finding { code, line, step, message, help, .. } = finding;
         format!("{code} line {line}, {}: {message}; {help}\n", step.as_deref().unwrap_or("-"))
     });
     let needs = plan.map(baton_plan::region_needs).unwrap_or_default();
@@ -57,7 +63,7 @@ fn reviewed(path: &Path, findings: &[baton_plan::Finding], plan: Option<&baton_p
     findings.chain(needs).collect()
 }
 
-fn listed(warnings: &[baton_plan::Problem]) -> String {
+fn listed(warnings: &[Problem]) -> String {
     warnings.iter().map(|warning| format!("warning {warning}\n")).collect()
 }
 
@@ -72,10 +78,7 @@ fn bad_plans_are_refused_with_the_recorded_words() {
             let Err(problems) = check_document_bytes(&bytes, builtin()) else {
                 return Some(format!("{} is accepted", name(path)));
             };
-            differs(
-                path,
-                &baton_plan::problem::render(&String::from_utf8_lossy(&bytes), &name(path), &problems),
-            )
+            differs(path, &render(&String::from_utf8_lossy(&bytes), &name(path), &problems))
         })
         .collect();
     assert!(differences.is_empty(), "{}", differences.join("\n"));
@@ -88,7 +91,7 @@ fn good_plans_are_read_as_recorded() {
         .filter_map(|path| {
             let source = fs::read_to_string(path).unwrap();
             match check_document(&source, builtin()) {
-                Err(problems) => Some(baton_plan::problem::render(&source, &name(path), &problems)),
+                Err(problems) => Some(render(&source, &name(path), &problems)),
                 Ok(CheckedDocument::Plan(checked)) => {
                     let reviewed = reviewed(path, &checked.findings, Some(&checked.plan));
                     differs(path, &(shown(&checked) + &reviewed))
@@ -207,21 +210,16 @@ fn the_order_of_everything_survives() {
             {name: c, plan: {name: other, params: {z: 1, a: 2}}},
             {name: d, approval: {message: Go?, roles: [z, a]}}]}}";
     let plan = baton_plan::check(source).unwrap_or_else(|problems| panic!("{problems:#?}")).plan;
-    let read: baton_plan::Plan = serde_json::from_str(&serde_json::to_string(&plan).unwrap()).unwrap();
+    let read: Plan = serde_json::from_str(&serde_json::to_string(&plan).unwrap()).unwrap();
     let output = |of: &str, field: &str| {
-        let entries = baton_plan::entries(&read);
-        entries.into_iter().find(|entry| entry.of == of && entry.field == field).unwrap().value
+        entries(&read).into_iter().find(|entry| entry.of == of && entry.field == field).unwrap().value
     };
     let names: Vec<_> = read.params.iter().map(|param| param.name.as_str()).collect();
     assert_eq!(names, ["z", "a", "m"]);
-    assert_eq!(
-        read.resources.iter().map(|resource| resource.name.as_str()).collect::<Vec<_>>(),
-        ["net", "disk", "cpu"]
-    );
-    assert_eq!(
-        read.steps.iter().map(|step| step.name.as_str()).collect::<Vec<_>>(),
-        ["z", "a", "m", "b", "c", "d"]
-    );
+    let resources: Vec<_> = read.resources.iter().map(|resource| resource.name.as_str()).collect();
+    assert_eq!(resources, ["net", "disk", "cpu"]);
+    let steps: Vec<_> = read.steps.iter().map(|step| step.name.as_str()).collect();
+    assert_eq!(steps, ["z", "a", "m", "b", "c", "d"]);
     assert_eq!(read.steps[3].needs, [2, 0, 1]);
     assert_eq!(output("param z", "enum"), r#"["c", "a", "b"]"#);
     assert_eq!(output("param m", "default"), "y,x");
@@ -232,8 +230,51 @@ fn the_order_of_everything_survives() {
     assert_eq!(output("step b", "modes"), "drill, graceful");
     assert_eq!(output("step b", "noEffect"), "9, 3");
     assert_eq!(output("step d", "approval.roles"), r#"["z", "a"]"#);
-    let baton_plan::plan::Action::Child(child) = &read.steps[4].work.action else {
-        panic!("{:?}", read.steps[4])
-    };
+    let Action::Child(child) = &read.steps[4].work.action else { panic!("{:?}", read.steps[4]) };
     assert_eq!(child.params.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["z", "a"]);
+}
+
+/// What the file says, or what is wrong with it.
+fn read_automation(name: &str, source: &str) -> String {
+    match check_automation(source, builtin()) {
+        Err(problems) => render(source, name, &problems),
+        Ok(Automation::Trigger(trigger)) => {
+            format!("{:#?}\n{:#?}\n{:#?}\n", trigger.when, trigger.then, trigger.hold)
+        }
+        Ok(Automation::Notification(told)) => {
+            format!("{:?} {:?}\n{}", told.on, told.plans, listed_entries(&told.plan))
+        }
+        Ok(Automation::Drill(drill)) => {
+            let schedule = drill.format_start();
+            format!("{} {schedule} {:?}\n{}", drill.target, drill.stop_when, listed_entries(&drill.plan))
+        }
+        Ok(Automation::Dataset(dataset)) => {
+            let copies = dataset.copies.iter().map(|(region, copy)| {
+                let probe =
+                    copy.behind.as_ref().map(|probe| (&probe.region, &probe.params, probe.timeout_ms));
+                format!("{region}: {:?}, sync {}, every {:?}, {probe:?}\n", copy.by, copy.sync, copy.every_ms)
+            });
+            format!("{} {:?}\n{}", dataset.home, dataset.rpo_ms, copies.collect::<String>())
+        }
+    }
+}
+
+fn listed_entries(plan: &Plan) -> String {
+    entries(plan).iter().map(|entry| format!("{} {}: {}\n", entry.of, entry.field, entry.value)).collect()
+}
+
+#[test]
+fn automations_are_read_or_refused_with_the_recorded_words() {
+    let files = plans("automation");
+    assert!(files.len() >= 12, "{files:?}");
+    for path in files {
+        let source = fs::read_to_string(&path).unwrap();
+        assert!(is_automation(&source));
+        if let Some(difference) = differs(&path, &read_automation(&name(&path), &source)) {
+            panic!("{difference}");
+        }
+        // As people save files on Windows.
+        let saved = format!("\u{feff}{}", source.replace('\n', "\r\n"));
+        assert_eq!(check_automation(&saved, builtin()).is_ok(), check_automation(&source, builtin()).is_ok());
+    }
 }

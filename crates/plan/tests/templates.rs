@@ -1,5 +1,6 @@
 //! Step templates: what a plan gets from one, and what is said when the two do not fit.
 
+use baton_plan::plan::{Action, Command};
 use baton_plan::template::Catalogue;
 use baton_plan::{Checked, CheckedDocument, Problem, StepTemplate, builtin, check, check_document, entries};
 
@@ -132,14 +133,8 @@ fn a_step_without_a_region_takes_the_template_s_and_else_the_plan_s() {
     let no_region = include_str!("good/template-command.yaml").replace("  region: ${params.to}\n", "");
     let shelf = Shelf(vec![template(&no_region)]);
     let step = "  steps:\n    - {name: a, uses: promote, with: {host: db, to: west}}\n";
-    assert_eq!(
-        plan(&format!("  defaults: {{region: south}}\n{step}"), &shelf).unwrap().plan.steps[0]
-            .region
-            .as_ref()
-            .unwrap()
-            .to_string(),
-        "south"
-    );
+    let checked = plan(&format!("  defaults: {{region: south}}\n{step}"), &shelf).unwrap();
+    assert_eq!(checked.plan.steps[0].region.as_ref().unwrap().to_string(), "south");
     assert!(plan(step, &shelf).unwrap_err()[0].message.contains("no region says where"));
 }
 
@@ -174,8 +169,8 @@ fn the_template_of_the_binary_does_what_it_says() {
     std::fs::create_dir_all(&folder).unwrap();
     let (_, template) = builtin().find("write-file", None).unwrap();
     let (path, outputs) = (folder.join("motd"), folder.join("outputs"));
-    let run = |command: &baton_plan::plan::Command| {
-        let baton_plan::plan::Command::Argv(arguments) = command else { panic!("{command:?}") };
+    let run = |command: &Command| {
+        let Command::Argv(arguments) = command else { panic!("{command:?}") };
         let filled = arguments.iter().map(|argument| argument.to_string());
         let filled = filled.map(|text| match text.as_str() {
             "${params.path}" => path.to_str().unwrap().to_owned(),
@@ -188,11 +183,9 @@ fn the_template_of_the_binary_does_what_it_says() {
         process.env("BATON_RUN", "run-1");
         process.status().unwrap().code().unwrap()
     };
-    let baton_plan::plan::Action::Command(write) = &template.work.action else { panic!("{template:?}") };
+    let Action::Command(write) = &template.work.action else { panic!("{template:?}") };
     let probe = &template.work.probe.as_ref().unwrap().command;
-    let baton_plan::plan::Action::Command(undo) = &template.undo.as_ref().unwrap().action else {
-        panic!("{template:?}")
-    };
+    let Action::Command(undo) = &template.undo.as_ref().unwrap().action else { panic!("{template:?}") };
     let holds = || std::fs::read_to_string(&path).ok();
     assert_eq!(run(probe), 1, "it is not there yet");
     assert_eq!((run(write), run(write), run(probe)), (0, 0, 0));

@@ -2,37 +2,26 @@
 
 use super::context::StepContext;
 use super::fields::Fields;
-use super::report::Diagnostics;
 use super::{isolation, lasts, modes};
 use crate::fault::Fault;
 use crate::plan::{Action, Step};
 use crate::reference::Template;
 
 /// Returns the step with its final region; `None` if it needs a region and has none.
-pub(super) fn check(
-    mut step: Step,
-    fields: &Fields<'_>,
-    context: &StepContext<'_>,
-    report: &mut Diagnostics,
-) -> Option<Step> {
-    lasts::read(&mut step, fields, context, report);
-    modes::check_barrier_keys(&step, fields, report);
-    check_undo(&step, fields, report);
-    check_fan_out(&step, fields, report);
-    assign_region(&mut step, fields, context, report)?;
-    warn_about_estimate(&mut step, fields, report);
-    isolation::check_step(&step, fields, report);
+pub(super) fn check(mut step: Step, fields: &Fields<'_>, context: &StepContext<'_>) -> Option<Step> {
+    lasts::read(&mut step, fields, context);
+    modes::check_barrier_keys(&step, fields);
+    check_undo(&step, fields);
+    check_fan_out(&step, fields);
+    assign_region(&mut step, fields, context)?;
+    warn_about_estimate(&mut step, fields);
+    isolation::check_step(&step, fields);
     Some(step)
-}
-
-pub(super) fn is_by_agent(action: &Action) -> bool {
-    action.is_performed() || action.question().is_some()
 }
 
 /// Whether an agent performs the step, at least in one of its modes.
 fn is_by_agent_somewhere(step: &Step) -> bool {
-    let mut actions = step.variants.iter().map(|variant| &variant.work.action).chain([&step.work.action]);
-    actions.any(is_by_agent)
+    step.forward_works().any(|work| work.action.is_by_agent())
 }
 
 /// The name of an action in messages.
@@ -50,36 +39,20 @@ fn action_name(action: &Action) -> &'static str {
     }
 }
 
-/// The step's own region, or else the plan's if an agent performs the step. `None` if it needs a region and has none.
-pub(super) fn region(
-    fields: &Fields<'_>,
-    own: Option<Template>,
-    needs_one: bool,
-    context: &StepContext<'_>,
-    report: &mut Diagnostics,
-) -> Option<Option<Template>> {
-    if own.is_some() || !needs_one {
-        return Some(own);
+/// The plan's region, for a step that an agent performs and that has none of its own.
+pub(super) fn default_region(fields: &Fields<'_>, context: &StepContext<'_>) -> Option<Template> {
+    if context.region.is_none() {
+        let help = "add `region:` with a region's name or a reference such as ${params.to}, or set `spec.defaults.region`";
+        fields.report("an agent does the step, and no region says where", help);
     }
-    if let Some(region) = &context.region {
-        return region.clone().map(Some);
-    }
-    let message = "an agent does the step, and no region says where";
-    let help = "add `region:` with a region's name or a reference such as ${params.to}, or set `spec.defaults.region`";
-    report.add(fields.path, fields.at, Fault::new(message, help));
-    None
+    context.region.clone().flatten()
 }
 
 /// Sets the final region. A mode may need an agent even if the step itself does not. Steps for people need none.
-fn assign_region(
-    step: &mut Step,
-    fields: &Fields<'_>,
-    context: &StepContext<'_>,
-    report: &mut Diagnostics,
-) -> Option<()> {
+fn assign_region(step: &mut Step, fields: &Fields<'_>, context: &StepContext<'_>) -> Option<()> {
     let needs_one = is_by_agent_somewhere(step);
     if step.region.is_none() && needs_one {
-        step.region = region(fields, None, true, context, report)?;
+        step.region = Some(default_region(fields, context)?);
     }
     let is_peoples = matches!(
         step.work.action,
@@ -88,24 +61,24 @@ fn assign_region(
     if is_peoples && !needs_one && step.undo.is_none() {
         step.region = None;
         let message = format!("`region` means nothing for {}", action_name(&step.work.action));
-        warn(fields, "region", &message, report);
+        warn(fields, "region", &message);
     }
     Some(())
 }
 
 /// Checks the undo: an agent in the step's region performs it, and the step must have an effect of its own.
-fn check_undo(step: &Step, fields: &Fields<'_>, report: &mut Diagnostics) {
+fn check_undo(step: &Step, fields: &Fields<'_>) {
     let field = fields.get("undo").or_else(|| fields.get("uses").filter(|_| step.undo.is_some()));
     let Some(field) = field else { return };
     let fault = match undo_refusal(&step.work.action) {
         Some(fault) => fault,
-        None if step.region.is_none() && !is_by_agent(&step.work.action) => Fault::new(
+        None if step.region.is_none() && !step.work.action.is_by_agent() => Fault::new(
             "the step has an `undo`, and no region whose agent could do it",
             "add `region:` to the step: an undo is done by an agent of the step's own region",
         ),
         None => return,
     };
-    report.add(&field.path, field.key_at, fault);
+    field.report_fault_at_key(fault);
 }
 
 /// Why an action cannot have an undo.
@@ -122,41 +95,33 @@ pub(super) fn undo_refusal(action: &Action) -> Option<Fault> {
     }
 }
 
-fn check_fan_out(step: &Step, fields: &Fields<'_>, report: &mut Diagnostics) {
+fn check_fan_out(step: &Step, fields: &Fields<'_>) {
     if let (Some(field), Action::Gate(_)) = (fields.get("forEach"), &step.work.action) {
         let help = "remove it: the condition is the same for every item; a list can be asked with `all` and `exists`";
-        report.add(&field.path, field.key_at, Fault::new("a gate has no `forEach`", help));
+        field.report_at_key("a gate has no `forEach`", help);
     }
 }
 
-fn warn_about_estimate(step: &mut Step, fields: &Fields<'_>, report: &mut Diagnostics) {
+fn warn_about_estimate(step: &mut Step, fields: &Fields<'_>) {
     if let (Some(estimate_ms), Some(field)) = (step.estimate_ms, fields.get("estimate"))
         && estimate_ms > step.work.timeout_ms
         && step.work.action.is_performed()
     {
-        let fault = Fault::new(
-            "the step usually takes longer than its timeout allows",
-            "raise `timeout` or correct `estimate`",
-        );
-        report.warn(&field.path, field.node.at, fault);
+        let message = "the step usually takes longer than its timeout allows";
+        field.warn(message, "raise `timeout` or correct `estimate`");
     }
     let is_noop_of_agent = step.region.is_some() && matches!(step.work.action, Action::Noop);
     if !is_by_agent_somewhere(step) && !is_noop_of_agent {
         let what = action_name(&step.work.action);
         step.draws.clear();
-        warn(fields, "draws", "`draws` means nothing for a step that no agent does", report);
-        warn(fields, "elsewhere", "`elsewhere` means nothing for a step that no agent does", report);
-        warn(
-            fields,
-            "idempotent",
-            &format!("`idempotent` means nothing for {what}, which no agent does"),
-            report,
-        );
+        warn(fields, "draws", "`draws` means nothing for a step that no agent does");
+        warn(fields, "elsewhere", "`elsewhere` means nothing for a step that no agent does");
+        warn(fields, "idempotent", &format!("`idempotent` means nothing for {what}, which no agent does"));
     }
 }
 
-fn warn(fields: &Fields<'_>, key: &'static str, message: &str, report: &mut Diagnostics) {
+fn warn(fields: &Fields<'_>, key: &str, message: &str) {
     if let Some(field) = fields.get(key) {
-        report.warn(&field.path, field.key_at, Fault::new(message, "remove it"));
+        field.warn_at_key(message, "remove it");
     }
 }

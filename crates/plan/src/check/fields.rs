@@ -1,5 +1,6 @@
 //! Reads a mapping with fixed keys. Reports unknown keys with a suggestion, and missing ones.
 
+use super::field::Field;
 use super::report::{Diagnostics, Path};
 use crate::document::{Key, Node, Position, Value};
 use crate::fault::{Fault, shortened};
@@ -7,32 +8,19 @@ use crate::keys::{Object, TEMPLATE_SPEC};
 
 /// The entries of a mapping that have known keys.
 pub(super) struct Fields<'a> {
-    /// The position of the mapping.
-    pub(super) at: Position,
-    pub(super) path: &'a Path<'a>,
-    entries: Vec<(&'a str, Position, &'a Node)>,
+    pub(super) object: &'static Object,
+    pub(super) diagnostics: &'a Diagnostics,
+    mapping: &'a Field<'a>,
+    entries: Vec<(&'a Key, &'a Node)>,
     /// The likely correct names of misspelt keys, so that these are not reported as missing too.
     meant: Vec<&'static str>,
     merge: bool,
 }
 
-/// One value of a mapping, with its path.
-#[derive(Clone, Copy)]
-pub(super) struct Field<'a> {
-    pub(super) path: Path<'a>,
-    pub(super) node: &'a Node,
-    /// The position of the key.
-    pub(super) key_at: Position,
-}
-
-impl<'a> Fields<'a> {
-    /// `None` if the node is not a mapping. After any other problem, the valid entries can still be read.
-    pub(super) fn read(
-        object: &'static Object,
-        node: &'a Node,
-        path: &'a Path<'a>,
-        report: &mut Diagnostics,
-    ) -> Option<Self> {
+impl Field<'_> {
+    /// `None` if the value is not a mapping. After any other problem, the valid entries can still be read.
+    pub(super) fn fields(&self, object: &'static Object) -> Option<Fields<'_>> {
+        let Field { path, node, diagnostics, .. } = *self;
         let Value::Map(entries) = &node.value else {
             let message = format!("{} must be a mapping, and this is {}", object.name, node.value.kind());
             let help = match &node.value {
@@ -43,61 +31,76 @@ impl<'a> Fields<'a> {
                     let also = if object.key("idempotent").is_some() { ", idempotent: true" } else { "" };
                     format!("write `{{command: {}{also}}}`", shortened(text))
                 }
-                _ => format!("write `key: value` lines; {}", list_keys(object, path)),
+                _ => format!("write `key: value` lines; {}", list_keys(object, &path)),
             };
-            report.add(path, node.at, Fault::new(message, help));
-            return None;
+            return self.refuse(message, help);
         };
-        let mut fields = Self { at: node.at, path, entries: Vec::new(), meant: Vec::new(), merge: false };
+        let mut fields = Fields {
+            object,
+            diagnostics,
+            mapping: self,
+            entries: Vec::new(),
+            meant: Vec::new(),
+            merge: false,
+        };
         for (key, value) in entries {
             match object.key(&key.name) {
-                None if report.is_full() => report.count(),
-                None => fields.unknown(object, key, report),
-                Some(_) => fields.entries.push((&key.name, key.at, value)),
+                None if diagnostics.is_full() => diagnostics.count(),
+                None => fields.report_unknown(&key.name, self.entry(key, value)),
+                Some(_) => fields.entries.push((key, value)),
             }
         }
         for key in object.keys.iter().filter(|key| key.required && !fields.has(key.name)) {
             let message = format!("{} has no `{}`", object.name, key.name);
-            report.add(
-                path,
-                node.at,
-                Fault::new(message, format!("add `{}`: {}", key.name, clause(key.doc))),
-            );
+            self.report(message, format!("add `{}`: {}", key.name, clause(key.doc)));
         }
         Some(fields)
     }
+}
 
-    fn unknown(&mut self, object: &'static Object, key: &Key, report: &mut Diagnostics) {
-        let path = self.path.key(&key.name);
-        if key.name == "<<" {
+impl<'a> Fields<'a> {
+    fn report_unknown(&mut self, name: &str, entry: Field<'_>) {
+        if name == "<<" {
             self.merge = true;
             let message = "YAML 1.2 has no merge key `<<`";
-            report.add(
-                &path,
-                key.at,
-                Fault::new(message, "write the keys out; an alias can still stand for a whole value"),
-            );
-            return;
+            return entry
+                .report_at_key(message, "write the keys out; an alias can still stand for a whole value");
         }
-        let advice = object.advice(&key.name);
-        let meant = object.likely_key(&key.name).filter(|_| advice.is_none());
+        let advice = self.object.advice(name);
+        let meant = self.object.likely_key(name).filter(|_| advice.is_none());
         self.meant.extend(meant);
         let help = match (advice, meant) {
             (Some(advice), _) => advice.to_owned(),
             (None, Some(meant)) => format!("did you mean `{meant}`?"),
-            (None, None) => format!("remove it; {}", list_keys(object, self.path)),
+            (None, None) => format!("remove it; {}", list_keys(self.object, &self.mapping.path)),
         };
-        report.add(
-            &path,
-            key.at,
-            Fault::new(format!("{} has no key `{}`", object.name, shortened(&key.name)), help),
-        );
+        entry.report_at_key(format!("{} has no key `{}`", self.object.name, shortened(name)), help);
+    }
+
+    /// Reports a problem of the mapping as a whole.
+    pub(super) fn report(&self, message: impl Into<String>, help: impl Into<String>) {
+        self.mapping.report(message, help);
+    }
+
+    /// [`Self::report`] with the mark at one of its keys.
+    pub(super) fn report_at(&self, at: Position, message: String, help: &str) {
+        self.diagnostics.add(&self.mapping.path, at, Fault::new(message, help));
     }
 
     /// The value of a key, if it is given.
-    pub(super) fn get(&self, name: &'static str) -> Option<Field<'a>> {
-        let (_, key_at, node) = self.entries.iter().find(|(key, ..)| *key == name)?;
-        Some(Field { path: self.path.key(name), node, key_at: *key_at })
+    pub(super) fn get(&self, name: &str) -> Option<Field<'a>> {
+        let (key, node) = *self.entries.iter().find(|(key, _)| key.name == name)?;
+        Some(self.mapping.entry(key, node))
+    }
+
+    /// The actions that are given, by their keys.
+    pub(super) fn actions(&self) -> impl Iterator<Item = (&'static str, Field<'a>)> {
+        self.object.actions().filter_map(|key| Some((key, self.get(key)?)))
+    }
+
+    /// Whether an action is given, possibly misspelt.
+    pub(super) fn has_action(&self) -> bool {
+        self.object.actions().any(|key| self.has(key))
     }
 
     /// Whether the mapping has a YAML merge, so that any key may be missing.
@@ -107,7 +110,7 @@ impl<'a> Fields<'a> {
 
     /// Whether a key is given, possibly misspelt.
     pub(super) fn has(&self, name: &str) -> bool {
-        self.entries.iter().any(|(key, ..)| *key == name) || self.meant.contains(&name)
+        self.entries.iter().any(|(key, _)| key.name == name) || self.meant.contains(&name)
     }
 }
 

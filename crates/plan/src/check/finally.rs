@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::automation::Nodes;
+use super::nodes::Nodes;
 use crate::document::{Node, Value};
 
 /// How long these steps may take together.
@@ -18,21 +18,20 @@ pub(super) fn as_plan(document: &Node) -> Option<Node> {
     }
     let mut spec = nodes.copy_entries(&["params", "defaults", "objectives"], None);
     // A step that fails must not keep the others from running.
-    spec.push(nodes.entry("onFailure", nodes.text("continue")));
-    spec.push(nodes.entry("timeout", nodes.text(TIMEOUT)));
+    spec.push(nodes.text_entry("onFailure", "continue"));
+    spec.push(nodes.text_entry("timeout", TIMEOUT));
     spec.push(nodes.entry("steps", steps));
     Some(nodes.plan(spec))
 }
 
 /// The names of the main steps, to which the steps of `finally` can refer.
 pub(super) fn ended_steps(document: &Node) -> BTreeSet<String> {
-    let steps =
-        document.child_node("spec").and_then(|spec| spec.child_node("steps")).map(|steps| &steps.value);
-    let Some(Value::List(steps)) = steps else { return BTreeSet::new() };
-    let names = steps.iter().filter_map(|step| match &step.child_node("name")?.value {
-        Value::Text(name) | Value::Number(name) => Some(name.trim().to_owned()),
-        _ => None,
-    });
+    let steps = document.child_node("spec").and_then(|spec| spec.child_node("steps"));
+    let names =
+        steps.into_iter().flat_map(Node::items).filter_map(|step| match &step.child_node("name")?.value {
+            Value::Text(name) | Value::Number(name) => Some(name.trim().to_owned()),
+            _ => None,
+        });
     names.collect()
 }
 

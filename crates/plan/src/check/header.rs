@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::fields::{Field, Fields};
-use super::report::{Diagnostics, Path};
+use super::field::Field;
+use super::fields::Fields;
 use super::values::{read_name, read_scalar};
 use crate::document::{Node, Value};
-use crate::fault::{Fault, shortened};
+use crate::fault::shortened;
 use crate::keys::{METADATA, PLAN};
 
 /// The kind of a file.
@@ -20,16 +20,19 @@ pub(super) enum Kind {
     Dataset,
 }
 
-const KINDS: [(&str, Kind); 6] = [
-    ("Plan", Kind::Plan),
-    ("StepTemplate", Kind::StepTemplate),
-    ("Trigger", Kind::Trigger),
-    ("Notification", Kind::Notification),
-    ("Drill", Kind::Drill),
-    ("Dataset", Kind::Dataset),
-];
-
 impl Kind {
+    fn parse(word: &str) -> Option<Kind> {
+        Some(match word {
+            "Plan" => Kind::Plan,
+            "StepTemplate" => Kind::StepTemplate,
+            "Trigger" => Kind::Trigger,
+            "Notification" => Kind::Notification,
+            "Drill" => Kind::Drill,
+            "Dataset" => Kind::Dataset,
+            _ => return None,
+        })
+    }
+
     /// The kind in a sentence.
     fn text(self) -> &'static str {
         match self {
@@ -59,9 +62,7 @@ impl Kind {
 
 /// The kind in the file. Anything unknown counts as a plan.
 pub(super) fn kind(document: &Node) -> Kind {
-    let kind = document.child_node("kind").map(|kind| &kind.value);
-    let named = |(word, _): &&(&str, Kind)| matches!(kind, Some(Value::Text(text)) if text == word);
-    KINDS.iter().find(named).map_or(Kind::Plan, |(_, kind)| *kind)
+    document.child_node("kind").and_then(Node::text).and_then(Kind::parse).unwrap_or(Kind::Plan)
 }
 
 /// Whether no key in the file resembles one of Baton's: the file was written for another tool.
@@ -77,14 +78,14 @@ pub(super) fn is_foreign(document: &Node) -> bool {
 }
 
 /// Whether the file has a supported format and the wanted kind. If not, nothing else is checked.
-pub(super) fn is_ours(top: &Fields<'_>, wanted: &[Kind], report: &mut Diagnostics) -> bool {
-    is_our_version(top, report) & is_our_kind(top, wanted, report)
+pub(super) fn is_ours(top: &Fields<'_>, wanted: &[Kind]) -> bool {
+    is_our_version(top) & is_our_kind(top, wanted)
 }
 
-fn is_our_version(top: &Fields<'_>, report: &mut Diagnostics) -> bool {
+fn is_our_version(top: &Fields<'_>) -> bool {
     const OWN_API_VERSION: &str = "baton/v1";
     let Some(field) = top.get("apiVersion") else { return true };
-    let Some(text) = read_scalar(field, report) else { return false };
+    let Some(text) = read_scalar(field) else { return false };
     if text == OWN_API_VERSION {
         return true;
     }
@@ -98,16 +99,15 @@ fn is_our_version(top: &Fields<'_>, report: &mut Diagnostics) -> bool {
             format!("write `apiVersion: {OWN_API_VERSION}`"),
         ),
     };
-    field.report_error(report, message, help);
+    field.report(message, help);
     false
 }
 
-fn is_our_kind(top: &Fields<'_>, wanted: &[Kind], report: &mut Diagnostics) -> bool {
+fn is_our_kind(top: &Fields<'_>, wanted: &[Kind]) -> bool {
     let Some(field) = top.get("kind") else { return true };
-    let Some(text) = read_scalar(field, report) else { return false };
-    let kind = KINDS.iter().find(|(word, _)| *word == text).map(|(_, kind)| *kind);
+    let Some(text) = read_scalar(field) else { return false };
     let needed: Vec<_> = wanted.iter().map(|kind| kind.text()).collect();
-    let (message, help) = match kind {
+    let (message, help) = match Kind::parse(&text) {
         Some(kind) if wanted.contains(&kind) => return true,
         Some(kind) => {
             (format!("this is {}, and {} is needed here", kind.text(), needed.join(" or ")), kind.advice())
@@ -117,7 +117,7 @@ fn is_our_kind(top: &Fields<'_>, wanted: &[Kind], report: &mut Diagnostics) -> b
             "write `kind: Plan`, or one of `StepTemplate`, `Trigger`, `Notification`, `Drill` and `Dataset`",
         ),
     };
-    field.report_error(report, message, help);
+    field.report(message, help);
     false
 }
 
@@ -129,32 +129,22 @@ pub(super) struct Metadata {
     pub(super) labels: BTreeMap<String, String>,
 }
 
-pub(super) fn metadata(field: &Field<'_>, report: &mut Diagnostics) -> Option<Metadata> {
-    let fields = Fields::read(&METADATA, field.node, &field.path, report)?;
-    let labels = fields.get("labels").map(|field| labels(&field, report)).unwrap_or_default();
-    let owner = fields.get("owner").and_then(|field| read_scalar(field, report));
-    let description = fields.get("description").and_then(|field| read_scalar(field, report));
-    let name = fields.get("name").and_then(|field| read_name(field, report))?;
+pub(super) fn metadata(field: Field<'_>) -> Option<Metadata> {
+    let fields = field.fields(&METADATA)?;
+    let labels = fields.get("labels").map(labels).unwrap_or_default();
+    let owner = fields.get("owner").and_then(read_scalar);
+    let description = fields.get("description").and_then(read_scalar);
+    let name = fields.get("name").and_then(read_name)?;
     Some(Metadata { name, owner, description, labels })
 }
 
-pub(super) fn labels(field: &Field<'_>, report: &mut Diagnostics) -> BTreeMap<String, String> {
-    let Value::Map(entries) = &field.node.value else {
-        field.report_error(
-            report,
-            format!("labels must be a mapping, and this is {}", field.node.value.kind()),
-            "write `labels: {service: shop}`",
-        );
-        return BTreeMap::new();
-    };
+pub(super) fn labels(field: Field<'_>) -> BTreeMap<String, String> {
     let mut labels = BTreeMap::new();
-    for (key, node) in entries {
-        let path: Path<'_> = field.path.key(&key.name);
-        if key.name.is_empty() || key.name.len() > 63 {
-            report.add(&path, key.at, Fault::new("a label's name has 1 to 63 characters", "shorten it"));
+    for (name, entry) in field.read_entries_as("labels", "write `labels: {service: shop}`") {
+        if name.is_empty() || name.len() > 63 {
+            entry.report_at_key("a label's name has 1 to 63 characters", "shorten it");
         }
-        let value = read_scalar(Field { path, node, key_at: key.at }, report);
-        labels.insert(key.name.clone(), value.unwrap_or_default());
+        labels.insert(name.to_owned(), read_scalar(entry).unwrap_or_default());
     }
     labels
 }

@@ -1,7 +1,7 @@
 //! Reads `regionLoss` and `isolates`: when a region counts as silent, and which step isolates it.
 
-use super::fields::{Field, Fields};
-use super::report::Diagnostics;
+use super::field::Field;
+use super::fields::Fields;
 use super::texts::region;
 use super::values::{read_duration, read_integer, read_keyword};
 use crate::document::Value;
@@ -17,37 +17,33 @@ use crate::stored::Since;
 const DEFAULT_AGREE: u32 = 2;
 
 /// `spec.regionLoss`.
-pub(super) fn region_loss(field: &Field<'_>, report: &mut Diagnostics) -> Option<RegionLoss> {
-    let fields = Fields::read(&REGION_LOSS, field.node, &field.path, report)?;
-    let after_ms = fields.get("after").and_then(|field| read_duration(field, report));
-    let agree = fields.get("agree").map(|field| read_integer(field, 1, 100, report));
-    let witnesses = witnesses(&fields, report);
-    Some(RegionLoss {
-        after_ms: after_ms?,
-        agree: agree.unwrap_or(Some(DEFAULT_AGREE))?,
-        witnesses: witnesses?,
-    })
+pub(super) fn region_loss(field: Field<'_>) -> Option<RegionLoss> {
+    let fields = field.fields(&REGION_LOSS)?;
+    let after_ms = fields.get("after").and_then(read_duration);
+    let agree = fields.get("agree").map_or(Some(DEFAULT_AGREE), |field| read_integer(field, 1, 100));
+    let witnesses = witnesses(&fields);
+    Some(RegionLoss { after_ms: after_ms?, agree: agree?, witnesses: witnesses? })
 }
 
 /// How many machines must have fallen silent; `None` if the number is wrong.
-pub(super) fn witnesses(fields: &Fields<'_>, report: &mut Diagnostics) -> Option<Since<3, Option<u32>>> {
+pub(super) fn witnesses(fields: &Fields<'_>) -> Option<Since<3, Option<u32>>> {
     let Some(field) = fields.get("witnesses") else { return Some(Since(None)) };
-    report.needs_version(since::DOUBTED_SILENCE);
-    read_integer(field, 1, 100, report).map(|witnesses| Since(Some(witnesses)))
+    field.diagnostics.needs_version(since::DOUBTED_SILENCE);
+    read_integer(field, 1, 100).map(|witnesses| Since(Some(witnesses)))
 }
 
 /// `isolates` of a step: the region, and whether all of its machines are off then.
-pub(super) fn isolates(field: Field<'_>, report: &mut Diagnostics) -> Option<(Template, bool)> {
-    let Value::Map(_) = &field.node.value else { return Some((region(field, report)?, false)) };
-    let fields = Fields::read(&ISOLATES, field.node, &field.path, report)?;
+pub(super) fn isolates(field: Field<'_>) -> Option<(Template, bool)> {
+    let Value::Map(_) = &field.node.value else { return Some((region(field)?, false)) };
+    let fields = field.fields(&ISOLATES)?;
     let scopes = [("run", false), ("machines", true)];
-    let stops_machines = fields.get("scope").map(|field| read_keyword(field, &scopes, report));
-    report.needs_version(since::OWN_ISOLATIONS);
-    Some((region(fields.get("region")?, report)?, stops_machines.unwrap_or(Some(false))?))
+    let stops_machines = fields.get("scope").map(|field| read_keyword(field, &scopes));
+    field.diagnostics.needs_version(since::OWN_ISOLATIONS);
+    Some((region(fields.get("region")?)?, stops_machines.unwrap_or(Some(false))?))
 }
 
 /// Checks the requirements for a step with `isolates`.
-pub(super) fn check_step(step: &Step, fields: &Fields<'_>, report: &mut Diagnostics) {
+pub(super) fn check_step(step: &Step, fields: &Fields<'_>) {
     let (Some(isolates), Some(field)) = (&step.isolates.0, fields.get("isolates")) else { return };
     let fault = if !step.work.action.is_performed() {
         Fault::new(
@@ -70,16 +66,11 @@ pub(super) fn check_step(step: &Step, fields: &Fields<'_>, report: &mut Diagnost
     } else {
         return;
     };
-    report.add(&field.path, field.key_at, fault);
+    field.report_fault_at_key(fault);
 }
 
 /// A step that isolates a region must not wait for a step in that region, which may never end.
-pub(super) fn check_needs(
-    field: &Field<'_>,
-    steps: &[Step],
-    written: &[StepSource],
-    report: &mut Diagnostics,
-) {
+pub(super) fn check_needs(field: Field<'_>, steps: &[Step], written: &[StepSource]) {
     for (index, step) in steps.iter().enumerate() {
         let Some(isolates) = &step.isolates.0 else { continue };
         let there = |need: &StepIndex| steps[*need].region.as_ref() == Some(&**isolates);
@@ -89,7 +80,8 @@ pub(super) fn check_needs(
             step.name, steps[need].name
         );
         let help = "remove the need; let the steps that follow need both";
-        report.add(&field.path.item(index).key("needs"), written[index].at, Fault::new(message, help));
+        let fault = Fault::new(message, help);
+        field.diagnostics.add(&field.path.item(index).key("needs"), written[index].at, fault);
     }
 }
 

@@ -3,32 +3,24 @@
 use super::context::StepContext;
 use super::fields::Fields;
 use super::open_number::{read_open_duration, read_open_duration_up_to};
-use super::report::Diagnostics;
 use crate::duration::format;
 use crate::fault::Fault;
 use crate::native::{FAULT_RESOURCE, MAX_FAULT_MS};
 use crate::open_number::is_open_duration;
-use crate::plan::{Action, Command, Draw, Resource, Setting, Step};
+use crate::plan::{Draw, Resource, Setting, Step};
 use crate::since;
 
-pub(super) fn read(
-    step: &mut Step,
-    fields: &Fields<'_>,
-    context: &StepContext<'_>,
-    report: &mut Diagnostics,
-) {
+pub(super) fn read(step: &mut Step, fields: &Fields<'_>, context: &StepContext<'_>) {
     if step.work.is_fault() {
-        read_fault(step, fields, context, report);
+        read_fault(step, fields, context);
     } else {
-        step.lasts_ms.0 = fields.get("lasts").and_then(|field| read_open_duration(field, report));
+        step.lasts_ms.0 = fields.get("lasts").and_then(read_open_duration);
     }
     let Some(field) = fields.get("lasts") else { return };
-    report.needs_version(since::LASTING_STEPS);
-    let works = || step.variants.iter().map(|variant| &variant.work).chain([&step.work]);
-    let is_process =
-        matches!(&step.work.action, Action::Command(command) if !matches!(command, Command::Native(_)));
-    let is_request = |action: &Action| matches!(action, Action::Command(Command::Native(_)));
-    let fault = if !step.work.is_fault() && (!is_process || works().any(|work| is_request(&work.action))) {
+    field.diagnostics.needs_version(since::LASTING_STEPS);
+    let works = || step.forward_works();
+    let is_process = step.work.action.is_performed() && !works().any(|work| work.action.is_native());
+    let fault = if !step.work.is_fault() && !is_process {
         Fault::new("only a `command` or a fault can have `lasts`", "remove it; to pause, write `wait: 30s`")
     } else if works().any(|work| work.probe.is_some() || work.success.is_some()) {
         Fault::new(
@@ -48,40 +40,36 @@ pub(super) fn read(
     } else {
         return;
     };
-    report.add(&field.path, field.key_at, fault);
+    field.report_fault_at_key(fault);
 }
 
-fn read_fault(step: &mut Step, fields: &Fields<'_>, context: &StepContext<'_>, report: &mut Diagnostics) {
+fn read_fault(step: &mut Step, fields: &Fields<'_>, context: &StepContext<'_>) {
     let most = format(MAX_FAULT_MS);
     match fields.get("lasts") {
         None if fields.has("lasts") => {}
         None => {
             let help = format!("add `lasts: 2m`; {most} is the most");
-            report.add(fields.path, fields.at, Fault::new("the fault does not say how long it lasts", help));
+            fields.report("the fault does not say how long it lasts", help);
         }
         Some(field) => {
-            step.lasts_ms.0 = read_open_duration_up_to(field, MAX_FAULT_MS, report);
+            step.lasts_ms.0 = read_open_duration_up_to(field, MAX_FAULT_MS);
             if step.lasts_ms.0.is_some_and(|ms| !is_open_duration(ms) && ms > MAX_FAULT_MS) {
-                field.report_error(report, format!("a fault lasts at most {most}"), "shorten it");
+                field.report(format!("a fault lasts at most {most}"), "shorten it");
             }
         }
     }
     if let Some(field) = fields.get("modes").filter(|_| step.modes != [Setting::Drill]) {
-        field.report_error(
-            report,
-            "a fault runs only in drills",
-            "remove `modes`: a real run skips the step",
-        );
+        field.report("a fault runs only in drills", "remove `modes`: a real run skips the step");
     }
     if let Some(field) = fields.get("elsewhere").filter(|_| step.elsewhere) {
-        field.report_error(report, "a fault stays in its region", "remove `elsewhere`");
+        field.report("a fault stays in its region", "remove `elsewhere`");
     }
     if context.resources.iter().any(|resource| resource.name == FAULT_RESOURCE) {
         let message = format!("a plan with a fault cannot declare the resource `{FAULT_RESOURCE}`");
         let help = format!(
             "remove it; `baton resource set {FAULT_RESOURCE} N` sets how many faults can run at once"
         );
-        report.add(fields.path, fields.at, Fault::new(message, help));
+        fields.report(message, help);
     }
     step.modes = vec![Setting::Drill];
     step.draws.push(Draw { resource: FAULT_RESOURCE.into(), units: 1 });

@@ -3,15 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::field::Field;
 use super::given;
 use super::outline::Outline;
 use super::reference_use::{ReferenceTarget, ReferenceUse};
-use super::report::{Diagnostics, Path};
-use crate::dataset::RecoveredData;
+use super::report::Diagnostics;
 use crate::fault::{Fault, shortened};
 use crate::graph::{Graph, cycles};
 use crate::nearest::suggestion;
-use crate::plan::{Param, StepIndex};
+use crate::plan::{Param, RecoveredData, StepIndex};
 use crate::since;
 
 /// What the plan declares outside its steps.
@@ -24,18 +24,9 @@ pub(super) struct Declared<'a> {
 
 type ByName = BTreeMap<String, StepIndex>;
 
-pub(super) fn check(
-    steps: &Path<'_>,
-    outlines: &mut [Outline],
-    by_name: &ByName,
-    declared: &Declared<'_>,
-    report: &mut Diagnostics,
-) {
-    let needs: Vec<Vec<StepIndex>> = outlines
-        .iter()
-        .enumerate()
-        .map(|(index, outline)| resolve_needs(&steps.item(index), index, outline, by_name, report))
-        .collect();
+pub(super) fn check(steps: Field<'_>, outlines: &mut [Outline], by_name: &ByName, declared: &Declared<'_>) {
+    let resolve = |(index, outline)| resolve_needs(steps, index, outline, by_name);
+    let needs: Vec<Vec<StepIndex>> = outlines.iter().enumerate().map(resolve).collect();
     for (outline, needs) in outlines.iter_mut().zip(&needs) {
         if let Some(step) = &mut outline.step {
             step.needs.clone_from(needs);
@@ -43,59 +34,37 @@ pub(super) fn check(
     }
     let circles = cycles(&needs);
     for circle in &circles {
-        report_cycle(steps, circle, outlines, report);
+        report_cycle(steps, circle, outlines);
     }
     let graph = circles.is_empty().then(|| Graph::build(needs, &vec![0; outlines.len()]));
-    check_references(steps, outlines, graph.as_ref(), by_name, declared, report);
+    check_references(steps, outlines, graph.as_ref(), by_name, declared);
 }
 
 /// The steps that a step needs, as positions in the plan.
-fn resolve_needs(
-    step: &Path<'_>,
-    index: StepIndex,
-    outline: &Outline,
-    by_name: &ByName,
-    report: &mut Diagnostics,
-) -> Vec<StepIndex> {
-    let mut seen = BTreeSet::new();
+fn resolve_needs(steps: Field<'_>, index: StepIndex, outline: &Outline, by_name: &ByName) -> Vec<StepIndex> {
+    let (report, step) = (steps.diagnostics, steps.path.item(index));
+    let (mut seen, mut needs) = (BTreeSet::new(), Vec::new());
     for (position, (name, at)) in outline.needs.iter().enumerate() {
-        let needs = step.key("needs");
-        let path = needs.item(position);
+        let add = |fault| report.add(&step.key("needs").item(position), *at, fault);
         match by_name.get(name) {
             None if report.is_full() => report.count(),
-            None => report.add(&path, *at, unknown_step(name, by_name)),
-            Some(need) if *need == index && outline.name.as_ref() == Some(name) => {
-                report.add(
-                    &path,
-                    *at,
-                    Fault::new(format!("the step needs itself: {name} → {name}"), "remove it"),
-                );
+            None => add(unknown_step(name, by_name.keys())),
+            Some(need) if *need == index => {
+                add(Fault::new(format!("the step needs itself: {name} → {name}"), "remove it"))
             }
-            Some(need) if !seen.insert(*need) => {
-                report.add(
-                    &path,
-                    *at,
-                    Fault::new(format!("`{name}` is listed twice"), "remove one of the two"),
-                );
-            }
-            Some(_) => {}
+            Some(need) if seen.insert(*need) => needs.push(*need),
+            Some(_) => add(Fault::new(format!("`{name}` is listed twice"), "remove one of the two")),
         }
     }
-    let named = outline.needs.iter().filter_map(|(name, _)| by_name.get(name).copied());
-    let mut kept = BTreeSet::new();
-    named.filter(|need| *need != index && kept.insert(*need)).collect()
+    needs
 }
 
-pub(super) fn unknown_step(name: &str, by_name: &ByName) -> Fault {
-    unknown_step_among(name, by_name.keys())
-}
-
-fn unknown_step_among<'a>(name: &str, names: impl Iterator<Item = &'a String> + Clone) -> Fault {
+pub(super) fn unknown_step<'a>(name: &str, names: impl Iterator<Item = &'a String> + Clone) -> Fault {
     let message = format!("there is no step `{}`", shortened(name));
     Fault::new(message, suggestion(name, "the steps are", names.map(String::as_str)))
 }
 
-fn report_cycle(steps: &Path<'_>, circle: &[StepIndex], outlines: &[Outline], report: &mut Diagnostics) {
+fn report_cycle(steps: Field<'_>, circle: &[StepIndex], outlines: &[Outline]) {
     let name = |index: &StepIndex| outlines[*index].name.as_deref().unwrap_or("?");
     let mut names: Vec<&str> = circle.iter().map(name).collect();
     let length = names.len();
@@ -106,27 +75,24 @@ fn report_cycle(steps: &Path<'_>, circle: &[StepIndex], outlines: &[Outline], re
     let Some(first) = circle.first() else { return };
     // The position of the first step's need in the cycle, so that the error marks a part of the cycle.
     let next = name(circle.get(1).unwrap_or(first));
-    let at = outlines[*first]
-        .needs
-        .iter()
-        .find(|(need, _)| need == next)
-        .map_or(outlines[*first].written.at, |(_, at)| *at);
+    let need = outlines[*first].needs.iter().find(|(need, _)| need == next);
+    let at = need.map_or(outlines[*first].written.at, |(_, at)| *at);
     let message = format!("these {length} steps wait for one another: {}", names.join(" → "));
     let fault = Fault::new(message, "each needs the one that follows; remove one of these needs");
-    report.add(&steps.item(*first).key("needs"), at, fault);
+    steps.diagnostics.add(&steps.path.item(*first).key("needs"), at, fault);
 }
 
 fn check_references(
-    steps: &Path<'_>,
+    steps: Field<'_>,
     outlines: &[Outline],
     graph: Option<&Graph>,
     by_name: &ByName,
     declared: &Declared<'_>,
-    report: &mut Diagnostics,
 ) {
+    let report = steps.diagnostics;
     let mut pairs = Vec::new();
     for (index, outline) in outlines.iter().enumerate() {
-        given::check(&steps.item(index), outline, declared.params, report);
+        given::check(&steps.path.item(index), outline, declared.params, report);
         for usage in &outline.references {
             match &usage.what {
                 ReferenceTarget::Param(name) => {
@@ -150,7 +116,7 @@ fn check_references(
                     None if report.ended.contains(name) => {}
                     None if report.is_full() => report.count(),
                     None => {
-                        let fault = unknown_step_among(name, by_name.keys().chain(&report.ended));
+                        let fault = unknown_step(name, by_name.keys().chain(&report.ended));
                         report.add_at_reference(usage, fault);
                     }
                     // An undo can use the step's own outputs, because the step has run before it.
@@ -173,7 +139,7 @@ fn check_references(
 
 type Pair<'a> = ((StepIndex, StepIndex), &'a ReferenceUse, &'a String);
 
-fn check_upstream(pairs: &[Pair<'_>], graph: &Graph, report: &mut Diagnostics) {
+fn check_upstream(pairs: &[Pair<'_>], graph: &Graph, report: &Diagnostics) {
     let questions: Vec<_> = pairs.iter().map(|(pair, ..)| *pair).collect();
     let answers = graph.are_upstream(&questions);
     for ((_, usage, name), _) in pairs.iter().zip(answers).filter(|(_, is_upstream)| !is_upstream) {

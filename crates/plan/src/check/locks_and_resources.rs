@@ -1,9 +1,8 @@
 //! Reads the plan's `resources`, and the `draws` and `locks` of steps.
 
-use super::fields::Field;
+use super::field::Field;
 use super::lists::{counts, is_valid_item, read_limited_list};
 use super::open_number::read_open_integer;
-use super::report::Diagnostics;
 use super::texts::template;
 use super::values::{read_integer, read_scalar};
 use crate::fault::{Fault, shortened};
@@ -12,36 +11,27 @@ use crate::plan::{Draw, Resource};
 use crate::reference::Template;
 
 /// Reads `spec.resources`. A resource with an invalid capacity is kept, so that `draws` of it are not reported as well.
-pub(super) fn resources(field: &Field<'_>, report: &mut Diagnostics) -> Vec<Resource> {
-    let counts =
-        counts(field, "write capacities by name: `resources: {restore-io: 2}`", read_open_integer, report);
-    let resource = |(name, capacity, _): (String, Option<u32>, Field<'_>)| Resource {
-        name,
-        capacity: capacity.unwrap_or(u32::MAX),
-    };
-    counts.into_iter().map(resource).collect()
+pub(super) fn resources(field: Field<'_>) -> Vec<Resource> {
+    let example = "write capacities by name: `resources: {restore-io: 2}`";
+    let counts = counts(&field, example, read_open_integer).into_iter();
+    counts.map(|(name, capacity, _)| Resource { name, capacity: capacity.unwrap_or(u32::MAX) }).collect()
 }
 
 /// Reads a step's `draws`.
-pub(super) fn draws(field: &Field<'_>, resources: &[Resource], report: &mut Diagnostics) -> Vec<Draw> {
+pub(super) fn draws(field: Field<'_>, resources: &[Resource]) -> Vec<Draw> {
     let mut draws = Vec::new();
-    for (resource, units, entry) in
-        counts(field, "write units by resource: `draws: {restore-io: 1}`", read_integer, report)
-    {
+    let example = "write units by resource: `draws: {restore-io: 1}`";
+    for (resource, units, entry) in counts(&field, example, read_integer) {
         match resources.iter().find(|declared| declared.name == resource) {
-            None if report.is_full() => report.count(),
-            None => report.add(&entry.path, entry.key_at, undeclared_resource(&resource, resources)),
+            None if field.diagnostics.is_full() => field.diagnostics.count(),
+            None => entry.report_fault_at_key(undeclared_resource(&resource, resources)),
             Some(declared) if units.is_some_and(|units| units > declared.capacity) => {
                 let message = format!(
                     "the step draws {} of `{resource}`, which has {}, so it could never start",
                     units.unwrap_or_default(),
                     declared.capacity
                 );
-                entry.report_error(
-                    report,
-                    message,
-                    "draw less, or raise the capacity under `spec.resources`",
-                );
+                entry.report(message, "draw less, or raise the capacity under `spec.resources`");
             }
             Some(_) => {}
         }
@@ -61,13 +51,13 @@ fn undeclared_resource(resource: &str, resources: &[Resource]) -> Fault {
 }
 
 /// Reads the names of locks, of a plan or of a step.
-pub(super) fn locks(field: &Field<'_>, report: &mut Diagnostics) -> Vec<Template> {
+pub(super) fn locks(field: Field<'_>) -> Vec<Template> {
     let (mut before, mut locks) = (Vec::new(), Vec::new());
-    for item in read_limited_list(field, "write names such as `locks: [shop]`", report) {
-        let Some(text) = read_scalar(item, report) else { continue };
-        if is_valid_item(&item, "the lock's name", &text, &before, report) {
+    for item in read_limited_list(&field, "write names such as `locks: [shop]`") {
+        let Some(text) = read_scalar(item) else { continue };
+        if is_valid_item(item, "the lock's name", &text, &before) {
             before.push(text);
-            locks.extend(template(item, report));
+            locks.extend(template(item));
         }
     }
     locks

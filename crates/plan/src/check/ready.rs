@@ -1,7 +1,7 @@
 //! Reads `ready` of a plan, a step or a step template.
 
-use super::fields::{Field, Fields};
-use super::report::Diagnostics;
+use super::field::Field;
+use super::fields::Fields;
 use super::values::{read_duration, read_name};
 use super::{action, rules};
 use crate::document::Value;
@@ -13,7 +13,7 @@ use crate::since;
 
 const MIN_INTERVAL_MS: u64 = 1000;
 
-fn is_off(field: &Field<'_>) -> bool {
+fn is_off(field: Field<'_>) -> bool {
     match &field.node.value {
         Value::Text(text) => text == "off",
         // Tools for YAML 1.1 rewrite `off` as `false`.
@@ -22,53 +22,41 @@ fn is_off(field: &Field<'_>) -> bool {
 }
 
 /// Reads `spec.ready`.
-pub(super) fn settings(
-    field: &Field<'_>,
-    params: &[Param],
-    report: &mut Diagnostics,
-) -> Option<ReadySettings> {
-    report.needs_version(since::READINESS);
+pub(super) fn settings(field: Field<'_>, params: &[Param]) -> Option<ReadySettings> {
+    field.diagnostics.needs_version(since::READINESS);
     if is_off(field) {
         return Some(ReadySettings::default());
     }
-    if !matches!(field.node.value, Value::Map(_)) {
-        field.report_wrong_type(report, "a mapping or `off`", "write `ready: {every: 30m}`, or `ready: off`");
-        return None;
+    if !field.is_mapping() {
+        return field.refuse_type("a mapping or `off`", "write `ready: {every: 30m}`, or `ready: off`");
     }
-    let fields = Fields::read(&READY_SETTINGS, field.node, &field.path, report)?;
-    let every_ms = fields.get("every").and_then(|field| {
-        let every_ms = read_duration(field, report)?;
-        if every_ms < MIN_INTERVAL_MS {
-            field.report_error(
-                report,
-                "a plan is checked at most once a second",
-                "write `every: 1s` or more",
-            );
-        }
-        Some(every_ms)
-    });
-    let given = fields.get("params").map(|field| rules::profile(&field, params, report)).unwrap_or_default();
-    let references = report.take_references();
+    let fields = field.fields(&READY_SETTINGS)?;
+    let every_ms = fields.get("every").and_then(read_duration);
+    if let Some(field) = fields.get("every").filter(|_| every_ms.is_some_and(|ms| ms < MIN_INTERVAL_MS)) {
+        field.report("a plan is checked at most once a second", "write `every: 1s` or more");
+    }
+    let given = fields.get("params").map(|field| rules::profile(field, params)).unwrap_or_default();
+    let references = field.diagnostics.take_references();
     for reference in &references {
         let message = format!("`{}` cannot stand in `ready.params`", reference.what);
-        report.add_at_reference(reference, Fault::new(message, "write the value itself"));
+        field.diagnostics.add_at_reference(reference, Fault::new(message, "write the value itself"));
     }
     let unset = params.iter().filter(|param| param.default.is_none() && !given.contains_key(&param.name));
     for Param { name, .. } in unset.filter(|_| references.is_empty()) {
         let message = format!("the check of readiness has no value for parameter `{name}`");
         let help = format!("add `{name}: …` under `ready.params`, or give the parameter a default");
-        report.warn(&field.path, field.key_at, Fault::new(message, help));
+        field.warn_at_key(message, help);
     }
-    let if_lost = fields.get("ifLost").and_then(|field| read_name(field, report));
+    let if_lost = fields.get("ifLost").and_then(read_name);
     Some(ReadySettings { every_ms: every_ms.or(Some(DEFAULT_INTERVAL_MS)), params: given, if_lost })
 }
 
 /// Reads the `ready` of a step or a step template.
-pub(super) fn check(fields: &Fields<'_>, report: &mut Diagnostics) -> Option<ReadyCheck> {
+pub(super) fn check(fields: &Fields<'_>) -> Option<ReadyCheck> {
     let field = fields.get("ready")?;
-    report.needs_version(since::READINESS);
-    match is_off(&field) {
+    field.diagnostics.needs_version(since::READINESS);
+    match is_off(field) {
         true => Some(ReadyCheck::Off),
-        false => action::read_timed_question(&field, &READY_CHECK, "`ready`", report).map(ReadyCheck::Ask),
+        false => action::read_timed_question(field, &READY_CHECK, "`ready`").map(ReadyCheck::Ask),
     }
 }

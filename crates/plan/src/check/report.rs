@@ -1,5 +1,6 @@
 //! Collects problems and references, and builds the paths of fields.
 
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -41,24 +42,24 @@ impl fmt::Display for Path<'_> {
     }
 }
 
-/// The problems, warnings and references found so far.
+/// The problems, warnings and references found so far. All fields of a file share it, and report to it.
 #[derive(Default)]
 pub(super) struct Diagnostics {
-    problems: Vec<Problem>,
-    unlisted: usize,
-    warnings: Vec<Problem>,
-    pub(super) references: Vec<ReferenceUse>,
-    pub(super) in_undo: bool,
+    problems: RefCell<Vec<Problem>>,
+    unlisted: Cell<usize>,
+    warnings: RefCell<Vec<Problem>>,
+    pub(super) references: RefCell<Vec<ReferenceUse>>,
+    pub(super) in_undo: Cell<bool>,
     /// The fields belong to steps that follow the end of the run.
     pub(super) in_finally: bool,
     /// In `finally`: the names of the steps of the run that has ended.
     pub(super) ended: BTreeSet<String>,
     /// The parameters from which numbers can come.
-    pub(super) params: Vec<Param>,
+    pub(super) params: RefCell<Vec<Param>>,
     /// The fields whose numbers come from parameters, each with its allowed range.
-    pub(super) open_numbers: Vec<OpenNumber>,
+    pub(super) open_numbers: RefCell<Vec<OpenNumber>>,
     /// The newest cluster version that a value needs.
-    pub(super) needed_version: u32,
+    pub(super) needed_version: Cell<u32>,
 }
 
 /// A number that comes from a parameter.
@@ -76,80 +77,79 @@ impl Diagnostics {
         Self { in_finally: true, ended, ..Self::default() }
     }
 
-    pub(super) fn add(&mut self, path: &Path<'_>, at: Position, fault: Fault) {
+    pub(super) fn add(&self, path: &Path<'_>, at: Position, fault: Fault) {
         match self.is_full() {
             true => self.count(),
-            false => self.problems.push(problem(&path.to_string(), at, fault)),
+            false => self.problems.borrow_mut().push(problem(&path.to_string(), at, fault)),
         }
     }
 
     /// [`Self::add`] for the field of a reference.
-    pub(super) fn add_at_reference(&mut self, usage: &ReferenceUse, fault: Fault) {
+    pub(super) fn add_at_reference(&self, usage: &ReferenceUse, fault: Fault) {
         match self.is_full() {
             true => self.count(),
-            false => self.problems.push(problem(&usage.path, usage.at, fault)),
+            false => self.problems.borrow_mut().push(problem(&usage.path, usage.at, fault)),
         }
     }
 
     /// Takes the references that were collected since the last call.
-    pub(super) fn take_references(&mut self) -> Vec<ReferenceUse> {
-        std::mem::take(&mut self.references)
+    pub(super) fn take_references(&self) -> Vec<ReferenceUse> {
+        self.references.take()
     }
 
     /// Runs `read` for fields that belong to an `undo`.
-    pub(super) fn within_undo<T>(&mut self, read: impl FnOnce(&mut Self) -> T) -> T {
-        self.in_undo = true;
-        let read = read(self);
-        self.in_undo = false;
+    pub(super) fn within_undo<T>(&self, read: impl FnOnce() -> T) -> T {
+        self.in_undo.set(true);
+        let read = read();
+        self.in_undo.set(false);
         read
     }
 
     /// Records that the plan needs at least this cluster version.
-    pub(super) fn needs_version(&mut self, version: u32) {
-        self.needed_version = self.needed_version.max(version);
+    pub(super) fn needs_version(&self, version: u32) {
+        self.needed_version.update(|needed| needed.max(version));
     }
 
     /// [`Self::add`] for a number that comes from a parameter.
-    pub(super) fn add_at_number(&mut self, number: &OpenNumber, fault: Fault) {
-        self.problems.push(problem(&number.path, number.at, fault));
+    pub(super) fn add_at_number(&self, number: &OpenNumber, fault: Fault) {
+        self.problems.borrow_mut().push(problem(&number.path, number.at, fault));
     }
 
     /// Counts a problem that is not listed.
-    pub(super) fn count(&mut self) {
-        self.unlisted += 1;
+    pub(super) fn count(&self) {
+        self.unlisted.update(|count| count + 1);
     }
 
-    pub(super) fn warn(&mut self, path: &Path<'_>, at: Position, fault: Fault) {
-        if self.warnings.len() < MAX_LISTED {
-            self.warnings.push(problem(&path.to_string(), at, fault));
+    pub(super) fn warn(&self, path: &Path<'_>, at: Position, fault: Fault) {
+        let mut warnings = self.warnings.borrow_mut();
+        if warnings.len() < MAX_LISTED {
+            warnings.push(problem(&path.to_string(), at, fault));
         }
     }
 
     /// Whether further problems are only counted. Then callers should not spend time on explaining them.
     pub(super) fn is_full(&self) -> bool {
-        self.problems.len() >= MAX_LISTED
+        self.problems.borrow().len() >= MAX_LISTED
     }
 
     /// Returns the problems or, if there are none, the warnings, in the order of the file.
-    pub(super) fn finish(mut self) -> Result<Vec<Problem>, Vec<Problem>> {
-        if self.problems.is_empty() {
-            self.warnings.sort();
-            return Ok(self.warnings);
+    pub(super) fn finish(self) -> Result<Vec<Problem>, Vec<Problem>> {
+        let (mut problems, mut warnings) = (self.problems.into_inner(), self.warnings.into_inner());
+        problems.sort();
+        let Some(&Problem { line, column, .. }) = problems.last() else {
+            warnings.sort();
+            return Ok(warnings);
+        };
+        if self.unlisted.get() > 0 {
+            let message = format!("{} further problems are not listed", self.unlisted.get());
+            let fault = Fault::new(message, "mend the ones above and check again");
+            problems.push(problem("", Position { line, column }, fault));
         }
-        self.problems.sort();
-        if self.unlisted > 0 {
-            let last = self
-                .problems
-                .last()
-                .map_or(Position::START, |last| Position { line: last.line, column: last.column });
-            let message = format!("{} further problems are not listed", self.unlisted);
-            self.problems.push(problem("", last, Fault::new(message, "mend the ones above and check again")));
-        }
-        Err(self.problems)
+        Err(problems)
     }
 }
 
-fn problem(path: &str, at: Position, fault: Fault) -> Problem {
+pub(super) fn problem(path: &str, at: Position, fault: Fault) -> Problem {
     Problem {
         line: at.line,
         column: at.column,

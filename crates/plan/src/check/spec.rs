@@ -1,11 +1,11 @@
-//! Reads `spec`: what the plan does.
+//! Reads a plan, and above all its `spec`: what the plan does.
 
 use std::collections::BTreeMap;
 
 use super::context::StepContext;
-use super::fields::{Field, Fields};
+use super::field::Field;
+use super::fields::Fields;
 use super::links::Declared;
-use super::lists::items;
 use super::open_number::{read_open_duration, read_open_integer};
 use super::outline::Outline;
 use super::reference_use::ReferenceTarget;
@@ -15,98 +15,63 @@ use super::texts::region;
 use super::used_templates::UsedTemplates;
 use super::values::{read_duration, read_duration_or_zero, read_keyword};
 use super::{
-    clock, data, isolation, lasts, links, locks_and_resources, on_failure, open_number, outputs, param,
-    ready, retry, rules,
+    clock, data, header, isolation, lasts, links, locks_and_resources, on_failure, open_number, outputs,
+    param, ready, retry, rules,
 };
-use crate::dataset::RecoveredData;
-use crate::document::Value;
 use crate::fault::Fault;
 use crate::keys::{DEFAULTS, LIMITS, OBJECTIVES, SPEC};
-use crate::plan::{Limits, OnFailure, Param, Pattern, RecoveryTime, RegionLoss, Resource, Step, StepIndex};
-use crate::ready::ReadySettings;
+use crate::plan::work::DEFAULT_TIMEOUT_MS;
+use crate::plan::{Limits, OnFailure, Param, Pattern, Plan, RecoveryTime, Step, StepIndex};
 use crate::reference::Template;
-use crate::rule::Rule;
 use crate::since;
 use crate::step_source::StepSource;
+use crate::stored::Since;
 
 /// The largest number of steps in a plan.
 const MAX_STEPS: usize = 10_000;
-/// The default timeout of an attempt, in milliseconds.
-pub(crate) const DEFAULT_TIMEOUT_MS: u64 = 300_000;
 
-const PATTERNS: [(&str, Pattern); 4] = [
-    ("backup-restore", Pattern::BackupRestore),
-    ("pilot-light", Pattern::PilotLight),
-    ("warm-standby", Pattern::WarmStandby),
-    ("active-active", Pattern::ActiveActive),
-];
-
-pub(super) struct Spec {
-    pub(super) pattern: Option<Pattern>,
-    pub(super) recovery: RecoveryTime,
-    pub(super) rpo_ms: Option<u64>,
-    pub(super) data: Vec<RecoveredData>,
-    pub(super) params: Vec<Param>,
-    pub(super) limits: Limits,
-    pub(super) resources: Vec<Resource>,
-    pub(super) locks: Vec<Template>,
-    pub(super) timeout_ms: Option<u64>,
-    pub(super) on_failure: OnFailure,
-    pub(super) steps: Vec<Step>,
-    pub(super) written: Vec<StepSource>,
-    pub(super) region_loss: Option<RegionLoss>,
-    pub(super) drills_as_written: bool,
-    pub(super) rules: Vec<Rule>,
-    pub(super) profiles: BTreeMap<String, BTreeMap<String, String>>,
-    pub(super) outputs: Vec<(String, Template)>,
-    pub(super) ready: Option<ReadySettings>,
-}
-
-/// Reads `spec`. `plan` is the plan's name.
-pub(super) fn read(
-    field: &Field<'_>,
-    plan: Option<&str>,
-    templates: &UsedTemplates,
-    report: &mut Diagnostics,
-) -> Option<Spec> {
-    let fields = Fields::read(&SPEC, field.node, &field.path, report)?;
-    let pattern = fields.get("pattern").and_then(|field| read_keyword(field, &PATTERNS, report));
-    let (rto_ms, rpo_ms) =
-        fields.get("objectives").map(|field| objectives(&field, report)).unwrap_or_default();
-    let mut params = fields.get("params").map(|field| param::read(&field, report)).unwrap_or_default();
-    report.params.clone_from(&params);
-    let rules = fields.get("rules").map(|field| rules::rules(&field, &params, report)).unwrap_or_default();
-    let profiles =
-        fields.get("profiles").map(|field| rules::profiles(&field, &params, report)).unwrap_or_default();
-    let ready = fields.get("ready").and_then(|field| ready::settings(&field, &params, report));
-    let limits = fields.get("limits").map(|field| limits(&field, report)).unwrap_or_default();
+/// Reads a plan without its `finally`. Also returns what the file says about each step.
+pub(super) fn read(top: &Fields<'_>, templates: &UsedTemplates) -> Option<(Plan, Vec<StepSource>)> {
+    let report = top.diagnostics;
+    let metadata = top.get("metadata").and_then(header::metadata);
+    let spec = top.get("spec")?;
+    let fields = spec.fields(&SPEC)?;
+    let pattern = fields.get("pattern").and_then(|field| read_keyword(field, &Pattern::WORDS));
+    let (rto_ms, rpo_ms) = fields.get("objectives").map(objectives).unwrap_or_default();
+    let mut params = fields.get("params").map(param::read).unwrap_or_default();
+    report.params.replace(params.clone());
+    let rules = fields.get("rules").map(|field| rules::rules(field, &params)).unwrap_or_default();
+    let profiles = fields.get("profiles").map(|field| rules::profiles(field, &params)).unwrap_or_default();
+    let ready = fields.get("ready").and_then(|field| ready::settings(field, &params));
+    let limits = fields.get("limits").map(limits).unwrap_or_default();
     check_plan_references(&params, "a limit", "write a number, or name a parameter", report);
-    let resources = fields.get("resources").map(|field| locks_and_resources::resources(&field, report));
-    let locks = fields.get("locks").map(|field| locks(&field, &params, report)).unwrap_or_default();
-    let timeout_ms = fields.get("timeout").and_then(|field| read_open_duration(field, report));
+    let resources = fields.get("resources").map(locks_and_resources::resources);
+    let locks = fields.get("locks").map(|field| locks(field, &params)).unwrap_or_default();
+    let timeout_ms = fields.get("timeout").and_then(read_open_duration);
     check_plan_references(&params, "a timeout of the plan", "write a duration, or name a parameter", report);
-    let region_loss = fields.get("regionLoss").and_then(|field| isolation::region_loss(&field, report));
+    let region_loss = fields.get("regionLoss").and_then(isolation::region_loss);
     let drills_as_written =
-        fields.get("drills").and_then(|field| read_keyword(field, &[("as-written", ())], report)).is_some();
+        fields.get("drills").and_then(|field| read_keyword(field, &[("as-written", ())])).is_some();
     if drills_as_written {
         report.needs_version(since::DRILLS_AS_WRITTEN);
     }
-    let mut context = defaults(&fields, plan, templates, &params, report);
+    let name = metadata.as_ref().map(|metadata| metadata.name.as_str());
+    let mut context = defaults(&fields, name, templates, &params);
     context.resources = resources.unwrap_or_default();
     let objectives: Vec<_> = [rto_ms.map(|_| "rto"), rpo_ms.map(|_| "rpo")].into_iter().flatten().collect();
     // Conditions need the names before the steps are known. The second reading reports the problems.
-    let named_data = fields.get("data").map(|field| data::read(&field, None, &mut Diagnostics::default()));
+    let discarded = Diagnostics::default();
+    let named_data =
+        fields.get("data").map(|field| data::read(Field { diagnostics: &discarded, ..field }, None));
     let declared =
         Declared { params: &params, objectives: &objectives, data: &named_data.unwrap_or_default() };
-    let steps =
-        fields.get("steps").map(|field| steps(&field, fields.get("clock"), &context, &declared, report));
+    let steps = fields.get("steps").and_then(|field| steps(field, fields.get("clock"), &context, &declared));
     open_number::restrict_params(&mut params, report);
-    let steps = steps.flatten();
     let valid_steps = steps.as_ref().map(|(steps, ..)| steps.as_slice());
-    let data = fields.get("data").map(|field| data::read(&field, valid_steps, report)).unwrap_or_default();
+    let data = fields.get("data").map(|field| data::read(field, valid_steps)).unwrap_or_default();
     let (steps, written, stop) = steps?;
     let outputs =
-        fields.get("outputs").map(|field| outputs::read(&field, &params, &steps, report)).unwrap_or_default();
+        fields.get("outputs").map(|field| outputs::read(field, &params, &steps)).unwrap_or_default();
     if !rules.is_empty() || !profiles.is_empty() || !outputs.is_empty() {
         report.needs_version(since::PLAN_RULES);
     }
@@ -117,11 +82,15 @@ pub(super) fn read(
     };
     let StepContext { on_failure, mut resources, .. } = context;
     resources.extend(lasts::fault_resource(&steps));
-    Some(Spec {
+    let header::Metadata { name, owner, description, labels } = metadata?;
+    let plan = Plan {
+        name,
+        owner,
+        description,
+        labels,
         pattern,
         recovery,
         rpo_ms,
-        data,
         params,
         limits,
         resources,
@@ -129,53 +98,48 @@ pub(super) fn read(
         timeout_ms,
         on_failure,
         steps,
-        written,
-        region_loss,
-        drills_as_written,
-        rules,
-        profiles,
-        outputs,
-        ready,
-    })
+        region_loss: Since(region_loss),
+        finally: Since(None),
+        rules: Since(rules),
+        profiles: Since(profiles),
+        outputs: Since(outputs),
+        needed_version: Since(report.needed_version.get()),
+        drills_as_written: Since(drills_as_written),
+        ready: Since(ready.map(Box::new)),
+        data: Since(data),
+    };
+    Some((plan, written))
 }
 
-fn objectives(field: &Field<'_>, report: &mut Diagnostics) -> (Option<u64>, Option<u64>) {
-    let Some(fields) = Fields::read(&OBJECTIVES, field.node, &field.path, report) else {
-        return (None, None);
-    };
-    let rto = fields.get("rto").and_then(|field| read_duration(field, report));
-    (rto, fields.get("rpo").and_then(|field| read_duration_or_zero(field, report)))
+fn objectives(field: Field<'_>) -> (Option<u64>, Option<u64>) {
+    let Some(fields) = field.fields(&OBJECTIVES) else { return (None, None) };
+    let rto = fields.get("rto").and_then(read_duration);
+    (rto, fields.get("rpo").and_then(read_duration_or_zero))
 }
 
-fn limits(field: &Field<'_>, report: &mut Diagnostics) -> Limits {
-    let Some(fields) = Fields::read(&LIMITS, field.node, &field.path, report) else {
-        return Limits::default();
-    };
-    let mut most = |key| fields.get(key).and_then(|field| read_open_integer(field, 1, 10_000, report));
+fn limits(field: Field<'_>) -> Limits {
+    let Some(fields) = field.fields(&LIMITS) else { return Limits::default() };
+    let most = |key| fields.get(key).and_then(|field| read_open_integer(field, 1, 10_000));
     Limits { parallel: most("parallel"), per_region: most("perRegion") }
 }
 
 /// Reads the locks of the run, which it takes before any step starts.
-fn locks(field: &Field<'_>, params: &[Param], report: &mut Diagnostics) -> Vec<Template> {
-    let locks = locks_and_resources::locks(field, report);
+fn locks(field: Field<'_>, params: &[Param]) -> Vec<Template> {
+    let locks = locks_and_resources::locks(field);
     let help = "a run takes its locks when it starts, before any step is done; put the lock on a step";
-    check_plan_references(params, "the name of a lock of the plan", help, report);
+    check_plan_references(params, "the name of a lock of the plan", help, field.diagnostics);
     locks
 }
 
 /// Checks references in fields that do not belong to a step.
-fn check_plan_references(params: &[Param], place: &str, help: &str, report: &mut Diagnostics) {
+fn check_plan_references(params: &[Param], place: &str, help: &str, report: &Diagnostics) {
     for usage in report.take_references() {
-        match &usage.what {
-            ReferenceTarget::Param(name) => {
-                if let Some(fault) = links::unknown_param(name, params) {
-                    report.add_at_reference(&usage, fault);
-                }
-            }
-            what => {
-                let fault = Fault::new(format!("`{what}` cannot stand in {place}"), help);
-                report.add_at_reference(&usage, fault);
-            }
+        let fault = match &usage.what {
+            ReferenceTarget::Param(name) => links::unknown_param(name, params),
+            what => Some(Fault::new(format!("`{what}` cannot stand in {place}"), help)),
+        };
+        if let Some(fault) = fault {
+            report.add_at_reference(&usage, fault);
         }
     }
 }
@@ -185,71 +149,58 @@ fn defaults<'a>(
     plan: Option<&'a str>,
     templates: &'a UsedTemplates,
     params: &[Param],
-    report: &mut Diagnostics,
 ) -> StepContext<'a> {
     let mut context = StepContext {
         timeout_ms: DEFAULT_TIMEOUT_MS,
         sets_timeout: false,
         region: None,
         retry: None,
-        on_failure: on_failure::read(spec, report).unwrap_or(OnFailure::Stop),
+        on_failure: on_failure::read(spec).unwrap_or(OnFailure::Stop),
         resources: Vec::new(),
         plan,
         templates,
     };
     let Some(field) = spec.get("defaults") else { return context };
-    let Some(fields) = Fields::read(&DEFAULTS, field.node, &field.path, report) else { return context };
-    if let Some(timeout_ms) = fields.get("timeout").and_then(|field| read_open_duration(field, report)) {
+    let Some(fields) = field.fields(&DEFAULTS) else { return context };
+    if let Some(timeout_ms) = fields.get("timeout").and_then(read_open_duration) {
         context.timeout_ms = timeout_ms;
         context.sets_timeout = true;
     }
-    context.retry = fields.get("retry").and_then(|field| retry::read(&field, report));
-    context.region = fields.get("region").map(|field| region(field, report));
-    check_plan_references(params, "a default", "write it in the steps that it is for", report);
+    context.retry = fields.get("retry").and_then(retry::read);
+    context.region = fields.get("region").map(region);
+    check_plan_references(params, "a default", "write it in the steps that it is for", spec.diagnostics);
     context
 }
 
 /// Reads all steps and resolves their needs. Also returns the step that stops the clock. `None` if a step is invalid.
 fn steps(
-    field: &Field<'_>,
+    field: Field<'_>,
     clock: Option<Field<'_>>,
     context: &StepContext<'_>,
     declared: &Declared<'_>,
-    report: &mut Diagnostics,
 ) -> Option<(Vec<Step>, Vec<StepSource>, Option<StepIndex>)> {
-    let nodes = items(field, "write the steps as a list, each with `- name: …`", report);
+    let nodes = field.read_items("write the steps as a list, each with `- name: …`");
     if nodes.len() > MAX_STEPS {
-        field.report_error(
-            report,
+        return field.refuse(
             format!("the plan has {} steps, and {MAX_STEPS} is the most", nodes.len()),
             "split the plan",
         );
-        return None;
     }
-    if nodes.is_empty() && matches!(field.node.value, Value::List(_)) {
-        field.report_error(
-            report,
-            "the plan has no steps",
-            "add one: `- name: hello`, with `noop: {}` below it",
-        );
+    if field.is_empty_list() {
+        field.report("the plan has no steps", "add one: `- name: hello`, with `noop: {}` below it");
     }
-    let mut outlines: Vec<Outline> = nodes.iter().map(|node| step::read(node, context, report)).collect();
-    let by_name = index_by_name(field, &outlines, report);
-    links::check(&field.path, &mut outlines, &by_name, declared, report);
-    let stop = clock.and_then(|field| clock::stop(&field, &by_name, report));
+    let mut outlines: Vec<Outline> = nodes.into_iter().map(|node| step::read(node, context)).collect();
+    let by_name = index_by_name(field, &outlines);
+    links::check(field, &mut outlines, &by_name, declared);
+    let stop = clock.and_then(|field| clock::stop(field, &by_name));
     let written: Vec<StepSource> = outlines.iter().map(|outline| outline.written).collect();
-    let steps: Option<Vec<Step>> = outlines.into_iter().map(|outline| outline.step).collect();
-    let steps = steps?;
-    isolation::check_needs(field, &steps, &written, report);
+    let steps: Vec<Step> = outlines.into_iter().map(|outline| outline.step).collect::<Option<_>>()?;
+    isolation::check_needs(field, &steps, &written);
     Some((steps, written, stop))
 }
 
 /// All steps by name. If several have the same name, the first one.
-fn index_by_name(
-    field: &Field<'_>,
-    outlines: &[Outline],
-    report: &mut Diagnostics,
-) -> BTreeMap<String, usize> {
+fn index_by_name(field: Field<'_>, outlines: &[Outline]) -> BTreeMap<String, usize> {
     let mut by_name: BTreeMap<String, usize> = BTreeMap::new();
     for (index, outline) in outlines.iter().enumerate() {
         let Some(name) = &outline.name else { continue };
@@ -259,7 +210,7 @@ fn index_by_name(
                 let message =
                     format!("two steps are named `{name}`: on line {} and on line {}", lines.0, lines.1);
                 let fault = Fault::new(message, "rename one of them, and the `needs` that mean it");
-                report.add(&field.path.item(index).key("name"), outline.written.at, fault);
+                field.diagnostics.add(&field.path.item(index).key("name"), outline.written.at, fault);
             }
             None => drop(by_name.insert(name.clone(), index)),
         }

@@ -3,48 +3,47 @@
 use std::collections::BTreeMap;
 
 use super::action::ActionReader;
-use super::fields::{Field, Fields};
+use super::field::{Field, optional};
+use super::fields::Fields;
 use super::outline::StepBody;
 use super::reference_use::ReferenceTarget;
 use super::report::Diagnostics;
 use super::texts::region;
 use super::values::{read_duration, read_scalar};
 use super::work::{self, WorkDefaults, WorkSource};
-use super::{consistency, header, links, param, ready, spec};
-use crate::document::Value;
-use crate::fault::{Fault, shortened};
+use super::{consistency, header, links, outputs, param, ready};
+use crate::fault::Fault;
 use crate::keys::TEMPLATE_SPEC;
+use crate::plan::work::DEFAULT_TIMEOUT_MS;
 use crate::plan::{Limits, OnFailure, Param, Plan, RecoveryTime, Step};
 use crate::step_source::StepSource;
 use crate::stored::Since;
 use crate::template::StepTemplate;
 
 /// Reads a step template. Its fields can refer only to its own parameters.
-pub(super) fn read(top: &Fields<'_>, report: &mut Diagnostics) -> Option<(StepTemplate, StepSource)> {
-    let metadata = top.get("metadata").and_then(|field| header::metadata(&field, report));
+pub(super) fn read(top: &Fields<'_>) -> Option<(StepTemplate, StepSource)> {
+    let metadata = top.get("metadata").and_then(header::metadata);
     let spec = top.get("spec")?;
-    let fields = Fields::read(&TEMPLATE_SPEC, spec.node, &spec.path, report)?;
-    let params = fields.get("params").map(|field| param::read(&field, report)).unwrap_or_default();
-    let outputs = fields.get("outputs").map(|field| outputs(&field, report)).unwrap_or_default();
-    let region = fields.get("region").map(|field| region(field, report));
+    let fields = spec.fields(&TEMPLATE_SPEC)?;
+    let params = fields.get("params").map(param::read).unwrap_or_default();
+    let outputs = fields.get("outputs").map(read_outputs).unwrap_or_default();
+    let region = fields.get("region").map(region);
     let who = "the step template";
-    let timeout_ms = fields.get("timeout").and_then(|field| read_duration(field, report));
-    let reader = ActionReader { who, plan: None, needs: 0, timeout_ms };
-    reader.require_action(&fields, &TEMPLATE_SPEC, report);
-    let action = reader.read(&fields, &TEMPLATE_SPEC, report);
-    work::warn_about_unused_keys(&fields, action.as_ref(), report);
+    let timeout_ms = fields.get("timeout").and_then(read_duration);
+    let action = ActionReader { who, plan: None, needs: 0, timeout_ms }.require(&fields);
+    work::warn_about_unused_keys(&fields, action.as_ref());
     if let (Some(fault), Some(field)) =
         (action.as_ref().and_then(consistency::undo_refusal), fields.get("undo"))
     {
-        report.add(&field.path, field.key_at, fault);
+        field.report_fault_at_key(fault);
     }
-    let defaults = WorkDefaults { timeout_ms: spec::DEFAULT_TIMEOUT_MS, retry: None, base: None };
-    let work = work::read(&fields, WorkSource { who, action, timeout_ms }, &defaults, report);
-    let undo = fields.get("undo").map(|field| work::undo(&field, spec::DEFAULT_TIMEOUT_MS, report));
-    let estimate_ms = fields.get("estimate").and_then(|field| read_duration(field, report));
-    let ready = Since(ready::check(&fields, report));
+    let defaults = WorkDefaults { timeout_ms: DEFAULT_TIMEOUT_MS, retry: None, base: None };
+    let work = work::read(&fields, WorkSource { who, action, timeout_ms }, &defaults);
+    let undo = fields.get("undo").map(|field| work::undo(field, DEFAULT_TIMEOUT_MS));
+    let estimate_ms = fields.get("estimate").and_then(read_duration);
+    let ready = Since(ready::check(&fields));
     let name = metadata.as_ref().map(|metadata| metadata.name.as_str());
-    check_references(name, &params, report);
+    check_references(name, &params, top.diagnostics);
     let written = StepSource {
         at: spec.key_at,
         sets_timeout: fields.has("timeout"),
@@ -58,9 +57,9 @@ pub(super) fn read(top: &Fields<'_>, report: &mut Diagnostics) -> Option<(StepTe
         description: metadata.description,
         params,
         outputs,
-        region: region.map_or(Some(None), |region| region.map(Some))?,
+        region: optional(region)?,
         work: work?,
-        undo: undo.map_or(Some(None), |undo| undo.map(Some))?,
+        undo: optional(undo)?,
         estimate_ms,
         ready,
     };
@@ -99,43 +98,23 @@ pub(super) fn as_plan(template: &StepTemplate) -> Plan {
 }
 
 /// Reads the names of the outputs with their descriptions.
-fn outputs(field: &Field<'_>, report: &mut Diagnostics) -> Vec<(String, String)> {
-    let Value::Map(entries) = &field.node.value else {
-        let message = format!("outputs must be a mapping, and this is {}", field.node.value.kind());
-        field.report_error(
-            report,
-            message,
-            "write each output with what it means: `outputs: {timeline: The new timeline.}`",
-        );
-        return Vec::new();
-    };
-    let mut outputs = Vec::new();
-    for (key, node) in entries {
-        let entry = Field { path: field.path.key(&key.name), node, key_at: key.at };
-        let allowed = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
-        if key.name.is_empty() || !key.name.chars().all(allowed) {
-            let message = format!("`{}` cannot be the name of an output", shortened(&key.name));
-            report.add(
-                &entry.path,
-                key.at,
-                Fault::new(message, "use letters, digits, dashes and underscores"),
-            );
-        }
-        outputs.extend(read_scalar(entry, report).map(|meaning| (key.name.clone(), meaning)));
-    }
-    outputs
+fn read_outputs(field: Field<'_>) -> Vec<(String, String)> {
+    let example = "write each output with what it means: `outputs: {timeline: The new timeline.}`";
+    let outputs = field.read_entries_as("outputs", example).into_iter().filter_map(|(name, entry)| {
+        outputs::check_name(entry, name);
+        Some((name.to_owned(), read_scalar(entry)?))
+    });
+    outputs.collect()
 }
 
-fn check_references(name: Option<&str>, params: &[Param], report: &mut Diagnostics) {
+fn check_references(name: Option<&str>, params: &[Param], report: &Diagnostics) {
     for usage in report.take_references() {
         let own = "declare what it needs under `params`, and let the step give it under `with`";
         let fault = match &usage.what {
-            ReferenceTarget::Param(param) => {
-                if let Some(fault) = links::unknown_param(param, params) {
-                    report.add_at_reference(&usage, fault);
-                }
-                continue;
-            }
+            ReferenceTarget::Param(param) => match links::unknown_param(param, params) {
+                Some(fault) => fault,
+                None => continue,
+            },
             ReferenceTarget::Output(step, Some(_)) if usage.in_undo && Some(step.as_str()) == name => {
                 continue;
             }

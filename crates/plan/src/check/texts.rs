@@ -1,8 +1,7 @@
 //! Reads texts with references, and conditions. Collects the references for later checks.
 
-use super::fields::Field;
+use super::field::{Field, all_valid};
 use super::lists::read_limited_list;
-use super::report::Diagnostics;
 use super::values::{MAX_TEXT, read_scalar};
 use crate::document::Value;
 use crate::expression::{Expression, ExpressionScope};
@@ -12,89 +11,71 @@ use crate::reference::Template;
 use crate::stored::NEWEST;
 
 /// Reads a text with references. They are checked when all steps are known.
-pub(super) fn template(field: Field<'_>, report: &mut Diagnostics) -> Option<Template> {
-    let text = read_scalar(field, report)?;
-    parse_template(&field, &text, report)
+pub(super) fn template(field: Field<'_>) -> Option<Template> {
+    let text = read_scalar(field)?;
+    parse_template(field, &text)
 }
 
 /// Reads a text with references, or a list of them, which is joined with commas.
-pub(super) fn value(field: Field<'_>, report: &mut Diagnostics) -> Option<Template> {
-    if !matches!(field.node.value, Value::List(_)) {
-        return template(field, report);
+pub(super) fn value(field: Field<'_>) -> Option<Template> {
+    if !field.is_list() {
+        return template(field);
     }
-    let read: Vec<_> =
-        read_limited_list(&field, "", report).into_iter().map(|item| item_text(item, report)).collect();
-    let texts: Vec<String> = read.into_iter().collect::<Option<_>>()?;
-    let text = texts.join(",");
+    let text = join_list(read_limited_list(&field, ""))?;
     if text.len() > MAX_TEXT {
         let message = format!("the list is {} bytes long, and {MAX_TEXT} is the most", text.len());
-        field.report_error(report, message, "shorten it");
-        return None;
+        return field.refuse(message, "shorten it");
     }
-    parse_template(&field, &text, report)
+    parse_template(field, &text)
 }
 
-/// Reads an item of a list that is joined with commas later.
-pub(super) fn item_text(field: Field<'_>, report: &mut Diagnostics) -> Option<String> {
-    let text = read_scalar(field, report)?;
+/// Reads the items of a list, and joins them with commas.
+pub(super) fn join_list(items: Vec<Field<'_>>) -> Option<String> {
+    all_valid(items.into_iter().map(item_text)).map(|texts| texts.join(","))
+}
+
+fn item_text(field: Field<'_>) -> Option<String> {
+    let text = read_scalar(field)?;
     let Some(wanted) = list_violation(std::slice::from_ref(&text), NEWEST) else { return Some(text) };
-    field.report_error(report, format!("a list has {wanted}"), "write items without commas, one line each");
-    None
+    field.refuse(format!("a list has {wanted}"), "write items without commas, one line each")
 }
 
-fn parse_template(field: &Field<'_>, text: &str, report: &mut Diagnostics) -> Option<Template> {
-    match Template::parse(text) {
-        Ok(template) => {
-            report.collect_template(field, &template);
-            Some(template)
-        }
-        Err(fault) => {
-            report.add(&field.path, field.node.at, fault);
-            None
-        }
-    }
+fn parse_template(field: Field<'_>, text: &str) -> Option<Template> {
+    let template = field.accept(Template::parse(text))?;
+    field.collect_template(&template);
+    Some(template)
 }
 
 /// Reads the name of a region, or references to one.
-pub(super) fn region(field: Field<'_>, report: &mut Diagnostics) -> Option<Template> {
-    let template = template(field, report)?;
+pub(super) fn region(field: Field<'_>) -> Option<Template> {
+    let template = template(field)?;
     if template.as_literal().is_some_and(|literal| !crate::params::is_region(literal)) {
         let message = format!("`{}` cannot be the name of a region", shortened(&template.to_string()));
-        field.report_error(
-            report,
+        return field.refuse(
             message,
             "use lower-case letters, digits and dashes, 63 at most, or a reference such as ${params.to}",
         );
-        return None;
     }
     Some(template)
 }
 
 /// Reads a CEL condition.
-pub(super) fn condition(
-    field: Field<'_>,
-    scope: ExpressionScope,
-    report: &mut Diagnostics,
-) -> Option<Expression> {
+pub(super) fn condition(field: Field<'_>, scope: ExpressionScope) -> Option<Expression> {
     const USUAL: &str = "write a CEL condition such as `params.to == \"west\"` or `run.mode == \"graceful\"`";
     let text = match field.node.value {
         // YAML also accepts `True`, but CEL only `true`.
         Value::Bool(value, _) => value.to_string(),
-        Value::Text(_) | Value::Number(_) => read_scalar(field, report)?,
-        _ => {
-            field.report_wrong_type(report, "a condition", USUAL);
-            return None;
-        }
+        Value::Text(_) | Value::Number(_) => read_scalar(field)?,
+        _ => return field.refuse_type("a condition", USUAL),
     };
     match Expression::read(&text, scope) {
         Ok((expression, used_names)) => {
-            report.collect_condition(&field, used_names);
+            field.collect_condition(used_names);
             Some(expression)
         }
         Err(message) => {
             let (message, help) = message.split_once("; ").unwrap_or((&message, USUAL));
-            field.report_error(report, message, help);
-            None
+            field.refuse(message, help)
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::values::is_name;
-use crate::document::{Node, Value};
+use crate::document::Node;
 use crate::template::{Catalogue, StepTemplate};
 
 /// The result of looking up every `uses` of a file.
@@ -19,14 +19,8 @@ impl UsedTemplates {
     pub(super) fn of(document: &Node, catalogue: &dyn Catalogue) -> Self {
         let lists =
             ["steps", "finally"].map(|key| document.child_node("spec").and_then(|spec| spec.child_node(key)));
-        let steps = lists.into_iter().flatten().flat_map(|steps| match &steps.value {
-            Value::List(steps) => steps.as_slice(),
-            _ => &[],
-        });
-        let texts = steps.filter_map(|step| match &step.child_node("uses")?.value {
-            Value::Text(text) => Some(text.as_str()),
-            _ => None,
-        });
+        let steps = lists.into_iter().flatten().flat_map(Node::items);
+        let texts = steps.filter_map(|step| step.child_node("uses")?.text());
         let wanted: BTreeSet<_> = texts.filter_map(parse_uses).collect();
         let mut named = Self::default();
         for (name, version) in wanted {

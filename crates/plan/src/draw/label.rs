@@ -31,22 +31,17 @@ pub(super) fn action_label(step: &Step, plan: &Plan) -> String {
 }
 
 fn action(step: &Step, plan: &Plan) -> String {
-    let action = match &step.work.action {
-        Action::Command(_) => match &step.uses {
-            Some(uses) => uses.name.clone(),
-            None => step.work.action.word().to_owned(),
-        },
-        Action::Noop => "noop".to_owned(),
-        Action::WaitFor(_) => "wait".to_owned(),
-        Action::WaitUntil { .. } | Action::WaitStable { .. } => "wait until".to_owned(),
-        Action::Approval(approval) if approval.approvers > 1 => format!("approval of {}", approval.approvers),
-        Action::Approval(_) => "approval".to_owned(),
-        Action::Manual(_) => "manual".to_owned(),
-        Action::Gate(_) => "gate".to_owned(),
-        Action::Barrier(barrier) => {
+    let action = match (&step.work.action, &step.uses) {
+        (Action::Command(_), Some(uses)) => uses.name.clone(),
+        (Action::WaitUntil { .. } | Action::WaitStable { .. }, _) => "wait until".to_owned(),
+        (Action::Approval(approval), _) if approval.approvers > 1 => {
+            format!("approval of {}", approval.approvers)
+        }
+        (Action::Barrier(barrier), _) => {
             format!("barrier {} of {}", plan.written_number(barrier.at_least), step.needs.len())
         }
-        Action::Child(child) => format!("plan {}", child.plan),
+        (Action::Child(child), _) => format!("plan {}", child.plan),
+        (action, _) => action.word().to_owned(),
     };
     match &step.for_each {
         Some(for_each) => format!("{action} ×{}", items(&for_each.items)),
@@ -71,15 +66,10 @@ pub(super) fn region_label(step: &Step) -> String {
 
 /// The step's resources and locks.
 pub(super) fn holdings_label(step: &Step, plan: &Plan) -> String {
-    let draws: Vec<_> = step
-        .draws
-        .iter()
-        .map(|draw| format!("{} {}", plan.written_number(draw.units), draw.resource))
-        .collect();
-    let locks: Vec<_> = step.locks.iter().map(|lock| shortened(&lock.to_string())).collect();
     let draws =
-        Some(draws.join(", ")).filter(|draws| !draws.is_empty()).map(|draws| format!("draws {draws}"));
-    let locks =
-        Some(locks.join(", ")).filter(|locks| !locks.is_empty()).map(|locks| format!("locks {locks}"));
-    draws.into_iter().chain(locks).collect::<Vec<_>>().join(", ")
+        step.draws.iter().map(|draw| format!("{} {}", plan.written_number(draw.units), draw.resource));
+    let locks = step.locks.iter().map(|lock| shortened(&lock.to_string()));
+    let lists: [(&str, Vec<_>); 2] = [("draws", draws.collect()), ("locks", locks.collect())];
+    let held = lists.into_iter().filter(|(_, names)| !names.is_empty());
+    held.map(|(verb, names)| format!("{verb} {}", names.join(", "))).collect::<Vec<_>>().join(", ")
 }

@@ -4,15 +4,16 @@ use std::fmt::Write;
 
 use super::Drawing;
 use super::label::{action_label, holdings_label, region_label};
+use crate::duration;
 use crate::graph::estimate_ms;
 use crate::plan::StepIndex;
 
 impl Drawing<'_> {
     pub(super) fn text(&self) -> String {
         let levels = self.levels();
-        let total_ms = self.path.first().map_or(0, |first| self.graph.remaining_ms(*first));
-        let path = match self.is_estimated {
-            true => format!("about {} along the critical path (◆)", crate::duration::format(total_ms)),
+        let total_ms = self.graph.path_ms(&self.path);
+        let path = match self.is_path_estimated {
+            true => format!("about {} along the critical path (◆)", duration::format(total_ms)),
             false => "with the critical path of the run (◆)".to_owned(),
         };
         let mut text = format!(
@@ -30,7 +31,7 @@ impl Drawing<'_> {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "\nlevel {}", number + 1);
             for index in level {
-                let _ = writeln!(text, "{}", self.line(*index, &columns[*index], widths).trim_end());
+                let _ = writeln!(text, "{}", self.format_row(*index, &columns[*index], widths).trim_end());
             }
         }
         text
@@ -39,19 +40,12 @@ impl Drawing<'_> {
     fn columns(&self, index: StepIndex) -> [String; 6] {
         let step = &self.plan.steps[index];
         let status = self.status[index].clone().unwrap_or_default();
-        let lasts = crate::duration::format(estimate_ms(step));
-        [
-            step.name.clone(),
-            status,
-            action_label(step, self.plan),
-            region_label(step),
-            lasts,
-            holdings_label(step, self.plan),
-        ]
+        let (action, holdings) = (action_label(step, self.plan), holdings_label(step, self.plan));
+        [step.name.clone(), status, action, region_label(step), duration::format(estimate_ms(step)), holdings]
     }
 
-    fn line(&self, index: StepIndex, columns: &[String; 6], widths: [usize; 6]) -> String {
-        let mark = if self.on_path.contains_key(&index) { '◆' } else { ' ' };
+    fn format_row(&self, index: StepIndex, columns: &[String; 6], widths: [usize; 6]) -> String {
+        let mark = if self.is_critical(index) { '◆' } else { ' ' };
         let mut line = format!("  {mark} ");
         for (width, column) in widths.into_iter().zip(columns).filter(|(width, _)| *width > 0) {
             let _ = write!(line, "{column:width$}  ");

@@ -1,149 +1,112 @@
 //! The entries of a work: an action, and how its outcome is decided.
 
-use super::{List, json};
-use crate::check::SINGLE_ATTEMPT;
+use super::{List, json, quoted};
 use crate::duration::format;
+use crate::expression::Expression;
 use crate::native::{FieldValue, NOTHING_HAPPENED};
-use crate::plan::{
-    Action, Approval, Barrier, Child, Command, Manual, Plan, Probe, Retry, TimeoutAnswer, Work,
-};
+use crate::plan::work::SINGLE_ATTEMPT;
+use crate::plan::{Action, Command, Plan, Probe, Retry, TimeoutAnswer, Work};
 use crate::ready::ReadyCheck;
 
-pub(super) fn ready(check: &ReadyCheck, plan: &Plan, list: &mut List) {
-    let ReadyCheck::Ask(question) = check else { return list.add_entry("ready", Some("off".to_owned())) };
-    command("ready.", &question.command, &mut |field, value| list.add_entry(field, value));
-    list.add_entry("ready.timeout", Some(plan.written_duration(question.timeout_ms)));
+pub(super) fn ready(check: &ReadyCheck, list: &mut List<'_>) {
+    match check {
+        ReadyCheck::Off => list.add("ready", "off"),
+        ReadyCheck::Ask(probe) => question("ready", probe, list),
+    }
 }
 
-pub(super) fn work(prefix: &str, work: &Work, plan: &Plan, list: &mut List) {
-    let mut add = |field: &str, value: Option<String>| list.add_entry(format!("{prefix}{field}"), value);
-    action(&work.action, plan, &mut add);
-    let flag = |flag: bool| flag.then(|| "true".to_owned());
-    add("idempotent", Some(work.idempotent.to_string()));
-    add("strict", flag(work.strict));
-    add("fenced", flag(work.fenced));
+pub(super) fn work(work: &Work, list: &mut List<'_>) {
+    action(&work.action, list);
+    list.add("idempotent", work.idempotent);
+    list.add_flag("strict", work.strict);
+    list.add_flag("fenced", work.fenced);
     // Every native action has this code by default, and plans do not set it.
-    let native = matches!(&work.action, Action::Command(Command::Native(_)));
-    let codes = work.no_effect.iter().filter(|code| !native || **code != NOTHING_HAPPENED);
-    let codes: Vec<_> = codes.map(ToString::to_string).collect();
-    add("noEffect", (!codes.is_empty()).then(|| codes.join(", ")));
+    let codes = work.no_effect.iter().filter(|code| !work.action.is_native() || **code != NOTHING_HAPPENED);
+    list.add_words("noEffect", codes);
     if let Some(probe) = &work.probe {
-        self::probe(probe, plan, &mut add);
+        self::probe(probe, list);
     }
-    add("success", work.success.as_ref().map(|success| success.source().to_owned()));
-    add("timeout", Some(plan.written_duration(work.timeout_ms)));
-    add("retry", retry(work.retry, plan));
+    list.add_some("success", work.success.as_ref().map(Expression::source));
+    list.add_duration("timeout", Some(work.timeout_ms));
+    list.add_some("retry", retry(work.retry, list.plan));
 }
 
-fn action(action: &Action, plan: &Plan, add: &mut impl FnMut(&str, Option<String>)) {
+fn action(action: &Action, list: &mut List<'_>) {
     match action {
-        Action::Command(command) => self::command("", command, add),
-        Action::Noop => add("noop", Some("{}".to_owned())),
-        Action::WaitFor(ms) => add("wait", Some(plan.written_duration(*ms))),
-        Action::WaitUntil { probe, interval_ms } => {
-            until(probe, plan.written_duration(*interval_ms), None, add)
-        }
+        Action::Command(command) => self::command(command, list),
+        Action::Noop => list.add("noop", "{}"),
+        Action::WaitFor(ms) => list.add_duration("wait", Some(*ms)),
+        Action::WaitUntil { probe, interval_ms } => until(probe, *interval_ms, None, list),
         Action::WaitStable { probe, interval_ms, stable_ms } => {
-            until(probe, plan.written_duration(*interval_ms), Some(plan.written_duration(*stable_ms)), add)
+            until(probe, *interval_ms, Some(*stable_ms), list)
         }
-        Action::Approval(approval) => self::approval(approval, plan, add),
-        Action::Manual(manual) => self::manual(manual, plan, add),
+        Action::Approval(approval) => {
+            list.add("approval", &approval.message);
+            list.add("approval.approvers", approval.approvers);
+            list.add_texts("approval.roles", &approval.roles);
+            list.add_duration("approval.timeout", approval.timeout_ms);
+            let approves = approval.on_timeout == TimeoutAnswer::Approve;
+            list.add_some("approval.onTimeout", approves.then_some("approve"));
+            list.add_flag("approval.twoPerson", approval.two_person);
+        }
+        Action::Manual(manual) => {
+            list.add("manual", &manual.instructions);
+            list.add_texts("manual.roles", &manual.roles);
+            list.add_duration("manual.timeout", manual.timeout_ms);
+        }
         Action::Gate(gate) => {
-            add("gate", Some(gate.expression.source().to_owned()));
-            add("gate.timeout", gate.timeout_ms.map(|ms| plan.written_duration(ms)));
+            list.add("gate", gate.expression.source());
+            list.add_duration("gate.timeout", gate.timeout_ms);
         }
-        Action::Barrier(barrier) => self::barrier(barrier, plan, add),
-        Action::Child(child) => self::child(child, add),
+        Action::Barrier(barrier) => {
+            list.add_number("barrier.atLeast", Some(barrier.at_least));
+            list.add_duration("barrier.timeout", barrier.timeout_ms);
+            list.add_some("barrier.onTimeout", barrier.proceed.then_some("proceed"));
+        }
+        Action::Child(child) => {
+            list.add("plan", &child.plan);
+            list.add_by_name("plan.params", &child.params);
+        }
     }
 }
 
-fn approval(approval: &Approval, plan: &Plan, add: &mut impl FnMut(&str, Option<String>)) {
-    add("approval", Some(approval.message.to_string()));
-    add("approval.approvers", Some(approval.approvers.to_string()));
-    add("approval.roles", (!approval.roles.is_empty()).then(|| json(&approval.roles)));
-    add("approval.timeout", approval.timeout_ms.map(|ms| plan.written_duration(ms)));
-    let on_timeout = match approval.on_timeout {
-        TimeoutAnswer::Decline => None,
-        TimeoutAnswer::Approve => Some("approve".to_owned()),
-    };
-    add("approval.onTimeout", on_timeout);
-    add("approval.twoPerson", approval.two_person.then(|| "true".to_owned()));
-}
-
-fn manual(manual: &Manual, plan: &Plan, add: &mut impl FnMut(&str, Option<String>)) {
-    add("manual", Some(manual.instructions.to_string()));
-    add("manual.roles", (!manual.roles.is_empty()).then(|| json(&manual.roles)));
-    add("manual.timeout", manual.timeout_ms.map(|ms| plan.written_duration(ms)));
-}
-
-fn barrier(barrier: &Barrier, plan: &Plan, add: &mut impl FnMut(&str, Option<String>)) {
-    add("barrier.atLeast", Some(plan.written_number(barrier.at_least)));
-    add("barrier.timeout", barrier.timeout_ms.map(|ms| plan.written_duration(ms)));
-    add("barrier.onTimeout", barrier.proceed.then(|| "proceed".to_owned()));
-}
-
-fn child(child: &Child, add: &mut impl FnMut(&str, Option<String>)) {
-    add("plan", Some(child.plan.clone()));
-    for (name, value) in &child.params {
-        add(&format!("plan.params.{name}"), Some(value.to_string()));
-    }
-}
-
-fn until(
-    probe: &Command,
-    every: String,
-    stable_for: Option<String>,
-    add: &mut impl FnMut(&str, Option<String>),
-) {
+fn until(probe: &Command, interval_ms: u64, stable_ms: Option<u64>, list: &mut List<'_>) {
     match probe {
-        Command::Shell(_) | Command::Argv(_) => add("wait.until", Some(process(probe))),
-        other => command("wait.until.", other, add),
+        Command::Shell(_) | Command::Argv(_) => list.add("wait.until", process(probe)),
+        other => list.within("wait.until", |list| command(other, list)),
     }
-    add("wait.every", Some(every));
-    add("wait.stableFor", stable_for);
+    list.add_duration("wait.every", Some(interval_ms));
+    list.add_duration("wait.stableFor", stable_ms);
 }
 
-/// The entries of a command, with a prefix for their names.
-fn command(prefix: &str, command: &Command, add: &mut impl FnMut(&str, Option<String>)) {
+fn command(command: &Command, list: &mut List<'_>) {
     match command {
         Command::Secretive { run, secrets } => {
-            self::command(prefix, run, add);
-            for (name, place) in secrets {
-                add(&format!("{prefix}command.secrets.{name}"), Some(place.to_string()));
-            }
+            self::command(run, list);
+            list.add_by_name("command.secrets", secrets);
         }
         Command::Placed { run, env, workdir, user } => {
-            add(&format!("{prefix}command"), Some(process(run)));
-            for (name, value) in env {
-                add(&format!("{prefix}command.env.{name}"), Some(value.to_string()));
-            }
-            add(&format!("{prefix}command.workdir"), workdir.as_ref().map(ToString::to_string));
-            add(&format!("{prefix}command.user"), user.as_ref().map(ToString::to_string));
+            list.add("command", process(run));
+            list.add_by_name("command.env", env);
+            list.add_some("command.workdir", workdir.as_ref());
+            list.add_some("command.user", user.as_ref());
         }
-        Command::Native(native) => {
-            let prefix = format!("{prefix}{}", native.kind.word());
-            for (name, value) in &native.fields {
-                native_entries(&format!("{prefix}.{name}"), value, add);
-            }
-        }
-        command => add(&format!("{prefix}command"), Some(process(command))),
+        Command::Native(native) => native_entries(native.kind.word(), &native.fields, list),
+        command => list.add("command", process(command)),
     }
 }
 
-/// The entries of a native action's value: one for each text, but only one for a whole list.
-fn native_entries(field: &str, value: &FieldValue, add: &mut impl FnMut(&str, Option<String>)) {
-    match value {
-        FieldValue::Map(entries) => {
-            for (name, value) in entries {
-                native_entries(&format!("{field}.{name}"), value, add);
-            }
+/// The entries of a native action's values: one for each text, but only one for a whole list.
+fn native_entries(field: &str, values: &[(String, FieldValue)], list: &mut List<'_>) {
+    for (name, value) in values {
+        match value {
+            FieldValue::Map(inner) => native_entries(&format!("{field}.{name}"), inner, list),
+            other => list.add(&format!("{field}.{name}"), in_one_line(other)),
         }
-        other => add(field, Some(in_one_line(other))),
     }
 }
 
 fn in_one_line(value: &FieldValue) -> String {
-    let quoted = |text: &str| serde_json::Value::from(text).to_string();
     match value {
         FieldValue::Text(text) => text.to_string(),
         FieldValue::Scalar(literal) => literal.clone(),
@@ -167,34 +130,32 @@ fn in_one_line(value: &FieldValue) -> String {
 fn process(command: &Command) -> String {
     match command {
         // In quotes if it looks like arguments or quoted text.
-        Command::Shell(text) if text.starts_with(['[', '"']) => {
-            serde_json::Value::from(text.as_str()).to_string()
-        }
+        Command::Shell(text) if text.starts_with(['[', '"']) => quoted(text),
         Command::Shell(text) => text.clone(),
-        Command::Argv(arguments) => json(&arguments.iter().map(ToString::to_string).collect::<Vec<_>>()),
+        Command::Argv(arguments) => json(arguments),
         Command::Secretive { run, .. } | Command::Placed { run, .. } => process(run),
         Command::Native(native) => native.kind.word().to_owned(),
     }
 }
 
 /// One entry for the probe if it is a process, several if it is a native action.
-fn probe(probe: &Probe, plan: &Plan, add: &mut impl FnMut(&str, Option<String>)) {
-    if let Command::Shell(_) | Command::Argv(_) = probe.command {
-        let text =
-            format!("{}, at most {}", process(&probe.command), plan.written_duration(probe.timeout_ms));
-        return add("probe", Some(text));
-    }
-    command("probe.", &probe.command, add);
-    add("probe.timeout", Some(plan.written_duration(probe.timeout_ms)));
+fn probe(probe: &Probe, list: &mut List<'_>) {
+    let (Command::Shell(_) | Command::Argv(_)) = probe.command else { return question("probe", probe, list) };
+    let timeout = list.plan.written_duration(probe.timeout_ms);
+    list.add("probe", format!("{}, at most {timeout}", process(&probe.command)));
+}
+
+fn question(field: &str, probe: &Probe, list: &mut List<'_>) {
+    list.within(field, |list| {
+        command(&probe.command, list);
+        list.add_duration("timeout", Some(probe.timeout_ms));
+    });
 }
 
 /// The retry settings; `None` for the default, a single attempt.
 fn retry(retry: Retry, plan: &Plan) -> Option<String> {
     let Retry { attempts, backoff_ms, max_backoff_ms, jitter_percent } = retry;
-    let pauses = format!(
-        "{} to {}, jitter {jitter_percent}%",
-        plan.written_duration(backoff_ms),
-        plan.written_duration(max_backoff_ms)
-    );
+    let [first, longest] = [backoff_ms, max_backoff_ms].map(|ms| plan.written_duration(ms));
+    let pauses = format!("{first} to {longest}, jitter {jitter_percent}%");
     (retry != SINGLE_ATTEMPT).then(|| format!("{} attempts, pauses {pauses}", plan.written_number(attempts)))
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 use cel::{Context, Value};
 
 use super::names::SILENT;
-use crate::plan::ParamKind;
+use crate::params::list::parse_lenient;
+use crate::plan::param::ParamKind;
 
 /// The values for the evaluation of a condition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -87,24 +88,17 @@ impl Facts {
                 .ok_or_else(|| format!("parameter `{name}` is `{text}`, which is not of its type"))?;
             params.insert(name.clone(), value);
         }
-        let run = self.run.iter().map(|(name, text)| match name.as_str() {
-            "drill" => (name.clone(), Value::from(text == "true")),
-            SILENT => {
-                (name.clone(), Value::from(text.split_terminator(',').map(str::to_owned).collect::<Vec<_>>()))
-            }
-            _ => (name.clone(), Value::from(text.as_str())),
+        let run = by_name(&self.run, |name, text| match name {
+            "drill" => Value::from(text == "true"),
+            SILENT => Value::from(text.split_terminator(',').map(str::to_owned).collect::<Vec<_>>()),
+            _ => Value::from(text.as_str()),
         });
-        let run: HashMap<String, Value> = run.collect();
-        let steps: HashMap<String, Value> =
-            self.steps.iter().map(|(name, step)| (name.clone(), step.value())).collect();
-        let seconds = |ms: u64| Duration::from_millis(ms).as_secs_f64();
-        let objectives = self.objectives.iter().map(|(name, ms)| (name.clone(), Value::from(seconds(*ms))));
-        context.add_variable_from_value("objectives", objectives.collect::<HashMap<_, _>>());
-        let data = self.data.iter().map(|(name, copies)| {
-            let copies = copies.iter().map(|(region, copy)| (region.clone(), copy.value()));
-            (name.clone(), Value::from(copies.collect::<HashMap<_, _>>()))
-        });
-        context.add_variable_from_value("data", data.collect::<HashMap<_, _>>());
+        let steps = by_name(&self.steps, |_, step| step.value());
+        let seconds =
+            by_name(&self.objectives, |_, ms| Value::from(Duration::from_millis(*ms).as_secs_f64()));
+        let data = by_name(&self.data, |_, copies| by_name(copies, |_, copy| copy.value()));
+        context.add_variable_from_value("objectives", seconds);
+        context.add_variable_from_value("data", data);
         context.add_variable_from_value("params", params);
         context.add_variable_from_value("run", run);
         context.add_variable_from_value("steps", steps);
@@ -123,26 +117,25 @@ impl Facts {
 
 impl StepFacts {
     fn value(&self) -> Value {
-        let status = Value::from(self.status.as_str());
-        Value::from(HashMap::from([
-            ("status".to_owned(), status),
-            ("outputs".to_owned(), texts(&self.outputs)),
-        ]))
+        let (status, outputs) = (Value::from(self.status.as_str()), texts(&self.outputs));
+        Value::from(HashMap::from([("status".to_owned(), status), ("outputs".to_owned(), outputs)]))
     }
 }
 
+fn by_name<T>(values: &BTreeMap<String, T>, convert: impl Fn(&str, &T) -> Value) -> Value {
+    let entries = values.iter().map(|(name, value)| (name.clone(), convert(name, value)));
+    Value::from(entries.collect::<HashMap<_, _>>())
+}
+
 fn texts(outputs: &BTreeMap<String, String>) -> Value {
-    let texts = outputs.iter().map(|(key, text)| (key.clone(), Value::from(text.as_str())));
-    Value::from(texts.collect::<HashMap<_, _>>())
+    by_name(outputs, |_, text| Value::from(text.as_str()))
 }
 
 fn typed_value(kind: ParamKind, text: &str) -> Option<Value> {
     match kind {
         ParamKind::Integer => text.parse::<i64>().ok().map(Value::Int),
         ParamKind::Boolean => text.parse::<bool>().ok().map(Value::Bool),
-        ParamKind::List => Some(
-            crate::params::list::parse_lenient(text).into_iter().map(Value::from).collect::<Vec<_>>().into(),
-        ),
+        ParamKind::List => Some(parse_lenient(text).into_iter().map(Value::from).collect::<Vec<_>>().into()),
         ParamKind::String | ParamKind::Region | ParamKind::Duration => Some(Value::from(text)),
     }
 }

@@ -219,12 +219,8 @@ pub(super) fn path<'e>(expr: &'e Expr, locals: &[String]) -> Option<Vec<&'e str>
                 at = &select.operand.expr;
             }
             Expr::Call(CallExpr { func_name, args, target: None }) if func_name == "_[_]" => {
-                let [operand, index] = args.as_slice() else {
-                    return None;
-                };
-                let Expr::Literal(LiteralValue::String(name)) = &index.expr else {
-                    return None;
-                };
+                let [operand, index] = args.as_slice() else { return None };
+                let Expr::Literal(LiteralValue::String(name)) = &index.expr else { return None };
                 parts.push(name.inner());
                 at = &operand.expr;
             }

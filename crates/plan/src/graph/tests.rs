@@ -33,12 +33,9 @@ fn the_critical_path_is_the_longest_by_estimates() {
 fn upstream_reaches_through_others_and_never_back() {
     let graph = diamond();
     assert!(graph.is_upstream(0, 4) && graph.is_upstream(3, 4));
-    assert!(
-        !graph.is_upstream(4, 0)
-            && !graph.is_upstream(1, 2)
-            && !graph.is_upstream(5, 4)
-            && !graph.is_upstream(0, 0)
-    );
+    for (step, index) in [(4, 0), (1, 2), (5, 4), (0, 0)] {
+        assert!(!graph.is_upstream(step, index), "{step} {index}");
+    }
 }
 
 #[test]

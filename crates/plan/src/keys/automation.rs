@@ -130,7 +130,7 @@ pub(crate) static DRILL_SPEC: Object = Object {
         required("plan", Name, "The name under which the plan is registered."),
         key(
             "params",
-            Shape::ByName(&DRILL_PARAM),
+            Shape::ByName(&Shape::Or(&Shape::Value, &ONE_OF)),
             "Values of its parameters. With `{oneOf: [cart, search]}`, the runs take these values in turn.",
         ),
         key("mode", Word(&["graceful", "ungraceful"]), "As in a run. Default: graceful."),
@@ -226,8 +226,6 @@ pub(crate) static EXPECT: Object = Object {
         ),
     ],
 };
-
-static DRILL_PARAM: Shape = Shape::Or(&Shape::Value, &ONE_OF);
 
 pub(crate) static ONE_OF: Object = Object {
     name: "a choice of values",

@@ -64,12 +64,12 @@ pub(crate) static SPEC: Object = Object {
         key("params", Map(&PARAM), "Values that are given when a run starts."),
         key(
             "rules",
-            ListOf(&RULES),
+            ListOf(&Or(&Condition, &RULE)),
             "Conditions on combinations of parameters, such as `params.from != params.to`. A run that breaks a rule is refused. Rules cannot be overridden.",
         ),
         key(
             "profiles",
-            ByName(&PROFILE),
+            ByName(&Values),
             "Named sets of parameter values for `run start --profile`, such as `constrained: {width: 2}`.",
         ),
         READY_SETTINGS_KEY,
@@ -228,9 +228,6 @@ pub(crate) static PARAM: Object = Object {
         key("max", Bound, "The maximum of an integer or a duration."),
     ],
 };
-
-static RULES: Shape = Or(&Condition, &RULE);
-static PROFILE: Shape = Values;
 
 pub(crate) static RULE: Object = Object {
     name: "a rule",

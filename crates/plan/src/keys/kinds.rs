@@ -41,9 +41,6 @@ pub(crate) static CHILD: Object = Object {
     ],
 };
 
-/// The form of `forEach` if it is not a mapping.
-pub(super) static ITEMS: Shape = Shape::Value;
-
 pub(crate) static FOR_EACH: Object = Object {
     name: "forEach",
     doc: "Runs the step once for each item of a list. The item is in `${item}` and BATON_ITEM.",

@@ -1,7 +1,8 @@
 //! The keys of `ready`, in a plan and in a step.
 
-use super::Shape::{Command, Duration, Name, OpenDuration, Or, Values, Word};
-use super::native::{DNS_KEY, HAPROXY_KEY, HTTP_KEY, POSTGRES_KEY, SECRET_COMMAND};
+use super::Shape::{Duration, Name, OpenDuration, Or, Values, Word};
+use super::native::{DNS_KEY, HAPROXY_KEY, HTTP_KEY, POSTGRES_KEY};
+use super::work::CHECK_COMMAND;
 use super::{Key, Object, Shape, key};
 
 const OFF: Shape = Word(&["off"]);
@@ -36,11 +37,7 @@ pub(crate) static READY_CHECK: Object = Object {
     name: "a check of readiness",
     doc: "Each agent that could get the step runs it. A command says with exit code 0 that the step could start now.",
     keys: &[
-        key(
-            "command",
-            Or(&Command, &SECRET_COMMAND),
-            "The command that checks; it must not change anything.",
-        ),
+        CHECK_COMMAND,
         HTTP_KEY,
         POSTGRES_KEY,
         DNS_KEY,

@@ -4,7 +4,7 @@ use super::Shape::{
     Condition, Counts, Flag, Name, Names, OpenDuration, Or, Region, Template, Text, Texts, Values, Words,
 };
 use super::file::FAILURE;
-use super::kinds::{GATE, ITEMS};
+use super::kinds::GATE;
 use super::native::{DNS_KEY, HAPROXY_KEY, HTTP_KEY, POSTGRES_KEY};
 use super::people::{APPROVAL_KEY, MANUAL_KEY};
 use super::ready::READY_CHECK_KEY;
@@ -109,7 +109,7 @@ pub(crate) static STEP: Object = Object {
         ),
         key(
             "forEach",
-            Or(&ITEMS, &FOR_EACH),
+            Or(&Shape::Value, &FOR_EACH),
             "Runs the step once for each item of a list. A plain list or string provides the items.",
         ),
         key(

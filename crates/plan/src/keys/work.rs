@@ -144,5 +144,5 @@ pub(crate) static UNTIL: Object = Object {
     keys: &[CHECK_COMMAND, HTTP_KEY, POSTGRES_KEY, DNS_KEY, HAPROXY_KEY],
 };
 
-const CHECK_COMMAND: Key =
+pub(super) const CHECK_COMMAND: Key =
     key("command", Or(&Command, &SECRET_COMMAND), "The command that checks; it must not change anything.");

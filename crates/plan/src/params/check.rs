@@ -66,15 +66,12 @@ impl Param {
 
     /// Checks `enum` and `pattern`, for a whole value or for an item of a list.
     fn check_choice(&self, value: &str, pattern: Option<&Regex>) -> Result<(), String> {
+        let name = &self.name;
         let refused = |wanted: String| match self.kind {
             ParamKind::List => {
-                format!(
-                    "parameter `{}` has the item `{}`, but each must {wanted}",
-                    self.name,
-                    shortened(value)
-                )
+                format!("parameter `{name}` has the item `{}`, but each must {wanted}", shortened(value))
             }
-            _ => format!("parameter `{}` is `{}`, but must {wanted}", self.name, shortened(value)),
+            _ => format!("parameter `{name}` is `{}`, but must {wanted}", shortened(value)),
         };
         if !self.choices.is_empty() && !self.choices.iter().any(|choice| choice == value) {
             let listed: Vec<_> = self.choices.iter().take(20).map(|choice| format!("`{choice}`")).collect();

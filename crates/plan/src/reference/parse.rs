@@ -40,17 +40,12 @@ fn unclosed_reference(inner: &str) -> Fault {
 }
 
 fn reference(inner: &str) -> Result<Reference, Fault> {
-    let (inner, otherwise) = match inner.split_once(":-") {
-        Some((inner, otherwise)) => (inner, Some(otherwise)),
-        None => (inner, None),
-    };
-    let named = parse_reference(inner)?;
-    match (named, otherwise) {
-        (named, None) => Ok(named),
-        (Reference::Output { step, key }, Some(otherwise)) => {
+    let Some((inner, otherwise)) = inner.split_once(":-") else { return parse_reference(inner) };
+    match parse_reference(inner)? {
+        Reference::Output { step, key } => {
             Ok(Reference::OutputOr { step, key, otherwise: otherwise.to_owned() })
         }
-        (named, Some(_)) => Err(Fault::new(
+        named => Err(Fault::new(
             format!("`{named}` always has a value, so `:-` means nothing in it"),
             "remove `:-` and what follows it; only outputs of steps may be missing",
         )),
@@ -58,9 +53,7 @@ fn reference(inner: &str) -> Result<Reference, Fault> {
 }
 
 fn parse_reference(inner: &str) -> Result<Reference, Fault> {
-    let path = segments(inner.trim());
-    let path: Vec<&str> = path.iter().flatten().map(String::as_str).collect();
-    match path[..] {
+    match segments(inner.trim()).unwrap_or_default()[..] {
         ["params", name] => Ok(Reference::Param(name.to_owned())),
         ["run", field] => RunField::of(field).map(Reference::Run).ok_or_else(|| {
             let help =
@@ -81,26 +74,21 @@ fn unreadable(inner: &str) -> Fault {
     let is_name =
         inner.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-')) && !inner.is_empty();
     let is_variable = is_name && !inner.contains(|c: char| c.is_ascii_lowercase() || c == '-');
-    if is_variable {
-        let help = format!(
-            "no shell reads this text, so its variables are not filled in; write the command as one string, as in `command: ./restore \"${short}\"`, or `$${{{short}}}` to pass the text on as it stands"
-        );
-        return Fault::new(message, help);
-    }
-    if is_name {
-        let help = format!(
-            "write `${{params.{short}}}` for the parameter, or `$${{{short}}}` to pass the text on as it stands; variables of the shell work only in a command that is one string"
-        );
-        return Fault::new(message, help);
-    }
-    let help = format!(
-        "write {FORMS}, or `$${{{short}}}` to pass the text on as it stands; variables of the shell work only in a command that is one string"
-    );
+    let as_text = format!("or `$${{{short}}}` to pass the text on as it stands");
+    let help = if is_variable {
+        format!(
+            "no shell reads this text, so its variables are not filled in; write the command as one string, as in `command: ./restore \"${short}\"`, {as_text}"
+        )
+    } else {
+        let forms =
+            if is_name { format!("`${{params.{short}}}` for the parameter") } else { FORMS.to_owned() };
+        format!("write {forms}, {as_text}; variables of the shell work only in a command that is one string")
+    };
     Fault::new(message, help)
 }
 
 /// Splits a path such as `steps["a-b"].outputs.key`. `None` if the text is not one.
-fn segments(text: &str) -> Option<Vec<String>> {
+fn segments(text: &str) -> Option<Vec<&str>> {
     let (mut parts, mut rest) = (Vec::new(), text);
     loop {
         let end =
@@ -108,12 +96,12 @@ fn segments(text: &str) -> Option<Vec<String>> {
         if end == 0 {
             return None;
         }
-        parts.push(rest[..end].to_owned());
+        parts.push(&rest[..end]);
         rest = &rest[end..];
         while let Some(inner) = rest.strip_prefix('[') {
             let quote = inner.chars().next().filter(|c| matches!(c, '"' | '\''))?;
             let (name, after) = inner[1..].split_once(quote)?;
-            parts.push(name.to_owned());
+            parts.push(name);
             rest = after.strip_prefix(']')?;
         }
         match rest.strip_prefix('.') {

@@ -14,14 +14,13 @@ struct Acceptance<'a> {
 }
 
 /// Removes the findings that the file accepts. Warns of a comment that accepts nothing or gives no reason.
-pub(crate) fn without_accepted(source: &str, findings: Vec<Finding>) -> (Vec<Finding>, Vec<Problem>) {
+pub(crate) fn without_accepted(source: &str, mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<Problem>) {
     let lines: Vec<&str> = source.lines().collect();
     let mut accepted: Vec<_> =
         lines.iter().enumerate().filter_map(|(at, text)| acceptance(at + 1, text)).collect();
     if accepted.is_empty() {
         return (findings, Vec::new());
     }
-    let mut findings = findings;
     findings.retain(|finding| {
         let about = comment_range(&lines, finding);
         let fits = |one: &&mut Acceptance<'_>| {

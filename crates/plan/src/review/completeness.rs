@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::Reviewer;
 use super::codes::{ESTIMATE, OWNER, TIMEOUT, UNDO};
 use super::parts::{Role, StepPart, parts};
 use super::safety::is_read_only;
-use crate::check::DEFAULT_TIMEOUT_MS;
+use super::{Reviewer, format_names};
+use crate::plan::work::DEFAULT_TIMEOUT_MS;
 use crate::plan::{Action, Step};
 
 pub(super) fn review(reviewer: &mut Reviewer<'_>) {
@@ -27,7 +27,7 @@ pub(super) fn review_timeouts(reviewer: &mut Reviewer<'_>) {
             if let Some((message, help)) = missing_timeout(index, &part, reviewer).filter(|_| !is_inherited)
                 && reported.insert(message.clone())
             {
-                reviewer.add_finding(TIMEOUT, Some(index), message, help.to_owned());
+                reviewer.add_finding(TIMEOUT, Some(index), message, help);
             }
         }
     }
@@ -41,7 +41,7 @@ fn missing_timeout(
 ) -> Option<(String, &'static str)> {
     let name = part.name();
     Some(match &part.work.action {
-        Action::Command(_) | Action::WaitUntil { .. } | Action::WaitStable { .. } => {
+        action if action.is_by_agent() => {
             let is_chosen = match reviewer.written {
                 Some(written) if part.role == Role::Undo => written[index].sets_undo_timeout,
                 Some(written) => written[index].sets_timeout,
@@ -80,21 +80,12 @@ fn missing_timeout(
 }
 
 fn review_estimate(index: usize, step: &Step, reviewer: &mut Reviewer<'_>) {
-    let takes_time = matches!(
-        step.work.action,
-        Action::Command(_)
-            | Action::WaitUntil { .. }
-            | Action::WaitStable { .. }
-            | Action::Manual(_)
-            | Action::Child(_)
-    );
+    let action = &step.work.action;
+    let takes_time = action.is_by_agent() || matches!(action, Action::Manual(_) | Action::Child(_));
     if takes_time && step.estimate_ms.is_none() {
-        reviewer.add_finding(
-            ESTIMATE,
-            Some(index),
-            format!("`{}` has no estimate, so it counts as 1s on the critical path", step.name),
-            "add `estimate: 30s`, as long as it took in the last drill".to_owned(),
-        );
+        let message = format!("`{}` has no estimate, so it counts as 1s on the critical path", step.name);
+        let help = "add `estimate: 30s`, as long as it took in the last drill";
+        reviewer.add_finding(ESTIMATE, Some(index), message, help);
     }
 }
 
@@ -108,8 +99,7 @@ fn review_undo(index: usize, step: &Step, reviewer: &mut Reviewer<'_>) {
             match step.uses {
                 Some(_) => "its step template has none; if that is right here, write `# accept B204: why` above the step",
                 None => "add `undo: {command: …, idempotent: true}`, or `undo: {noop: {}}` to say that nothing is to be taken back",
-            }
-            .to_owned(),
+            },
         );
     }
 }
@@ -118,19 +108,11 @@ fn review_owners(reviewer: &mut Reviewer<'_>) {
     if reviewer.plan.owner.is_some() {
         return;
     }
-    let nobodys: Vec<_> = reviewer.steps().filter(|(_, step)| step.owner.is_none()).collect();
-    let [(first, _), ..] = nobodys.as_slice() else { return };
-    let names: Vec<_> = nobodys.iter().take(3).map(|(_, step)| format!("`{}`", step.name)).collect();
-    let more = match nobodys.len() {
-        ..=3 => String::new(),
-        count => format!(" and {} more", count - 3),
-    };
-    let message = format!("nobody answers for {}{more}", names.join(", "));
-    let place = Some(*first).filter(|_| nobodys.len() < reviewer.plan.steps.len());
-    reviewer.add_finding(
-        OWNER,
-        place,
-        message,
-        "add `metadata.owner` with the team that is called at night, or an `owner` to each step".to_owned(),
-    );
+    let nobodys = reviewer.steps().filter(|(_, step)| step.owner.is_none());
+    let nobodys: Vec<_> = nobodys.map(|(index, _)| index).collect();
+    let [first, ..] = nobodys[..] else { return };
+    let message = format!("nobody answers for {}", format_names(reviewer.plan, &nobodys, 3));
+    let help = "add `metadata.owner` with the team that is called at night, or an `owner` to each step";
+    let place = Some(first).filter(|_| nobodys.len() < reviewer.plan.steps.len());
+    reviewer.add_finding(OWNER, place, message, help);
 }

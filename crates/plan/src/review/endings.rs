@@ -20,7 +20,9 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
     for (index, step) in reviewer.steps() {
         let mut conditions: Vec<_> = match &step.when {
             Some(when) => vec![(when, None)],
-            None => parts(step).filter_map(|part| Some((part.gate()?, Some(part.name())))).collect(),
+            None => {
+                parts(step).filter_map(|part| Some((part.work.action.gate()?, Some(part.name())))).collect()
+            }
         };
         conditions.retain(|(condition, _)| condition.source().contains("status"));
         // A mode that changes only the timeout has the same gate.
@@ -68,7 +70,7 @@ fn review_condition(
             "a step that others need ends as `succeeded` or `skipped`, and one that is `optional` as `failed` as well".to_owned(),
         ),
     };
-    reviewer.add_finding(UNREACHABLE, Some(index), message, help);
+    reviewer.add_finding(UNREACHABLE, Some(index), message, &help);
 }
 
 fn may_fail(step: &Step) -> bool {

@@ -12,7 +12,7 @@ const MAX_JOINS: usize = 20;
 pub(super) fn review(reviewer: &mut Reviewer<'_>) {
     let ends = reviewer.graph.ends_ms(reviewer.plan.steps.iter().map(estimate_ms));
     let path = reviewer.graph.critical_path();
-    let total_ms = path_ms(&reviewer.graph, &path);
+    let total_ms = reviewer.graph.path_ms(&path);
     let joins = path
         .into_iter()
         .filter(|index| is_join(&reviewer.plan.steps[*index]) && reviewer.graph.dependents(*index).len() > 1);
@@ -56,11 +56,7 @@ fn longest_path_avoiding(join: StepIndex, reviewer: &Reviewer<'_>) -> u64 {
     needs[join].clear();
     lasts[join] = 0;
     let graph = Graph::build(needs, &lasts);
-    path_ms(&graph, &graph.critical_path())
-}
-
-fn path_ms(graph: &Graph, path: &[StepIndex]) -> u64 {
-    path.first().map_or(0, |first| graph.remaining_ms(*first))
+    graph.path_ms(&graph.critical_path())
 }
 
 fn report_slow_join(index: StepIndex, saving_ms: u64, reviewer: &mut Reviewer<'_>) {
@@ -74,5 +70,5 @@ fn report_slow_join(index: StepIndex, saving_ms: u64, reviewer: &mut Reviewer<'_
     );
     let help =
         format!("remove `{}`, and let each step after it need only those that it depends on", step.name);
-    reviewer.add_finding(SLOW_JOIN, Some(index), message, help);
+    reviewer.add_finding(SLOW_JOIN, Some(index), message, &help);
 }

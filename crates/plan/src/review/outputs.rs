@@ -44,7 +44,7 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
                     );
                     let help =
                         format!("ask first whether it is there: `has(steps[\"{other}\"].outputs.KEY) && …`");
-                    reviewer.add_finding(MAYBE_MISSING, Some(index), message, help);
+                    reviewer.add_finding(MAYBE_MISSING, Some(index), message, &help);
                 }
             }
         }
@@ -72,7 +72,7 @@ fn report_missing_output(
             variable(key)
         ),
     };
-    reviewer.add_finding(MAYBE_MISSING, Some(index), message, help);
+    reviewer.add_finding(MAYBE_MISSING, Some(index), message, &help);
 }
 
 /// All outputs to which some texts refer, by step and key.

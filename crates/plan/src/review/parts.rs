@@ -1,7 +1,7 @@
 //! The one traversal of a step for all rules: its own work, its undo, and its work in single modes.
 
 use crate::expression::Expression;
-use crate::plan::{Action, Items, Setting, Step, Work};
+use crate::plan::{Setting, Step, Work};
 use crate::reference::Template;
 
 /// One of the things that a step does.
@@ -56,34 +56,18 @@ impl<'a> StepPart<'a> {
 
     /// All texts in which references are filled in.
     pub(super) fn texts(&self) -> impl Iterator<Item = &'a Template> + use<'a> {
-        let given = match &self.work.action {
-            Action::Child(child) => child.params.as_slice(),
-            _ => &[],
-        };
-        self.work.texts().chain(given.iter().map(|(_, value)| value))
+        self.work.texts().chain(self.work.action.child_values())
     }
 
     /// The condition of a gate, and the one that judges an attempt.
     pub(super) fn conditions(&self) -> impl Iterator<Item = &'a Expression> + use<'a> {
-        self.gate().into_iter().chain(&self.work.success)
-    }
-
-    /// The condition of a gate.
-    pub(super) fn gate(&self) -> Option<&'a Expression> {
-        match &self.work.action {
-            Action::Gate(gate) => Some(&gate.expression),
-            _ => None,
-        }
+        self.work.action.gate().into_iter().chain(&self.work.success)
     }
 }
 
 /// The texts of a step that decide where, how often and with which values it is done.
 pub(super) fn step_level_texts(step: &Step) -> impl Iterator<Item = &Template> {
-    let items = match step.for_each.as_ref().map(|for_each| &for_each.items) {
-        Some(Items::List(items)) => items.as_slice(),
-        Some(Items::Text(text)) => std::slice::from_ref(text),
-        None => &[],
-    };
+    let items = step.for_each.iter().flat_map(|for_each| for_each.items.texts());
     let bound = step.with.iter().map(|binding| &binding.value);
     step.region.iter().chain(step.isolates.0.as_deref()).chain(&step.locks).chain(items).chain(bound)
 }

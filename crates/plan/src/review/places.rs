@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::Reviewer;
 use super::codes::PLACE;
+use super::{Reviewer, format_names};
 use crate::plan::{Step, StepIndex};
 use crate::reach::{Reach, reach};
 
@@ -21,23 +21,13 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
         }
     }
     for (region, steps) in open {
-        let names: Vec<_> = steps
-            .iter()
-            .take(MAX_NAMES)
-            .map(|index| format!("`{}`", reviewer.plan.steps[*index].name))
-            .collect();
-        let more = match steps.len().saturating_sub(MAX_NAMES) {
-            0 => String::new(),
-            count => format!(" and {count} more"),
-        };
+        let names = format_names(reviewer.plan, &steps, MAX_NAMES);
         let message = format!(
-            "once `{region}` is lost, agents of other regions run the commands of {}{more}, and nobody has said that \
-             they may",
-            names.join(", ")
+            "once `{region}` is lost, agents of other regions run the commands of {names}, and nobody has said that they may"
         );
         let help = "add `elsewhere: false` to each that acts on the region's own machines, and `elsewhere: true` to each that any \
                     agent can do";
-        reviewer.add_finding(PLACE, None, message, help.to_owned());
+        reviewer.add_finding(PLACE, None, message, help);
     }
 }
 

@@ -64,10 +64,8 @@ pub(super) fn review_promotions_without_fence(reviewer: &mut Reviewer<'_>) {
     let is_fence =
         |step: &Step| name_has_prefix(step, &FENCE_WORDS) && !name_has_prefix(step, &PROMOTION_WORDS);
     let fenced = reviewer.has_upstream(is_fence);
-    let is_after_fence = match reviewer.subject {
-        Subject::Finally(plan) => plan.steps.iter().any(is_fence),
-        Subject::Plan | Subject::Template => false,
-    };
+    let is_after_fence =
+        matches!(reviewer.subject, Subject::Finally(plan) if plan.steps.iter().any(is_fence));
     // An undo that makes the old side the primary again comes after the undo of the new one.
     let promotes = |part: StepPart<'_>| {
         let says_so =
@@ -76,14 +74,11 @@ pub(super) fn review_promotions_without_fence(reviewer: &mut Reviewer<'_>) {
     };
     for (index, step) in reviewer.steps() {
         if !is_read_only(step) && parts(step).any(promotes) && !fenced[index] && !is_after_fence {
-            reviewer.add_finding(
-                UNFENCED,
-                Some(index),
-                format!("`{}` makes a new primary, and no step before it stops the old one", step.name),
-                "let it need a step such as `fence-old-primary` that stops, isolates or demotes the old one; two \
-                 primaries that both take writes cannot be joined again"
-                    .to_owned(),
-            );
+            let message =
+                format!("`{}` makes a new primary, and no step before it stops the old one", step.name);
+            let help = "let it need a step such as `fence-old-primary` that stops, isolates or demotes the old one; two \
+                        primaries that both take writes cannot be joined again";
+            reviewer.add_finding(UNFENCED, Some(index), message, help);
         }
     }
 }
@@ -139,7 +134,7 @@ pub(super) fn review_doubts(reviewer: &mut Reviewer<'_>) {
                      `approval` before it, so that somebody is there; or make it idempotent",
                 ),
             };
-            reviewer.add_finding(DOUBTFUL, Some(index), message, help.to_owned());
+            reviewer.add_finding(DOUBTFUL, Some(index), message, help);
         }
     }
 }
@@ -152,7 +147,7 @@ fn review_locks(reviewer: &mut Reviewer<'_>) {
     if !reviewer.plan.locks.is_empty() {
         return;
     }
-    let is_once = |step: &Step| parts(step).any(|part| part.role != Role::Undo && !part.work.idempotent);
+    let is_once = |step: &Step| step.forward_works().any(|work| !work.idempotent);
     let open =
         |step: &Step| is_by_agent(step) && is_once(step) && step.locks.is_empty() && !step.work.is_fault();
     let Some((_, first)) = reviewer.steps().find(|(_, step)| open(step)) else { return };
@@ -164,5 +159,5 @@ fn review_locks(reviewer: &mut Reviewer<'_>) {
         "add `locks: [{}]` under `spec`, with a name that every plan for the same service uses",
         reviewer.plan.name
     );
-    reviewer.add_finding(UNLOCKED, None, message, help);
+    reviewer.add_finding(UNLOCKED, None, message, &help);
 }

@@ -20,7 +20,7 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
                 );
                 let help =
                     format!("name it here too: `command: {{run: …, secrets: {{{name}: env:{name}}}}}`");
-                reviewer.add_finding(HIDDEN_SECRET, Some(index), message, help);
+                reviewer.add_finding(HIDDEN_SECRET, Some(index), message, &help);
             }
         }
     }

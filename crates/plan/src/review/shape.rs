@@ -7,7 +7,7 @@ use super::parts::{Role, parts, step_level_texts};
 use super::{Reviewer, is_by_agent};
 use crate::expression::{Expression, Facts};
 use crate::plan::{Setting, Step, StepIndex};
-use crate::reference::Reference;
+use crate::reference::{Reference, Template};
 
 pub(super) fn review(reviewer: &mut Reviewer<'_>) {
     review_regions(reviewer);
@@ -26,7 +26,7 @@ fn review_regions(reviewer: &mut Reviewer<'_>) {
         "every step is done in region `{name}`; when that is the one that is lost, the plan cannot be carried out"
     );
     let help = "declare a parameter, `to: {type: region}`, and write `region: ${params.to}`";
-    reviewer.add_finding(ONE_REGION, None, message, help.to_owned());
+    reviewer.add_finding(ONE_REGION, None, message, help);
 }
 
 pub(super) fn review_unreachable(reviewer: &mut Reviewer<'_>) {
@@ -34,21 +34,16 @@ pub(super) fn review_unreachable(reviewer: &mut Reviewer<'_>) {
         if step.when.as_ref().is_some_and(is_always_false) {
             let message =
                 format!("`{}` is never done: its condition does not hold, whatever the run", step.name);
-            reviewer.add_finding(
-                UNREACHABLE,
-                Some(index),
-                message,
-                "remove the step, or mend its `when`".to_owned(),
-            );
+            reviewer.add_finding(UNREACHABLE, Some(index), message, "remove the step, or mend its `when`");
         }
-        let shut = parts(step).find(|part| part.gate().is_some_and(is_always_false));
+        let shut = parts(step).find(|part| part.work.action.gate().is_some_and(is_always_false));
         if let Some(part) = shut {
             let message = format!(
                 "{} never opens by itself, so what needs it waits for an override in every run",
                 part.name()
             );
             let help = "mend the condition; where a person is meant to decide each time, write an `approval`";
-            reviewer.add_finding(UNREACHABLE, Some(index), message, help.to_owned());
+            reviewer.add_finding(UNREACHABLE, Some(index), message, help);
         }
         review_modes(index, step, reviewer);
     }
@@ -82,7 +77,7 @@ fn review_modes(index: StepIndex, step: &Step, reviewer: &mut Reviewer<'_>) {
             );
             let help =
                 format!("give both a mode in common, or a step like `{asked}` for the mode of this one");
-            reviewer.add_finding(UNREACHABLE, Some(index), message, help);
+            reviewer.add_finding(UNREACHABLE, Some(index), message, &help);
         }
     }
 }
@@ -90,14 +85,9 @@ fn review_modes(index: StepIndex, step: &Step, reviewer: &mut Reviewer<'_>) {
 /// The steps to whose outputs the step's texts refer, in all modes that have no work of their own.
 fn referenced_steps(step: &Step) -> BTreeSet<String> {
     let own = parts(step).filter(|part| !matches!(part.role, Role::InMode(_)));
-    let mut asked = BTreeSet::new();
-    for text in own.flat_map(|part| part.texts()).chain(step_level_texts(step)) {
-        asked.extend(text.references().filter_map(|reference| match reference {
-            Reference::Output { step, .. } | Reference::OutputOr { step, .. } => Some(step.clone()),
-            _ => None,
-        }));
-    }
-    asked
+    let texts = own.flat_map(|part| part.texts()).chain(step_level_texts(step));
+    let outputs = texts.flat_map(Template::references).filter_map(Reference::output);
+    outputs.map(|(step, _)| step.to_owned()).collect()
 }
 
 fn review_resources(reviewer: &mut Reviewer<'_>) {
@@ -107,6 +97,6 @@ fn review_resources(reviewer: &mut Reviewer<'_>) {
     {
         let message = format!("no step draws on resource `{}`, so it limits nothing", resource.name);
         let help = format!("add `draws: {{{}: 1}}` to the steps that it is for, or remove it", resource.name);
-        reviewer.add_finding(NEVER_DRAWN, None, message, help);
+        reviewer.add_finding(NEVER_DRAWN, None, message, &help);
     }
 }

@@ -32,8 +32,8 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
                 let (message, help) = describe_unfilled(one, &part, reviewer);
                 match (reported.insert(message.clone()), one.breaks) {
                     (false, _) => {}
-                    (true, true) => reviewer.add_certain_finding(UNFILLED, index, message, help),
-                    (true, false) => reviewer.add_finding(UNFILLED, Some(index), message, help),
+                    (true, true) => reviewer.add_certain_finding(UNFILLED, index, message, &help),
+                    (true, false) => reviewer.add_finding(UNFILLED, Some(index), message, &help),
                 }
             }
         }
@@ -59,7 +59,7 @@ fn review_conditions(index: StepIndex, step: &Step, reviewer: &mut Reviewer<'_>)
                     "write `{}`, without quotes around it",
                     named.trim_start_matches("${").trim_end_matches('}')
                 );
-                reviewer.add_finding(UNFILLED, Some(index), message, help);
+                reviewer.add_finding(UNFILLED, Some(index), message, &help);
             }
         }
     }
@@ -103,21 +103,16 @@ fn collect_unfilled(
                 }
             }
             for (start, written, meant) in find_foreign_references(text, part.step, reviewer) {
-                let breaks = start.checked_sub(1).is_some_and(breaks);
-                let meant = Some(meant);
+                let (meant, breaks) = (Some(meant), start.checked_sub(1).is_some_and(breaks));
                 found.push(Unfilled { text: written.to_owned(), meant, is_argument: false, breaks });
             }
         }
         Command::Argv(arguments) => {
             for text in arguments.iter().filter_map(Template::as_literal) {
-                let others =
-                    find_foreign_references(text, part.step, reviewer).map(|(_, written, meant)| Unfilled {
-                        text: written.to_owned(),
-                        meant: Some(meant),
-                        is_argument: true,
-                        breaks: false,
-                    });
-                found.extend(others);
+                for (_, written, meant) in find_foreign_references(text, part.step, reviewer) {
+                    let (text, meant) = (written.to_owned(), Some(meant));
+                    found.push(Unfilled { text, meant, is_argument: true, breaks: false });
+                }
             }
         }
         Command::Native(_) => {}
@@ -176,14 +171,12 @@ fn describe_unfilled(found: &Unfilled, part: &StepPart<'_>, reviewer: &Reviewer<
         let meant = found.meant.as_ref().map(ToString::to_string).unwrap_or_default();
         return (message, format!("write `{meant}`"));
     }
-    let message = match found.breaks {
-        true => format!(
-            "a shell text of {name} has `{text}` in it, which Baton does not fill in, and at which every shell stops with \"Bad substitution\""
-        ),
-        false => format!(
-            "a shell text of {name} has `{text}` in it, which Baton does not fill in, and where a shell may stop with half of the script done"
-        ),
+    let effect = match found.breaks {
+        true => "at which every shell stops with \"Bad substitution\"",
+        false => "where a shell may stop with half of the script done",
     };
+    let message =
+        format!("a shell text of {name} has `{text}` in it, which Baton does not fill in, and {effect}");
     let help = match &found.meant {
         Some(meant) => variable_for(meant, part.step, reviewer),
         None => "a shell variable has no dot in its name; put the text in single quotes if the shell shall leave it alone"
@@ -212,9 +205,7 @@ fn variable_for(meant: &Reference, step: &Step, reviewer: &Reviewer<'_>) -> Stri
         Reference::Run(RunField::Status | RunField::Reason | RunField::Failed) if !is_finally => {
             "use it in the steps of `finally`: how a run ended is known only afterwards".to_owned()
         }
-        Reference::Run(
-            RunField::Status | RunField::Reason | RunField::Failed | RunField::Plan | RunField::Operator,
-        ) => argument(),
+        Reference::Run(_) => argument(),
         Reference::Output { step: other, .. } | Reference::OutputOr { step: other, .. }
             if is_finally && reviewer.plan.steps.iter().all(|step| step.name != *other) =>
         {

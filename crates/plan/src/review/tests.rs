@@ -21,14 +21,14 @@ fn render_findings(spec: &str) -> String {
     all.chain(warnings).collect::<Vec<_>>().join("\n")
 }
 
-fn codes_of(spec: &str) -> Vec<(&'static str, Option<String>)> {
-    let found = plan(spec).findings;
-    found.into_iter().map(|finding| (finding.code, finding.step)).collect()
+fn has_finding(code: &str, spec: &str) -> bool {
+    plan(spec).findings.iter().any(|finding| finding.code == code)
 }
 
 /// The steps with findings of this code.
 fn steps_with(code: &str, spec: &str) -> Vec<String> {
-    codes_of(spec).into_iter().filter(|(found, _)| *found == code).filter_map(|(_, step)| step).collect()
+    let found = plan(spec).findings.into_iter().filter(|finding| finding.code == code);
+    found.filter_map(|finding| finding.step).collect()
 }
 
 #[test]
@@ -156,10 +156,9 @@ fn a_lock_of_the_plan_or_of_each_step_keeps_runs_apart() {
 "
         )
     };
-    let is_said = |spec: &str| codes_of(spec).iter().any(|(code, _)| *code == "B104");
-    assert!(is_said(&spec("", "")));
-    assert!(!is_said(&spec("  locks: [shop]", "")));
-    assert!(!is_said(&spec("", ", locks: [shop]")));
+    assert!(has_finding("B104", &spec("", "")));
+    assert!(!has_finding("B104", &spec("  locks: [shop]", "")));
+    assert!(!has_finding("B104", &spec("", ", locks: [shop]")));
 }
 
 #[test]
@@ -189,10 +188,9 @@ fn one_region_is_said_only_of_a_name_that_all_share() {
 "
         )
     };
-    let is_said = |spec: &str| codes_of(spec).iter().any(|(code, _)| *code == "B301");
-    assert!(is_said(&spec("east", "east")));
-    assert!(!is_said(&spec("east", "west")));
-    assert!(!is_said(&spec("\"${params.to}\"", "\"${params.to}\"")));
+    assert!(has_finding("B301", &spec("east", "east")));
+    assert!(!has_finding("B301", &spec("east", "west")));
+    assert!(!has_finding("B301", &spec("\"${params.to}\"", "\"${params.to}\"")));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Reviewer;
-pub(super) use super::codes::SHARED;
+use super::codes::SHARED;
 use crate::plan::{OnFailure, Step, StepIndex};
 
 /// The largest number of branches that are checked. Each takes one pass over the graph.
@@ -78,24 +78,16 @@ fn review_branch(
             let find = || holders.iter().copied().find(|holder| !is_safe[*holder]);
             let Some(other) = *other_of.entry(*thing).or_insert_with(find) else { continue };
             if reported.insert((member, *thing)) {
-                let names = [end, member, other].map(|index| steps[index].name.as_str());
-                report_shared(end, names, &holdings.names[*thing], reviewer);
+                let [failed, member, other] = [end, member, other].map(|index| steps[index].name.as_str());
+                let thing = &holdings.names[*thing];
+                let message = format!(
+                    "when `{failed}` fails, the undo of `{member}` touches {thing}, which `{other}` outside of the branch uses as well"
+                );
+                let help = format!(
+                    "give each one of its own, or let `{other}` need `{failed}`, or write `onFailure: undo` or `onFailure: pause`"
+                );
+                reviewer.add_finding(SHARED, Some(end), message, &help);
             }
         }
     }
-}
-
-fn report_shared(
-    end: StepIndex,
-    [failed, member, other]: [&str; 3],
-    thing: &str,
-    reviewer: &mut Reviewer<'_>,
-) {
-    let message = format!(
-        "when `{failed}` fails, the undo of `{member}` touches {thing}, which `{other}` outside of the branch uses as well"
-    );
-    let help = format!(
-        "give each one of its own, or let `{other}` need `{failed}`, or write `onFailure: undo` or `onFailure: pause`"
-    );
-    reviewer.add_finding(SHARED, Some(end), message, help);
 }

@@ -8,14 +8,14 @@
 
 use std::collections::BTreeMap;
 
-use super::super::fields::{Field, Fields};
-use super::super::report::Diagnostics;
-use super::super::values::{read_duration, read_flag, read_keyword, read_name};
-use super::super::{header, lists};
-use super::nodes::Nodes;
 use super::schedule;
-use crate::automation::Drill;
+use crate::automation::{About, Drill};
+use crate::check::field::{Field, optional};
+use crate::check::header;
+use crate::check::nodes::Nodes;
+use crate::check::values::{read_duration, read_flag, read_keyword, read_name};
 use crate::document::{Key, Node, Value};
+use crate::duration;
 use crate::keys::{DRILL_OBJECTIVES, DRILL_SPEC, DURING, EXPECT, ONE_OF, STEADY, STOP_WHEN};
 use crate::plan::Plan;
 use crate::stored::Since;
@@ -33,35 +33,29 @@ const CHECK_KEYS: [&str; 5] = ["region", "command", "http", "timeout", "retry"];
 /// A key of a mapping, with its value.
 type Entry = (Key, Node);
 
-pub(in super::super) fn read(
-    top: &Fields<'_>,
-    plan: Option<Plan>,
-    report: &mut Diagnostics,
-) -> Option<Drill> {
-    let about = super::about(top, report);
-    let spec = top.get("spec")?;
-    let fields = Fields::read(&DRILL_SPEC, spec.node, &spec.path, report)?;
-    let target = fields.get("plan").and_then(|field| read_name(field, report));
+pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) -> Option<Drill> {
+    let fields = spec.fields(&DRILL_SPEC)?;
+    let target = fields.get("plan").and_then(read_name);
     let modes = [("graceful", true), ("ungraceful", false)];
-    let graceful = fields.get("mode").map(|field| read_keyword(field, &modes, report));
-    let between = fields.get("between").map(|field| schedule::between(&field, report));
-    let schedule = fields.get("schedule").map(|field| schedule::schedule(&field, between, report));
-    let time_zone = fields.get("timeZone").and_then(|field| schedule::time_zone(field, report));
-    let stop_when = fields.get("stopWhen").map(|field| stop_when(&field, report));
-    let check_interval_ms = fields.get("steady").and_then(|field| check_interval_ms(&field, report));
-    let expected_plan = fields.get("expect").and_then(|field| expected_plan(&field, report));
+    let graceful = fields.get("mode").map(|field| read_keyword(field, &modes));
+    let between = fields.get("between").map(schedule::between);
+    let schedule = fields.get("schedule").map(|field| schedule::schedule(field, between));
+    let time_zone = fields.get("timeZone").and_then(schedule::time_zone);
+    let stop_when = fields.get("stopWhen").and_then(stop_when);
+    let check_interval_ms = fields.get("steady").and_then(check_interval_ms);
+    let expected_plan = fields.get("expect").and_then(expected_plan);
     if let Some(field) = fields.get("params") {
-        check_choices(&field, report);
+        check_choices(field);
     }
     if let Some(field) = fields.get("objectives") {
-        let objectives = Fields::read(&DRILL_OBJECTIVES, field.node, &field.path, report);
-        objectives.and_then(|fields| fields.get("rto")).and_then(|field| read_duration(field, report));
+        let objectives = field.fields(&DRILL_OBJECTIVES);
+        objectives.and_then(|fields| fields.get("rto")).and_then(read_duration);
     }
     Some(Drill {
         about: about?,
         target: target?,
         graceful: graceful.unwrap_or(Some(true))?,
-        schedule: schedule.map_or(Some(None), |schedule| schedule.map(Some))?,
+        schedule: optional(schedule)?,
         stop_when: stop_when.unwrap_or_default(),
         is_steady: fields.has("steady"),
         plan: Box::new(plan?),
@@ -73,58 +67,48 @@ pub(in super::super) fn read(
 }
 
 /// Reads `steady`. Returns the pause between two checks if it has `during`.
-fn check_interval_ms(field: &Field<'_>, report: &mut Diagnostics) -> Option<u64> {
-    let steady = Fields::read(&STEADY, field.node, &field.path, report)?;
+fn check_interval_ms(field: Field<'_>) -> Option<u64> {
+    let steady = field.fields(&STEADY)?;
     let during = steady.get("during")?;
-    if !matches!(during.node.value, Value::Map(_)) {
-        return read_flag(during, report)?.then_some(CHECK_INTERVAL_MS);
+    if !during.is_mapping() {
+        return read_flag(during)?.then_some(CHECK_INTERVAL_MS);
     }
-    let fields = Fields::read(&DURING, during.node, &during.path, report)?;
-    fields.get("every").map_or(Some(CHECK_INTERVAL_MS), |field| read_duration(field, report))
+    let fields = during.fields(&DURING)?;
+    fields.get("every").map_or(Some(CHECK_INTERVAL_MS), read_duration)
 }
 
-fn expected_plan(field: &Field<'_>, report: &mut Diagnostics) -> Option<String> {
-    let fields = Fields::read(&EXPECT, field.node, &field.path, report)?;
-    fields.get("within").and_then(|field| read_duration(field, report));
-    read_name(fields.get("run")?, report)
+fn expected_plan(field: Field<'_>) -> Option<String> {
+    let fields = field.fields(&EXPECT)?;
+    fields.get("within").and_then(read_duration);
+    read_name(fields.get("run")?)
 }
 
 /// Checks the parameters that have `oneOf`.
-fn check_choices(params: &Field<'_>, report: &mut Diagnostics) {
-    let Value::Map(entries) = &params.node.value else { return };
-    for (key, node) in entries.iter().filter(|(_, node)| matches!(node.value, Value::Map(_))) {
-        let path = params.path.key(&key.name);
-        let Some(fields) = Fields::read(&ONE_OF, node, &path, report) else { continue };
-        let Some(field) = fields.get("oneOf") else { continue };
+fn check_choices(params: Field<'_>) {
+    for (_, entry) in params.entries().into_iter().filter(|(_, entry)| entry.is_mapping()) {
+        let Some(field) = entry.fields(&ONE_OF).and_then(|fields| fields.get("oneOf")) else { continue };
         let example = "write `oneOf: [cart, search]`";
-        match &field.node.value {
-            Value::List(items) if items.is_empty() => {
-                field.report_error(report, "`oneOf` has no values", example)
-            }
-            Value::List(_) => {}
-            _ => drop(lists::items(&field, example, report)),
+        field.read_items(example);
+        if field.is_empty_list() {
+            field.report("`oneOf` has no values", example);
         }
     }
 }
 
-fn stop_when(field: &Field<'_>, report: &mut Diagnostics) -> BTreeMap<String, String> {
-    let Some(fields) = Fields::read(&STOP_WHEN, field.node, &field.path, report) else {
-        return BTreeMap::new();
-    };
-    fields.get("signal").map(|field| header::labels(&field, report)).unwrap_or_default()
+fn stop_when(field: Field<'_>) -> Option<BTreeMap<String, String>> {
+    field.fields(&STOP_WHEN)?.get("signal").map(header::labels)
 }
 
 /// The plan that carries the drill out. Its values keep their positions in the file, so problems point there.
-pub(in super::super) fn as_plan(document: &Node) -> Node {
+pub(super) fn as_plan(document: &Node) -> Node {
     let Some(nodes) = Nodes::of(document) else { return document.clone() };
     let step = |name: &str, needs: &[&str], keys: Vec<Entry>| {
         let needs = nodes.list(needs.iter().map(|need| nodes.text(need)).collect());
-        let head = [nodes.entry("name", nodes.text(name)), nodes.entry("needs", needs)];
+        let head = [nodes.text_entry("name", name), nodes.entry("needs", needs)];
         nodes.map(head.into_iter().chain(keys).collect())
     };
-    let idempotent = || nodes.entry("idempotent", nodes.true_value());
-    let undo = || nodes.entry("onFailure", nodes.text("undo"));
-    let steady = || [vec![idempotent()], nodes.copy_entries(&CHECK_KEYS, Some("steady"))].concat();
+    let undo = || nodes.text_entry("onFailure", "undo");
+    let steady = || [vec![nodes.idempotent()], nodes.copy_entries(&CHECK_KEYS, Some("steady"))].concat();
     let is_steady = nodes.child_node("steady").is_some();
     let first: &[&str] = if is_steady { &["steady-before"] } else { &[] };
     let (mut steps, mut last) = (Vec::new(), vec![Drill::PLAN_STEP]);
@@ -132,7 +116,7 @@ pub(in super::super) fn as_plan(document: &Node) -> Node {
         steps.push(step("steady-before", &[], steady()));
     }
     if let Some(check) = check_during(&nodes) {
-        steps.push(step(Drill::DURING_STEP, first, [vec![idempotent(), undo()], check].concat()));
+        steps.push(step(Drill::DURING_STEP, first, [vec![nodes.idempotent(), undo()], check].concat()));
         last.push(Drill::DURING_STEP);
     }
     let (declared, values) = params(&nodes);
@@ -140,11 +124,10 @@ pub(in super::super) fn as_plan(document: &Node) -> Node {
         nodes.child_node("plan").map(|plan| nodes.entry("name", plan.clone())).into_iter().chain(values);
     steps.push(step(Drill::PLAN_STEP, first, vec![nodes.entry("plan", nodes.map(child.collect()))]));
     let within = nodes.child_node("expect").and_then(|expect| expect.child_node("within"));
-    if let Some(Node { value: Value::Text(within), .. }) = within {
+    if let Some(within) = within.and_then(Node::text) {
         // `read` reports a wrong duration.
-        let within =
-            if crate::duration::parse(within).is_ok_and(|ms| ms > 0) { within.as_str() } else { "1m" };
-        let wait = |duration: &str| vec![nodes.entry("wait", nodes.text(duration)), undo()];
+        let within = if duration::parse(within).is_ok_and(|ms| ms > 0) { within } else { "1m" };
+        let wait = |duration: &str| vec![nodes.text_entry("wait", duration), undo()];
         steps.push(step(Drill::EXPECT_STEP, first, wait(within)));
         steps.push(step(Drill::RECOVERY_STEP, &[Drill::EXPECT_STEP], wait(RECOVERY_TIMEOUT)));
         last.push(Drill::RECOVERY_STEP);
@@ -158,7 +141,7 @@ pub(in super::super) fn as_plan(document: &Node) -> Node {
     }
     if nodes.child_node("objectives").is_some() {
         spec.extend(nodes.copy_entries(&["objectives"], None));
-        let stop = vec![nodes.entry("stop", nodes.text(Drill::PLAN_STEP))];
+        let stop = vec![nodes.text_entry("stop", Drill::PLAN_STEP)];
         spec.push(nodes.entry("clock", nodes.map(stop)));
     }
     nodes.plan(spec)
@@ -175,7 +158,7 @@ fn check_during(nodes: &Nodes<'_>) -> Option<Vec<Entry>> {
     };
     let is_action = |name: &str| matches!(name, "command" | "http");
     let has_action = keys.iter().any(|(key, _)| is_action(&key.name));
-    let timeout = nodes.entry("timeout", nodes.text(CHECK_TIMEOUT));
+    let timeout = nodes.text_entry("timeout", CHECK_TIMEOUT);
     for (key, node) in nodes.copy_entries(&CHECK_KEYS, Some("steady")).into_iter().chain([timeout]) {
         let is_given = has_action && is_action(&key.name) || keys.iter().any(|(own, _)| own.name == key.name);
         if !is_given {
@@ -191,11 +174,9 @@ fn params(nodes: &Nodes<'_>) -> (Vec<Entry>, Option<Entry>) {
     let (mut declared, mut values) = (Vec::new(), nodes.copy_entries(&["params"], None).pop());
     let Some((_, Node { value: Value::Map(entries), .. })) = &mut values else { return (declared, values) };
     for (key, node) in entries.iter_mut().filter(|(_, node)| matches!(node.value, Value::Map(_))) {
-        let mut param = vec![nodes.entry("type", nodes.text("string"))];
-        let is_list = |choices: &&Node| matches!(&choices.value, Value::List(items) if !items.is_empty());
-        param.extend(
-            node.child_node("oneOf").filter(is_list).map(|choices| nodes.entry("enum", choices.clone())),
-        );
+        let mut param = vec![nodes.text_entry("type", "string")];
+        let choices = node.child_node("oneOf").filter(|choices| !choices.items().is_empty());
+        param.extend(choices.map(|choices| nodes.entry("enum", choices.clone())));
         declared.push((key.clone(), nodes.map(param)));
         node.value = Value::Text(format!("${{params.{}}}", key.name));
     }
@@ -203,7 +184,7 @@ fn params(nodes: &Nodes<'_>) -> (Vec<Entry>, Option<Entry>) {
 }
 
 /// Maps the path of a problem in the generated plan to the path in the file.
-pub(in super::super) fn source_path(path: &str) -> String {
+pub(super) fn source_path(path: &str) -> String {
     let Some((_, field)) = path.strip_prefix("spec.steps[").and_then(|rest| rest.split_once(']')) else {
         return path.replace(".enum", ".oneOf");
     };

@@ -2,22 +2,15 @@
 
 mod dataset;
 mod drill;
-mod nodes;
 mod notification;
 mod schedule;
 mod trigger;
 
-pub(super) use dataset::read as dataset;
-pub(super) use drill::read as drill;
-pub(super) use nodes::Nodes;
-pub(super) use notification::read as notification;
-pub(super) use trigger::read as trigger;
-
 use super::fields::Fields;
 use super::header::{self, Kind};
-use super::report::Diagnostics;
-use crate::automation::About;
+use crate::automation::{About, Automation};
 use crate::document::Node;
+use crate::plan::Plan;
 
 /// The plan that carries out a notification or a drill, or asks the probe of a trigger.
 pub(super) fn as_plan(kind: Kind, document: &Node) -> Option<Node> {
@@ -40,9 +33,16 @@ pub(super) fn source_path(kind: Kind, plan: &Node, path: &str) -> String {
     }
 }
 
-/// Reads `metadata`.
-fn about(top: &Fields<'_>, report: &mut Diagnostics) -> Option<About> {
-    let metadata = top.get("metadata").and_then(|field| header::metadata(&field, report))?;
-    let header::Metadata { name, owner, description, .. } = metadata;
-    Some(About { name, owner, description })
+/// Reads a file of one of these kinds. `plan` is the one that was generated for it.
+pub(super) fn read(kind: Kind, top: &Fields<'_>, plan: Option<Plan>) -> Option<Automation> {
+    let metadata = top.get("metadata").and_then(header::metadata);
+    let about =
+        metadata.map(|header::Metadata { name, owner, description, .. }| About { name, owner, description });
+    let spec = top.get("spec")?;
+    match kind {
+        Kind::Trigger => trigger::read(spec, about, plan).map(Automation::Trigger),
+        Kind::Drill => drill::read(spec, about, plan).map(Automation::Drill),
+        Kind::Dataset => dataset::read(spec, about, plan).map(Automation::Dataset),
+        _ => notification::read(spec, about, plan).map(Automation::Notification),
+    }
 }

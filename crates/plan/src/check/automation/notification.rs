@@ -1,14 +1,12 @@
 //! Reads `kind: Notification`. What it does is a plan of one step, so a leader's death, a retry and a template work as in
 //! every other plan.
 
-use super::super::fields::Fields;
-use super::super::lists;
-use super::super::report::Diagnostics;
-use super::super::values::read_keyword;
-use super::nodes::Nodes;
-use crate::automation::{Notification, NotificationEvent};
+use crate::automation::{About, Notification, NotificationEvent};
+use crate::check::field::Field;
+use crate::check::lists;
+use crate::check::nodes::Nodes;
+use crate::check::values::read_keyword;
 use crate::document::Node;
-use crate::fault::Fault;
 use crate::keys::NOTIFICATION_SPEC;
 use crate::plan::Plan;
 
@@ -21,48 +19,38 @@ const PARAMS: [&str; 8] = ["event", "id", "run", "plan", "step", "region", "reas
 const STEP_KEYS: [&str; 6] = ["uses", "with", "command", "http", "timeout", "retry"];
 
 /// Reads a notification. `plan` is the generated plan that sends it.
-pub(in super::super) fn read(
-    top: &Fields<'_>,
-    plan: Option<Plan>,
-    report: &mut Diagnostics,
-) -> Option<Notification> {
-    let about = super::about(top, report);
-    let spec = top.get("spec")?;
-    let fields = Fields::read(&NOTIFICATION_SPEC, spec.node, &spec.path, report)?;
+pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) -> Option<Notification> {
+    let fields = spec.fields(&NOTIFICATION_SPEC)?;
     let on = fields.get("on").map(|field| {
-        let items = lists::read_limited_list(&field, "write `on: [needs_person, failed]`", report);
-        items
-            .into_iter()
-            .filter_map(|item| read_keyword(item, &NotificationEvent::WORDS, report))
-            .collect::<Vec<_>>()
+        let items = lists::read_limited_list(&field, "write `on: [needs_person, failed]`");
+        items.into_iter().filter_map(|item| read_keyword(item, &NotificationEvent::WORDS)).collect()
     });
     let plans = fields.get("plans");
-    let plans = plans.map(|field| lists::texts(&field, "the plan", "write `plans: [shop-*]`", report));
+    let plans = plans.map(|field| lists::texts(field, "the plan", "write `plans: [shop-*]`"));
     if !["uses", "command", "http"].iter().any(|key| fields.has(key)) {
         let help = "add `command: …`, `http: {url: …}` or `uses: STEP-TEMPLATE`";
-        report.add(&spec.path, spec.node.at, Fault::new("a notification must say how it tells", help));
+        spec.report("a notification must say how it tells", help);
     }
     Some(Notification { about: about?, on: on?, plans: plans.unwrap_or_default(), plan: Box::new(plan?) })
 }
 
 /// The plan that sends the notification. Its values keep their positions in the file, so problems point there.
-pub(in super::super) fn as_plan(document: &Node) -> Node {
+pub(super) fn as_plan(document: &Node) -> Node {
     let Some(nodes) = Nodes::of(document) else { return document.clone() };
     let default = |value: Node| nodes.entry("default", value);
-    let text = || nodes.entry("type", nodes.text("string"));
+    let text = || nodes.text_entry("type", "string");
     let param = |name: &&str| nodes.entry(name, nodes.map(vec![text(), default(nodes.text(""))]));
     let mut params: Vec<_> = PARAMS.iter().map(param).collect();
     let home = nodes.child_node("region").cloned().unwrap_or_else(|| nodes.text("any"));
-    let home = vec![nodes.entry("type", nodes.text("region")), default(home)];
+    let home = vec![nodes.text_entry("type", "region"), default(home)];
     params.push(nodes.entry("home", nodes.map(home)));
-    let mut step =
-        vec![nodes.entry("name", nodes.text(STEP_NAME)), nodes.entry("region", nodes.text("${params.home}"))];
+    let mut step = vec![nodes.text_entry("name", STEP_NAME), nodes.text_entry("region", "${params.home}")];
     if nodes.child_node("uses").is_none() {
         // Receivers recognise a repeat by `params.id`.
-        step.push(nodes.entry("idempotent", nodes.true_value()));
+        step.push(nodes.idempotent());
         if nodes.child_node("retry").is_none() {
             let attempts = nodes.entry("attempts", nodes.number(DEFAULT_ATTEMPTS));
-            let backoff = nodes.entry("backoff", nodes.text("5s"));
+            let backoff = nodes.text_entry("backoff", "5s");
             step.push(nodes.entry("retry", nodes.map(vec![attempts, backoff])));
         }
     }
@@ -72,7 +60,7 @@ pub(in super::super) fn as_plan(document: &Node) -> Node {
 }
 
 /// Maps the path of a problem in the generated step to the path in the file.
-pub(in super::super) fn source_path(path: &str) -> String {
+pub(super) fn source_path(path: &str) -> String {
     match path.strip_prefix("spec.steps[0]") {
         Some(rest) => format!("spec{rest}"),
         None => path.to_owned(),

@@ -1,0 +1,285 @@
+//! One step of a plan: where, when and how often it does its work.
+
+use serde::{Deserialize, Serialize};
+
+use super::command::Command;
+use super::param::ParamKind;
+use super::work::Work;
+use crate::expression::Expression;
+use crate::ready::ReadyCheck;
+use crate::reference::{Reference, Template};
+use crate::stored::Since;
+
+/// The position of a step in [`Plan::steps`].
+pub type StepIndex = usize;
+
+/// One step of the plan.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Step {
+    /// Its name, unique in the plan.
+    pub name: String,
+    /// A description for people.
+    pub description: Option<String>,
+    /// Who is responsible for it.
+    pub owner: Option<String>,
+    /// The steps that must be done before it, in the order of the file.
+    pub needs: Vec<StepIndex>,
+    /// Its region. A step that an agent performs always has one.
+    pub region: Option<Template>,
+    /// Whether agents in other regions may perform it after its own region was declared lost.
+    pub elsewhere: bool,
+    /// What it does, and how its outcome is decided.
+    pub work: Work,
+    /// How to undo it. Boxed, because most steps have no undo and a plan may have thousands of steps.
+    pub undo: Option<Box<Work>>,
+    /// The condition for running it. If it is false, the step is skipped.
+    pub when: Option<Expression>,
+    /// Whether the run continues, with an exception, if the step fails or cannot be reached.
+    pub optional: bool,
+    /// The usual duration of one attempt, in milliseconds, for the critical path.
+    pub estimate_ms: Option<u64>,
+    /// What happens to the run if the step fails.
+    pub on_failure: OnFailure,
+    /// The resources that it uses while an attempt is running or in doubt.
+    pub draws: Vec<Draw>,
+    /// The names of the locks that it holds from its start until its end.
+    pub locks: Vec<Template>,
+    /// The list for whose items it is repeated.
+    pub for_each: Option<ForEach>,
+    /// The modes in which it runs; empty means all of them.
+    pub modes: Vec<Setting>,
+    /// What it does differently in some modes.
+    pub variants: Vec<Variant>,
+    /// The parameters of its step template, with their values. In the template's own fields, `work` and `undo`,
+    /// `params` means these. In all other fields (`when`, `region`, `locks`, `for_each` and the values of these
+    /// bindings) it means the plan's parameters.
+    pub with: Vec<Binding>,
+    /// The step template that it uses.
+    pub uses: Option<Uses>,
+    /// The region that can act no more once the step has succeeded and its probe has confirmed it.
+    pub isolates: Since<2, Option<Box<Template>>>,
+    /// The agents that may do it; `None` means all of its region.
+    pub agents: Since<2, Option<Box<AgentChoice>>>,
+    /// The time for all attempts together, pauses included, in milliseconds.
+    pub deadline_ms: Since<2, Option<u64>>,
+    /// The plan itself says `elsewhere: true`: agents of other regions may do it while its own region is only silent.
+    pub moves_on_silence: Since<2, bool>,
+    /// `isolates` means that every machine of the region is off, and not only that this plan's targets are safe from it.
+    #[serde(default)]
+    pub stops_machines: Since<3, bool>,
+    /// It only stops something on its agent's host, so it has nothing to do in a region that is isolated or lost.
+    #[serde(default)]
+    pub only_stops: Since<3, bool>,
+    /// Its own check of readiness, which replaces that of its step template. In it, `params` means the plan's parameters.
+    #[serde(default)]
+    pub ready: Since<3, Option<Box<ReadyCheck>>>,
+    /// How long its process may keep running after it has said that it is ready, in milliseconds.
+    #[serde(default)]
+    pub lasts_ms: Since<3, Option<u64>>,
+}
+
+impl Step {
+    /// Whether its `modes` include a run in this mode. `[graceful, ungraceful]` names every real run, so it keeps the
+    /// step out of drills.
+    pub fn runs_in(&self, mode: Setting, drill: bool) -> bool {
+        let has = |setting| self.modes.contains(&setting);
+        let only_real = has(Setting::Graceful) && has(Setting::Ungraceful);
+        self.modes.is_empty() || (drill && has(Setting::Drill)) || (has(mode) && !(drill && only_real))
+    }
+
+    /// What it does instead of its own work in this mode. In a drill, `drill` takes precedence.
+    pub fn variant_in(&self, mode: Setting, drill: bool) -> Option<&Variant> {
+        let find = |setting| self.variants.iter().find(|variant| variant.setting == setting);
+        find(Setting::Drill).filter(|_| drill).or_else(|| find(mode))
+    }
+
+    /// Whether a drill does something else in its place, and so does not practise it.
+    pub fn has_stand_in(&self) -> bool {
+        self.variants
+            .iter()
+            .any(|variant| variant.setting == Setting::Drill && variant.work.action != self.work.action)
+    }
+
+    /// Where its secrets come from: in any variant, its probes and its undo.
+    pub fn secret_sources(&self) -> Vec<&Template> {
+        self.works().flat_map(Work::commands).flat_map(Command::secret_sources).collect()
+    }
+
+    /// Its work in each mode, without its undo.
+    pub(crate) fn forward_works(&self) -> impl Iterator<Item = &Work> {
+        self.variants.iter().map(|variant| &variant.work).chain([&self.work])
+    }
+
+    /// Everything that it does: its own work, its undo, and its work in single modes.
+    pub(crate) fn works(&self) -> impl Iterator<Item = &Work> {
+        let of_modes = self.variants.iter().map(|variant| &variant.work);
+        [&self.work].into_iter().chain(self.undo.as_deref()).chain(of_modes)
+    }
+}
+
+/// Which agents of its region may do a step.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum AgentChoice {
+    /// Those with all of these labels.
+    Labels(Vec<(String, Template)>),
+    /// The one with this name.
+    Name(Template),
+}
+
+/// A mode that `modes` and `inMode` of a step can name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Setting {
+    /// Both sides still answer.
+    Graceful,
+    /// The old side may be gone.
+    Ungraceful,
+    /// An exercise, in either mode.
+    Drill,
+}
+
+impl Setting {
+    /// The name in a plan file.
+    pub fn word(self) -> &'static str {
+        match self {
+            Setting::Graceful => "graceful",
+            Setting::Ungraceful => "ungraceful",
+            Setting::Drill => "drill",
+        }
+    }
+}
+
+/// What a step does differently in one mode. In a drill, `drill` takes precedence over the mode.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Variant {
+    /// The mode.
+    pub setting: Setting,
+    /// The complete work in this mode. `Noop` means that the step is done at once, without an agent, even if it has a
+    /// region: that region may be gone.
+    pub work: Work,
+    /// Whether the step is optional in this mode.
+    pub optional: bool,
+}
+
+/// The use of a resource by a step.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Draw {
+    /// The name of the resource, which the plan declares.
+    pub resource: String,
+    /// The number of units.
+    pub units: u32,
+}
+
+/// Repeats a step for each item of a list.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ForEach {
+    /// The list.
+    pub items: Items,
+    /// How many items may run at the same time.
+    pub parallel: Option<u32>,
+    /// How many items must succeed; `None` means all of them.
+    pub at_least: Option<u32>,
+    /// Leaves out the items for which it is false.
+    pub when: Since<2, Option<Expression>>,
+}
+
+/// The items of a fan-out.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Items {
+    /// A list in the plan.
+    List(Vec<Template>),
+    /// A text that becomes a list when its references are filled in: a JSON array of scalars, or items between commas
+    /// or line ends.
+    Text(Template),
+}
+
+impl Items {
+    /// The items, or the one text that has them.
+    pub(crate) fn texts(&self) -> &[Template] {
+        match self {
+            Items::List(items) => items,
+            Items::Text(text) => std::slice::from_ref(text),
+        }
+    }
+}
+
+/// A step template's parameter with its value.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Binding {
+    /// The name.
+    pub name: String,
+    /// Its type.
+    pub kind: ParamKind,
+    /// The value. References in it are those of the plan.
+    pub value: Template,
+}
+
+/// Replaces the step template's parameters in a text by their values.
+pub(crate) fn substitute_params(text: &Template, with: &[Binding]) -> Template {
+    let value =
+        |name: &str| with.iter().find(|binding| binding.name == name).map(|binding| binding.value.clone());
+    text.replace_references(|reference| match reference {
+        Reference::Param(name) => value(name),
+        _ => None,
+    })
+}
+
+/// The step template that a step uses.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Uses {
+    /// Its name.
+    pub name: String,
+    /// The version that was found when the plan was checked; 0 for a built-in template.
+    pub version: u32,
+}
+
+/// What happens to the run if a step fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum OnFailure {
+    /// Nothing new starts. When the running steps have ended, the run has failed.
+    Stop,
+    /// Nothing new starts until an operator decides.
+    Pause,
+    /// Steps that do not need this one continue. Then the run has failed.
+    Continue,
+    /// Everything that was done is undone in reverse order. Then the run is undone.
+    Undo,
+    /// Only what was done for this step alone is undone. The other steps continue. Then the run has failed.
+    UndoBranch,
+}
+
+impl OnFailure {
+    /// The name in a plan file. The undo of a branch is written as `{undo: branch}` there.
+    pub fn word(self) -> &'static str {
+        match self {
+            OnFailure::Stop => "stop",
+            OnFailure::Pause => "pause",
+            OnFailure::Continue => "continue",
+            OnFailure::Undo => "undo",
+            OnFailure::UndoBranch => "undo branch",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_step_acts_as_in_a_real_run_unless_the_plan_gives_drills_something_else() {
+        let source = "apiVersion: baton/v1\nkind: Plan\nmetadata: {name: p}\nspec:\n  steps:
+    - {name: plain, region: w, idempotent: true, command: [a]}
+    - {name: shorter, region: w, idempotent: true, command: [a], inMode: {drill: {timeout: 1s}}}
+    - {name: replaced, region: w, idempotent: true, command: [a], inMode: {drill: {noop: {}}}}
+    - {name: left-out, region: w, idempotent: true, command: [a], modes: [graceful, ungraceful]}
+    - {name: declared, region: w, idempotent: true, command: [a], modes: [graceful, drill]}
+";
+        let real_steps = |source: &str| -> Vec<String> {
+            let plan = crate::check(source).unwrap().plan;
+            plan.real_steps_in_drill(Setting::Graceful).map(|step| step.name.clone()).collect()
+        };
+        assert_eq!(real_steps(source), ["plain", "shorter"]);
+        assert_eq!(real_steps(&format!("{source}  drills: as-written\n")), [""; 0]);
+    }
+}
