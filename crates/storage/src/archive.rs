@@ -87,12 +87,8 @@ struct Inner {
 
 impl Inner {
     fn mark(&self, count: usize) -> Option<ArchivePosition> {
-        match count.checked_sub(1) {
-            None => Some(ArchivePosition::default()),
-            Some(last) => {
-                Some(ArchivePosition { count: count as u64, chain: self.locations.get(last)?.chain })
-            }
-        }
+        let chain = if count == 0 { 0 } else { self.locations.get(count - 1)?.chain };
+        Some(ArchivePosition { count: count as u64, chain })
     }
 
     fn holds(&self, mark: ArchivePosition) -> bool {
@@ -181,12 +177,8 @@ impl Archive {
     pub fn add(&self, entry: &Entry) -> io::Result<u64> {
         let mut inner = self.write();
         let at = inner.owner_count;
-        let before = inner.mark(at).unwrap_or_default();
-        let known = inner
-            .locations
-            .get(at)
-            .is_some_and(|known| known.chain == next_chain(before.chain, entry.digest));
-        if !known {
+        let chain = next_chain(inner.mark(at).unwrap_or_default().chain, entry.digest);
+        if inner.locations.get(at).is_none_or(|known| known.chain != chain) {
             self.truncate(&mut inner, at)?;
             self.append(&mut inner, entry)?;
         }
@@ -353,8 +345,7 @@ fn read_index(index: &File, records_length: u64) -> io::Result<Vec<Location>> {
     let mut reader = BufReader::with_capacity(1 << 20, index);
     let (mut locations, mut row_at, mut end, mut chain) = (Vec::new(), 0, 0, 0);
     while let Some(bytes) = codec::read_envelope(&mut reader)? {
-        let Ok(row) = codec::decode::<Row>(&bytes) else { break };
-        let Row { at, length, digest, .. } = row;
+        let Ok(Row { at, length, digest, .. }) = codec::decode(&bytes) else { break };
         if at != end || at + u64::from(length) > records_length {
             break;
         }

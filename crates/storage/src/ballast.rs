@@ -19,6 +19,11 @@ fn path_in(folder: &Path) -> PathBuf {
     folder.join("ballast")
 }
 
+/// Whether an error says that the disk has no room for this process.
+pub(crate) fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+}
+
 /// Creates the reserve. A full disk is no error: there is nothing left to reserve.
 ///
 /// # Errors
@@ -33,17 +38,11 @@ pub fn create(folder: &Path) -> io::Result<()> {
         fallocate(&ballast, FallocateFlags::empty(), 0, BALLAST_BYTES)?;
         Ok(())
     };
-    match reserve() {
-        Ok(()) => Ok(()),
-        Err(error) => {
-            release(folder)?;
-            match error.kind() {
-                io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::Unsupported => {
-                    Ok(())
-                }
-                _ => Err(file::named("reserve", &path, &error)),
-            }
-        }
+    let Err(error) = reserve() else { return Ok(()) };
+    release(folder)?;
+    match is_full(&error) || error.kind() == io::ErrorKind::Unsupported {
+        true => Ok(()),
+        false => Err(file::named("reserve", &path, &error)),
     }
 }
 

@@ -135,10 +135,10 @@ impl Db {
     fn check_durable(&self) -> Result<(), OpenError> {
         let before = sync::calls();
         let key = layout::key(Prefix::Marker, 0, 0);
-        let last = self.sled.get(key).map_err(to_io_error)?;
+        let last = self.sled.get(key).map_err(io::Error::from)?;
         let opened = last.and_then(|bytes| bytes.as_ref().try_into().ok()).map_or(0, u64::from_le_bytes);
         // The value changes each time: sled does not write the same value again, so the flush would prove nothing.
-        self.sled.insert(key, &opened.wrapping_add(1).to_le_bytes()).map_err(to_io_error)?;
+        self.sled.insert(key, &opened.wrapping_add(1).to_le_bytes()).map_err(io::Error::from)?;
         self.flush()?;
         if sync::calls() == before {
             return Err(OpenError::NotDurable(self.folder.clone()));
@@ -189,12 +189,12 @@ fn try_open_sled(folder: &Path) -> Result<sled::Db, OpenError> {
 fn explain(folder: &Path, error: sled::Error) -> OpenError {
     let folder = folder.to_path_buf();
     match error {
-        sled::Error::Io(error) => match error.kind() {
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => OpenError::Full(folder),
-            // sled reports that its lock is taken as an error of kind `Other`.
-            _ if error.to_string().contains("could not acquire lock") => OpenError::Locked(folder),
-            _ => OpenError::Io(file::named("open", &folder, &error)),
-        },
+        sled::Error::Io(error) if ballast::is_full(&error) => OpenError::Full(folder),
+        // sled reports that its lock is taken as an error of kind `Other`.
+        sled::Error::Io(error) if error.to_string().contains("could not acquire lock") => {
+            OpenError::Locked(folder)
+        }
+        sled::Error::Io(error) => OpenError::Io(file::named("open", &folder, &error)),
         other => OpenError::Unreadable { folder, reason: other.to_string() },
     }
 }
@@ -220,8 +220,4 @@ fn remove_unfinished_snapshots(folder: &Path) -> io::Result<()> {
         }
     }
     Ok(())
-}
-
-fn to_io_error(error: sled::Error) -> io::Error {
-    error.into()
 }

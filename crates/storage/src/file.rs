@@ -49,6 +49,11 @@ pub fn unfinished_name(path: &Path) -> io::Result<PathBuf> {
     Ok(path.with_file_name(name))
 }
 
+/// Opens an existing file for reading and writing.
+pub(crate) fn open_to_update(path: &Path) -> io::Result<File> {
+    File::options().read(true).write(true).open(path).map_err(|error| named("open", path, &error))
+}
+
 /// Makes the names in a folder durable: creations, renames and removals.
 ///
 /// # Errors

@@ -1,7 +1,7 @@
 //! A small record that is replaced often, in a file with two slots. Writes alternate between the slots, so a torn write
 //! leaves the previous record intact.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io;
 use std::marker::PhantomData;
 use std::os::unix::fs::FileExt;
@@ -64,11 +64,7 @@ impl<R: Slotted> SlotFile<R> {
     /// # Errors
     /// As [`Error`]; [`io::ErrorKind::NotFound`] if the file does not exist.
     pub fn open(path: &Path) -> Result<(Self, R), Error> {
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .open(path)
-            .map_err(|error| file::named("open", path, &error))?;
+        let file = file::open_to_update(path)?;
         let record = read_newer(&file, path)?;
         let path = path.to_path_buf();
         Ok((Self { file, path, record_type: PhantomData }, record))

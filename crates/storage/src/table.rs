@@ -94,6 +94,13 @@ impl<R: Record> Table<R> {
         Ok(())
     }
 
+    /// Removes all records from `first` on, the last first, and returns their number.
+    pub(crate) fn remove_from(&self, first: u64) -> io::Result<usize> {
+        let indexes: Vec<u64> = self.range(first, u64::MAX).map(|(index, _)| index).collect();
+        indexes.iter().rev().try_for_each(|index| self.remove(*index))?;
+        Ok(indexes.len())
+    }
+
     /// Removes at most `limit` parts of the records up to `last`, the lowest first, and returns
     /// whether there may be more.
     ///

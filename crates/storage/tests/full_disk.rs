@@ -5,12 +5,12 @@ mod support;
 
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
 use baton_storage::ballast;
 use baton_storage::log::{Log, LogDisk};
-use support::{at, body, indexes};
+use support::{append_sized, indexes};
 
 const FOLDER: &str = "BATON_TEST_FOLDER";
 
@@ -42,26 +42,12 @@ fn on_a_small_disk() {
 /// Appends until the disk is full, and returns how many entries were acknowledged.
 fn fill(folder: &Path) -> u64 {
     let failed = Arc::new(AtomicBool::new(false));
-    let acknowledged = Arc::new(Mutex::new(0));
     let on_failure = Arc::clone(&failed);
     let hook = Arc::new(move |_: &std::io::Error| on_failure.store(true, Ordering::SeqCst));
     let (log, _) = Log::open(&folder.join("data"), 1, hook).unwrap();
-    for index in 0.. {
-        let (answer, answered) = std::sync::mpsc::channel();
-        let count = Arc::clone(&acknowledged);
-        let done = Box::new(move |result: std::io::Result<()>| {
-            if result.is_ok() {
-                *count.lock().unwrap() = index + 1;
-            }
-            answer.send(result.is_ok()).unwrap();
-        });
-        let appended = log.append(vec![(at(1, index), body(index, 60_000))], done);
-        if appended.is_err() || !answered.recv().unwrap() {
-            break;
-        }
-    }
+    let acknowledged = (0..).take_while(|index| append_sized(&log, *index, 60_000).is_ok()).count();
     assert!(failed.load(Ordering::SeqCst), "the failure was not reported");
-    *acknowledged.lock().unwrap()
+    acknowledged as u64
 }
 
 #[test]
@@ -78,10 +64,7 @@ fn a_full_disk_loses_nothing() {
         .args(["--user", "--map-root-user", "--mount", "sh", "-c", &script])
         .env(FOLDER, folder.path())
         .output();
-    let run = match run {
-        Ok(run) => run,
-        Err(_) => return eprintln!("skipped: there is no `unshare` to make a small disk with"),
-    };
+    let Ok(run) = run else { return eprintln!("skipped: there is no `unshare` to make a small disk with") };
     let output = String::from_utf8_lossy(&run.stderr) + String::from_utf8_lossy(&run.stdout);
     if output.contains("unshare:") || output.contains("mount:") {
         return eprintln!("skipped: this system lets nobody make a small disk ({})", output.trim());

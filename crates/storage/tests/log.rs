@@ -5,12 +5,26 @@ mod support;
 use std::fs;
 use std::path::Path;
 
-use baton_storage::log::{Log, LogDisk, OpenError};
+use baton_storage::log::{Log, LogDisk, OpenError, Recovered};
 use baton_storage::position::Reach;
-use support::{BOTH, Kept, append, at, body, done, indexes, open, open_with, save_vote, vote};
+use support::{BOTH, Kept, append, append_sized, at, body, done, indexes, open, open_with, save_vote, vote};
+use tempfile::TempDir;
 
-fn sentence(result: Result<(Log, baton_storage::log::Recovered), OpenError>) -> String {
-    result.err().expect("it must be refused").to_string()
+fn new_log(kept: Kept) -> (TempDir, Log) {
+    let folder = tempfile::tempdir().unwrap();
+    let (log, _) = open_with(folder.path(), kept).unwrap();
+    (folder, log)
+}
+
+fn restart(log: Log, folder: &TempDir) -> (Log, Recovered) {
+    drop(log);
+    open(folder.path()).unwrap()
+}
+
+#[track_caller]
+fn assert_refused(opened: Result<(Log, Recovered), OpenError>, reason: &str) {
+    let refused = opened.err().expect("it must be refused").to_string();
+    assert!(refused.contains(reason), "{refused}");
 }
 
 fn copy(from: &Path, to: &Path) {
@@ -28,8 +42,7 @@ fn copy(from: &Path, to: &Path) {
 
 #[test]
 fn a_truncation_that_reached_only_the_journal_survives_two_restarts() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open_with(folder.path(), Kept::Journal).unwrap();
+    let (folder, log) = new_log(Kept::Journal);
     append(&log, 1, 0..5);
     save_vote(&log, vote(2, 3));
     let hard_state = fs::read(folder.path().join("hard_state")).unwrap();
@@ -53,9 +66,8 @@ fn entries_vote_and_identity_survive_a_restart() {
     log.join_cluster("c1").unwrap();
     log.note_committed(Some(at(1, 3)));
     append(&log, 2, 5..8);
-    drop(log);
 
-    let (_log, again) = open(folder.path()).unwrap();
+    let (_log, again) = restart(log, &folder);
     assert_eq!(again.identity, fresh.identity);
     assert_eq!(again.cluster, "c1");
     assert_eq!(again.vote, Some(vote(2, 3)));
@@ -68,8 +80,7 @@ fn entries_vote_and_identity_survive_a_restart() {
 #[test]
 fn a_log_never_claims_less_than_it_has_acknowledged() {
     for kept in BOTH {
-        let folder = tempfile::tempdir().unwrap();
-        let (log, _) = open_with(folder.path(), kept).unwrap();
+        let (folder, log) = new_log(kept);
         save_vote(&log, vote(1, 1));
         append(&log, 1, 0..3);
         log.join_cluster("c1").unwrap();
@@ -88,8 +99,7 @@ fn a_log_never_claims_less_than_it_has_acknowledged() {
 
 #[test]
 fn many_waiting_callbacks_are_answered_in_order() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (_folder, log) = new_log(Kept::Sled);
     let (sender, answers) = std::sync::mpsc::channel();
     for index in 0..500 {
         let sender = sender.clone();
@@ -105,16 +115,12 @@ fn many_waiting_callbacks_are_answered_in_order() {
 
 #[test]
 fn a_large_entry_is_split_and_no_blob_is_written() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     for (index, len) in [(0, 1_000_000), (1, 4096), (2, 4097), (3, 0)] {
-        let (done, answered) = done();
-        log.append(vec![(at(1, index), body(index, len))], done).unwrap();
-        answered.recv().unwrap().unwrap();
+        append_sized(&log, index, len).unwrap();
     }
     log.size_bytes().unwrap();
-    drop(log);
-    let (_log, again) = open(folder.path()).unwrap();
+    let (_log, again) = restart(log, &folder);
     assert_eq!(indexes(&again), [0, 1, 2, 3]);
     assert_eq!(again.entries[0].1.len(), 1_000_000);
 }
@@ -122,65 +128,50 @@ fn a_large_entry_is_split_and_no_blob_is_written() {
 /// More than both of its files hold, and among it a round that is larger than a file.
 #[test]
 fn a_journal_is_written_in_turn_and_large_rounds_go_past_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open_with(folder.path(), Kept::Journal).unwrap();
-    let add = |log: &Log, index, len| {
-        let (done, answered) = done();
-        log.append(vec![(at(1, index), body(index, len))], done).unwrap();
-        answered.recv().unwrap().unwrap();
-    };
+    let (folder, log) = new_log(Kept::Journal);
     for index in 0..30 {
-        add(&log, index, if index % 10 == 5 { 5_000_000 } else { 500_000 });
+        append_sized(&log, index, if index % 10 == 5 { 5_000_000 } else { 500_000 }).unwrap();
     }
-    drop(log);
-    let (log, again) = open(folder.path()).unwrap();
+    let (log, again) = restart(log, &folder);
     assert_eq!(indexes(&again), (0..30).collect::<Vec<_>>());
-    add(&log, 30, 10);
-    drop(log);
-    let (_log, again) = open(folder.path()).unwrap();
+    append_sized(&log, 30, 10).unwrap();
+    let (_log, again) = restart(log, &folder);
     assert_eq!(indexes(&again), (0..31).collect::<Vec<_>>());
 }
 
 #[test]
 fn a_missing_journal_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open_with(folder.path(), Kept::Journal).unwrap();
+    let (folder, log) = new_log(Kept::Journal);
     append(&log, 1, 0..5);
     drop(log);
     for name in ["journal.0", "journal.1"] {
         fs::remove_file(folder.path().join(name)).unwrap();
     }
-    let refused = sentence(open(folder.path()));
-    assert!(refused.contains("the log's journal is missing"), "{refused}");
+    assert_refused(open(folder.path()), "the log's journal is missing");
 }
 
 #[test]
 fn truncated_entries_stay_gone_and_others_take_their_place() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     append(&log, 1, 0..10);
     log.truncate_after(Some(at(1, 3))).unwrap();
-    drop(log);
-    let (log, again) = open(folder.path()).unwrap();
+    let (log, again) = restart(log, &folder);
     assert_eq!(indexes(&again), [0, 1, 2, 3]);
     append(&log, 2, 4..6);
     log.truncate_after(None).unwrap();
     append(&log, 3, 0..2);
-    drop(log);
-    let (_log, again) = open(folder.path()).unwrap();
+    let (_log, again) = restart(log, &folder);
     assert_eq!(again.entries.last().unwrap().0, at(3, 1));
     assert_eq!(again.entries.len(), 2);
 }
 
 #[test]
 fn purged_entries_stay_gone_also_beyond_the_end() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     append(&log, 1, 0..1000);
     log.purge(at(1, 899)).unwrap();
     append(&log, 1, 1000..1001);
-    drop(log);
-    let (log, again) = open(folder.path()).unwrap();
+    let (log, again) = restart(log, &folder);
     assert_eq!(again.purged, Some(at(1, 899)));
     assert_eq!(indexes(&again), (900..1001).collect::<Vec<_>>());
 
@@ -189,16 +180,14 @@ fn purged_entries_stay_gone_also_beyond_the_end() {
     append(&log, 4, 5001..5003);
     log.truncate_after(Some(at(4, 5000))).unwrap();
     append(&log, 5, 5001..5002);
-    drop(log);
-    let (_log, again) = open(folder.path()).unwrap();
+    let (_log, again) = restart(log, &folder);
     assert_eq!(again.purged, Some(at(4, 5000)));
     assert_eq!(indexes(&again), [5001]);
 }
 
 #[test]
 fn a_gap_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (_folder, log) = new_log(Kept::Sled);
     append(&log, 1, 0..2);
     let (done, _answered) = done();
     let error = log.append(vec![(at(1, 3), vec![])], done).unwrap_err();
@@ -207,8 +196,7 @@ fn a_gap_is_refused() {
 
 #[test]
 fn the_space_of_purged_entries_is_used_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (_folder, log) = new_log(Kept::Sled);
     let mut largest = 0;
     for round in 0..40u64 {
         append(&log, 1, round * 500..(round + 1) * 500);
@@ -223,10 +211,8 @@ fn the_space_of_purged_entries_is_used_again() {
 
 #[test]
 fn a_second_process_is_told_that_the_folder_is_in_use() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
-    let refused = sentence(open(folder.path()));
-    assert!(refused.contains("is in use by another process"), "{refused}");
+    let (folder, log) = new_log(Kept::Sled);
+    assert_refused(open(folder.path()), "is in use by another process");
     drop(log);
     open(folder.path()).unwrap();
 }
@@ -235,14 +221,13 @@ fn a_second_process_is_told_that_the_folder_is_in_use() {
 fn another_members_folder_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     drop(open(folder.path()).unwrap());
-    let refused = sentence(Log::open(folder.path(), 2, std::sync::Arc::new(|_| ())));
-    assert!(refused.contains("holds the data of member 1, and this is member 2"), "{refused}");
+    let opened = Log::open(folder.path(), 2, std::sync::Arc::new(|_| ()));
+    assert_refused(opened, "holds the data of member 1, and this is member 2");
 }
 
 #[test]
 fn an_unfinished_snapshot_of_sled_is_cleared_away() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     append(&log, 1, 0..5);
     drop(log);
     let left = folder.path().join("log/snap.0000000000000000.generating");
@@ -264,15 +249,13 @@ fn settings_of_sled_that_are_cut_off_count_only_where_there_is_a_database() {
         open(folder.path()).unwrap();
     }
     fs::write(made.path().join("log/conf"), &settings[1..]).unwrap();
-    let refused = sentence(open(made.path()));
-    assert!(refused.contains("must not vote with a log it may have forgotten"), "{refused}");
+    assert_refused(open(made.path()), "must not vote with a log it may have forgotten");
 }
 
 #[test]
 fn a_database_that_went_back_in_time_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
     let backup = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     append(&log, 1, 0..5);
     drop(log);
     copy(&folder.path().join("log"), &backup.path().join("log"));
@@ -282,42 +265,35 @@ fn a_database_that_went_back_in_time_is_refused() {
 
     fs::remove_dir_all(folder.path().join("log")).unwrap();
     copy(&backup.path().join("log"), &folder.path().join("log"));
-    let refused = sentence(open(folder.path()));
-    assert!(refused.contains("has forgotten the log's entry 8 of term 1"), "{refused}");
-    assert!(refused.contains("bring the member back under a new id"), "{refused}");
+    assert_refused(open(folder.path()), "has forgotten the log's entry 8 of term 1");
+    assert_refused(open(folder.path()), "bring the member back under a new id");
 
     fs::remove_dir_all(folder.path().join("log")).unwrap();
-    let refused = sentence(open(folder.path()));
-    assert!(refused.contains("has forgotten"), "{refused}");
+    assert_refused(open(folder.path()), "has forgotten");
 }
 
 #[test]
 fn a_forgotten_vote_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     save_vote(&log, vote(7, 3));
     drop(log);
     fs::remove_dir_all(folder.path().join("log")).unwrap();
-    let refused = sentence(open(folder.path()));
-    assert!(refused.contains("has forgotten the vote for member 3 in term 7"), "{refused}");
+    assert_refused(open(folder.path()), "has forgotten the vote for member 3 in term 7");
 }
 
 #[test]
 fn a_missing_hard_state_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     append(&log, 1, 0..1);
     drop(log);
     fs::remove_file(folder.path().join("hard_state")).unwrap();
-    let refused = sentence(open(folder.path()));
-    assert!(refused.contains("the file hard_state is missing"), "{refused}");
+    assert_refused(open(folder.path()), "the file hard_state is missing");
 }
 
 /// Killed right after a sync, the file `hard_state` is behind the database; the other members know how far that reached.
 #[test]
 fn a_log_reaches_as_far_as_its_database() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     save_vote(&log, vote(1, 1));
     append(&log, 1, 0..3);
     drop(log);
@@ -335,8 +311,7 @@ fn a_log_reaches_as_far_as_its_database() {
 /// Whatever is flipped or cut off: the log is whole, or it is refused.
 #[test]
 fn a_damaged_database_is_never_served_from() {
-    let folder = tempfile::tempdir().unwrap();
-    let (log, _) = open(folder.path()).unwrap();
+    let (folder, log) = new_log(Kept::Sled);
     append(&log, 1, 0..60);
     save_vote(&log, vote(2, 1));
     drop(log);

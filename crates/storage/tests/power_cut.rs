@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex};
 use baton_storage::log::{Log, LogDisk};
 use baton_storage::position::{Position, Vote};
 use disk::Crash;
-use support::{BOTH, Kept, at, body, open, open_with, vote};
+use support::{BOTH, Kept, append_sized, at, body, open, open_with, vote};
 
 const FILES: [&str; 4] = ["log/db", "hard_state", "journal.0", "journal.1"];
 
@@ -122,10 +122,7 @@ impl Writer {
     }
 
     fn truncate(&mut self) {
-        let Some((last, _)) = self.promised.lock().unwrap().entries.iter().next_back().map(|(i, t)| (*i, *t))
-        else {
-            return;
-        };
+        let Some(last) = self.promised.lock().unwrap().entries.keys().next_back().copied() else { return };
         let keep = last.saturating_sub(self.random.u64(1..40));
         let Some(term) = self.promised.lock().unwrap().entries.get(&keep).copied() else {
             return;
@@ -179,12 +176,7 @@ fn missing(base: &Path, crash: &Crash, promised: &Promised) -> Result<(), String
 /// The folder as it was when the watch began, with the watched files as the cut left them.
 fn lay_out(base: &Path, folder: &Path, crash: &Crash) {
     fs::create_dir_all(folder.join("log/blobs")).unwrap();
-    for entry in fs::read_dir(base.join("log")).unwrap() {
-        let entry = entry.unwrap();
-        if entry.file_type().unwrap().is_file() && entry.file_name() != "ballast" {
-            fs::copy(entry.path(), folder.join("log").join(entry.file_name())).unwrap();
-        }
-    }
+    copy_database(base, folder);
     for (name, bytes) in &crash.files {
         fs::write(folder.join(name), bytes).unwrap();
     }
@@ -196,14 +188,14 @@ fn base(kept: Kept) -> (tempfile::TempDir, tempfile::TempDir) {
     drop(open_with(folder.path(), kept).unwrap());
     let base = tempfile::tempdir().unwrap();
     fs::create_dir_all(base.path().join("log")).unwrap();
+    copy_database(folder.path(), base.path());
     (folder, base)
 }
 
-fn remember(folder: &Path, base: &Path) {
-    for entry in fs::read_dir(folder.join("log")).unwrap() {
-        let entry = entry.unwrap();
+fn copy_database(from: &Path, to: &Path) {
+    for entry in fs::read_dir(from.join("log")).unwrap().map(Result::unwrap) {
         if entry.file_type().unwrap().is_file() && entry.file_name() != "ballast" {
-            fs::copy(entry.path(), base.join("log").join(entry.file_name())).unwrap();
+            fs::copy(entry.path(), to.join("log").join(entry.file_name())).unwrap();
         }
     }
 }
@@ -214,7 +206,6 @@ fn nothing_acknowledged_is_lost() {
     let mut tried = 0;
     for (kept, seed) in BOTH.into_iter().flat_map(|kept| (0..3).map(move |seed| (kept, seed))) {
         let (folder, base) = base(kept);
-        remember(folder.path(), base.path());
         for (crash, promised) in cuts(folder.path(), kept, &[], seed, 120, 120) {
             if let Err(lost) = missing(base.path(), &crash, &promised) {
                 panic!("{kept:?}, seed {seed}, cut {tried} ({:?}): {lost}", crash.tear);
@@ -230,7 +221,6 @@ fn a_cut_while_starting_again_loses_nothing_either() {
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(|broken| broken.into_inner());
     for kept in BOTH {
         let (folder, base) = base(kept);
-        remember(folder.path(), base.path());
         let mut tried = 0;
         for (crash, promised) in cuts(folder.path(), kept, &[], 11, 200, 60) {
             let second = tempfile::tempdir().unwrap();
@@ -255,7 +245,6 @@ fn the_same_cuts_detect_a_device_that_skips_syncs() {
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(|broken| broken.into_inner());
     for (kept, lying) in [(Kept::Sled, &["log/db"][..]), (Kept::Journal, &["journal.0", "journal.1"][..])] {
         let (folder, base) = base(kept);
-        remember(folder.path(), base.path());
         let found = cuts(folder.path(), kept, lying, 3, 120, 60);
         let lost = found.iter().find(|(crash, promised)| missing(base.path(), crash, promised).is_err());
         assert!(lost.is_some(), "{kept:?}: no cut of {} lost anything, so they prove nothing", found.len());
@@ -280,10 +269,7 @@ fn a_failed_sync_is_fatal() {
     let tried = disk::failed_syncs();
     assert_eq!(failures.try_iter().count(), 1);
     for index in 4..8 {
-        let (done, answered) = support::done();
-        if log.append(vec![(at(1, index), body(index, 10))], done).is_ok() {
-            assert!(answered.recv().unwrap().is_err());
-        }
+        assert!(append_sized(&log, index, 10).is_err());
     }
     assert_eq!(disk::failed_syncs(), tried, "the sync was tried again");
     disk::unwatch();

@@ -4,13 +4,14 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender, channel};
-use std::thread::{Builder, JoinHandle};
+use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
 use super::journal::{Journal, Put};
 use super::watchdog::{FlushTimer, Watchdog};
-use super::{Done, LogEnd, OnFailure, Reached, closed_error};
+use super::worker::Worker;
+use super::{Done, LogEnd, OnFailure, Reached};
+use crate::ballast::is_full;
 use crate::db::Db;
 use crate::hard_state::{self, HardState, HardStateFile};
 
@@ -30,48 +31,23 @@ pub(super) struct Files {
     pub(super) journal: Option<Journal>,
 }
 
-/// The thread and its queue.
-pub(super) struct Flusher {
-    // `None` only while it is dropped.
-    queue: Option<Sender<FlushRequest>>,
-    thread: Option<JoinHandle<()>>,
-}
-
-impl Flusher {
-    pub(super) fn start(
-        files: Files,
-        written: HardState,
-        log_end: LogEnd,
-        reached: Arc<Reached>,
-        flushing: FlushTimer,
-        on_failure: OnFailure,
-    ) -> io::Result<Self> {
-        let (queue, requests) = channel();
-        let watchdog = Watchdog::start(flushing, on_failure.clone())?;
-        // The file can be a few milliseconds older than the database.
-        let LogEnd { vote, last, chain, .. } = log_end;
-        let state = HardState { vote, last, chain, ..written.clone() };
-        let (behind_since, failure) = (None, None);
-        let mut rounds =
-            FlushLoop { files, written, behind_since, state, reached, watchdog, on_failure, failure };
-        let thread = Builder::new().name("baton-flush".into()).spawn(move || rounds.run(&requests))?;
-        Ok(Self { queue: Some(queue), thread: Some(thread) })
-    }
-
-    pub(super) fn submit(&self, request: FlushRequest) -> io::Result<()> {
-        let queue = self.queue.as_ref().ok_or_else(closed_error)?;
-        queue.send(request).map_err(|_| closed_error())
-    }
-}
-
-impl Drop for Flusher {
-    fn drop(&mut self) {
-        drop(self.queue.take());
-        if let Some(thread) = self.thread.take() {
-            // If the thread panicked, it has reported that itself.
-            let _ = thread.join();
-        }
-    }
+/// Starts the thread.
+pub(super) fn start(
+    files: Files,
+    written: HardState,
+    log_end: LogEnd,
+    reached: Arc<Reached>,
+    flushing: FlushTimer,
+    on_failure: OnFailure,
+) -> io::Result<Worker<FlushRequest>> {
+    let watchdog = Watchdog::start(flushing, on_failure.clone())?;
+    // The file can be a few milliseconds older than the database.
+    let LogEnd { vote, last, chain, .. } = log_end;
+    let state = HardState { vote, last, chain, ..written.clone() };
+    let (behind_since, failure) = (None, None);
+    let mut rounds =
+        FlushLoop { files, written, behind_since, state, reached, watchdog, on_failure, failure };
+    Worker::start("baton-flush", move |requests| rounds.run(&requests))
 }
 
 struct FlushLoop {
@@ -167,9 +143,7 @@ impl FlushLoop {
             return Ok(());
         }
         let journal = match Journal::start(&self.files.folder, &self.files.db, 0) {
-            Err(error)
-                if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) =>
-            {
+            Err(error) if is_full(&error) => {
                 tracing::warn!(%error, "there is no room for the log's journal: it is tried again at the next start");
                 return Ok(());
             }

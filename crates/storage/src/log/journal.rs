@@ -5,7 +5,7 @@
 //! entries in memory, and is flushed in the background before a file is reused. At the start, the frames in both files
 //! are put into sled again.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -81,9 +81,6 @@ pub(super) struct Journal {
 impl Journal {
     /// Creates the files, or reuses existing ones from their beginning. `sequence` is the last frame in them, and sled must
     /// have every entry up to it.
-    ///
-    /// # Errors
-    /// Those of the file system.
     pub(super) fn start(folder: &Path, db: &Db, sequence: u64) -> io::Result<Self> {
         let open = |name: &str| -> io::Result<JournalFile> {
             let path = folder.join(name);
@@ -92,21 +89,14 @@ impl Journal {
                 // and a sync would have to wait for that.
                 file::write_durably(&path, &vec![0; FILE_BYTES as usize])?;
             }
-            let file = OpenOptions::new().read(true).write(true).open(&path);
-            Ok(JournalFile { file: file.map_err(|error| file::named("open", &path, &error))?, path, last: 0 })
+            Ok(JournalFile { file: file::open_to_update(&path)?, path, last: 0 })
         };
         let files = [open(FILE_NAMES[0])?, open(FILE_NAMES[1])?];
         let last_applied: Table<LastAppliedFrame> = db.table(Prefix::Head);
         last_applied.put(JOURNAL, &LastAppliedFrame { sequence })?;
         db.flush()?;
-        Ok(Self {
-            files,
-            active: 0,
-            offset: 0,
-            sequence,
-            last_applied,
-            checkpoint: Checkpoint::start(db.clone())?,
-        })
+        let checkpoint = Checkpoint::start(db.clone())?;
+        Ok(Self { files, active: 0, offset: 0, sequence, last_applied, checkpoint })
     }
 
     /// The sequence of the last frame.
@@ -115,9 +105,6 @@ impl Journal {
     }
 
     /// Makes one round durable. Blocks; a failed write or sync must not be retried.
-    ///
-    /// # Errors
-    /// Those of the disk.
     pub(super) fn write(&mut self, log_end: &LogEnd, entries: Vec<Put>) -> io::Result<()> {
         let sequence = self.sequence + 1;
         let LogEnd { vote, last, chain, purged, .. } = *log_end;
@@ -171,18 +158,14 @@ pub(super) fn read(folder: &Path) -> Result<Option<Vec<Frame>>, Fault> {
     if files.is_empty() {
         return Ok(None);
     }
-    let mut parts = Vec::new();
-    for bytes in &files {
-        let frames = decode_frames(bytes).map_err(Fault::Codec)?;
-        if let Some(first) = frames.first() {
-            parts.push((first.sequence, frames));
-        }
-    }
-    parts.sort_by_key(|(first, _)| *first);
+    let parts: Result<Vec<_>, _> = files.iter().map(|bytes| decode_frames(bytes)).collect();
+    let mut parts = parts.map_err(Fault::Codec)?;
+    parts.retain(|frames| !frames.is_empty());
+    parts.sort_by_key(|frames| frames[0].sequence);
     let mut all: Vec<Frame> = Vec::new();
-    for (first, frames) in parts {
+    for frames in parts {
         // Frames before a gap are from an earlier use of the file, and sled has flushed them.
-        if all.last().is_some_and(|last| last.sequence + 1 != first) {
+        if all.last().is_some_and(|last| last.sequence + 1 != frames[0].sequence) {
             all.clear();
         }
         all.extend(frames);

@@ -12,6 +12,7 @@ mod recover;
 mod replay;
 mod sweeper;
 mod watchdog;
+mod worker;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -26,11 +27,13 @@ use crate::layout::Prefix;
 use crate::position::{Position, Reach, Vote};
 use crate::table::{self, Table};
 
-use flusher::{Files, FlushRequest, Flusher};
+use flusher::FlushRequest;
 use journal::Put;
 use records::{Entry, PURGED, Purged, VOTE};
+use recover::{RecoveredLog, recover};
 use sweeper::Sweeper;
 use watchdog::FlushTimer;
+use worker::{Worker, closed_error};
 
 pub use disk::LogDisk;
 pub use fault::OpenError;
@@ -79,7 +82,7 @@ pub struct Log {
     entries: Table<Entry>,
     log_end: Mutex<LogEnd>,
     on_failure: OnFailure,
-    flusher: Flusher,
+    flusher: Worker<FlushRequest>,
     sweeper: Sweeper,
     reached: Arc<Reached>,
     flushing: FlushTimer,
@@ -107,41 +110,21 @@ impl Log {
     /// # Errors
     /// As [`OpenError`]. If the data is damaged or went back in time, the member must not serve.
     pub fn open(folder: &Path, node: u64, on_failure: OnFailure) -> Result<(Self, Recovered), OpenError> {
-        let found = recover::recover(folder, node)?;
-        let reached = Arc::new(Reached::default());
+        let RecoveredLog { files, state, log_end, recovered } = recover(folder, node)?;
+        let (db, folder) = (files.db.clone(), folder.to_path_buf());
+        let (reached, flushing) = (Arc::new(Reached::default()), FlushTimer::default());
         // From the database, because the hard state may be a moment behind it.
-        reached.set(found.log_end.vote, found.log_end.last);
-        let flushing = FlushTimer::default();
-        let flusher = Flusher::start(
-            Files {
-                db: found.db.clone(),
-                folder: folder.to_path_buf(),
-                file: found.file,
-                journal: found.journal,
-            },
-            found.state,
-            found.log_end,
-            Arc::clone(&reached),
-            flushing.clone(),
-            on_failure.clone(),
-        )?;
-        let sweeper = Sweeper::start(found.db.table(Prefix::Log), on_failure.clone())?;
-        if let Some(purged) = found.recovered.purged {
+        reached.set(log_end.vote, log_end.last);
+        let flusher =
+            flusher::start(files, state, log_end, reached.clone(), flushing.clone(), on_failure.clone())?;
+        let sweeper = Sweeper::start(db.table(Prefix::Log), on_failure.clone())?;
+        if let Some(purged) = recovered.purged {
             // A crash may have interrupted the sweep.
             sweeper.sweep(purged.index);
         }
-        let log = Self {
-            entries: found.db.table(Prefix::Log),
-            db: found.db,
-            folder: folder.to_path_buf(),
-            log_end: Mutex::new(found.log_end),
-            on_failure,
-            flusher,
-            sweeper,
-            reached,
-            flushing,
-        };
-        Ok((log, found.recovered))
+        let (entries, log_end) = (db.table(Prefix::Log), Mutex::new(log_end));
+        let log = Self { db, folder, entries, log_end, on_failure, flusher, sweeper, reached, flushing };
+        Ok((log, recovered))
     }
 
     /// The size of the database on disk, in bytes.
@@ -209,13 +192,8 @@ impl LogDisk for Log {
 
     fn truncate_after(&self, after: Option<Position>) -> io::Result<()> {
         let mut log_end = self.log_end();
-        let Some(last) = log_end.last else {
-            return Ok(());
-        };
         let first = after.map_or(0, |position| position.index + 1);
-        if last.index < first {
-            return Ok(());
-        }
+        let Some(last) = log_end.last.filter(|last| last.index >= first) else { return Ok(()) };
         (log_end.last, log_end.chain) = self.end_at(after)?;
         // The hard state goes first: it must never claim more entries than the database holds.
         wait(|done| self.flusher.submit(FlushRequest::Write(*log_end, Vec::new(), done)))?;
@@ -284,10 +262,6 @@ fn wait(ask: impl FnOnce(Done) -> io::Result<()>) -> io::Result<()> {
         let _ = answer.send(result);
     }))?;
     answered.recv().unwrap_or_else(|_| Err(closed_error()))
-}
-
-fn closed_error() -> io::Error {
-    io::Error::other("the log is closed")
 }
 
 fn to_io_error(error: table::Error) -> io::Error {

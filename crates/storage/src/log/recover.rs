@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
 use super::fault::{Fault, OpenError, explain};
+use super::flusher::Files;
 use super::journal::Journal;
 use super::records::{self, Entry, PURGED, Purged, VOTE};
 use super::{LogEnd, Recovered, random_id, replay};
@@ -17,9 +18,7 @@ use crate::table::{self, Table};
 
 /// What a log starts from after it is opened.
 pub(super) struct RecoveredLog {
-    pub(super) db: Db,
-    pub(super) file: HardStateFile,
-    pub(super) journal: Option<Journal>,
+    pub(super) files: Files,
     pub(super) state: HardState,
     pub(super) log_end: LogEnd,
     pub(super) recovered: Recovered,
@@ -46,11 +45,8 @@ pub(super) fn recover(folder: &Path, node: u64) -> Result<RecoveredLog, OpenErro
         None => {}
     }
     if state.identity.node != node {
-        return Err(OpenError::Foreign {
-            folder: folder.to_path_buf(),
-            found: state.identity.node,
-            expected: node,
-        });
+        let (folder, found) = (folder.to_path_buf(), state.identity.node);
+        return Err(OpenError::Foreign { folder, found, expected: node });
     }
     let vote = compare_votes(state.vote, database.vote).map_err(explained)?;
     let tail = read_entries(&db, &database, &state).map_err(explained)?;
@@ -61,7 +57,19 @@ pub(super) fn recover(folder: &Path, node: u64) -> Result<RecoveredLog, OpenErro
     }
     let journal = replayed.filter(|_| state.journal.is_some());
     let journal = journal.map(|replayed| Journal::start(folder, &db, replayed.sequence)).transpose()?;
-    Ok(assemble(db, file, journal, state, vote, database.purged, tail))
+    let (committed, purged) = (state.committed, database.purged);
+    let log_end = LogEnd { vote, last: tail.last, chain: tail.chain, committed, purged };
+    let recovered = Recovered {
+        identity: state.identity.clone(),
+        cluster: state.cluster.clone(),
+        vote,
+        committed,
+        purged: purged.map(|purged| purged.position),
+        entries: tail.entries,
+        dropped: tail.dropped,
+    };
+    let files = Files { db, folder: folder.to_path_buf(), file, journal };
+    Ok(RecoveredLog { files, state, log_end, recovered })
 }
 
 /// What the database holds apart from the entries.
@@ -137,12 +145,8 @@ struct Tail {
 fn read_entries(db: &Db, heads: &HeadRecords, state: &HardState) -> Result<Tail, Fault> {
     let table: Table<Entry> = db.table(Prefix::Log);
     let purged = heads.purged.as_ref();
-    let mut tail = Tail {
-        entries: Vec::new(),
-        last: purged.map(|p| p.position),
-        chain: purged.map_or(0, |p| p.chain),
-        dropped: 0,
-    };
+    let (last, chain) = purged.map_or((None, 0), |p| (Some(p.position), p.chain));
+    let mut tail = Tail { entries: Vec::new(), last, chain, dropped: 0 };
     let first = purged.map_or(0, |p| p.position.index + 1);
     let promised = state.last.map_or(0, |last| last.index + 1);
     for (index, entry) in table.range(first, u64::MAX) {
@@ -154,7 +158,7 @@ fn read_entries(db: &Db, heads: &HeadRecords, state: &HardState) -> Result<Tail,
                 check_promised(state, position, tail.chain)?;
             }
             Err(Fault::Lost(_)) if tail.last.map_or(0, |l| l.index + 1) >= promised => {
-                tail.dropped = drop_from(&table, index)?;
+                tail.dropped = table.remove_from(index)?;
                 break;
             }
             Err(fault) => return Err(fault),
@@ -201,35 +205,4 @@ fn check_promised(state: &HardState, position: Position, chain: u32) -> Result<(
         }
         _ => Ok(()),
     }
-}
-
-/// Removes all entries from `first` on, last first, and returns their number.
-fn drop_from(table: &Table<Entry>, first: u64) -> Result<usize, Fault> {
-    let indexes: Vec<u64> = table.range(first, u64::MAX).map(|(index, _)| index).collect();
-    for index in indexes.iter().rev() {
-        table.remove(*index)?;
-    }
-    Ok(indexes.len())
-}
-
-fn assemble(
-    db: Db,
-    file: HardStateFile,
-    journal: Option<Journal>,
-    state: HardState,
-    vote: Option<Vote>,
-    purged: Option<Purged>,
-    tail: Tail,
-) -> RecoveredLog {
-    let log_end = LogEnd { vote, last: tail.last, chain: tail.chain, committed: state.committed, purged };
-    let recovered = Recovered {
-        identity: state.identity.clone(),
-        cluster: state.cluster.clone(),
-        vote,
-        committed: state.committed,
-        purged: purged.map(|purged| purged.position),
-        entries: tail.entries,
-        dropped: tail.dropped,
-    };
-    RecoveredLog { db, file, journal, state, log_end, recovered }
 }

@@ -74,10 +74,6 @@ fn put(db: &Db, frame: Frame) -> Result<(), Fault> {
         }
     }
     // Removes entries that were truncated, and entries that were never acknowledged.
-    let first = frame.last.map_or(0, |last| last.index + 1).max(purged);
-    let given_up: Vec<u64> = entries.range(first, u64::MAX).map(|(index, _)| index).collect();
-    for index in given_up.iter().rev() {
-        entries.remove(*index)?;
-    }
+    entries.remove_from(frame.last.map_or(0, |last| last.index + 1).max(purged))?;
     Ok(())
 }

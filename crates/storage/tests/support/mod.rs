@@ -51,18 +51,26 @@ pub(crate) fn done() -> (Done, Receiver<std::io::Result<()>>) {
     (done, answered)
 }
 
+/// Makes a write, and waits until it is durable or has failed.
+pub(crate) fn durably(write: impl FnOnce(Done) -> std::io::Result<()>) -> std::io::Result<()> {
+    let (done, answered) = done();
+    write(done)?;
+    answered.recv().unwrap()
+}
+
+/// Appends one entry of this length in term 1, and waits for the answer.
+pub(crate) fn append_sized(log: &Log, index: u64, len: usize) -> std::io::Result<()> {
+    durably(|done| log.append(vec![(at(1, index), body(index, len))], done))
+}
+
 /// Appends entries with small bodies and waits until they are durable.
 pub(crate) fn append(log: &Log, term: u64, indexes: impl IntoIterator<Item = u64>) {
-    let (done, answered) = done();
-    let entries = indexes.into_iter().map(|i| (at(term, i), body(i, 100)));
-    log.append(entries.collect(), done).unwrap();
-    answered.recv().unwrap().unwrap();
+    let entries = indexes.into_iter().map(|i| (at(term, i), body(i, 100))).collect();
+    durably(|done| log.append(entries, done)).unwrap();
 }
 
 pub(crate) fn save_vote(log: &Log, vote: Vote) {
-    let (done, answered) = done();
-    log.save_vote(vote, done).unwrap();
-    answered.recv().unwrap().unwrap();
+    durably(|done| log.save_vote(vote, done)).unwrap();
 }
 
 /// The indexes that were recovered, after a check of each body.
