@@ -1,5 +1,8 @@
 //! Runs work that may block or take long, apart from the threads that everything else uses.
+//!
+//! tokio gets the work as a trait object, so that the compiler builds its code once, and not for each caller.
 
+use std::any::Any;
 use std::io;
 
 use futures::future::{Either, ready};
@@ -15,10 +18,12 @@ pub(crate) fn has_threads() -> bool {
 /// Does `work` here, and lets another thread take over everything else that this one serves. A coordinator may have a
 /// single thread for all of its tasks, and heartbeats cannot wait for long work.
 pub(crate) fn in_place<T>(work: impl FnOnce() -> T) -> T {
-    match Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread) {
-        true => block_in_place(work),
-        false => work(),
+    if !Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread) {
+        return work();
     }
+    let (mut work, mut result) = (Some(work), None);
+    block_in_place::<&mut dyn FnMut(), ()>(&mut || result = work.take().map(|work| work()));
+    result.expect("the work was done")
 }
 
 /// Starts `work` on a thread that may block, and finishes it even if the future is dropped. On a runtime with a single
@@ -26,10 +31,12 @@ pub(crate) fn in_place<T>(work: impl FnOnce() -> T) -> T {
 pub(crate) fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> impl Future<Output = Result<T, JoinError>> {
-    match has_threads() {
+    let work: Box<dyn FnOnce() -> Box<dyn Any + Send> + Send> = Box::new(move || Box::new(work()));
+    let done = match has_threads() {
         true => Either::Left(spawn_blocking(work)),
         false => Either::Right(ready(Ok(work()))),
-    }
+    };
+    async { Ok(*done.await?.downcast::<T>().expect("the work returns this type")) }
 }
 
 /// Runs a call that waits for the disk on a thread that may block.

@@ -1,17 +1,18 @@
 //! Bounds the connections of one coordinator, so that it always has file descriptors for its own data, and so that
 //! callers who have proven nothing cannot crowd out the others.
 
+use std::any::Any;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use baton_identity::accept::{Caller, Connection};
+use baton_identity::accept::Caller;
 use baton_identity::name::Name;
-use futures::{Stream, StreamExt as _};
+use futures::stream::BoxStream;
+use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, Sleep, sleep};
 use tonic::transport::server::Connected;
@@ -25,9 +26,29 @@ const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A caller without a certificate connects again after this time.
 const ANONYMOUS_MAX_AGE: Duration = Duration::from_mins(10);
 
+/// The bytes of a connection.
+pub(crate) trait Wire: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send + 'static> Wire for T {}
+
+/// A connection of any kind. It is one type, so that the compiler builds the HTTP server only once.
+pub(crate) struct Connection {
+    pub(crate) wire: Box<dyn Wire>,
+    pub(crate) caller: Caller,
+}
+
+impl Connection {
+    /// A connection that does not name its caller is unsecured.
+    pub(crate) fn accepted(wire: impl Wire + Connected) -> Connection {
+        let known: &dyn Any = &wire.connect_info();
+        let caller = known.downcast_ref().cloned().unwrap_or(Caller::Unsecured);
+        Connection { wire: Box::new(wire), caller }
+    }
+}
+
 /// The kind of caller, which decides the limits that apply.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PeerClass {
+#[derive(Debug, Clone, Copy)]
+enum PeerClass {
     /// A coordinator. It is always accepted.
     Member,
     /// A caller with a certificate, or any caller without TLS.
@@ -36,30 +57,17 @@ pub(crate) enum PeerClass {
     Anonymous,
 }
 
-/// A connection whose kind of caller is known.
-pub(crate) trait ClassifyPeer {
-    fn peer_class(&self) -> PeerClass;
-}
-
-impl ClassifyPeer for TcpStream {
-    fn peer_class(&self) -> PeerClass {
-        PeerClass::Known
-    }
-}
-
-impl ClassifyPeer for Connection {
-    fn peer_class(&self) -> PeerClass {
-        match self.connect_info() {
-            Caller::Unsecured => PeerClass::Known,
+impl PeerClass {
+    fn of(caller: &Caller) -> PeerClass {
+        match caller {
             Caller::Anonymous => PeerClass::Anonymous,
             Caller::Proven(proven) if matches!(proven.name, Name::Coordinator(_)) => PeerClass::Member,
-            Caller::Proven(_) => PeerClass::Known,
+            Caller::Proven(_) | Caller::Unsecured => PeerClass::Known,
         }
     }
 }
 
 /// How many more connections there may be.
-#[derive(Debug, Clone)]
 struct ConnectionLimits {
     all: Arc<Semaphore>,
     anonymous: Arc<Semaphore>,
@@ -84,12 +92,26 @@ impl ConnectionLimits {
             PeerClass::Anonymous => Some(vec![place(&self.anonymous)?, place(&self.all)?]),
         }
     }
+
+    /// Gives a connection its permits and its first deadline; `None` if a limit is reached.
+    fn admit(&self, Connection { wire, caller }: Connection) -> Option<Connection> {
+        let guest = PeerClass::of(&caller);
+        let Some(places) = self.try_acquire(guest) else {
+            tracing::warn!(
+                ?guest,
+                "a connection is closed at once: there are as many as this process can have"
+            );
+            return None;
+        };
+        let until = Some(Box::pin(sleep(FIRST_BYTE_TIMEOUT)));
+        let limited = LimitedWire { wire, guest, until, has_sent_data: false, _places: places };
+        Some(Connection { wire: Box::new(limited), caller })
+    }
 }
 
 /// A connection with its permits. It is closed if it sends nothing at first, or is anonymous and too old.
-#[derive(Debug)]
-pub(crate) struct LimitedConnection<C> {
-    connection: C,
+struct LimitedWire {
+    wire: Box<dyn Wire>,
     guest: PeerClass,
     /// The deadline for the first byte, and then for the age of an anonymous connection.
     until: Option<Pin<Box<Sleep>>>,
@@ -98,42 +120,15 @@ pub(crate) struct LimitedConnection<C> {
 }
 
 /// Accepts connections up to the limits. `files` is this process's limit of open files.
-pub(crate) fn limit_connections<C: ClassifyPeer>(
-    connections: impl Stream<Item = io::Result<C>>,
+pub(crate) fn limit_connections(
+    connections: impl Stream<Item = io::Result<Connection>> + Send + 'static,
     files: usize,
-) -> impl Stream<Item = io::Result<LimitedConnection<C>>> {
-    let places = ConnectionLimits::for_file_limit(files);
-    connections.filter_map(move |accepted| {
-        let placed = match accepted {
-            Err(error) => Some(Err(error)),
-            Ok(connection) => {
-                let guest = connection.peer_class();
-                let places = places.try_acquire(guest);
-                if places.is_none() {
-                    tracing::warn!(
-                        ?guest,
-                        "a connection is closed at once: there are as many as this process can have"
-                    );
-                }
-                let until = Some(Box::pin(sleep(FIRST_BYTE_TIMEOUT)));
-                places.map(|places| {
-                    Ok(LimitedConnection { connection, guest, until, has_sent_data: false, _places: places })
-                })
-            }
-        };
-        std::future::ready(placed)
-    })
+) -> BoxStream<'static, io::Result<Connection>> {
+    let limits = ConnectionLimits::for_file_limit(files);
+    connections.try_filter_map(move |connection| std::future::ready(Ok(limits.admit(connection)))).boxed()
 }
 
-impl<C: Connected> Connected for LimitedConnection<C> {
-    type ConnectInfo = C::ConnectInfo;
-
-    fn connect_info(&self) -> C::ConnectInfo {
-        self.connection.connect_info()
-    }
-}
-
-impl<C: AsyncRead + Unpin> AsyncRead for LimitedConnection<C> {
+impl AsyncRead for LimitedWire {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -145,7 +140,7 @@ impl<C: AsyncRead + Unpin> AsyncRead for LimitedConnection<C> {
         {
             return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
         }
-        let read = ready!(Pin::new(&mut this.connection).poll_read(context, into));
+        let read = ready!(Pin::new(&mut this.wire).poll_read(context, into));
         if !this.has_sent_data {
             this.has_sent_data = true;
             match (&mut this.until, this.guest) {
@@ -159,13 +154,13 @@ impl<C: AsyncRead + Unpin> AsyncRead for LimitedConnection<C> {
     }
 }
 
-impl<C: AsyncWrite + Unpin> AsyncWrite for LimitedConnection<C> {
+impl AsyncWrite for LimitedWire {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.connection).poll_write(context, bytes)
+        Pin::new(&mut self.wire).poll_write(context, bytes)
     }
 
     fn poll_write_vectored(
@@ -173,45 +168,27 @@ impl<C: AsyncWrite + Unpin> AsyncWrite for LimitedConnection<C> {
         context: &mut Context<'_>,
         parts: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.connection).poll_write_vectored(context, parts)
+        Pin::new(&mut self.wire).poll_write_vectored(context, parts)
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.connection.is_write_vectored()
+        self.wire.is_write_vectored()
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.connection).poll_flush(context)
+        Pin::new(&mut self.wire).poll_flush(context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.connection).poll_shutdown(context)
+        Pin::new(&mut self.wire).poll_shutdown(context)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};
 
     use super::*;
-
-    struct Visit(DuplexStream, PeerClass);
-
-    impl ClassifyPeer for Visit {
-        fn peer_class(&self) -> PeerClass {
-            self.1
-        }
-    }
-
-    impl AsyncRead for Visit {
-        fn poll_read(
-            mut self: Pin<&mut Self>,
-            context: &mut Context<'_>,
-            into: &mut ReadBuf<'_>,
-        ) -> Poll<io::Result<()>> {
-            Pin::new(&mut self.0).poll_read(context, into)
-        }
-    }
 
     #[test]
     fn strangers_and_a_crowd_leave_room_for_coordinators() {
@@ -230,13 +207,10 @@ mod tests {
         let (silent, _silent) = duplex(8);
         let (quiet, mut speaks) = duplex(8);
         let (stranger, mut asks) = duplex(8);
-        let came = [
-            Visit(silent, PeerClass::Known),
-            Visit(quiet, PeerClass::Known),
-            Visit(stranger, PeerClass::Anonymous),
-        ];
-        let mut placed: Vec<_> = limit_connections(futures::stream::iter(came.map(Ok)), 4096).collect().await;
-        let mut next = || placed.remove(0).expect("a connection");
+        let came = [(silent, Caller::Unsecured), (quiet, Caller::Unsecured), (stranger, Caller::Anonymous)];
+        let came = came.map(|(wire, caller)| Ok(Connection { wire: Box::new(wire), caller }));
+        let mut placed: Vec<_> = limit_connections(futures::stream::iter(came), 4096).collect().await;
+        let mut next = || placed.remove(0).expect("a connection").wire;
         let (mut silent, mut quiet, mut stranger) = (next(), next(), next());
         speaks.write_all(b"a").await.expect("it is sent");
         asks.write_all(b"a").await.expect("it is sent");

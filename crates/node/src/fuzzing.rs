@@ -39,24 +39,15 @@ fn convert_agent_message(instance: &AgentInstance, message: from_agent::Message)
             Some(Command::Ready { instance: instance.clone(), key, outputs: ready.outputs })
         }
         from_agent::Message::Report(report) => convert::report(instance.clone(), report).ok(),
-        from_agent::Message::Recount(recount) => {
-            let keys = |keys: Vec<baton_api::AttemptKey>| keys.iter().map(convert::key).collect();
-            let (held, over) = (keys(recount.held), keys(recount.over));
-            Some(Command::Recount { instance: instance.clone(), held, over })
-        }
+        from_agent::Message::Recount(recount) => Some(convert::recount(instance.clone(), &recount)),
     }
 }
 
 fn convert_decision(request: DecisionRequest) -> Option<Command> {
     let decision = convert::decision(&request.decision, &request.step).ok()?;
     let DecisionRequest { request_id: id, run, reason, operator, roles, question, .. } = request;
-    Some(Command::Decide {
-        request: Request { id, operator, roles },
-        run,
-        decision,
-        reason,
-        question: Since(question),
-    })
+    let request = Request { id, operator, roles };
+    Some(Command::Decide { request, run, decision, reason, question: Since(question) })
 }
 
 /// Reads bytes as another member's messages, in an envelope with a valid checksum.

@@ -4,7 +4,6 @@
 //! the calls pass the same checks and the same audit as all others. A follower cannot prove that identity to the leader,
 //! and must not use its own: it redirects a sender with a certificate, and passes on only requests that have none.
 
-use std::convert::Infallible;
 use std::io;
 use std::sync::{Arc, OnceLock};
 
@@ -12,17 +11,18 @@ use baton_client::Client;
 use baton_http::{Problem, Session};
 use baton_identity::accept::Caller;
 use baton_transport::connect::{Connect, Connecting, Tcp};
-use futures::future::Either;
+use futures::FutureExt as _;
 use hyper_util::rt::TokioIo;
 use tokio::io::{DuplexStream, duplex};
 use tokio::runtime::{Handle, Runtime};
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response, Uri};
-use tonic::service::Routes;
 use tonic::transport::{Channel, Endpoint};
-use tower::ServiceExt as _;
+use tower::Service;
 
-use crate::access::layer::AccessService;
+use crate::access::claims::caller_of;
+use crate::access::layer::AccessLayer;
+use crate::connections::Connection;
 use crate::raft::Cluster;
 use crate::serving;
 
@@ -30,7 +30,6 @@ use crate::serving;
 const PIPE_BYTES: usize = 64 << 10;
 
 /// The services of the port, with the HTTP interface beside them.
-#[derive(Clone)]
 pub(crate) struct HttpRouter {
     cluster: Cluster,
     local: LocalConnect,
@@ -40,35 +39,26 @@ pub(crate) struct HttpRouter {
 
 impl HttpRouter {
     /// `address` is the one under which the cluster knows this coordinator.
-    pub(crate) fn new(services: AccessService<Routes>, cluster: Cluster, address: &str) -> Self {
-        let local = LocalConnect {
-            services,
-            address: address.into(),
-            caller: Caller::Unsecured,
-            runtime: Handle::current(),
-        };
+    pub(crate) fn new(services: AccessLayer, address: &str) -> Self {
+        let (cluster, services) = (services.cluster.clone(), Arc::new(services));
+        let (caller, runtime) = (Caller::Unsecured, Handle::current());
+        let local = LocalConnect { services, address: address.into(), caller, runtime };
         Self { cluster, unsecured: local.clone().into_client(), local }
     }
 
     /// Answers a request to any path of the port.
-    pub(crate) fn route(
-        &self,
-        request: Request<Body>,
-    ) -> impl Future<Output = Result<Response<Body>, Infallible>> + use<> {
+    pub(crate) async fn route(self: Arc<Self>, request: Request<Body>) -> Response<Body> {
         if !request.uri().path().starts_with(baton_http::PREFIX) {
-            return Either::Left(self.local.services.clone().oneshot(request));
+            return Arc::clone(&self.local.services).answer(request).await;
         }
-        let session = self.session(request.extensions().get().cloned().unwrap_or(Caller::Unsecured));
+        let session = self.session(caller_of(request.extensions()));
         // Writing a large run as JSON must not delay heartbeats.
         static THREAD: OnceLock<Option<Runtime>> = OnceLock::new();
         let thread = THREAD.get_or_init(|| serving::start_runtime("http", 1));
         let thread = thread.as_ref().map_or(&self.local.runtime, Runtime::handle);
-        let handling = thread.spawn(baton_http::handle(request, session));
-        Either::Right(async move {
-            let failed =
-                |error: tokio::task::JoinError| Problem::from(baton_client::Error::Other(error.to_string()));
-            Ok(handling.await.unwrap_or_else(|error| failed(error).into_response()).map(Body::new))
-        })
+        let handled = thread.spawn(baton_http::handle(request, session)).await;
+        let handled = handled.map_err(|error| Problem::from(baton_client::Error::Other(error.to_string())));
+        handled.unwrap_or_else(Problem::into_response).map(Body::new)
     }
 
     fn session(&self, caller: Caller) -> Result<Session, Problem> {
@@ -89,7 +79,7 @@ impl HttpRouter {
 /// Connects a client to this coordinator in the name of a caller. It never uses the coordinator's certificate.
 #[derive(Clone)]
 struct LocalConnect {
-    services: AccessService<Routes>,
+    services: Arc<AccessLayer>,
     address: Arc<str>,
     caller: Caller,
     /// Where the services run.
@@ -111,16 +101,22 @@ impl LocalConnect {
         self.caller == Caller::Unsecured && !self.is_own(to.uri())
     }
 
+    fn connector(
+        &self,
+    ) -> impl Service<Uri, Response = TokioIo<DuplexStream>, Error = io::Error, Future: Send> + use<> {
+        let local = self.clone();
+        tower::service_fn(move |to| local.clone().open_pipe(to))
+    }
+
     async fn open_pipe(self, to: Uri) -> io::Result<TokioIo<DuplexStream>> {
         if !self.is_own(&to) {
             return Err(io::Error::other("the leader has changed; send the request again"));
         }
         let (near, far) = duplex(PIPE_BYTES);
-        let services = self.services.map_request(move |mut request: Request<Body>| {
-            request.extensions_mut().insert(self.caller.clone());
-            request
-        });
-        self.runtime.spawn(serving::serve(services, futures::stream::iter([Ok(far)])));
+        let far = Connection { wire: Box::new(far), caller: self.caller };
+        let handler: serving::Handler =
+            Arc::new(move |request| Arc::clone(&self.services).answer(request).boxed());
+        self.runtime.spawn(serving::serve(handler, futures::stream::iter([Ok(far)])).boxed());
         Ok(TokioIo::new(near))
     }
 }
@@ -130,18 +126,15 @@ impl Connect for LocalConnect {
         if self.is_forwarded(to) {
             return Tcp.connect_lazy(to);
         }
-        let local = self.clone();
-        to.connect_with_connector_lazy(tower::service_fn(move |to| local.clone().open_pipe(to)))
+        to.connect_with_connector_lazy(self.connector())
     }
 
     fn connect(&self, to: &Endpoint) -> Connecting {
         if self.is_forwarded(to) {
             return Tcp.connect(to);
         }
-        let (to, local) = (to.clone(), self.clone());
-        Box::pin(async move {
-            to.connect_with_connector(tower::service_fn(move |to| local.clone().open_pipe(to))).await
-        })
+        let (to, connector) = (to.clone(), self.connector());
+        Box::pin(async move { to.connect_with_connector(connector).await })
     }
 }
 

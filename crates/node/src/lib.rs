@@ -9,7 +9,7 @@
 //! | In which order does a coordinator start and stop? | `server`, `raft/start` |
 //! | Which connections are accepted, and on which threads? | `connections`, `serving` |
 //! | How does a command get into the log? | `leader/propose`, the only way |
-//! | What does a leader do when its term begins, and during it? | `leader/term`; `clock` keeps cluster time |
+//! | What does a leader do when its term begins, and during it? | `leader/duties`, `leader/term`; `clock` keeps cluster time |
 //! | When does a lease expire? What is an agent sent? When is a region silent? | [`baton_engine::leader`] |
 //! | May this agent join? | `grpc/agents/admission`, `leader/sessions` |
 //! | Who evaluates conditions and forecasts runs? | `leader/conditions`, `forecasts`, `objectives` |
@@ -21,7 +21,7 @@
 //! | Where are ended runs kept, fetched and repaired? | `raft/archive` |
 //! | When is a snapshot taken, and the log shortened? | `raft/start`, [`config`] |
 //! | When is a read linearizable? | `raft/cluster` |
-//! | How is it noticed that members have different states? | `raft/store/digest` |
+//! | How is it noticed that members have different states? | `raft/divergence`, `raft/store/digest` |
 //! | How do entries reach a follower? | `raft/network`; `pipeline` has several messages in flight |
 //! | How long are election timeouts and leases? | [`config`]: `Profile` has the defaults |
 //! | When does an election start? Why does old data neither vote nor win? | `raft/election` |
@@ -32,6 +32,7 @@
 
 mod access;
 mod blocking;
+mod clock;
 pub mod config;
 mod connections;
 mod drill;
@@ -40,6 +41,7 @@ pub mod fuzzing;
 pub mod grpc;
 mod http;
 mod leader;
+mod locks;
 mod observe;
 mod platform;
 pub mod raft;
@@ -48,6 +50,7 @@ mod sabotage;
 mod server;
 mod serving;
 mod signals;
+mod tasks;
 
 pub use baton_engine::audit::link as audit_link;
 pub use config::{Config, Profile};

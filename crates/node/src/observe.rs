@@ -14,12 +14,12 @@ use baton_engine::step::Status;
 use baton_engine::view::data::{CopyRef, CopyStatus};
 use baton_identity::credentials::Credentials;
 use baton_observe::{Check, Metric, Observed, Sample};
-
 use baton_plan::plan::Plan;
 
-use crate::leader::clock::wall_ms;
+use crate::clock::wall_ms;
 use crate::leader::term::CurrentTerm;
 use crate::raft::Cluster;
+use crate::tasks::spawn;
 
 /// A leader that no majority has answered for so long may have been replaced.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,17 +34,13 @@ pub(crate) struct Observation {
 
 impl Observation {
     /// Begins to count leaders.
-    pub(crate) fn new(
-        cluster: Cluster,
-        credentials: Option<Credentials>,
-        current: CurrentTerm,
-    ) -> Observation {
+    pub(crate) fn new(cluster: Cluster, credentials: Option<Credentials>, current: CurrentTerm) -> Self {
         let leader_changes = Arc::new(AtomicU64::new(0));
         let (mut leadership, changes) = (cluster.leadership(), Arc::clone(&leader_changes));
-        tokio::spawn(async move {
+        spawn(async move {
             let mut known = None;
             while leadership.changed().await.is_ok() {
-                let leader = leadership.borrow_and_update().leader.as_ref().map(|(id, _)| *id);
+                let leader = leadership.borrow_and_update().leader_id();
                 if leader.is_some() && leader != known {
                     changes.fetch_add(1, Ordering::Relaxed);
                     known = leader;
@@ -94,7 +90,7 @@ impl Observed for Observation {
             Metric::gauge(
                 "applied_index",
                 "The last log entry that this coordinator has applied",
-                count(*self.cluster.machine().applied().borrow()),
+                count(self.cluster.machine().revision()),
             ),
             Metric::gauge(
                 "members",
@@ -117,8 +113,8 @@ impl Observed for Observation {
         metrics.extend(self.credentials.as_ref().and_then(certificate_expiry));
         // A coordinator that has fallen behind omits these, because stale values would hide what has happened since.
         if self.cluster.cannot_write().is_none() && self.cluster.has_majority() {
-            metrics.extend(self.cluster.machine().read(state_metrics));
-            metrics.extend(self.cluster.machine().read(copy_metrics));
+            metrics.extend(self.cluster.read(state_metrics));
+            metrics.extend(self.cluster.read(copy_metrics));
         }
         metrics
     }

@@ -1,6 +1,5 @@
 //! Runs a coordinator from start to end.
 
-use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,7 +15,7 @@ use baton_identity::folder::Folder;
 use baton_identity::name::Name;
 use baton_identity::renewal::keep_signing;
 use futures::future::BoxFuture;
-use futures::{FutureExt as _, Stream, StreamExt};
+use futures::{FutureExt as _, Stream, StreamExt, TryStreamExt as _};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket};
@@ -24,21 +23,21 @@ use tokio::sync::watch;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::service::Routes;
 use tonic::transport::server::{Connected, TcpIncoming};
-use tower::Layer as _;
 
 use crate::access::layer::AccessLayer;
 use crate::access::refusals::Refusals;
 use crate::config::Config;
-use crate::connections::limit_connections;
+use crate::connections::{Connection, limit_connections};
 use crate::grpc::agents::AgentsService;
 use crate::grpc::operator::{Logins, OperatorService};
 use crate::http::HttpRouter;
-use crate::leader::term::follow_leadership;
+use crate::leader::duties::follow_leadership;
 use crate::observe::Observation;
 use crate::platform::Platform;
 use crate::raft::Cluster;
 use crate::serving;
 use crate::signals::SignalService;
+use crate::tasks::spawn;
 
 /// The largest request in bytes: the text of a plan, with ample reserve.
 const MAX_REQUEST_BYTES: usize = 16 << 20;
@@ -74,7 +73,8 @@ async fn listen_and_serve(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow
             tracing::warn!(%address, "whoever reaches this address may do everything; `baton cert init` secures a cluster");
         }
         let connections = TcpIncoming::from(listener).with_nodelay(Some(true));
-        return serve(config, Platform::default(), limit_connections(connections, files), shutdown).await;
+        let connections = limit_connections(connections.map_ok(Connection::accepted), files);
+        return coordinate(config, Platform::default(), connections, shutdown).await;
     };
     let credentials = Credentials::open(Folder::at(folder))?;
     require_own_certificate(&credentials, config.id)?;
@@ -83,7 +83,8 @@ async fn listen_and_serve(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow
         accept(TcpListenerStream::new(listener).then(pause_after_error), credentials.clone(), config.plain);
     let connect = Arc::new(Tls { credentials: credentials.clone(), plain: config.plain });
     let platform = Platform { connect, credentials: Some(credentials), ..Platform::default() };
-    let ended = serve(config, platform, limit_connections(connections, files), shutdown).await;
+    let connections = limit_connections(connections.map_ok(Connection::accepted), files);
+    let ended = coordinate(config, platform, connections, shutdown).await;
     renewing.abort();
     ended
 }
@@ -142,6 +143,15 @@ pub async fn serve<C: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'stati
     connections: impl Stream<Item = io::Result<C>>,
     shutdown: impl Future<Output = ()> + Send,
 ) -> anyhow::Result<()> {
+    coordinate(config, platform, connections.map_ok(Connection::accepted), shutdown).await
+}
+
+async fn coordinate(
+    config: Config,
+    platform: Platform,
+    connections: impl Stream<Item = io::Result<Connection>>,
+    shutdown: impl Future<Output = ()>,
+) -> anyhow::Result<()> {
     #[cfg(feature = "sabotage")]
     crate::sabotage::plant();
     let config = Arc::new(config);
@@ -149,21 +159,19 @@ pub async fn serve<C: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'stati
     let cluster = Cluster::open(Arc::clone(&config), platform).await?;
     let (leader_term, current) = watch::channel(None);
     if let Some(address) = config.observe {
-        let address = baton_observe::serve(
-            address,
-            Arc::new(Observation::new(cluster.clone(), credentials.clone(), current.clone())),
-        )
-        .await
-        .with_context(|| format!("cannot answer monitoring on {address}; is something else there?"))?;
+        let observation = Observation::new(cluster.clone(), credentials.clone(), current.clone());
+        let address = baton_observe::serve(address, Arc::new(observation))
+            .await
+            .with_context(|| format!("cannot answer monitoring on {address}; is something else there?"))?;
         tracing::info!(%address, "answers monitoring");
     }
-    let was_secured = cluster.machine().read(|state| !state.access.0.grants.is_empty());
+    let was_secured = cluster.read(|state| !state.access.0.grants.is_empty());
     if credentials.is_none() && was_secured {
         tracing::warn!(
             "this cluster has roles, and without --certs nobody is asked for one: anybody may do everything"
         );
     }
-    let leading = tokio::spawn(follow_leadership(Arc::clone(&config), cluster.clone(), leader_term));
+    let leading = spawn(follow_leadership(Arc::clone(&config), cluster.clone(), leader_term));
     let refusals = Arc::new(Refusals::new(current.clone()));
     let operator = Arc::new(OperatorService {
         config: Arc::clone(&config),
@@ -174,19 +182,17 @@ pub async fn serve<C: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'stati
         refusals: Arc::clone(&refusals),
     });
     let signals = SignalService { operator: Arc::clone(&operator), connect };
-    let access_layer = AccessLayer::new(cluster.clone(), refusals, current.clone());
     let agents =
-        AgentsService { config: Arc::clone(&config), cluster: cluster.clone(), leader_term: current };
+        AgentsService { config: Arc::clone(&config), cluster: cluster.clone(), leader_term: current.clone() };
     let operator = OperatorServer::from_arc(operator).max_decoding_message_size(MAX_REQUEST_BYTES);
     let routes = Routes::new(cluster.peer_service())
         .add_service(operator)
         .add_service(signals)
         .add_service(AgentsServer::new(agents).max_decoding_message_size(MAX_REQUEST_BYTES));
-    let router = HttpRouter::new(access_layer.layer(routes.prepare()), cluster.clone(), &config.advertise);
-    let server = serving::serve(
-        tower::service_fn(move |request| router.route(request)),
-        connections.then(pause_after_error),
-    );
+    let services = AccessLayer { services: routes.prepare(), cluster: cluster.clone(), refusals, current };
+    let router = Arc::new(HttpRouter::new(services, &config.advertise));
+    let handler: serving::Handler = Arc::new(move |request| Arc::clone(&router).route(request).boxed());
+    let server = serving::serve(handler, connections.then(pause_after_error));
     tracing::info!(id = config.id, region = %config.region, address = %config.listen, "listening");
     baton_observe::started();
     let formed = async {

@@ -15,21 +15,21 @@ use std::task::Poll;
 use std::time::Duration;
 
 use baton_api::agents_server::SERVICE_NAME as AGENTS;
-use futures::{Stream, StreamExt as _};
+use futures::future::BoxFuture;
+use futures::{FutureExt as _, Stream, StreamExt as _};
 use hyper::body::Incoming;
 use hyper::rt::Executor;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::runtime::{Handle, Runtime};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
-use tonic::transport::server::Connected;
-use tower::{Service, ServiceExt as _};
 
 use crate::blocking::has_threads;
+use crate::connections::Connection;
+use crate::tasks::spawn;
 
 /// The maximum number of agents that are served on the shared threads.
 const MAX_SHARED_AGENTS: usize = 256;
@@ -42,37 +42,30 @@ const MAX_CALLS: u32 = 1024;
 const PING_INTERVAL: Duration = Duration::from_secs(30);
 const PING_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Answers requests. Their extensions have the caller.
+pub(crate) type Handler = Arc<dyn Fn(Request<Body>) -> BoxFuture<'static, Response<Body>> + Send + Sync>;
+
 /// Serves these connections until there are no more.
-pub(crate) async fn serve<C, S>(service: S, connections: impl Stream<Item = io::Result<C>>)
-where
-    C: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'static,
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
-    S::Future: Send,
-{
+pub(crate) async fn serve(handler: Handler, connections: impl Stream<Item = io::Result<Connection>>) {
     let shared_slots =
         Arc::new(Semaphore::new(if has_threads() { MAX_SHARED_AGENTS } else { Semaphore::MAX_PERMITS }));
     let mut connections = pin!(connections);
     while let Some(connection) = connections.next().await {
         if let Ok(connection) = connection {
-            serve_connection(service.clone(), connection, ConnectionThreads::new(&shared_slots));
+            serve_connection(Arc::clone(&handler), connection, ConnectionThreads::new(&shared_slots));
         }
     }
 }
 
 /// Serves one connection on the shared threads. It moves to the agents' threads if it belongs to an agent beyond
 /// [`MAX_SHARED_AGENTS`].
-fn serve_connection<C, S>(service: S, connection: C, placement: ConnectionThreads)
-where
-    C: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'static,
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
-    S::Future: Send,
-{
-    let (caller, called) = (connection.connect_info(), placement.clone());
+fn serve_connection(handler: Handler, Connection { wire, caller }: Connection, placement: ConnectionThreads) {
+    let called = placement.clone();
     let service = service_fn(move |request: Request<Incoming>| {
         called.record_call(request.uri().path());
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(caller.clone());
-        deadline::within(deadline::limit(request.headers()), service.clone().oneshot(request))
+        deadline::within(deadline::limit(request.headers()), handler(request)).map(Ok::<_, Infallible>)
     });
     let mut http = Builder::new(placement.clone());
     http.http1().timer(TokioTimer::new());
@@ -81,8 +74,8 @@ where
         .max_concurrent_streams(MAX_CALLS)
         .keep_alive_interval(PING_INTERVAL)
         .keep_alive_timeout(PING_TIMEOUT);
-    let mut served = Box::pin(http.serve_connection(TokioIo::new(connection), service).into_owned());
-    tokio::spawn(async move {
+    let mut served = Box::pin(http.serve_connection(TokioIo::new(wire), service).into_owned());
+    spawn(async move {
         let moves_to = poll_fn(|context| match (served.as_mut().poll(context), placement.agent_threads()) {
             (Poll::Ready(_), _) => Poll::Ready(None),
             (Poll::Pending, Some(threads)) => Poll::Ready(Some(threads)),
@@ -155,38 +148,37 @@ mod tests {
 
     use futures::stream::unfold;
     use http_body_util::BodyExt as _;
-    use tokio::io::{DuplexStream, duplex};
+    use tokio::io::duplex;
     use tokio::sync::mpsc;
     use tonic::codegen::http::Uri;
     use tonic::transport::{Channel, Endpoint};
+    use tower::ServiceExt as _;
 
     use super::*;
 
     /// A server that answers every call with the name of the thread that it is on.
-    struct Server(mpsc::UnboundedSender<io::Result<DuplexStream>>);
+    struct Server(mpsc::UnboundedSender<io::Result<Connection>>);
 
     impl Server {
         fn start() -> Server {
             let (dialled, arriving) = mpsc::unbounded_channel();
             let connections = unfold(arriving, async |mut arriving| Some((arriving.recv().await?, arriving)));
-            let service = tower::service_fn(async |_: Request<Body>| {
-                let name = thread::current().name().unwrap_or_default().to_owned();
-                Ok::<_, Infallible>(Response::new(Body::new(name)))
-            });
-            tokio::spawn(serve(service, Box::pin(connections)));
+            let answer = || async {
+                Response::new(Body::new(thread::current().name().unwrap_or_default().to_owned()))
+            };
+            tokio::spawn(serve(Arc::new(move |_| answer().boxed()), Box::pin(connections)));
             Server(dialled)
         }
 
         /// A connection of its own.
         fn connect(&self) -> Channel {
             let dialled = self.0.clone();
-            Endpoint::from_static("http://server").connect_with_connector_lazy(tower::service_fn(
-                move |_: Uri| {
-                    let (here, there) = duplex(1024);
-                    dialled.send(Ok(there)).unwrap();
-                    async { Ok::<_, io::Error>(TokioIo::new(here)) }
-                },
-            ))
+            let dial = tower::service_fn(move |_: Uri| {
+                let (here, there) = duplex(1024);
+                assert!(dialled.send(Ok(Connection::accepted(there))).is_ok());
+                async { Ok::<_, io::Error>(TokioIo::new(here)) }
+            });
+            Endpoint::from_static("http://server").connect_with_connector_lazy(dial)
         }
     }
 

@@ -10,7 +10,7 @@ use std::os::unix::fs::FileExt;
 use baton_engine::command::{Decision, Mode, Request};
 use baton_engine::run::Status;
 use baton_engine::{Command, Reply};
-use support::Site;
+use support::{ALL, Site};
 
 const PLAN: &str = "apiVersion: baton/v1
 kind: Plan
@@ -29,8 +29,14 @@ fn request(id: String) -> Request {
 }
 
 fn register() -> Command {
-    let plan = baton_plan::check(PLAN).unwrap().plan;
-    Command::RegisterPlan { request: request("register".into()), plan: Box::new(plan), source: PLAN.into() }
+    register_version("register", "one")
+}
+
+/// Registers the plan with another name for its step.
+fn register_version(id: &str, step: &str) -> Command {
+    let source = PLAN.replace("one", step);
+    let plan = Box::new(baton_plan::check(&source).unwrap().plan);
+    Command::RegisterPlan { request: request(id.into()), plan, source }
 }
 
 /// Nothing can do the step, so a run that is canceled has ended.
@@ -51,13 +57,8 @@ fn start_and_cancel(number: u32) -> Vec<Command> {
 
 fn decide(number: u32, decision: Decision) -> Command {
     let request = request(format!("{decision:?} {number}"));
-    Command::Decide {
-        request,
-        run: format!("p-{number}"),
-        decision,
-        reason: "a test".into(),
-        question: Default::default(),
-    }
+    let (run, reason) = (format!("p-{number}"), "a test".into());
+    Command::Decide { request, run, decision, reason, question: Default::default() }
 }
 
 fn accepted(replies: &[Reply]) {
@@ -75,20 +76,16 @@ fn seen(site: &Site, member: u64, run: &str) -> (bool, Status) {
 async fn a_run_that_has_ended_is_on_disk_and_comes_back_when_it_is_named() {
     let mut site = Site::formed().await;
     accepted(&site.write([vec![register()], start_and_cancel(1), start_and_cancel(2)].concat()).await.1[1..]);
-    let (index, undone) = site.write(vec![decide(1, Decision::Undo)]).await;
-    accepted(&undone[1..]);
+    accepted(&site.write_to(ALL, vec![decide(1, Decision::Undo)]).await[1..]);
     for member in 1..=3 {
-        site.applied(member, index).await;
         assert_eq!(seen(&site, member, "p-1"), (false, Status::Undone));
         assert_eq!(seen(&site, member, "p-2"), (false, Status::Canceled));
         assert!(site.cluster(member).machine().read_run("p-3", |_, _| ()).unwrap().is_none());
     }
     site.stop_all().await;
     site.start_all().await;
-    let (index, again) = site.write(vec![decide(2, Decision::Undo)]).await;
-    accepted(&again[1..]);
+    accepted(&site.write_to(ALL, vec![decide(2, Decision::Undo)]).await[1..]);
     for member in 1..=3 {
-        site.applied(member, index).await;
         assert_eq!(seen(&site, member, "p-1"), (false, Status::Undone));
         assert_eq!(seen(&site, member, "p-2"), (false, Status::Undone));
     }
@@ -96,20 +93,16 @@ async fn a_run_that_has_ended_is_on_disk_and_comes_back_when_it_is_named() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_that_was_away_gets_the_runs_that_ended_meanwhile() {
-    let mut site = Site::new().await;
-    site.snapshot_after = 100;
-    site.start_all().await;
+    let mut site = Site::with_snapshots_after(100).await;
     let (index, _) = site.write([vec![register()], start_and_cancel(1)].concat()).await;
-    let leader = site.leader().await;
-    let behind = (1..=3).find(|id| *id != leader).unwrap();
+    let (_, [behind, _]) = site.roles().await;
     site.applied(behind, index).await;
     site.stop(behind).await;
     for number in 2..=300 {
         accepted(&site.write(start_and_cancel(number)).await.1[1..]);
     }
     site.start_all().await;
-    let (index, _) = site.write(start_and_cancel(301)).await;
-    site.applied(behind, index).await;
+    site.write_to(&[behind], start_and_cancel(301)).await;
     for number in [1, 2, 150, 300, 301] {
         assert_eq!(seen(&site, behind, &format!("p-{number}")), (false, Status::Canceled));
     }
@@ -117,9 +110,7 @@ async fn a_member_that_was_away_gets_the_runs_that_ended_meanwhile() {
     // And it starts from them.
     site.stop(behind).await;
     site.start_all().await;
-    let (index, undone) = site.write(vec![decide(150, Decision::Undo)]).await;
-    accepted(&undone[1..]);
-    site.applied(behind, index).await;
+    accepted(&site.write_to(&[behind], vec![decide(150, Decision::Undo)]).await[1..]);
     assert_eq!(seen(&site, behind, "p-150"), (false, Status::Undone));
     assert_eq!(seen(&site, behind, "p-300"), (false, Status::Canceled));
 }
@@ -147,9 +138,7 @@ async fn a_damaged_run_is_repaired_from_another_member() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_whose_archive_is_damaged_starts_once_another_has_given_it_the_rest() {
-    let mut site = Site::new().await;
-    site.snapshot_after = 100;
-    site.start_all().await;
+    let mut site = Site::with_snapshots_after(100).await;
     site.write(vec![register()]).await;
     for number in 1..=300 {
         accepted(&site.write(start_and_cancel(number)).await.1[1..]);
@@ -158,9 +147,7 @@ async fn a_member_whose_archive_is_damaged_starts_once_another_has_given_it_the_
     site.stop(damaged).await;
     damage(&site, damaged, "index", 2000);
     site.start_all().await;
-    let (index, undone) = site.write(vec![decide(150, Decision::Undo)]).await;
-    accepted(&undone[1..]);
-    site.applied(damaged, index).await;
+    accepted(&site.write_to(&[damaged], vec![decide(150, Decision::Undo)]).await[1..]);
     assert_eq!(seen(&site, damaged, "p-150"), (false, Status::Undone));
     assert_eq!(seen(&site, damaged, "p-1"), (false, Status::Canceled));
 }
@@ -180,9 +167,7 @@ fn is_freed(site: &Site) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn old_runs_and_the_plan_versions_that_only_they_have_used_are_deleted_everywhere() {
-    let mut site = Site::new().await;
-    site.snapshot_after = 50;
-    site.start_all().await;
+    let mut site = Site::with_snapshots_after(50).await;
     let keep = Command::SetRetention {
         request: request("keep".into()),
         keep_ms: Some(30 * DAY_MS),
@@ -190,9 +175,7 @@ async fn old_runs_and_the_plan_versions_that_only_they_have_used_are_deleted_eve
     };
     let raise = (2..=3).map(|to| Command::RaiseVersion { to }).collect();
     accepted(&site.write([raise, vec![register(), keep], start_and_cancel(1)].concat()).await.1[1..]);
-    let source = PLAN.replace("one", "two");
-    let plan = Box::new(baton_plan::check(&source).unwrap().plan);
-    site.write(vec![Command::RegisterPlan { request: request("second".into()), plan, source }]).await;
+    site.write(vec![register_version("second", "two")]).await;
 
     site.time_ms = 32 * DAY_MS;
     let away = site.leader().await % 3 + 1;
@@ -204,13 +187,10 @@ async fn old_runs_and_the_plan_versions_that_only_they_have_used_are_deleted_eve
         number += 1;
     }
     site.start_all().await;
-    let third = PLAN.replace("one", "three");
-    let plan = Box::new(baton_plan::check(&third).unwrap().plan);
-    let register = Command::RegisterPlan { request: request("third".into()), plan, source: third };
-    let (index, replies) = site.write(vec![register, decide(1, Decision::Undo)]).await;
+    let replies =
+        site.write_to(ALL, vec![register_version("third", "three"), decide(1, Decision::Undo)]).await;
     assert!(replies[1].is_ok() && replies[2].is_err(), "{replies:?}");
     for member in 1..=3 {
-        site.applied(member, index).await;
         let machine = site.cluster(member).machine();
         assert!(machine.read_run("p-1", |_, _| ()).unwrap().is_none());
         assert_eq!(seen(&site, member, "p-150"), (false, Status::Canceled));
@@ -225,9 +205,8 @@ async fn old_runs_and_the_plan_versions_that_only_they_have_used_are_deleted_eve
     }
     site.stop_all().await;
     site.start_all().await;
-    let (index, _) = site.write(start_and_cancel(number)).await;
+    site.write_to(ALL, start_and_cancel(number)).await;
     for member in 1..=3 {
-        site.applied(member, index).await;
         assert!(site.cluster(member).machine().read_run("p-1", |_, _| ()).unwrap().is_none());
         assert_eq!(seen(&site, member, "p-2"), (false, Status::Canceled));
     }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use baton_engine::Rejection;
 use baton_node::Platform;
-use baton_node::raft::{Cluster, ReadError, WriteError};
-use support::{Site, batch, join, size, until, within};
+use baton_node::raft::{Cluster, Member, ReadError, WriteError};
+use support::{ALL, Site, batch, join, size, until, within};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_write_is_applied_everywhere_and_answered_with_its_index() {
@@ -19,11 +19,7 @@ async fn a_write_is_applied_everywhere_and_answered_with_its_index() {
         site.applied(id, index).await;
         assert_eq!(site.agents(id), ["a", "b"]);
     }
-    let read = until(async || {
-        let leader = site.leader().await;
-        site.cluster(leader).linearize().await.ok()
-    })
-    .await;
+    let read = until(async || site.cluster(site.leader().await).linearize().await.ok()).await;
     assert!(read >= index);
 }
 
@@ -38,15 +34,15 @@ async fn a_follower_names_the_leader() {
     })
     .await;
     let follower = (1..=3).find(|id| *id != leader).unwrap();
-    let address = Some(site.peers[&leader].clone());
+    let is_leader = |member: &Member| member.address == site.peers[&leader];
     let refused = site.cluster(follower).write(batch(1, vec![join("a")])).await;
     assert!(
-        matches!(&refused, Err(WriteError::NotLeader { leader: Some(member) }) if Some(&member.address) == address.as_ref()),
+        matches!(&refused, Err(WriteError::NotLeader { leader: Some(named) }) if is_leader(named)),
         "{refused:?}"
     );
     let refused = site.cluster(follower).linearize().await;
     assert!(
-        matches!(&refused, Err(ReadError::NotLeader { leader: Some(member) }) if Some(&member.address) == address.as_ref()),
+        matches!(&refused, Err(ReadError::NotLeader { leader: Some(named) }) if is_leader(named)),
         "{refused:?}"
     );
 }
@@ -58,9 +54,8 @@ async fn the_state_survives_a_restart_of_all_members() {
     let term = site.cluster(1).leadership().borrow().term;
     site.stop_all().await;
     site.start_all().await;
-    let (index, _) = site.write(vec![join("b")]).await;
+    site.write_to(ALL, vec![join("b")]).await;
     for id in 1..=3 {
-        site.applied(id, index).await;
         assert_eq!(site.agents(id), ["a", "b"]);
         // A vote that was forgotten would show as a term that begins again.
         assert!(site.cluster(id).leadership().borrow().term > term);
@@ -118,10 +113,7 @@ async fn members_that_know_streams_and_one_that_does_not_work_together() {
         // Two are left, and each of them is needed.
         site.write(vec![join(&format!("without-{away}"))]).await;
         site.start_all().await;
-        let (index, _) = site.write(vec![join(&format!("with-{away}"))]).await;
-        for id in 1..=3 {
-            site.applied(id, index).await;
-        }
+        site.write_to(ALL, vec![join(&format!("with-{away}"))]).await;
         let leader = site.leader().await;
         let follower = if leader == 2 { 1 } else { 2 };
         site.streamed_to(follower).await;
@@ -132,8 +124,7 @@ async fn members_that_know_streams_and_one_that_does_not_work_together() {
     site.older.clear();
     site.stop(2).await;
     site.start_all().await;
-    let (index, _) = site.write(vec![join("upgraded")]).await;
-    site.applied(2, index).await;
+    site.write_to(&[2], vec![join("upgraded")]).await;
 }
 
 /// It goes on thinking that it leads; what it would promise to agents would keep them from a newer leader.
@@ -153,19 +144,14 @@ async fn a_leader_that_nobody_follows_any_more_knows_it() {
     }
     until(async || (!site.cluster(leader).is_followed(LATELY)).then_some(())).await;
     site.start_all().await;
-    until(async || {
-        let leader = site.leader().await;
-        site.cluster(leader).is_followed(LATELY).then_some(())
-    })
-    .await;
+    until(async || site.cluster(site.leader().await).is_followed(LATELY).then_some(())).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_that_lost_its_data_is_refused_and_never_votes() {
     let mut site = Site::formed().await;
     site.write(vec![join("a")]).await;
-    let leader = site.leader().await;
-    let lost = (1..=3).find(|id| *id != leader).unwrap();
+    let (leader, [lost, other]) = site.roles().await;
     site.stop(lost).await;
     std::fs::remove_dir_all(site.data(lost)).unwrap();
     site.start(lost).await.unwrap();
@@ -173,7 +159,6 @@ async fn a_member_that_lost_its_data_is_refused_and_never_votes() {
     assert!(refused.contains("must never vote again under this id"), "{refused}");
 
     // Even while it runs it is nobody: with one more member gone there is no majority.
-    let other = (1..=3).find(|id| *id != leader && *id != lost).unwrap();
     site.stop(other).await;
     let alone = site.cluster(leader);
     until(async || alone.linearize().await.is_err().then_some(())).await;
@@ -187,9 +172,7 @@ async fn a_member_that_lost_its_data_is_refused_and_never_votes() {
 async fn a_member_restored_from_an_old_copy_does_not_start() {
     let mut site = Site::formed().await;
     site.write(vec![join("a")]).await;
-    let leader = site.leader().await;
-    let restored = (1..=3).find(|id| *id != leader).unwrap();
-    let other = (1..=3).find(|id| *id != leader && *id != restored).unwrap();
+    let (_, [restored, other]) = site.roles().await;
     site.stop(restored).await;
     let copy = site.folder.path().join("copy");
     copy_folder(&site.data(restored), &copy);
@@ -222,11 +205,8 @@ fn copy_folder(from: &std::path::Path, to: &std::path::Path) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_far_behind_gets_a_snapshot_and_the_disk_stays_bounded() {
-    let mut site = Site::new().await;
-    site.snapshot_after = 100;
-    site.start_all().await;
-    let leader = site.leader().await;
-    let behind = (1..=3).find(|id| *id != leader).unwrap();
+    let mut site = Site::with_snapshots_after(100).await;
+    let (_, [behind, _]) = site.roles().await;
     site.stop(behind).await;
     let mut last = 0;
     for round in 0..12u32 {
@@ -268,11 +248,8 @@ async fn a_leader_that_stops_hands_over() {
 async fn a_deposed_leaders_batch_is_refused_whole() {
     let site = Site::formed().await;
     site.write(vec![join("a")]).await;
-    let (_, replies) = until(async || {
-        let leader = site.leader().await;
-        site.cluster(leader).write(batch(0, vec![join("b")])).await.ok()
-    })
-    .await;
+    let write = async || site.cluster(site.leader().await).write(batch(0, vec![join("b")])).await.ok();
+    let (_, replies) = until(write).await;
     assert!(matches!(replies[..], [Err(Rejection::Deposed)]), "{replies:?}");
 }
 
@@ -280,8 +257,7 @@ async fn a_deposed_leaders_batch_is_refused_whole() {
 async fn the_status_names_every_member() {
     let mut site = Site::formed().await;
     let (index, _) = site.write(vec![join("a")]).await;
-    let leader = site.leader().await;
-    let gone = (1..=3).find(|id| *id != leader).unwrap();
+    let (_, [gone, _]) = site.roles().await;
     site.stop(gone).await;
     // A member that answers late counts as unreachable in that one status.
     let (leader, status) = until(async || {

@@ -1,12 +1,14 @@
 //! Replaces the name and the roles that a request claims by those that the caller's certificate proves.
 
+use std::collections::BTreeSet;
+
 use baton_api as api;
 use baton_engine::access::Access;
 use baton_identity::accept::Caller;
 use baton_identity::name::{Name, VerifiedIdentity};
-use tonic::{Code, Request, Status};
+use tonic::{Code, Extensions, Request, Status};
 
-use super::roles::{describe_missing, has_role, roles_of};
+use super::roles::{describe_missing, has_role, names, roles_of};
 
 /// A request that says who sends it.
 pub(crate) trait Claims {
@@ -37,18 +39,13 @@ claims!(StartRunRequest, DecisionRequest, RegionRequest, SetCapacityRequest, Pre
 /// Puts the caller's proven name into the request, and the roles that the caller has for this plan. Without a plan, only
 /// roles for all plans count.
 pub(crate) fn name_caller<T: Claims>(request: Request<T>, access: &Access, plan: Option<&str>) -> T {
-    let proven = match request.extensions().get::<Caller>() {
-        Some(Caller::Proven(proven)) => proven.clone(),
-        _ => return request.into_inner(),
-    };
+    let caller = caller_of(request.extensions());
     let mut request = request.into_inner();
     // A coordinator passes on what somebody else has asked it for.
-    if let Name::Coordinator(_) = proven.name {
-        return request;
-    }
-    let roles = roles_of(&proven, access, |grant| grant.covers(plan));
+    let (Some(name), Caller::Proven(proven)) = (proven_name(&caller), &caller) else { return request };
+    let roles = roles_of(proven, access, |grant| grant.covers(plan));
     let (operator, claimed) = request.claims();
-    *operator = identity_name(&proven);
+    *operator = name;
     if let Some(claimed) = claimed {
         *claimed = roles.into_iter().map(str::to_owned).collect();
     }
@@ -74,12 +71,12 @@ pub(crate) fn require_role(
 pub(crate) fn operated_plans(caller: &Caller, access: &Access) -> Option<String> {
     let Caller::Proven(identity) = caller else { return None };
     require_role(caller, access, "operator", None).err()?;
-    let names = super::roles::names(identity);
+    let names = names(identity);
     let grants = access
         .grants
         .iter()
         .filter(|grant| names.contains(&grant.to) && has_role(&[grant.role.as_str()].into(), "operator"));
-    let plans: std::collections::BTreeSet<_> = grants.map(|grant| grant.plans.as_str()).collect();
+    let plans: BTreeSet<_> = grants.map(|grant| grant.plans.as_str()).collect();
     Some(Vec::from_iter(plans).join(","))
 }
 
@@ -89,8 +86,8 @@ fn refused(why: String, about: &str) -> Status {
 }
 
 /// Who sends a request, as its certificate proves it.
-pub(crate) fn caller_of<T>(request: &Request<T>) -> Caller {
-    request.extensions().get::<Caller>().cloned().unwrap_or(Caller::Unsecured)
+pub(crate) fn caller_of(request: &Extensions) -> Caller {
+    request.get::<Caller>().cloned().unwrap_or(Caller::Unsecured)
 }
 
 /// The name of a person or a program, as its certificate proves it. Coordinators pass on what others have said.
@@ -103,7 +100,7 @@ pub(crate) fn proven_name(caller: &Caller) -> Option<String> {
 
 /// The sender's name, for a request without an `operator` field.
 pub(crate) fn requester_name<T>(request: &Request<T>) -> String {
-    caller_name(&caller_of(request))
+    caller_name(&caller_of(request.extensions()))
 }
 
 /// A caller's name in the audit.
@@ -155,19 +152,12 @@ pub(crate) fn authorize_decision(
 #[cfg(test)]
 mod tests {
     use baton_engine::access::Grant;
-    use baton_identity::name::VerifiedIdentity;
 
     use super::*;
 
     fn caller(name: &str) -> Caller {
-        let name = Name::parse(name).unwrap();
-        Caller::Proven(VerifiedIdentity {
-            name,
-            cluster: "shop".into(),
-            groups: Vec::new(),
-            made_s: 1,
-            ends_s: 2,
-        })
+        let (name, groups) = (Name::parse(name).unwrap(), Vec::new());
+        Caller::Proven(VerifiedIdentity { name, cluster: "shop".into(), groups, made_s: 1, ends_s: 2 })
     }
 
     #[test]

@@ -1,34 +1,68 @@
 //! Wraps all services of the port, and refuses callers who lack what a call needs.
 
 use std::sync::Arc;
-use std::task::{Context, Poll};
 
 use baton_engine::access::Administrator;
 use baton_identity::accept::Caller;
 use baton_plan::since;
-use tonic::codegen::{BoxFuture, Service, http};
+use tonic::body::Body;
+use tonic::codegen::http::header::CONTENT_TYPE;
+use tonic::codegen::http::{Request, Response};
+use tonic::service::Routes;
 use tonic::{Code, Status};
-use tower::Layer;
+use tower::ServiceExt as _;
 
-use super::claims::caller_name;
+use super::claims::{caller_name, caller_of};
 use super::refusals::Refusals;
 use super::requirement::{is_change, refusal, requirement_for};
 use super::roles::is_administrator;
 use crate::grpc::convert::not_leader;
 use crate::leader::term::CurrentTerm;
 use crate::raft::Cluster;
+use crate::tasks::spawn;
 
-/// Wraps a service in an [`AccessService`].
-#[derive(Clone)]
+/// The services of the port, whose calls are checked first.
 pub(crate) struct AccessLayer {
-    cluster: Cluster,
-    refusals: Arc<Refusals>,
-    current: CurrentTerm,
+    pub(crate) services: Routes,
+    pub(crate) cluster: Cluster,
+    pub(crate) refusals: Arc<Refusals>,
+    pub(crate) current: CurrentTerm,
 }
 
 impl AccessLayer {
-    pub(crate) fn new(cluster: Cluster, refusals: Arc<Refusals>, current: CurrentTerm) -> AccessLayer {
-        AccessLayer { cluster, refusals, current }
+    pub(crate) async fn answer(self: Arc<Self>, mut request: Request<Body>) -> Response<Body> {
+        send_to_signals(&mut request);
+        let caller = caller_of(request.extensions());
+        if caller == Caller::Unsecured {
+            return self.pass_on(request).await;
+        }
+        let path = request.uri().path().to_owned();
+        let need = requirement_for(&path);
+        let reason = self.cluster.read(|state| refusal(&caller, need, &state.access.0, &state.retired));
+        if let Some(reason) = reason {
+            let refused = self.refuse(&caller, &path, "", &reason);
+            // Programs that know no gRPC get a text from the service.
+            if path.starts_with("/signals") {
+                request.extensions_mut().insert(refused);
+                return self.pass_on(request).await;
+            }
+            return refused.into_http();
+        }
+        self.recognize(&caller);
+        let response = self.pass_on(request).await;
+        // Only the inner service knows the plan, and so whether a role applies to it.
+        match Status::from_header_map(response.headers()) {
+            Some(status) if status.code() == Code::PermissionDenied => {
+                let about = String::from_utf8_lossy(status.details());
+                self.refuse(&caller, &path, &about, status.message()).into_http()
+            }
+            _ => response,
+        }
+    }
+
+    async fn pass_on(&self, request: Request<Body>) -> Response<Body> {
+        let Ok(response) = self.services.clone().oneshot(request).await;
+        response
     }
 
     /// Records an administrator by certificate at the first call, because the cluster did not issue that certificate.
@@ -39,12 +73,12 @@ impl AccessLayer {
         }
         let (name, own) =
             (proven.name.to_string(), Administrator { made_s: proven.made_s, ends_s: proven.ends_s });
-        let is_known = self.cluster.machine().read(|state| {
+        let is_known = self.cluster.read(|state| {
             let known = state.access.0.administrators.0.get(&name);
             known.is_some_and(|known| known.ends_s >= own.ends_s)
         });
         if let Some(leader_term) = self.current.borrow().clone().filter(|_| !is_known) {
-            tokio::spawn(async move { leader_term.recognize(name, own).await });
+            spawn(async move { leader_term.recognize(name, own).await });
         }
     }
 
@@ -62,18 +96,10 @@ impl AccessLayer {
     }
 }
 
-impl<S> Layer<S> for AccessLayer {
-    type Service = AccessService<S>;
-
-    fn layer(&self, inner: S) -> AccessService<S> {
-        AccessService { access_layer: self.clone(), inner }
-    }
-}
-
 /// A request that is not gRPC can only be a signal. The signal service lists its addresses; without it, an alert that
 /// was sent to a wrong address would be answered like one that was taken.
-fn send_to_signals<T>(request: &mut http::Request<T>) {
-    let kind = request.headers().get(http::header::CONTENT_TYPE);
+fn send_to_signals(request: &mut Request<Body>) {
+    let kind = request.headers().get(CONTENT_TYPE);
     let is_grpc = kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"));
     let path = request.uri().path();
     if !is_grpc && !path.starts_with("/signals/") {
@@ -81,62 +107,5 @@ fn send_to_signals<T>(request: &mut http::Request<T>) {
         if let Ok(uri) = path.parse() {
             *request.uri_mut() = uri;
         }
-    }
-}
-
-/// A service whose calls are checked first.
-#[derive(Clone)]
-pub(crate) struct AccessService<S> {
-    access_layer: AccessLayer,
-    inner: S,
-}
-
-impl<S, In, Out> Service<http::Request<In>> for AccessService<S>
-where
-    S: Service<http::Request<In>, Response = http::Response<Out>>,
-    S::Future: Send + 'static,
-    S::Error: Send + 'static,
-    Out: Default + Send + 'static,
-{
-    type Response = S::Response;
-    type Error = S::Error;
-    type Future = BoxFuture<S::Response, S::Error>;
-
-    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
-        self.inner.poll_ready(context)
-    }
-
-    fn call(&mut self, mut request: http::Request<In>) -> Self::Future {
-        send_to_signals(&mut request);
-        let caller = request.extensions().get::<Caller>().cloned().unwrap_or(Caller::Unsecured);
-        if caller == Caller::Unsecured {
-            return Box::pin(self.inner.call(request));
-        }
-        let (access_layer, path) = (self.access_layer.clone(), request.uri().path().to_owned());
-        let machine = access_layer.cluster.machine();
-        let refused =
-            machine.read(|state| refusal(&caller, requirement_for(&path), &state.access.0, &state.retired));
-        if let Some(reason) = refused {
-            let refused = access_layer.refuse(&caller, &path, "", &reason);
-            // Programs that know no gRPC get a text from the service.
-            if path.starts_with("/signals") {
-                request.extensions_mut().insert(refused);
-                return Box::pin(self.inner.call(request));
-            }
-            return Box::pin(async move { Ok(refused.into_http()) });
-        }
-        access_layer.recognize(&caller);
-        let answer = self.inner.call(request);
-        Box::pin(async move {
-            let response = answer.await?;
-            // Only the inner service knows the plan, and so whether a role applies to it.
-            match Status::from_header_map(response.headers()) {
-                Some(status) if status.code() == Code::PermissionDenied => {
-                    let about = String::from_utf8_lossy(status.details());
-                    Ok(access_layer.refuse(&caller, &path, &about, status.message()).into_http())
-                }
-                _ => Ok(response),
-            }
-        })
     }
 }

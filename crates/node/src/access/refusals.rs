@@ -2,13 +2,15 @@
 //! that nobody can fill the log by being refused.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use baton_engine::command::AdminAction;
 use tokio::time::Instant;
 
 use crate::leader::term::CurrentTerm;
+use crate::locks::lock;
+use crate::tasks::spawn;
 
 /// How long repeated refusals are only counted.
 const COUNT_INTERVAL: Duration = Duration::from_mins(1);
@@ -63,11 +65,11 @@ impl Refusals {
     pub(crate) fn note(&self, who: String, call: &str) {
         let Some(leader_term) = self.current.borrow().clone() else { return };
         let kind = (who.clone(), call.to_owned());
-        let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = lock(&self.counts);
         let Some(times) = counts.add(Instant::now(), kind) else { return };
         drop(counts);
         let refused = AdminAction::Refused { call: call.to_owned(), times };
-        tokio::spawn(async move { leader_term.audit(who, refused).await });
+        spawn(async move { leader_term.audit(who, refused).await });
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use baton_api::{DrillMark, DrillMarks, DrillMarksRequest, FindDrillMarks, from_agent, to_agent};
+use baton_api::{DrillMark, DrillMarks, DrillMarksRequest, FindDrillMarks, StepMark, from_agent, to_agent};
 
 use crate::leader::questions::Questions;
 
@@ -28,11 +28,7 @@ pub(crate) async fn find(
             if let from_agent::Message::DrillMarks(found) = answer
                 && silent.remove(&agent)
             {
-                let mark = |mark: baton_api::StepMark| DrillMark {
-                    run: mark.run,
-                    step: mark.step,
-                    agent: agent.clone(),
-                };
+                let mark = |StepMark { run, step }| DrillMark { run, step, agent: agent.clone() };
                 marks.extend(found.marks.into_iter().map(mark));
             }
         }

@@ -3,7 +3,7 @@
 use baton_api::{DrillTerms, Identity, MemberClock};
 use baton_engine::State;
 
-use crate::leader::clock::wall_ms;
+use crate::clock::wall_ms;
 use crate::raft::Cluster;
 
 /// How the leader is taken away.
@@ -20,7 +20,7 @@ pub(crate) enum DrillFault {
 impl DrillFault {
     /// # Errors
     /// A sentence that names the known ways.
-    pub(crate) fn read(word: &str) -> Result<DrillFault, String> {
+    pub(crate) fn parse(word: &str) -> Result<DrillFault, String> {
         match word {
             "transfer" => Ok(DrillFault::Transfer),
             "freeze" => Ok(DrillFault::Freeze),
@@ -40,10 +40,8 @@ struct Voter {
 impl Cluster {
     /// The reasons not to take the leader away now, and the clock offsets with which the gap is measured.
     pub(crate) async fn drill_terms(&self, how: DrillFault, despite_runs: bool) -> DrillTerms {
-        let membership = self.membership();
-        let voters: Vec<_> = membership.voter_ids().collect();
-        let voters = membership.nodes().filter(|(id, _)| voters.contains(id));
-        let asked = voters.map(async |(id, member)| {
+        let voters = self.voters();
+        let asked = voters.iter().map(async |(id, member)| {
             let before = wall_ms();
             let answer = self.reach(*id, member).await;
             let clock = answer
@@ -53,7 +51,7 @@ impl Cluster {
             (Voter { id: *id, region: member.region.clone(), answer }, clock)
         });
         let (voters, clocks): (Vec<_>, Vec<_>) = futures::future::join_all(asked).await.into_iter().unzip();
-        let recoveries = if despite_runs { Vec::new() } else { self.machine().read(recoveries) };
+        let recoveries = if despite_runs { Vec::new() } else { self.read(recoveries) };
         let hindrances = hindrances(how, &voters, &recoveries);
         DrillTerms { hindrances, clocks: clocks.into_iter().flatten().collect() }
     }
@@ -133,10 +131,8 @@ mod tests {
         let voters = [voter(1, true), voter(2, false), voter(3, false)];
         assert_eq!(hindrances(DrillFault::Transfer, &voters, &[]), Vec::<String>::new());
         let refused = hindrances(DrillFault::Kill, &voters, &[]);
-        assert!(
-            refused[0].contains("`drills = true`") && refused[0].ends_with("coordinator 2, 3"),
-            "{refused:?}"
-        );
+        assert!(refused[0].contains("`drills = true`"), "{refused:?}");
+        assert!(refused[0].ends_with("coordinator 2, 3"), "{refused:?}");
     }
 
     #[test]

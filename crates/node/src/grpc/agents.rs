@@ -13,7 +13,6 @@ use std::time::Duration;
 use baton_api as api;
 use baton_api::agents_server::Agents;
 use baton_api::from_agent;
-use baton_identity::accept::Caller;
 use baton_plan::params::is_region;
 use baton_plan::since;
 use futures::Stream;
@@ -23,6 +22,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use self::session::Session;
+use crate::access::claims::caller_of;
 use crate::config::Config;
 use crate::grpc::convert;
 use crate::leader::term::{CurrentTerm, LeaderTerm};
@@ -65,7 +65,7 @@ impl Agents for AgentsService {
         if !leader_term.is_followed() {
             return Err(Status::unavailable("no quorum follows this coordinator; ask the others"));
         }
-        let caller = request.extensions().get::<Caller>().cloned().unwrap_or(Caller::Unsecured);
+        let caller = caller_of(request.extensions());
         let mut incoming = request.into_inner();
         let hello = tokio::time::timeout(HELLO_TIMEOUT, incoming.message()).await;
         let hello = hello.map_err(|_| Status::deadline_exceeded("no Hello came"))??;
@@ -73,8 +73,8 @@ impl Agents for AgentsService {
             return Err(Status::invalid_argument("the first message of a session is Hello"));
         };
         let (outgoing, stream) = mpsc::channel(MAX_QUEUED);
-        let cluster = self.cluster.clone();
-        let version = cluster.version();
+        let version = self.cluster.version();
+        let cluster = (version >= since::JOURNAL_OWNERS).then(|| self.cluster.identity().cluster());
         let welcome = api::Welcome {
             lease_ms: self.config.lease_ms,
             renew_ms: u64::try_from(leader_term.leases().first_pace().as_millis())
@@ -83,17 +83,12 @@ impl Agents for AgentsService {
             term: leader_term.number,
             servers: self.cluster.addresses(),
             cluster_version: version,
-            cluster: if version >= since::JOURNAL_OWNERS {
-                cluster.identity().cluster()
-            } else {
-                String::new()
-            },
+            cluster: cluster.unwrap_or_default(),
             ..api::Welcome::default()
         };
         // On a task of its own, so that opening is not interrupted half way if the agent disconnects.
         let opening = tokio::spawn(async move {
-            let opened =
-                Session::open(leader_term, cluster, outgoing, (caller, hello), welcome, &mut incoming).await;
+            let opened = Session::open(leader_term, outgoing, caller, hello, welcome, &mut incoming).await;
             opened.map(|(session, first)| (session, first, incoming))
         });
         let session = async move {
@@ -101,10 +96,8 @@ impl Agents for AgentsService {
                 session.run(first, incoming).await;
             }
         };
-        Ok(Response::new(AgentStream {
-            session: Some(Box::pin(session)),
-            messages: ReceiverStream::new(stream),
-        }))
+        let messages = ReceiverStream::new(stream);
+        Ok(Response::new(AgentStream { session: Some(Box::pin(session)), messages }))
     }
 }
 
@@ -136,12 +129,8 @@ impl AgentsService {
                 if let Some(leader_term) = leader_term.borrow_and_update().clone() {
                     return Some(leader_term);
                 }
-                let elsewhere = {
-                    let seen = leadership.borrow_and_update();
-                    let leads = |(id, _): &(u64, _)| !self.cluster.is_disconnected(*id);
-                    !seen.leads && seen.leader.as_ref().is_some_and(leads)
-                };
-                if elsewhere {
+                let seen = leadership.borrow_and_update().clone();
+                if !seen.leads && seen.leader_id().is_some_and(|id| !self.cluster.is_disconnected(id)) {
                     return None;
                 }
                 tokio::select! {

@@ -16,7 +16,7 @@ use baton_plan::stored::Since;
 use tonic::Status;
 
 use crate::leader::propose::ProposeError;
-use crate::raft::Cluster;
+use crate::raft::{Cluster, ReadError};
 
 /// The version of the agents' protocol that this coordinator speaks.
 const PROTOCOL: u32 = 1;
@@ -45,6 +45,14 @@ pub(crate) fn status(error: ProposeError, cluster: &Cluster) -> Status {
         ProposeError::NotLeader => not_leader(cluster),
         ProposeError::Unknown(_) => Status::unavailable(error.to_string()),
         ProposeError::Rejected(rejection) => rejected(rejection),
+    }
+}
+
+/// The error for a read that cannot be linearizable now.
+pub(crate) fn read_status(error: ReadError, cluster: &Cluster) -> Status {
+    match error {
+        ReadError::NotLeader { .. } => not_leader(cluster),
+        ReadError::Unavailable(reason) => Status::unavailable(reason),
     }
 }
 
@@ -125,6 +133,12 @@ pub(crate) fn report(instance: AgentInstance, report: api::Report) -> Result<Com
     let ending =
         AttemptResult { outcome, exit_code, reason, outputs, stdout, stderr, lacks: Since(lacks), footprint };
     Ok(Command::Report { instance, key, ending })
+}
+
+/// Converts the content of an agent's journal to a command.
+pub(crate) fn recount(instance: AgentInstance, recount: &api::Recount) -> Command {
+    let [held, over] = [&recount.held, &recount.over].map(|keys| keys.iter().map(key).collect());
+    Command::Recount { instance, held, over }
 }
 
 /// Converts an effect to a message for the agent.

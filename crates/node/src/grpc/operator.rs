@@ -16,13 +16,14 @@ mod runs;
 mod shared;
 mod upgrade;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use baton_api as api;
 use baton_api::operator_server::Operator;
-use baton_engine::command::AdminAction;
+use baton_engine::command::{AdminAction, Request as By};
 use baton_engine::retention::DAY_MS;
-use baton_engine::{Answer, Batch, Command, State, scope};
+use baton_engine::{Answer, Batch, Command, State};
 use baton_identity::accept::Caller;
 use baton_identity::credentials::Credentials;
 use baton_storage::sabotage::{self, Bug};
@@ -32,9 +33,11 @@ pub(crate) use self::logins::Logins;
 use crate::access::claims::{self, Claims};
 use crate::access::refusals::Refusals;
 use crate::config::Config;
+use crate::grpc::catalogue::TemplateCatalogue;
 use crate::grpc::{convert, view};
 use crate::leader::term::{CurrentTerm, LeaderTerm};
-use crate::raft::{Cluster, ReadError};
+use crate::raft::Cluster;
+use crate::tasks::spawn;
 
 /// The `Operator` service of one coordinator.
 pub(crate) struct OperatorService {
@@ -58,24 +61,23 @@ impl OperatorService {
         if sabotage::planted(Bug::AckBeforeCommit) {
             return self.answer_early(&leader_term, command);
         }
-        let done = leader_term.proposer.propose(command).await;
-        done.map(|done| (done.index, done.answer)).map_err(|error| convert::status(error, &self.cluster))
+        leader_term.proposer.propose(command).await.map_err(|error| convert::status(error, &self.cluster))
+    }
+
+    /// Proposes a command whose answer does not matter, and returns the index of its entry.
+    async fn commit(&self, command: Command) -> Result<u64, Status> {
+        Ok(self.propose(command).await?.0)
     }
 
     /// Answers before any other coordinator has the entry: a planted bug.
     fn answer_early(&self, leader_term: &LeaderTerm, command: Command) -> Result<(u64, Answer), Status> {
-        let (mut state, index) = self
-            .cluster
-            .machine()
-            .read(|state| (state.clone(), *self.cluster.machine().applied().borrow() + 1));
-        let batch = Batch {
-            stamp: leader_term.clock.now(),
-            term: leader_term.number,
-            commands: vec![command.clone()],
-        };
+        let (mut state, index) =
+            self.cluster.read(|state| (state.clone(), self.cluster.machine().revision() + 1));
+        let (stamp, term) = (leader_term.clock.now(), leader_term.number);
+        let batch = Batch { stamp, term, commands: vec![command.clone()] };
         let replies = state.apply(index, &batch);
         let proposer = leader_term.proposer.clone();
-        tokio::spawn(async move { proposer.propose(command).await });
+        spawn(async move { _ = proposer.propose(command).await });
         match replies.into_iter().next() {
             Some(Ok(answer)) => Ok((index, answer)),
             Some(Err(rejection)) => Err(convert::rejected(rejection)),
@@ -83,36 +85,43 @@ impl OperatorService {
         }
     }
 
-    /// Reads the state, linearizably (P4) or, if `stale`, as this coordinator knows it.
-    async fn read<T>(&self, stale: bool, view: impl FnOnce(&State, u64) -> T) -> Result<T, Status> {
-        let machine = self.cluster.machine();
+    /// Makes the following reads linearizable (P4), unless they may be `stale`. Returns an index that the state includes.
+    async fn revision(&self, stale: bool) -> Result<u64, Status> {
         if !stale && !sabotage::planted(Bug::StaleRead) {
             self.linearize().await?;
         }
-        let revision = *machine.applied().borrow();
-        Ok(machine.read(|state| view(state, revision)))
+        Ok(self.cluster.machine().revision())
     }
 
     async fn linearize(&self) -> Result<u64, Status> {
-        self.cluster.linearize().await.map_err(|error| match error {
-            ReadError::NotLeader { .. } => convert::not_leader(&self.cluster),
-            ReadError::Unavailable(reason) => Status::unavailable(reason),
-        })
+        self.cluster.linearize().await.map_err(|error| convert::read_status(error, &self.cluster))
+    }
+
+    /// The current term, if this coordinator leads and a quorum confirms that.
+    async fn confirm_leader(&self) -> Result<Arc<LeaderTerm>, Status> {
+        let leader_term = self.require_leader()?;
+        self.linearize().await?;
+        Ok(leader_term)
+    }
+
+    /// Refuses with this text what older members cannot read.
+    fn require_version(&self, version: u32, refusal: &str) -> Result<(), Status> {
+        if self.cluster.version() < version { Err(Status::aborted(refusal)) } else { Ok(()) }
     }
 
     /// Puts the caller's proven name into the request.
     fn name_caller<T: Claims>(&self, request: Request<T>, plan: Option<&str>) -> T {
-        self.cluster.machine().read(|state| claims::name_caller(request, &state.access.0, plan))
+        self.cluster.read(|state| claims::name_caller(request, &state.access.0, plan))
     }
 
     /// The plan whose roles apply to starting runs of this plan and deciding about them.
     fn plan_behind(&self, plan: &str) -> Option<String> {
-        self.cluster.machine().read(|state| state.automations.0.plan_behind(plan))
+        self.cluster.read(|state| state.automations.0.plan_behind(plan))
     }
 
     /// Refuses a caller without this role for the plan, or for all plans.
     fn require_role(&self, caller: &Caller, role: &'static str, plan: Option<&str>) -> Result<(), Status> {
-        self.cluster.machine().read(|state| claims::require_role(caller, &state.access.0, role, plan))
+        self.cluster.read(|state| claims::require_role(caller, &state.access.0, role, plan))
     }
 
     /// Records an action in the audit. The action is already done, so a failure is only logged.
@@ -139,6 +148,25 @@ fn unexpected(answer: &Answer) -> Status {
     Status::internal(format!("the engine answered {answer:?}; this is a bug in Baton"))
 }
 
+fn no_plan(name: &str) -> Status {
+    Status::not_found(format!("there is no plan `{name}`; `baton plan list` shows them"))
+}
+
+/// The author of a request for which roles do not count.
+fn without_roles(id: String, operator: String) -> By {
+    By { id, operator, roles: Vec::new() }
+}
+
+/// The regions that have, or have had, a coordinator or an agent.
+fn known_regions<'a>(state: &'a State, of_members: &'a BTreeSet<String>) -> BTreeSet<&'a str> {
+    of_members.iter().map(String::as_str).chain(state.served()).collect()
+}
+
+fn format_regions(regions: &BTreeSet<&str>) -> String {
+    Vec::from_iter(regions.iter().copied()).join(", ")
+}
+
+type Handled<T> = Result<T, Status>;
 type RpcResult<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
@@ -150,37 +178,39 @@ impl Operator for OperatorService {
         &self,
         request: Request<api::RegisterPlanRequest>,
     ) -> RpcResult<api::RegisterPlanResponse> {
-        let caller = claims::caller_of(&request);
-        self.register(self.name_caller(request, None), &caller).await.map(Response::new)
+        let caller = claims::caller_of(request.extensions());
+        self.handle_register_plan(self.name_caller(request, None), &caller).await.map(Response::new)
     }
 
     async fn list_plans(&self, request: Request<api::ListPlansRequest>) -> RpcResult<api::ListPlansResponse> {
-        self.plans(request.into_inner()).await.map(Response::new)
+        self.handle_list_plans(request.into_inner()).await.map(Response::new)
     }
 
     async fn get_plan(&self, request: Request<api::GetPlanRequest>) -> RpcResult<api::GetPlanResponse> {
-        self.plan(request.into_inner()).await.map(Response::new)
+        self.handle_get_plan(request.into_inner()).await.map(Response::new)
     }
 
     async fn list_templates(
         &self,
         request: Request<api::ListTemplatesRequest>,
     ) -> RpcResult<api::ListTemplatesResponse> {
-        self.templates(request.into_inner()).await.map(Response::new)
+        let revision = self.revision(request.get_ref().stale).await?;
+        let templates = self.cluster.read(TemplateCatalogue::of).all().iter().map(view::template).collect();
+        Ok(Response::new(api::ListTemplatesResponse { templates, revision }))
     }
 
     async fn get_template(
         &self,
         request: Request<api::GetTemplateRequest>,
     ) -> RpcResult<api::GetTemplateResponse> {
-        self.template(request.into_inner()).await.map(Response::new)
+        self.handle_get_template(request.into_inner()).await.map(Response::new)
     }
 
     async fn get_readiness(
         &self,
         request: Request<api::GetReadinessRequest>,
     ) -> RpcResult<api::ReadinessList> {
-        let caller = claims::caller_of(&request);
+        let caller = claims::caller_of(request.extensions());
         self.handle_get_readiness(request.into_inner(), &caller).await.map(Response::new)
     }
 
@@ -188,7 +218,7 @@ impl Operator for OperatorService {
         &self,
         request: Request<api::RegisterAutomationRequest>,
     ) -> RpcResult<api::RegisterAutomationResponse> {
-        let caller = claims::caller_of(&request);
+        let caller = claims::caller_of(request.extensions());
         self.handle_register_automation(self.name_caller(request, None), &caller).await.map(Response::new)
     }
 
@@ -196,14 +226,14 @@ impl Operator for OperatorService {
         &self,
         request: Request<api::ListAutomationsRequest>,
     ) -> RpcResult<api::ListAutomationsResponse> {
-        self.automations(request.into_inner()).await.map(Response::new)
+        self.handle_list_automations(request.into_inner()).await.map(Response::new)
     }
 
     async fn change_automation(
         &self,
         request: Request<api::ChangeAutomationRequest>,
     ) -> RpcResult<api::ChangeAutomationResponse> {
-        let caller = claims::caller_of(&request);
+        let caller = claims::caller_of(request.extensions());
         self.handle_change_automation(self.name_caller(request, None), &caller).await.map(Response::new)
     }
 
@@ -218,7 +248,7 @@ impl Operator for OperatorService {
         &self,
         request: Request<api::SendSignalRequest>,
     ) -> RpcResult<api::SendSignalResponse> {
-        let caller = claims::caller_of(&request);
+        let caller = claims::caller_of(request.extensions());
         let mut request = request.into_inner();
         if let Some(name) = claims::proven_name(&caller) {
             request.source = name;
@@ -236,54 +266,40 @@ impl Operator for OperatorService {
 
     async fn start_run(&self, request: Request<api::StartRunRequest>) -> RpcResult<api::StartRunResponse> {
         let plan = self.plan_behind(&request.get_ref().plan);
-        self.require_role(&claims::caller_of(&request), "operator", plan.as_deref())?;
-        self.start(self.name_caller(request, plan.as_deref())).await.map(Response::new)
+        self.require_role(&claims::caller_of(request.extensions()), "operator", plan.as_deref())?;
+        self.handle_start_run(self.name_caller(request, plan.as_deref())).await.map(Response::new)
     }
 
     async fn get_answering_regions(
         &self,
         request: Request<api::StartRunRequest>,
     ) -> RpcResult<api::AnsweringRegions> {
-        let regions = self.answering(request.into_inner())?;
+        let regions = self.handle_get_answering_regions(request.into_inner())?;
         Ok(Response::new(api::AnsweringRegions { regions }))
     }
 
     async fn list_runs(&self, request: Request<api::ListRunsRequest>) -> RpcResult<api::ListRunsResponse> {
-        self.runs(request.into_inner()).await.map(Response::new)
+        self.handle_list_runs(request.into_inner()).await.map(Response::new)
     }
 
     async fn get_run(&self, request: Request<api::GetRunRequest>) -> RpcResult<api::RunView> {
-        self.run(request.into_inner()).await.map(Response::new)
+        self.handle_get_run(request.into_inner()).await.map(Response::new)
     }
 
     async fn watch_run(&self, request: Request<api::GetRunRequest>) -> RpcResult<Self::WatchRunStream> {
-        self.watch(request.into_inner().run).await.map(Response::new)
+        self.handle_watch_run(request.into_inner().run).await.map(Response::new)
     }
 
     async fn get_events(&self, request: Request<api::GetEventsRequest>) -> RpcResult<api::GetEventsResponse> {
-        self.events(request.into_inner()).await.map(Response::new)
+        self.handle_get_events(request.into_inner()).await.map(Response::new)
     }
 
     async fn get_output(&self, request: Request<api::GetOutputRequest>) -> RpcResult<api::GetOutputResponse> {
-        self.output(request.into_inner()).await.map(Response::new)
+        self.handle_get_output(request.into_inner()).await.map(Response::new)
     }
 
     async fn decide(&self, request: Request<api::DecisionRequest>) -> RpcResult<api::DecisionResponse> {
-        let caller = claims::caller_of(&request);
-        let (run, step) = (request.get_ref().run.clone(), request.get_ref().step.clone());
-        let about = self.cluster.machine().read_run(&run, |state, run| {
-            let index = scope::find(run, &state.plans, &step);
-            let asked_for = index.map(|index| state.approvers(run, index)).unwrap_or_default();
-            // People approve steps of the plan that asks, also where another one carries it out.
-            let frame =
-                index.filter(|_| !asked_for.is_empty()).map_or(0, |index| run.steps[index].origin.frame);
-            (run.frames[frame].plan.clone(), asked_for)
-        });
-        // A run that is not there is refused with its own reason.
-        let (plan, asked_for) = about.ok().flatten().unwrap_or_default();
-        let plan = self.plan_behind(&plan);
-        let request = self.name_caller(request, plan.as_deref());
-        claims::authorize_decision(&caller, &request, plan.as_deref(), &asked_for)?;
+        let request = self.authorize_decision(request)?;
         self.handle_decide(request).await.map(Response::new)
     }
 
@@ -299,18 +315,22 @@ impl Operator for OperatorService {
         &self,
         request: Request<api::ListRegionsRequest>,
     ) -> RpcResult<api::ListRegionsResponse> {
-        self.regions(request.into_inner()).await.map(Response::new)
+        self.handle_list_regions(request.into_inner()).await.map(Response::new)
     }
 
     async fn list_locks(&self, request: Request<api::ListLocksRequest>) -> RpcResult<api::ListLocksResponse> {
-        self.locks(request.into_inner()).await.map(Response::new)
+        let revision = self.revision(request.get_ref().stale).await?;
+        let locks = self.cluster.read(|state| view::locks(state, self.now_ms(state)));
+        Ok(Response::new(api::ListLocksResponse { locks, revision }))
     }
 
     async fn list_resources(
         &self,
         request: Request<api::ListResourcesRequest>,
     ) -> RpcResult<api::ListResourcesResponse> {
-        self.resources(request.into_inner()).await.map(Response::new)
+        let revision = self.revision(request.get_ref().stale).await?;
+        let resources = self.cluster.read(view::resources);
+        Ok(Response::new(api::ListResourcesResponse { resources, revision }))
     }
 
     async fn set_capacity(
@@ -377,7 +397,7 @@ impl Operator for OperatorService {
     }
 
     async fn get_upgrade(&self, _: Request<api::GetUpgradeRequest>) -> RpcResult<api::Upgrade> {
-        self.upgrade().await.map(Response::new)
+        self.handle_get_upgrade().await.map(Response::new)
     }
 
     async fn finalize_upgrade(
@@ -385,8 +405,8 @@ impl Operator for OperatorService {
         request: Request<api::FinalizeUpgradeRequest>,
     ) -> RpcResult<api::Upgrade> {
         let finalized = self.handle_finalize_upgrade().await?;
-        self.audit(claims::requester_name(&request), AdminAction::FinalizeUpgrade(self.cluster.version()))
-            .await;
+        let done = AdminAction::FinalizeUpgrade(self.cluster.version());
+        self.audit(claims::requester_name(&request), done).await;
         Ok(Response::new(finalized))
     }
 
@@ -397,7 +417,7 @@ impl Operator for OperatorService {
     }
 
     async fn get_drill_terms(&self, request: Request<api::DrillTermsRequest>) -> RpcResult<api::DrillTerms> {
-        self.drill_terms(request.into_inner()).await.map(Response::new)
+        self.handle_get_drill_terms(request.into_inner()).await.map(Response::new)
     }
 
     async fn take_leader_away(
@@ -408,7 +428,7 @@ impl Operator for OperatorService {
     }
 
     async fn get_drill_marks(&self, request: Request<api::DrillMarksRequest>) -> RpcResult<api::DrillMarks> {
-        self.drill_marks(request.into_inner()).await.map(Response::new)
+        self.handle_get_drill_marks(request.into_inner()).await.map(Response::new)
     }
 
     async fn change_access(
@@ -419,8 +439,8 @@ impl Operator for OperatorService {
     }
 
     async fn get_access(&self, request: Request<api::GetAccessRequest>) -> RpcResult<api::AccessView> {
-        let caller = claims::caller_of(&request);
-        self.access(request.into_inner(), &caller).await.map(Response::new)
+        let caller = claims::caller_of(request.extensions());
+        self.handle_get_access(request.into_inner(), &caller).await.map(Response::new)
     }
 
     async fn get_audit(&self, request: Request<api::GetAuditRequest>) -> RpcResult<api::AuditView> {
@@ -428,7 +448,7 @@ impl Operator for OperatorService {
     }
 
     async fn get_provider(&self, _: Request<api::GetProviderRequest>) -> RpcResult<api::IdentityProvider> {
-        let provider = self.cluster.machine().read(|state| state.access.0.provider.clone());
+        let provider = self.cluster.read(|state| state.access.0.provider.clone());
         Ok(Response::new(provider.map(access::provider).unwrap_or_default()))
     }
 
@@ -440,7 +460,7 @@ impl Operator for OperatorService {
         &self,
         request: Request<api::RenewCertificateRequest>,
     ) -> RpcResult<api::Enrolled> {
-        let caller = request.extensions().get::<Caller>().cloned();
+        let caller = claims::caller_of(request.extensions());
         self.handle_renew_certificate(caller, request.get_ref()).await.map(Response::new)
     }
 
@@ -449,7 +469,7 @@ impl Operator for OperatorService {
         _: Request<api::GetClusterStatusRequest>,
     ) -> RpcResult<api::ClusterStatus> {
         let mut status = self.cluster.status().await;
-        let question = self.cluster.machine().read(|state| {
+        let question = self.cluster.read(|state| {
             status.agents = view::agents(state);
             status.runs_kept_days = state.retention.0.keep_ms.and_then(|ms| u32::try_from(ms / DAY_MS).ok());
             state.reconciliation.question()

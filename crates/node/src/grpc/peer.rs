@@ -11,12 +11,11 @@ use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
 
 use self::replicate::Frames;
-use crate::blocking::run_blocking;
+use crate::blocking::run_blocking_io;
 use crate::raft::formats::{
     Append, ArchiveRequest, SnapshotAnswer, SnapshotPart, Transfer, VoteRequestRecord,
 };
-use crate::raft::stale_data;
-use crate::raft::{AppendRequest, Cluster, MESSAGE_LIMIT, Refusal, convert, wire_reach};
+use crate::raft::{AppendRequest, Cluster, MESSAGE_LIMIT, Refusal, convert, stale_data};
 
 /// The answer to a member whose frame is refused.
 fn refused(refusal: Refusal) -> Status {
@@ -45,10 +44,6 @@ impl Cluster {
 }
 
 impl PeerService {
-    fn cluster(&self) -> &Cluster {
-        &self.cluster
-    }
-
     /// Checks a frame and reads its body.
     fn open<R: Record>(&self, frame: &Frame) -> Result<R, Status> {
         let membership = self.cluster.membership();
@@ -110,7 +105,6 @@ impl Peer for PeerService {
             self.cluster.record_peer_stop(&asker);
         }
         let remembered = self.cluster.identity().recall(&asker.incarnation);
-        let remembered = remembered.map(wire_reach);
         Ok(Response::new(Identity { remembered, ..self.cluster.introduce().await }))
     }
 
@@ -143,19 +137,17 @@ impl Peer for PeerService {
     async fn snapshot(&self, request: Request<Streaming<Frame>>) -> Answer {
         self.require_disk_space()?;
         let mut frames = request.into_inner();
-        let snapshots = self.cluster.snapshots();
-        let mut incoming = snapshots.incoming().map_err(internal)?;
+        let mut incoming = self.cluster.snapshots().incoming().map_err(internal)?;
         let mut last = None;
         while let Some(frame) = frames.message().await? {
             let part: SnapshotPart = self.read_from_leader(&frame).await?;
             let bytes = part.bytes;
-            let added = run_blocking(move || incoming.add(&bytes).map(|()| incoming));
-            incoming = added.await.map_err(internal)?.map_err(internal)?;
+            let added = run_blocking_io(move || incoming.add(&bytes).map(|()| incoming));
+            incoming = added.await.map_err(internal)?;
             last = Some((frame, part.vote));
         }
         let (frame, vote) = last.ok_or_else(|| Status::invalid_argument("a snapshot without a part came"))?;
-        let finished = run_blocking(move || incoming.finish());
-        let (snapshot, archived) = finished.await.map_err(internal)?.map_err(internal)?;
+        let (snapshot, archived) = run_blocking_io(move || incoming.finish()).await.map_err(internal)?;
         let members = snapshot.meta.last_membership.membership();
         let sender = members.get_node(&frame.from).ok_or_else(|| internal("its sender is no member"))?;
         self.cluster.fetch_archive(sender, archived).await.map_err(internal)?;

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use baton_engine::command::Subject;
 use baton_engine::{Command, Evaluation};
+use baton_plan::expression::{Expression, Facts};
 use tokio::task::JoinSet;
 
 use crate::blocking::{has_threads, run_blocking};
 use crate::leader::copies;
 use crate::leader::propose::{ProposeError, RETRY_INTERVAL};
 use crate::leader::term::LeaderTerm;
-use crate::raft::Cluster;
 
 /// Identifies an expression: its run, its step and its purpose.
 type Question = (String, String, Subject);
@@ -22,15 +22,15 @@ fn question(evaluation: &Evaluation) -> Question {
 }
 
 /// Evaluates the expressions that steps wait for, each on a thread of its own.
-pub(super) async fn evaluate(term: &Arc<LeaderTerm>, cluster: &Cluster) {
-    let mut applied = cluster.machine().applied();
+pub(super) async fn evaluate(term: &Arc<LeaderTerm>) {
+    let mut applied = term.cluster.machine().applied();
     let mut under_way: HashSet<Question> = HashSet::new();
     let mut answered = JoinSet::new();
     loop {
         applied.borrow_and_update();
-        for evaluation in cluster.machine().read(|state| state.evaluations()) {
+        for evaluation in term.cluster.read(|state| state.evaluations()) {
             if under_way.insert(question(&evaluation)) {
-                answered.spawn(evaluate_one(Arc::clone(term), cluster.clone(), evaluation));
+                answered.spawn(evaluate_one(Arc::clone(term), evaluation));
             }
         }
         tokio::select! {
@@ -42,10 +42,10 @@ pub(super) async fn evaluate(term: &Arc<LeaderTerm>, cluster: &Cluster) {
 }
 
 /// Returns the question once its answer is applied.
-async fn evaluate_one(term: Arc<LeaderTerm>, cluster: Cluster, evaluation: Evaluation) -> Question {
+async fn evaluate_one(term: Arc<LeaderTerm>, evaluation: Evaluation) -> Question {
     let question = question(&evaluation);
     let Evaluation { run, step, subject, expression, mut facts } = evaluation;
-    copies::add_facts(&term, &cluster, &expression, &mut facts).await;
+    copies::add_facts(&term, &expression, &mut facts).await;
     let result = run_blocking(move || evaluate_with_deadline(expression, facts)).await;
     let result = result.unwrap_or_else(|_| Err("its evaluation was cut off".into()));
     let command = Command::Evaluate { run, step, subject, result };
@@ -61,10 +61,7 @@ async fn evaluate_one(term: Arc<LeaderTerm>, cluster: Cluster, evaluation: Evalu
 }
 
 /// Evaluates with a deadline, so that an expression cannot hold up the leader.
-fn evaluate_with_deadline(
-    expression: baton_plan::expression::Expression,
-    facts: baton_plan::expression::Facts,
-) -> Result<bool, String> {
+fn evaluate_with_deadline(expression: Expression, facts: Facts) -> Result<bool, String> {
     if !has_threads() {
         return expression.evaluate(&facts);
     }

@@ -4,19 +4,15 @@ use std::time::Duration;
 
 use baton_engine::leader::contacts::{CHECK_INTERVAL_MS, FIRST_CHECK_MS, next_command};
 
-use crate::leader::clock::Clock;
-use crate::leader::propose::Proposer;
-use crate::raft::Cluster;
+use crate::leader::term::LeaderTerm;
 
 /// Proposes what has changed, until the term ends.
-pub(super) async fn follow(cluster: &Cluster, proposer: &Proposer, clock: &Clock) {
+pub(super) async fn follow(LeaderTerm { cluster, proposer, clock, .. }: &LeaderTerm) {
     tokio::time::sleep(Duration::from_millis(FIRST_CHECK_MS)).await;
     loop {
         let table = cluster.contacts().clone();
         let (regions, now, now_ms) = (cluster.member_regions(), cluster.uptime(), clock.now().time_ms);
-        if let Some(command) =
-            cluster.machine().read(|state| next_command(state, &table, &regions, now, now_ms))
-        {
+        if let Some(command) = cluster.read(|state| next_command(state, &table, &regions, now, now_ms)) {
             // If it fails, the next check returns it again.
             let _ = proposer.propose(command).await;
         }

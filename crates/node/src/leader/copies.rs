@@ -1,7 +1,7 @@
 //! Measures the copies of datasets: regularly, and before a condition reads them. Most values stay in the leader's memory.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use baton_engine::datasets::{CopyState, Measurement};
@@ -14,9 +14,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::blocking::run_blocking;
-use crate::leader::clock::wall_ms;
+use crate::clock::wall_ms;
+use crate::leader::measurements::CopyId;
 use crate::leader::term::LeaderTerm;
-use crate::raft::Cluster;
+use crate::locks::lock;
 
 const SCHEDULE_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause before a measurement is repeated.
@@ -28,23 +29,8 @@ const HOME_TIMEOUT_MS: u64 = 3000;
 /// Outputs with this prefix are the parameters of a second call, which asks the home.
 const HOME_PREFIX: &str = "home_";
 
-/// A dataset and the region of one of its copies.
-type CopyId = (String, String);
-/// What this leader knows of a copy, with the generation of its dataset. It is locked during a measurement.
-type Slot = Arc<tokio::sync::Mutex<Option<(u64, CopyState)>>>;
-
-/// The newest measurements of one leader term.
-#[derive(Default)]
-pub(super) struct Measurements(Mutex<BTreeMap<CopyId, Slot>>);
-
-impl Measurements {
-    fn with<T>(&self, act: impl FnOnce(&mut BTreeMap<CopyId, Slot>) -> T) -> T {
-        act(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-}
-
 /// Measures each copy at its interval while this coordinator leads.
-pub(super) async fn follow(term: &Arc<LeaderTerm>, cluster: &Cluster) {
+pub(super) async fn follow(term: &Arc<LeaderTerm>) {
     // A copy that is being measured has no due time.
     let mut due: BTreeMap<CopyId, (u64, Option<Instant>)> = BTreeMap::new();
     let mut tasks = JoinSet::new();
@@ -53,18 +39,18 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>, cluster: &Cluster) {
         while let Some(Ok((id, next))) = tasks.try_join_next() {
             due.entry(id).and_modify(|(_, due_at)| *due_at = Some(next));
         }
-        let copies = cluster.machine().read(schedule);
+        let copies = term.cluster.read(schedule);
         due.retain(|id, (known, due_at)| {
             due_at.is_none() || copies.get(id).is_some_and(|(generation, _)| generation == known)
         });
-        term.measurements.with(|slots| slots.retain(|id, _| copies.contains_key(id)));
+        lock(&term.measurements).retain(|id, _| copies.contains_key(id));
         for (id, (generation, interval)) in copies {
             let now = Instant::now();
             if due.get(&id).is_none_or(|(_, due_at)| due_at.is_some_and(|due_at| due_at <= now)) {
                 due.insert(id.clone(), (generation, None));
-                let (term, cluster) = (Arc::clone(term), cluster.clone());
+                let term = Arc::clone(term);
                 tasks.spawn(async move {
-                    measure(&term, &cluster, &id, false).await;
+                    measure(&term, &id, false).await;
                     (id, now + interval - SCHEDULE_INTERVAL / 2)
                 });
             }
@@ -83,12 +69,7 @@ fn schedule(state: &State) -> BTreeMap<CopyId, (u64, Duration)> {
 }
 
 /// Measures the copies that a condition can read, and adds them to its facts.
-pub(super) async fn add_facts(
-    term: &LeaderTerm,
-    cluster: &Cluster,
-    expression: &Expression,
-    facts: &mut Facts,
-) {
+pub(super) async fn add_facts(term: &LeaderTerm, expression: &Expression, facts: &mut Facts) {
     if !expression.source().contains("data") {
         return;
     }
@@ -101,9 +82,9 @@ pub(super) async fn add_facts(
         let mut copies = BTreeMap::new();
         for region in regions {
             let id = (data.clone(), region);
-            measure(term, cluster, &id, true).await;
+            measure(term, &id, true).await;
             let read = |state: &State| state.copy(&id.0, &id.1).map(|copy| copy.status(wall_ms()).facts());
-            let known: CopyFacts = cluster.machine().read(read).unwrap_or_default();
+            let known: CopyFacts = term.cluster.read(read).unwrap_or_default();
             copies.insert(id.1, known);
         }
         facts.data.insert(data, copies);
@@ -111,21 +92,21 @@ pub(super) async fn add_facts(
 }
 
 /// Measures one copy, and writes the result to the log if it is news or `must_record` is set.
-async fn measure(term: &LeaderTerm, cluster: &Cluster, id: &CopyId, must_record: bool) -> Option<()> {
+async fn measure(term: &LeaderTerm, id: &CopyId, must_record: bool) -> Option<()> {
     let (data, region) = id;
-    let (generation, probe, recorded) = cluster.machine().read(|state| {
+    let (generation, probe, recorded) = term.cluster.read(|state| {
         let copy = state.copy(data, region)?;
         Some((copy.state.generation, copy.copy.behind.clone()?, copy.recorded().cloned()))
     })?;
-    let slot = term.measurements.with(|slots| Arc::clone(slots.entry(id.clone()).or_default()));
+    let slot = Arc::clone(lock(&term.measurements).entry(id.clone()).or_default());
     let mut slot = slot.lock().await;
     let remembered = slot.take().filter(|(known, _)| *known == generation).map(|(_, known)| known);
     let before = remembered.or(recorded).unwrap_or_default();
     let mut attempt = 0;
     let (after, is_news) = loop {
-        let mut measurement = run_probe(term, cluster, &probe, attempt).await;
-        measurement.home_heard_wall_ms = home_heard_wall_ms(term, cluster, data);
-        let (after, is_news, is_worse) = cluster.machine().read(|state| {
+        let mut measurement = run_probe(term, &probe, attempt).await;
+        measurement.home_heard_wall_ms = home_heard_wall_ms(term, data);
+        let (after, is_news, is_worse) = term.cluster.read(|state| {
             let copy = state.copy(data, region).filter(|copy| copy.state.generation == generation)?;
             let (mut after, now_ms) = (before.clone(), wall_ms());
             after.add(&measurement, copy.copy.by, copy.home_lost_wall_ms);
@@ -153,22 +134,19 @@ async fn measure(term: &LeaderTerm, cluster: &Cluster, id: &CopyId, must_record:
 }
 
 /// Runs a probe at the copy, and again at the home if its outputs ask for that. Each attempt prefers another agent.
-async fn run_probe(term: &LeaderTerm, cluster: &Cluster, probe: &LagProbe, attempt: usize) -> Measurement {
+async fn run_probe(term: &LeaderTerm, probe: &LagProbe, attempt: usize) -> Measurement {
+    let measurement_at =
+        |wall_ms, outputs| Measurement { wall_ms, outputs, home_error: None, home_heard_wall_ms: None };
     let deadline = Instant::now() + CONNECT_TIMEOUT;
     let mut turn = attempt;
     let (agent, began_ms, answer) = loop {
-        let agents = cluster.machine().read(|state| live_agents(state, probe));
+        let agents = term.cluster.read(|state| live_agents(state, probe));
         let Some(agent) = agents.get(turn % agents.len().max(1)).cloned() else {
             let reason = match &probe.agent {
                 Some(agent) => format!("agent {agent} is not live in region {}", probe.region),
                 None => format!("region {} has no live agent", probe.region),
             };
-            return Measurement {
-                wall_ms: wall_ms(),
-                outputs: Err(reason),
-                home_error: None,
-                home_heard_wall_ms: None,
-            };
+            return measurement_at(wall_ms(), Err(reason));
         };
         let began_ms = wall_ms();
         let answer = query(term, &agent, probe, &probe.params, probe.timeout_ms).await;
@@ -178,12 +156,7 @@ async fn run_probe(term: &LeaderTerm, cluster: &Cluster, probe: &LagProbe, attem
         turn += 1;
         sleep(RETRY_INTERVAL).await;
     };
-    let mut measurement = Measurement {
-        wall_ms: began_ms,
-        outputs: outputs_of(&agent, answer),
-        home_error: None,
-        home_heard_wall_ms: None,
-    };
+    let mut measurement = measurement_at(began_ms, outputs_of(&agent, answer));
     let Ok(outputs) = &mut measurement.outputs else { return measurement };
     let mut params = probe.params.clone();
     let mut asks_home = false;
@@ -204,14 +177,14 @@ async fn run_probe(term: &LeaderTerm, cluster: &Cluster, probe: &LagProbe, attem
 }
 
 /// When an agent in the home of a dataset last renewed its lease.
-fn home_heard_wall_ms(term: &LeaderTerm, cluster: &Cluster, data: &str) -> Option<i64> {
-    let instances: Vec<_> = cluster.machine().read(|state| {
+fn home_heard_wall_ms(term: &LeaderTerm, data: &str) -> Option<i64> {
+    let instances: Vec<_> = term.cluster.read(|state| {
         let home = &state.dataset(data)?.1.home;
         let agents = state.agents.by_name.values().filter(|agent| agent.live && agent.join.region == *home);
         Some(agents.map(|agent| agent.join.instance.clone()).collect())
     })?;
     let renewed = instances.iter().filter_map(|instance| term.leases().last_renewal(instance)).max()?;
-    Some(wall_ms() - i64::try_from(cluster.uptime().saturating_sub(renewed).as_millis()).ok()?)
+    Some(wall_ms() - i64::try_from(term.cluster.uptime().saturating_sub(renewed).as_millis()).ok()?)
 }
 
 fn live_agents(state: &State, probe: &LagProbe) -> Vec<String> {

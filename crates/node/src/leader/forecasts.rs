@@ -12,9 +12,9 @@ use baton_plan::since;
 use tokio::sync::oneshot;
 
 use crate::blocking::has_threads;
-use crate::leader::clock::Clock;
-use crate::leader::propose::Proposer;
-use crate::raft::{Cluster, Machine};
+use crate::leader::term::LeaderTerm;
+use crate::raft::Machine;
+use crate::raft::archive::Row;
 
 /// A run that is over sooner needs no forecast, and thousands of them would only cost time.
 const MIN_RUN_AGE_MS: u64 = 1000;
@@ -30,13 +30,13 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 const NICE: i32 = 10;
 
 /// Makes a forecast for each run that begins while this coordinator leads.
-pub(super) async fn follow(cluster: &Cluster, proposer: &Proposer, clock: &Clock) {
+pub(super) async fn follow(LeaderTerm { cluster, proposer, clock, .. }: &LeaderTerm) {
     let mut applied = cluster.machine().applied();
     let mut seen = 0;
     loop {
         applied.borrow_and_update();
         let now_ms = clock.now().time_ms;
-        let next = cluster.machine().read(|state| next(state, &mut seen, now_ms));
+        let next = cluster.read(|state| next(state, &mut seen, now_ms));
         let (run, state) = match next {
             NextAction::Run(run, state) => (run, state),
             NextAction::In(wait) => {
@@ -97,8 +97,7 @@ fn next(state: &State, seen: &mut u64, now_ms: u64) -> NextAction {
 fn compute_forecast(machine: &Machine, state: &State, run: &str) -> io::Result<Option<Forecast>> {
     let Some(this) = state.runs.get(run) else { return Ok(None) };
     let archive = machine.archive();
-    let wanted =
-        |_, row: &crate::raft::archive::Row| *row.plan == *this.plan && row.status == Status::Succeeded;
+    let wanted = |_, row: &Row| *row.plan == *this.plan && row.status == Status::Succeeded;
     let mut past = Vec::new();
     for (_, row) in archive.newest_first(this.number, MAX_PAST_RUNS, wanted) {
         let Some(run) = archive.run(row.count)? else { continue };
@@ -120,12 +119,13 @@ pub(super) async fn run_low_priority<T: Send + 'static>(
         return Some(work());
     }
     let (answer, answered) = oneshot::channel();
-    let work = move || {
+    // The box makes the compiler build the code for the thread once.
+    let work: Box<dyn FnOnce() + Send> = Box::new(move || {
         // On Linux, this sets the priority of the thread. If it fails, the work runs at normal priority.
         let _ = rustix::process::setpriority_process(None, NICE);
         // Nobody receives the answer after the term.
         let _ = answer.send(work());
-    };
+    });
     std::thread::Builder::new().name("forecast".into()).spawn(work).ok()?;
     answered.await.ok()
 }

@@ -6,8 +6,7 @@ use baton_engine::State;
 use baton_plan::since;
 use tokio::time::Instant;
 
-use crate::leader::clock::Clock;
-use crate::raft::Cluster;
+use crate::leader::term::LeaderTerm;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a step waits before leadership moves for it.
@@ -16,7 +15,7 @@ const MIN_WAIT_MS: u64 = 10_000;
 const MIN_HANDOVER_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Checks regularly, and hands over at most once in [`MIN_HANDOVER_INTERVAL`].
-pub(super) async fn follow(cluster: &Cluster, clock: &Clock) {
+pub(super) async fn follow(LeaderTerm { cluster, clock, .. }: &LeaderTerm) {
     let mut last = None::<Instant>;
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
@@ -30,9 +29,8 @@ pub(super) async fn follow(cluster: &Cluster, clock: &Clock) {
             continue;
         }
         let now_ms = clock.now().time_ms;
-        let missed = cluster
-            .machine()
-            .read(|state| unheard.into_iter().find(|(region, _)| is_awaited(state, region, now_ms)));
+        let missed =
+            cluster.read(|state| unheard.into_iter().find(|(region, _)| is_awaited(state, region, now_ms)));
         let Some((region, id)) = missed else { continue };
         tracing::info!(id, region, "handing over to a member that hears the region");
         last = Some(Instant::now());

@@ -1,14 +1,15 @@
 //! What a coordinator does only while it leads: propose commands, give agents their work, and keep time. None of it is
 //! durable state, because the next leader finds everything in the log.
 
-pub(crate) mod clock;
 mod conditions;
 mod contacts;
 mod copies;
+pub(crate) mod duties;
 mod forecasts;
 mod handover;
+mod measurements;
 mod objectives;
-pub(crate) mod preference;
+mod preference;
 pub(crate) mod propose;
 pub(crate) mod questions;
 pub(crate) mod readiness;

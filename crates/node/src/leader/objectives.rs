@@ -9,24 +9,22 @@ use baton_forecast::{can_forecast, remaining};
 use baton_plan::since;
 
 use super::forecasts::{rest, run_low_priority};
-use crate::leader::clock::Clock;
-use crate::leader::propose::Proposer;
-use crate::raft::Cluster;
+use crate::leader::term::LeaderTerm;
 
 /// Pause between two rounds through all runs.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Looks at each run with an undecided objective again and again while this coordinator leads.
-pub(super) async fn follow(cluster: &Cluster, proposer: &Proposer, clock: &Clock) {
+pub(super) async fn follow(LeaderTerm { cluster, proposer, clock, .. }: &LeaderTerm) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        for run in cluster.machine().read(undecided) {
+        for run in cluster.read(undecided) {
             let now_ms = clock.now().time_ms;
             let alone = |state: &State| {
                 let run = state.runs.get(&run).filter(|run| is_undecided(state, run))?;
                 Some(state.with_only(run, now_ms))
             };
-            let Some(state) = cluster.machine().read(alone) else { continue };
+            let Some(state) = cluster.read(alone) else { continue };
             let (id, began) = (run.clone(), Instant::now());
             if let Some(Some(expected_ms)) = run_low_priority(move || late_recovery_ms(&state, &id)).await {
                 // It fails if the recovery is over meanwhile, or if another coordinator leads.

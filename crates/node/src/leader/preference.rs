@@ -62,7 +62,7 @@ pub(super) async fn follow(config: &Config, cluster: &Cluster) {
     let mut preference = Preference::new(steady);
     loop {
         tokio::time::sleep((steady / CHECKS_PER_PERIOD).max(Duration::from_millis(10))).await;
-        let wanted = cluster.machine().read(|state| state.preferred_region.clone());
+        let wanted = cluster.read(|state| state.preferred_region.clone());
         let Some(region) = wanted.filter(|region| *region != config.region) else {
             preference.reset();
             continue;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use baton_engine::{Answer, Batch, Command, Rejection};
+use baton_engine::{Answer, Batch, Command, Rejection, Reply};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use tokio::sync::{mpsc, oneshot};
@@ -11,8 +11,9 @@ use tokio::time::{Instant, sleep_until};
 use tracing::field::Empty;
 use tracing::{Instrument as _, debug_span};
 
-use crate::leader::clock::Clock;
+use crate::clock::Clock;
 use crate::raft::{Cluster, WriteError};
+use crate::tasks::spawn;
 
 /// The most commands in one entry. It must be small enough to be replicated well within the election timeout.
 const MAX_BATCH: usize = 512;
@@ -39,18 +40,12 @@ pub(crate) enum ProposeError {
     Unknown(String),
 }
 
-/// The result of a command that was carried out.
-#[derive(Debug, Clone)]
-pub(crate) struct Done {
-    /// The index of its log entry.
-    pub(crate) index: u64,
-    /// What the engine answered.
-    pub(crate) answer: Answer,
-}
+/// The index of a command's log entry, and what the engine answered.
+type Proposed = Result<(u64, Answer), ProposeError>;
 
 struct Proposal {
     command: Command,
-    reply: oneshot::Sender<Result<Done, ProposeError>>,
+    reply: oneshot::Sender<Proposed>,
 }
 
 /// Puts commands into the log on behalf of one leader term.
@@ -63,7 +58,7 @@ impl Proposer {
     /// Starts proposing; ends when the last clone is dropped.
     pub(crate) fn start(cluster: Cluster, clock: Clock, term: u64) -> Proposer {
         let (proposals, waiting) = mpsc::channel(4 * MAX_BATCH);
-        tokio::spawn(propose_all(cluster, clock, term, waiting));
+        spawn(propose_all(cluster, clock, term, waiting));
         Proposer { proposals }
     }
 
@@ -73,7 +68,7 @@ impl Proposer {
     }
 
     /// Waits until the command is committed and applied, or refused.
-    pub(crate) async fn propose(&self, command: Command) -> Result<Done, ProposeError> {
+    pub(crate) async fn propose(&self, command: Command) -> Proposed {
         let (reply, answer) = oneshot::channel();
         let sent = self.proposals.send(Proposal { command, reply }).await;
         sent.map_err(|_| ProposeError::NotLeader)?;
@@ -109,11 +104,7 @@ async fn propose_all(cluster: Cluster, clock: Clock, term: u64, mut waiting: mps
     while in_flight.next().await.is_some() {}
 }
 
-async fn write_and_reply(
-    cluster: &Cluster,
-    batch: Batch,
-    callers: Vec<oneshot::Sender<Result<Done, ProposeError>>>,
-) {
+async fn write_and_reply(cluster: &Cluster, batch: Batch, callers: Vec<oneshot::Sender<Proposed>>) {
     let written = write(cluster, batch).await;
     for (position, caller) in callers.into_iter().enumerate() {
         // A caller that has gone away needs no answer.
@@ -121,7 +112,7 @@ async fn write_and_reply(
     }
 }
 
-async fn write(cluster: &Cluster, batch: Batch) -> Result<(u64, Vec<baton_engine::Reply>), ProposeError> {
+async fn write(cluster: &Cluster, batch: Batch) -> Result<(u64, Vec<Reply>), ProposeError> {
     let stage = debug_span!(target: "stage", "propose", commands = batch.commands.len(), index = Empty);
     match tokio::time::timeout(QUORUM_TIMEOUT, cluster.write(batch).instrument(stage.clone())).await {
         Ok(Ok(written)) => {
@@ -134,13 +125,10 @@ async fn write(cluster: &Cluster, batch: Batch) -> Result<(u64, Vec<baton_engine
     }
 }
 
-fn answer_to(
-    written: &Result<(u64, Vec<baton_engine::Reply>), ProposeError>,
-    position: usize,
-) -> Result<Done, ProposeError> {
+fn answer_to(written: &Result<(u64, Vec<Reply>), ProposeError>, position: usize) -> Proposed {
     let (index, replies) = written.as_ref().map_err(Clone::clone)?;
     match replies.get(position) {
-        Some(Ok(answer)) => Ok(Done { index: *index, answer: answer.clone() }),
+        Some(Ok(answer)) => Ok((*index, answer.clone())),
         Some(Err(Rejection::Deposed)) => Err(ProposeError::NotLeader),
         Some(Err(rejection)) => Err(ProposeError::Rejected(rejection.clone())),
         None => Err(ProposeError::Unknown("the entry was answered in part".into())),

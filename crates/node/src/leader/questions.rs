@@ -2,7 +2,7 @@
 //! checks.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use baton_api::{ToAgent, from_agent, to_agent};
@@ -12,6 +12,7 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 
 use crate::grpc::convert;
+use crate::locks::lock;
 
 /// Further queries for an agent wait here, so that their timeouts do not run.
 const MAX_QUERIES_PER_AGENT: usize = 8;
@@ -62,12 +63,12 @@ impl Questions {
     /// Registers an agent's session for questions. It replaces an earlier one.
     pub(crate) fn connect(&self, agent: &str, outgoing: &mpsc::Sender<Outgoing>, answers_queries: bool) {
         let queries = answers_queries.then(|| Arc::new(Semaphore::new(MAX_QUERIES_PER_AGENT)));
-        self.inner().agents.insert(agent.to_owned(), Connection { outgoing: outgoing.downgrade(), queries });
+        lock(&self.0).agents.insert(agent.to_owned(), Connection { outgoing: outgoing.downgrade(), queries });
     }
 
     /// Lets an agent run one action outside of any run, and waits for the result.
     pub(crate) async fn query(&self, agent: &str, query: &Query) -> Result<QueryAnswer, Unanswered> {
-        let connection = self.inner().agents.get(agent).cloned();
+        let connection = lock(&self.0).agents.get(agent).cloned();
         let connection = connection.filter(Connection::is_open).ok_or(Unanswered::NotConnected)?;
         let _permit = connection.queries.as_ref().ok_or(Unanswered::OldAgent)?.acquire().await;
         let mut open = self.ask(&BTreeSet::from([agent.to_owned()]), |number| convert::query(number, query));
@@ -86,7 +87,7 @@ impl Questions {
 
     /// Passes an agent's answer to the caller that asked the question with this number.
     pub(crate) fn answer(&self, agent: &str, number: u64, message: from_agent::Message) {
-        if let Some(asker) = self.inner().open.get(&number) {
+        if let Some(asker) = lock(&self.0).open.get(&number) {
             // The asker may have given up.
             let _ = asker.send((agent.to_owned(), message));
         }
@@ -99,7 +100,7 @@ impl Questions {
         message: impl Fn(u64) -> to_agent::Message,
     ) -> OpenQuestion<'_> {
         let (asker, answers) = mpsc::unbounded_channel();
-        let mut inner = self.inner();
+        let mut inner = lock(&self.0);
         inner.last += 1;
         let number = inner.last;
         inner.open.insert(number, asker);
@@ -111,14 +112,10 @@ impl Questions {
         drop(inner);
         OpenQuestion { questions: self, number, answers }
     }
-
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Drop for OpenQuestion<'_> {
     fn drop(&mut self) {
-        self.questions.inner().open.remove(&self.number);
+        lock(&self.questions.0).open.remove(&self.number);
     }
 }

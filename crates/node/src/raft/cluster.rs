@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use baton_engine::leader::contact_table::ContactTable;
-use baton_engine::{Batch, Command, Reply};
+use baton_engine::{Batch, Command, Reply, State};
 use baton_plan::stored::{FIRST, FormatVersion};
 use baton_storage::log::LogDisk;
 use openraft::async_runtime::WatchReceiver;
@@ -15,7 +15,7 @@ use openraft::{Instant, ReadPolicy};
 use tokio::sync::watch;
 
 use super::election::first_vote::FirstVote;
-use super::election::remembered_peers::PeerMemoryStore;
+use super::election::peer_memory::PeerMemoryStore;
 use super::leadership::Leadership;
 use super::members::identity::MemberIdentity;
 use super::network::peers::Peers;
@@ -109,7 +109,7 @@ impl Cluster {
             return Err(WriteError::NotLeader { leader: None });
         }
         let needed = batch.commands.iter().map(Command::needs_version).max();
-        let written = self.machine().read(|state| state.version).max(FormatVersion(needed.unwrap_or(FIRST)));
+        let written = self.read(|state| state.version).max(FormatVersion(needed.unwrap_or(FIRST)));
         let proposal = convert::downgrade(Proposal { batch: Arc::new(batch), written });
         match self.0.raft.client_write(proposal).await {
             Ok(written) => Ok((written.log_id.index, written.data)),
@@ -126,6 +126,7 @@ impl Cluster {
     /// # Errors
     /// As [`ReadError`].
     pub async fn linearize(&self) -> Result<u64, ReadError> {
+        let unavailable = |reason| Err(ReadError::Unavailable(reason));
         let read = self.0.raft.ensure_linearizable(ReadPolicy::ReadIndex);
         match tokio::time::timeout(READ_TIMEOUT, read).await {
             Ok(Ok(read)) => Ok(read.log_id().index),
@@ -134,16 +135,10 @@ impl Cluster {
             }
             Ok(Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(short)))) => {
                 let ids: Vec<_> = short.got.iter().map(u64::to_string).collect();
-                Err(ReadError::Unavailable(format!(
-                    "no quorum answers it: of the voters, only {}",
-                    ids.join(", ")
-                )))
+                unavailable(format!("no quorum answers it: of the voters, only {}", ids.join(", ")))
             }
-            Ok(Err(error)) => Err(ReadError::Unavailable(error.to_string())),
-            Err(_) => Err(ReadError::Unavailable(format!(
-                "no quorum answers it within {} s",
-                READ_TIMEOUT.as_secs()
-            ))),
+            Ok(Err(error)) => unavailable(error.to_string()),
+            Err(_) => unavailable(format!("no quorum answers it within {} s", READ_TIMEOUT.as_secs())),
         }
     }
 
@@ -152,9 +147,25 @@ impl Cluster {
         &self.0.machine
     }
 
+    /// Reads the state as [`Machine::read`].
+    pub(crate) fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
+        self.0.machine.read(look)
+    }
+
     /// Who leads, as a value that can be watched.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.0.leadership.clone()
+    }
+
+    /// The leader, if one is known.
+    pub(crate) fn leader_id(&self) -> Option<u64> {
+        self.0.leadership.borrow().leader_id()
+    }
+
+    /// Completes when Raft has stopped.
+    pub(crate) fn stopped(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut leadership = self.leadership();
+        async move { while leadership.changed().await.is_ok() {} }
     }
 
     /// Whether a quorum has acknowledged this leader within `lately`. The time counts from when the quorum was asked,
@@ -211,5 +222,21 @@ impl Cluster {
         let metrics = self.0.raft.metrics();
         let metrics = metrics.borrow_watched();
         metrics.membership_config.membership().clone()
+    }
+
+    /// All members, by id.
+    pub(crate) fn members(&self) -> Vec<(u64, Member)> {
+        members_where(&self.membership(), |_| true)
+    }
+
+    /// All members but this one.
+    pub(super) fn other_members(&self) -> Vec<(u64, Member)> {
+        members_where(&self.membership(), |id| id != self.0.config.id)
+    }
+
+    /// The members with a vote.
+    pub(crate) fn voters(&self) -> Vec<(u64, Member)> {
+        let membership = self.membership();
+        members_where(&membership, |id| is_voter(&membership, id))
     }
 }

@@ -6,6 +6,7 @@ use tokio::sync::watch;
 
 use super::store::state_machine::Raft;
 use super::types::*;
+use crate::tasks::spawn;
 
 /// The leader and the term, as this member knows them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -18,11 +19,17 @@ pub struct Leadership {
     pub leads: bool,
 }
 
+impl Leadership {
+    pub(crate) fn leader_id(&self) -> Option<u64> {
+        self.leader.as_ref().map(|(id, _)| *id)
+    }
+}
+
 /// Follows Raft's metrics until Raft stops, and ends the process if Raft has failed.
 pub(super) fn follow(raft: &Raft) -> watch::Receiver<Leadership> {
     let mut metrics = raft.metrics();
     let (sender, receiver) = watch::channel(Leadership::default());
-    tokio::spawn(async move {
+    spawn(async move {
         loop {
             let (leadership, running) = {
                 let seen = metrics.borrow_watched();
@@ -34,9 +41,7 @@ pub(super) fn follow(raft: &Raft) -> watch::Receiver<Leadership> {
                 Err(fatal) => {
                     // A runtime that shuts down drops Raft's tasks one by one, which the others report as a failure. It
                     // starts no new task, so only a real failure ends the process.
-                    let _ =
-                        tokio::spawn(async move { end(&format!("raft broke off: {fatal}. Start again")) })
-                            .await;
+                    let _ = spawn(async move { end(&format!("raft broke off: {fatal}. Start again")) }).await;
                     return;
                 }
             }

@@ -3,6 +3,7 @@
 
 pub(crate) mod archive;
 mod cluster;
+mod divergence;
 mod election;
 mod fitness;
 mod leadership;
@@ -18,7 +19,7 @@ pub use cluster::{Cluster, ReadError, WriteError};
 pub(crate) use election::fast_election::LeaderConnection;
 pub(crate) use election::stale_data;
 pub use leadership::Leadership;
-pub(crate) use members::identity::{Refusal, wire_reach};
+pub(crate) use members::identity::Refusal;
 pub use members::{backup, restore};
 pub(crate) use members::{membership, upgrade};
 pub(crate) use network::peers::MESSAGE_LIMIT;

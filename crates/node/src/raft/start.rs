@@ -16,16 +16,16 @@ use super::archive::repair::RepairSources;
 use super::cluster::{Cluster, Inner};
 use super::election::fast_election::NEVER;
 use super::election::first_vote::FirstVote;
-use super::election::remembered_peers::{PeerMemory, PeerMemoryStore};
+use super::election::peer_memory::{PeerMemory, PeerMemoryStore};
 use super::election::stale_data;
 use super::leadership::{self, end};
 use super::members::identity::MemberIdentity;
 use super::network::Network;
-use super::network::acknowledged::Acknowledged;
 use super::network::peers::Peers;
 use super::store::log_store::{LogStore, Opened};
 use super::store::snapshot::{Loaded, SnapshotFolder};
 use super::store::state_machine::{MachineStore, Raft};
+use super::types::members_where;
 use crate::blocking::run_blocking;
 use crate::config::Config;
 use crate::platform::{OpenLog, Platform};
@@ -49,9 +49,7 @@ impl Cluster {
         let log = Arc::clone(opened.store.log());
         let (peer_memory_file, memory) =
             load_peer_memory(&config.data_dir, &opened.identity.incarnation).await?;
-        let identity =
-            MemberIdentity::new(opened.identity, opened.cluster, log.reached()).with_memory(memory);
-        let identity = Arc::new(identity);
+        let identity = Arc::new(MemberIdentity::new(opened.identity, opened.cluster, log.reached(), memory));
         let peers = Peers::over(connect);
         let of_snapshot = || Some(loaded.as_ref()?.meta.last_membership.membership().clone());
         let members = opened.store.membership().or_else(of_snapshot).unwrap_or_default();
@@ -61,11 +59,7 @@ impl Cluster {
         let archive = restore_archive(archive, loaded.as_ref(), others).await;
         let archive =
             archive.map_err(|error| anyhow::anyhow!("{}: {error}. {REPLACE}", config.data_dir.display()))?;
-        let network = Network {
-            identity: Arc::clone(&identity),
-            peers: peers.clone(),
-            acknowledged: Acknowledged::default(),
-        };
+        let network = Network::new(Arc::clone(&identity), peers.clone());
         let folder = snapshots.clone();
         let made = run_blocking(move || MachineStore::new(folder, archive, loaded, witness)).await?;
         let (store, machine) = made.context("the archive of ended runs cannot be written")?;
@@ -95,8 +89,7 @@ impl Cluster {
             leader_gone: AtomicU64::new(NEVER),
             changing: tokio::sync::Mutex::default(),
         }));
-        let others = members.nodes().filter(|(member, _)| **member != id);
-        cluster.ask_before_voting(others.map(|(id, member)| (*id, member.clone())).collect());
+        cluster.ask_before_voting(members_where(&members, |member| member != id));
         cluster.persist_peer_memory();
         cluster.watch_disk_space();
         cluster.watch_digests();

@@ -1,6 +1,5 @@
 //! What a member reports of itself and of the others, and how it hands leadership over.
 
-use std::future::Future;
 use std::time::Duration;
 
 use baton_api::{ClusterStatus, Identity, Known, MemberView};
@@ -12,7 +11,7 @@ use openraft::async_runtime::WatchReceiver;
 use super::cluster::Cluster;
 use super::types::*;
 use super::warnings::{self, can_commit, have_majority};
-use crate::leader::clock::wall_ms;
+use crate::clock::wall_ms;
 
 /// How long a member may take to answer before it counts as unreachable: this long, or `REACH_TIMEOUT_HEARTBEATS`
 /// heartbeats if that is longer, for members that are far apart.
@@ -51,17 +50,14 @@ impl Cluster {
             id: self.0.config.id,
             region: self.0.config.region.clone(),
             incarnation: self.identity().incarnation().to_owned(),
-            cluster: match formed {
-                true => self.identity().cluster(),
-                false => String::new(),
-            },
+            cluster: if formed { self.identity().cluster() } else { String::new() },
             members: membership.nodes().map(known).collect(),
             last_log: last.map_or(0, |last| last.index),
             last_term: last.map_or(0, |last| last.term),
             cannot_write: self.cannot_write().unwrap_or_default(),
             applied: metrics.last_applied.map_or(0, |last| last.index),
             remembered: None,
-            retired: self.machine().read(|state| state.retired.iter().copied().collect()),
+            retired: self.read(|state| state.retired.iter().copied().collect()),
             running_ms: u64::try_from(self.uptime().as_millis()).unwrap_or(u64::MAX),
             release: baton_api::RELEASE.to_owned(),
             newest_version: stored::NEWEST,
@@ -76,35 +72,32 @@ impl Cluster {
     /// The cluster as this member sees it, after asking every other member. The caller adds the agents.
     pub async fn status(&self) -> ClusterStatus {
         let leadership = self.leadership().borrow().clone();
-        let leader = leadership.leader.map(|(id, _)| id);
+        let leader = leadership.leader_id();
         let membership = self.membership();
         let voters: Vec<u64> = membership.voter_ids().collect();
+        let digests = self.machine().digests();
         let views = membership.nodes().map(async |(id, member)| {
             let answer = self.reach(*id, member).await;
+            let answer = answer.as_ref();
             MemberView {
                 id: *id,
                 region: member.region.clone(),
                 address: member.address.clone(),
                 role: role(*id, leader, &voters).into(),
                 reachable: answer.is_some(),
-                last_log: answer.as_ref().map(|answer| answer.last_log),
-                applied: answer.as_ref().map(|answer| answer.applied),
-                cannot_write: answer
-                    .as_ref()
-                    .map(|answer| answer.cannot_write.clone())
-                    .filter(|why| !why.is_empty()),
-                console: answer.as_ref().map(|answer| answer.console.clone()).unwrap_or_default(),
-                differs_at: answer
-                    .and_then(|answer| self.machine().digests().first_difference(&answer.digests)),
+                last_log: answer.map(|answer| answer.last_log),
+                applied: answer.map(|answer| answer.applied),
+                cannot_write: answer.map(|answer| answer.cannot_write.clone()).filter(|why| !why.is_empty()),
+                console: answer.map(|answer| answer.console.clone()).unwrap_or_default(),
+                differs_at: answer.and_then(|answer| digests.first_difference(&answer.digests)),
             }
         });
         let (mut members, misplaced) =
             tokio::join!(futures::future::join_all(views), self.placement_warning());
         let leader = leader.filter(|leader| leads(*leader, &members));
         if leader.is_none() {
-            members.iter_mut().filter(|member| member.role == "leader").for_each(|member| {
-                member.role = "follower".into();
-            });
+            let old = members.iter_mut().filter(|member| member.role == "leader");
+            old.for_each(|member| member.role = "follower".into());
         }
         let mut warnings = warnings::of(&members);
         warnings.extend(self.waits_for());
@@ -117,7 +110,7 @@ impl Cluster {
             agents: Vec::new(),
             cluster: self.identity().cluster(),
             answered_by: self.0.config.id,
-            preferred_region: self.machine().read(|state| state.preferred_region.clone()),
+            preferred_region: self.read(|state| state.preferred_region.clone()),
             runs_kept_days: None,
         }
     }
@@ -179,37 +172,29 @@ impl Cluster {
     fn caught_up(&self) -> Vec<(u64, Member)> {
         let metrics = self.raft().metrics().borrow_watched().clone();
         let membership = metrics.membership_config.membership();
-        let voters: Vec<u64> = membership.voter_ids().collect();
         let replication = metrics.replication.unwrap_or_default();
-        let others = replication.iter().filter(|(id, _)| voters.contains(id) && **id != self.0.config.id);
         // A follower further behind could not win, and the cluster would wait in vain.
         let least = metrics.last_log_index.unwrap_or(0).saturating_sub(MAX_SUCCESSOR_LAG);
-        let caught_up = others.filter(|(_, matched)| matched.is_some_and(|at| at.index >= least));
-        caught_up.filter_map(|(id, _)| Some((*id, membership.get_node(id)?.clone()))).collect()
+        let has_log = |id| replication.get(&id).copied().flatten().is_some_and(|at| at.index >= least);
+        members_where(membership, |id| id != self.0.config.id && is_voter(membership, id) && has_log(id))
     }
 
     /// For how long the processes of the members that answer have been running.
     pub(crate) async fn member_uptimes(&self) -> Vec<Duration> {
-        let membership = self.membership();
-        let asked = membership.nodes().map(async |(id, member)| self.reach(*id, member).await);
-        let answers = futures::future::join_all(asked).await.into_iter().flatten();
+        let answers = self.reach_all(&self.members()).await.into_iter().flatten();
         answers.map(|answer| Duration::from_millis(answer.running_ms)).collect()
     }
 
     /// Whether no other member answers, because they are stopping as well or are gone.
     async fn is_alone(&self) -> bool {
-        let membership = self.membership();
-        let others = membership.nodes().filter(|(id, _)| **id != self.0.config.id);
-        let answers = others.map(async |(id, member)| self.reach(*id, member).await);
-        futures::future::join_all(answers).await.iter().all(Option::is_none)
+        self.reach_all(&self.other_members()).await.iter().all(Option::is_none)
     }
 
     pub(super) async fn wait_for_other_leader(&self) {
         let own = self.0.config.id;
         let patience = Duration::from_millis(2 * self.0.config.election_ms.1);
         let mut leadership = self.leadership();
-        let another =
-            leadership.wait_for(|seen| !seen.leads && seen.leader.as_ref().is_some_and(|(id, _)| *id != own));
+        let another = leadership.wait_for(|seen| !seen.leads && seen.leader_id().is_some_and(|id| id != own));
         // After a timeout the caller checks again who leads.
         let _ = tokio::time::timeout(patience, another).await;
     }
@@ -220,9 +205,19 @@ impl Cluster {
         if id == self.0.config.id {
             return Some(self.introduce().await);
         }
-        let within = self.reach_timeout();
-        let answer = self.0.peers.identify(self.0.identity.introduction(), &member.address, within).await;
+        let answer = self.identify(&member.address, self.reach_timeout()).await;
         answer.filter(|answer| answer.incarnation == member.incarnation)
+    }
+
+    /// As [`Cluster::reach`], for all these members at once.
+    pub(super) async fn reach_all(&self, members: &[(u64, Member)]) -> Vec<Option<Identity>> {
+        let asked: Vec<_> = members.iter().map(|(id, member)| self.reach(*id, member)).collect();
+        futures::future::join_all(asked).await
+    }
+
+    /// Asks who is at an address; `None` if there is no answer in time.
+    pub(super) async fn identify(&self, address: &str, within: Duration) -> Option<Identity> {
+        self.0.peers.identify(self.0.identity.introduction(), address, within).await
     }
 
     /// How long a member may take to answer.

@@ -30,6 +30,15 @@ pub(crate) type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
 pub(crate) type Appended = Result<openraft::raft::StreamAppendResult<Types>, openraft::errors::Fatal<Types>>;
 pub(crate) type Membership = openraft::Membership<u64, Member>;
 
+/// The members whose ids are wanted, by id.
+pub(crate) fn members_where(membership: &Membership, is_wanted: impl Fn(u64) -> bool) -> Vec<(u64, Member)> {
+    membership.nodes().filter(|(id, _)| is_wanted(**id)).map(|(id, member)| (*id, member.clone())).collect()
+}
+
+pub(crate) fn is_voter(membership: &Membership, id: u64) -> bool {
+    membership.voter_ids().any(|voter| voter == id)
+}
+
 /// A batch on its way through the log; shared, because several tasks hold it at once.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Proposal {

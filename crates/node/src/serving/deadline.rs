@@ -17,13 +17,13 @@ pub(super) fn limit(headers: &HeaderMap) -> Option<Duration> {
 }
 
 /// The answer, or a refusal as soon as the deadline has passed.
-pub(super) async fn within<E>(
+pub(super) async fn within(
     limit: Option<Duration>,
-    answer: impl Future<Output = Result<Response<Body>, E>>,
-) -> Result<Response<Body>, E> {
+    answer: impl Future<Output = Response<Body>>,
+) -> Response<Body> {
     let Some(limit) = limit else { return answer.await };
-    let late = || Ok(Status::deadline_exceeded("the caller's deadline has passed").into_http());
-    timeout(limit, answer).await.unwrap_or_else(|_| late())
+    let late = |_| Status::deadline_exceeded("the caller's deadline has passed").into_http();
+    timeout(limit, answer).await.unwrap_or_else(late)
 }
 
 fn read(limit: &str) -> Option<Duration> {
@@ -43,9 +43,9 @@ fn read(limit: &str) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
     use std::future::{pending, ready};
 
+    use futures::FutureExt as _;
     use tonic::Code;
 
     use super::*;
@@ -65,11 +65,7 @@ mod tests {
 
     async fn answered(sent: &str, answer: impl Future<Output = ()>) -> Option<Code> {
         let headers = HeaderMap::from_iter([(HEADER.parse().unwrap(), sent.parse().unwrap())]);
-        let answer = async {
-            answer.await;
-            Ok::<_, Infallible>(Response::new(Body::empty()))
-        };
-        let response = within(limit(&headers), answer).await.unwrap();
+        let response = within(limit(&headers), answer.map(|()| Response::new(Body::empty()))).await;
         Status::from_header_map(response.headers()).map(|status| status.code())
     }
 

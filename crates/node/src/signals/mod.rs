@@ -21,11 +21,13 @@ use http_body_util::{BodyExt, Full, Limited};
 use tokio::sync::OnceCell;
 use tonic::body::Body;
 use tonic::codegen::http::header::{ALLOW, CONTENT_TYPE};
-use tonic::codegen::{BoxFuture, Bytes, Service, http};
+use tonic::codegen::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode};
+use tonic::codegen::{BoxFuture, Bytes, Service};
 use tonic::server::NamedService;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
+use crate::access::claims::caller_of;
 use crate::blocking::in_place;
 use crate::grpc::operator::OperatorService;
 
@@ -53,14 +55,14 @@ impl NamedService for SignalService {
 type ParsedSignal = Result<SendSignalRequest, String>;
 
 /// A refusal: a status code and a sentence.
-type Refusal = (http::StatusCode, String);
+type Refusal = (StatusCode, String);
 
 fn bad_request(text: impl Into<String>) -> Refusal {
-    (http::StatusCode::BAD_REQUEST, text.into())
+    (StatusCode::BAD_REQUEST, text.into())
 }
 
-impl Service<http::Request<Body>> for SignalService {
-    type Response = http::Response<Body>;
+impl Service<Request<Body>> for SignalService {
+    type Response = Response<Body>;
     type Error = Infallible;
     type Future = BoxFuture<Self::Response, Self::Error>;
 
@@ -68,59 +70,57 @@ impl Service<http::Request<Body>> for SignalService {
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
         let service = self.clone();
         Box::pin(async move {
-            if request.method() == http::Method::OPTIONS {
+            if request.method() == Method::OPTIONS {
                 return Ok(allow_webhook(request.headers()));
             }
-            Ok(service.answer(request).await.map_or_else(
-                |(status, why)| {
-                    let mut response = http::Response::new(Body::new(Full::from(why + "\n")));
-                    *response.status_mut() = status;
-                    let plain = http::HeaderValue::from_static("text/plain; charset=utf-8");
-                    response.headers_mut().insert(CONTENT_TYPE, plain);
-                    response
-                },
-                // The body is empty, because some senders would parse it as a reply event.
-                |()| http::Response::new(Body::empty()),
-            ))
+            // The body is empty, because some senders would parse it as a reply event.
+            Ok(service.answer(request).await.map_or_else(refusal_response, |()| Response::new(Body::empty())))
         })
     }
 }
 
+fn refusal_response((status, why): Refusal) -> Response<Body> {
+    let mut response = Response::new(Body::new(Full::from(why + "\n")));
+    *response.status_mut() = status;
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
+    response
+}
+
 /// The answer to a sender that asks whether it may send, as the webhooks of CloudEvents do.
-fn allow_webhook(request: &http::HeaderMap) -> http::Response<Body> {
-    let mut response = http::Response::new(Body::empty());
+fn allow_webhook(request: &HeaderMap) -> Response<Body> {
+    let mut response = Response::new(Body::empty());
     let headers = response.headers_mut();
-    headers.insert(ALLOW, http::HeaderValue::from_static("OPTIONS, POST"));
+    headers.insert(ALLOW, HeaderValue::from_static("OPTIONS, POST"));
     if let Some(origin) = request.get("webhook-request-origin") {
         headers.insert("webhook-allowed-origin", origin.clone());
-        headers.insert("webhook-allowed-rate", http::HeaderValue::from_static("*"));
+        headers.insert("webhook-allowed-rate", HeaderValue::from_static("*"));
     }
     response
 }
 
 impl SignalService {
-    async fn answer(&self, request: http::Request<Body>) -> Result<(), Refusal> {
+    async fn answer(&self, request: Request<Body>) -> Result<(), Refusal> {
         let (head, body) = request.into_parts();
         if let Some(refused) = head.extensions.get::<Status>() {
-            return Err((http::StatusCode::FORBIDDEN, refused.message().to_owned()));
+            return Err((StatusCode::FORBIDDEN, refused.message().to_owned()));
         }
-        baton_http::check_origin(&head).map_err(|problem| (http::StatusCode::FORBIDDEN, problem.detail))?;
+        baton_http::check_origin(&head).map_err(|problem| (StatusCode::FORBIDDEN, problem.detail))?;
         let read = match head.uri.path() {
             "/signals/alertmanager" => alertmanager::read,
             "/signals/cloudevents" => cloudevents::read,
             other => {
                 let text =
                     format!("there is no {other}; send to /signals/alertmanager or /signals/cloudevents");
-                return Err((http::StatusCode::NOT_FOUND, text));
+                return Err((StatusCode::NOT_FOUND, text));
             }
         };
-        if head.method != http::Method::POST {
-            return Err((http::StatusCode::METHOD_NOT_ALLOWED, "signals are sent with POST".into()));
+        if head.method != Method::POST {
+            return Err((StatusCode::METHOD_NOT_ALLOWED, "signals are sent with POST".into()));
         }
-        let caller = head.extensions.get::<Caller>().cloned().unwrap_or(Caller::Unsecured);
+        let caller = caller_of(&head.extensions);
         let body = read_body(body).await?;
         let signals = in_place(|| read(&head.headers, &body)).map_err(bad_request)?;
         let (count, at_once) = (signals.len(), if has_repeats(&signals) { 1 } else { MAX_IN_FLIGHT });
@@ -135,7 +135,7 @@ impl SignalService {
         let mut bad = Vec::new();
         while let Some((at, result)) = recorded.next().await {
             match result {
-                Err((http::StatusCode::BAD_REQUEST, why)) => bad.push((at + 1, why)),
+                Err((StatusCode::BAD_REQUEST, why)) => bad.push((at + 1, why)),
                 other => other?,
             }
         }
@@ -178,7 +178,7 @@ async fn read_body(mut body: Body) -> Result<Bytes, Refusal> {
     let mut rest = Limited::new(body, MAX_DISCARDED_BYTES);
     while let Some(Ok(_)) = rest.frame().await {}
     let text = format!("the body cannot be read, or is over {MAX_BODY_BYTES} bytes: {error}");
-    Err((http::StatusCode::PAYLOAD_TOO_LARGE, text))
+    Err((StatusCode::PAYLOAD_TOO_LARGE, text))
 }
 
 /// The error text for a message with invalid signals. The valid ones are recorded.
@@ -187,11 +187,9 @@ fn describe_refused(count: usize, bad: &[(usize, String)]) -> Option<String> {
     Some(match (count, bad.len()) {
         (1, _) => why.clone(),
         (_, 1) => format!("signal {at} of {count} is refused, and the others are recorded: {why}"),
-        (_, refused) => {
-            format!(
-                "{refused} of {count} signals are refused, and the others are recorded; signal {at}: {why}"
-            )
-        }
+        (_, refused) => format!(
+            "{refused} of {count} signals are refused, and the others are recorded; signal {at}: {why}"
+        ),
     })
 }
 
@@ -206,8 +204,8 @@ fn has_repeats(signals: &[ParsedSignal]) -> bool {
 /// The answer for a signal that is not in the log. Only one that is wrong itself must not be sent again.
 fn refusal(status: Status) -> Refusal {
     let code = match status.code() {
-        Code::InvalidArgument | Code::Aborted | Code::PermissionDenied => http::StatusCode::BAD_REQUEST,
-        _ => http::StatusCode::SERVICE_UNAVAILABLE,
+        Code::InvalidArgument | Code::Aborted | Code::PermissionDenied => StatusCode::BAD_REQUEST,
+        _ => StatusCode::SERVICE_UNAVAILABLE,
     };
     (code, status.message().to_owned())
 }

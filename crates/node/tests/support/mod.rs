@@ -20,11 +20,14 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio_stream::wrappers::TcpListenerStream;
+use tonic::transport::Server;
 
 use older::Door;
 
 /// Far beyond what anything here takes: only a test that would fail waits this long.
 const PATIENCE: Duration = Duration::from_secs(60);
+
+pub(crate) const ALL: &[u64] = &[1, 2, 3];
 
 /// One coordinator that runs.
 pub(crate) struct Node {
@@ -40,7 +43,7 @@ pub(crate) struct Site {
     pub(crate) folder: Arc<TempDir>,
     pub(crate) peers: BTreeMap<u64, String>,
     pub(crate) nodes: BTreeMap<u64, Node>,
-    pub(crate) snapshot_after: u64,
+    snapshot_after: u64,
     /// Members that do not know of streams of entries.
     pub(crate) older: BTreeSet<u64>,
     /// The cluster time of what is written.
@@ -70,7 +73,12 @@ impl Site {
 
     /// Three members that run and have formed a cluster.
     pub(crate) async fn formed() -> Self {
-        let mut site = Self::new().await;
+        Self::with_snapshots_after(5000).await
+    }
+
+    /// As [`Site::formed`], with a snapshot after this many entries.
+    pub(crate) async fn with_snapshots_after(entries: u64) -> Self {
+        let mut site = Self { snapshot_after: entries, ..Self::new().await };
         site.start_all().await;
         site
     }
@@ -95,13 +103,9 @@ impl Site {
         let (stop, stopped) = oneshot::channel::<()>();
         let door = Door::of(cluster.peer_service(), self.older.contains(&id));
         let streams = door.streams();
-        let server = tonic::transport::Server::builder().add_service(door).serve_with_incoming_shutdown(
-            TcpListenerStream::new(listener),
-            async {
-                // Dropping the sender stops the server as well.
-                let _ = stopped.await;
-            },
-        );
+        // Dropping the sender stops the server as well.
+        let (connections, stopped) = (TcpListenerStream::new(listener), async { _ = stopped.await });
+        let server = Server::builder().add_service(door).serve_with_incoming_shutdown(connections, stopped);
         let server = tokio::spawn(async { server.await.unwrap() });
         let node = Node { cluster, streams, stop, server };
         self.nodes.insert(id, node);
@@ -149,17 +153,21 @@ impl Site {
     /// The member that leads, once a majority knows it.
     pub(crate) async fn leader(&self) -> u64 {
         until(async || {
-            let output = self.nodes.values().filter_map(|node| {
-                let leadership = node.cluster.leadership();
-                let leadership = leadership.borrow();
-                leadership.leader.as_ref().map(|(id, _)| *id)
-            });
-            let mut votes = BTreeMap::<u64, usize>::new();
-            output.for_each(|id| *votes.entry(id).or_default() += 1);
-            let leads = |id: &u64| self.nodes.get(id).is_some_and(|n| n.cluster.leadership().borrow().leads);
-            votes.into_iter().find(|(id, n)| *n >= 2 && leads(id)).map(|(id, _)| id)
+            let seen =
+                || self.nodes.iter().map(|(id, node)| (*id, node.cluster.leadership().borrow().clone()));
+            let known_by = |id| {
+                seen().filter(|(_, seen)| seen.leader.as_ref().is_some_and(|known| known.0 == id)).count()
+            };
+            seen().find(|(id, seen)| seen.leads && known_by(*id) >= 2).map(|(id, _)| id)
         })
         .await
+    }
+
+    /// The member that leads, and the two others.
+    pub(crate) async fn roles(&self) -> (u64, [u64; 2]) {
+        let leader = self.leader().await;
+        let others: Vec<_> = (1..=3).filter(|id| *id != leader).collect();
+        (leader, [others[0], others[1]])
     }
 
     /// Writes commands through whoever leads, again and again until it is done.
@@ -175,6 +183,15 @@ impl Site {
             cluster.write(Batch { stamp, ..batch(term, commands) }).await.ok()
         })
         .await
+    }
+
+    /// As [`Site::write`], and waits until these members have applied the commands.
+    pub(crate) async fn write_to(&self, members: &[u64], commands: Vec<Command>) -> Vec<Reply> {
+        let (index, replies) = self.write(commands).await;
+        for id in members {
+            self.applied(*id, index).await;
+        }
+        replies
     }
 
     /// Waits until a member has applied the log up to `index`.

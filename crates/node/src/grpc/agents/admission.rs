@@ -67,11 +67,8 @@ pub(super) fn refusal_command(agent: &str, region: &str, reason: &str, state: &S
     let is_known = known.is_some_and(|away| away.region == region && away.reason == reason);
     let is_live = state.agents.by_name.get(agent).is_some_and(|known| known.live);
     let (agent, region, reason) = (agent.to_owned(), region.to_owned(), reason.to_owned());
-    (state.version.0 >= since::JOURNAL_OWNERS && !is_known && !is_live).then_some(Command::RefuseAgent {
-        agent,
-        region,
-        reason,
-    })
+    let is_news = state.version.0 >= since::JOURNAL_OWNERS && !is_known && !is_live;
+    is_news.then_some(Command::RefuseAgent { agent, region, reason })
 }
 
 #[cfg(test)]

@@ -8,53 +8,54 @@ use baton_engine::{Command, Rejection};
 use baton_plan::since;
 use baton_storage::sabotage::{self, Bug};
 
-use super::session::Session;
+use super::session::{Session, send};
 use crate::grpc::convert;
 use crate::leader::propose::ProposeError;
+use crate::tasks::spawn;
 
 /// Reports of attempts that took longer than this are late, for the planted bug that drops them.
 const LATE_MS: u64 = 1500;
 
 impl Session {
     /// Commits a begin on a task of its own, so that several can share one log entry.
-    pub(super) fn commit_begin(&self, key: api::AttemptKey) {
+    pub(super) fn commit_begin(&self, begin: api::Begin) {
+        let Some(key) = begin.key else { return };
         let command = Command::Begin { instance: self.instance.clone(), key: convert::key(&key) };
-        let (leader_term, outgoing) = (Arc::clone(&self.leader_term), self.outgoing.clone());
+        let (term, outgoing) = (Arc::clone(&self.term), self.outgoing.clone());
         let early = sabotage::planted(Bug::SendBeforeCommit);
-        tokio::spawn(async move {
+        spawn(async move {
+            let answer = |begun, reason| {
+                to_agent::Message::BeginAnswer(api::BeginAnswer { key: Some(key.clone()), begun, reason })
+            };
             if early {
-                let answer = api::BeginAnswer { key: Some(key.clone()), begun: true, reason: String::new() };
-                let message = api::ToAgent { message: Some(to_agent::Message::BeginAnswer(answer)) };
-                let _ = outgoing.send(Ok(message)).await;
+                let _ = send(&outgoing, answer(true, String::new())).await;
             }
-            let (begun, reason) = match leader_term.proposer.propose(command).await {
+            let (begun, reason) = match term.proposer.propose(command).await {
                 Ok(_) => (true, String::new()),
                 Err(ProposeError::Rejected(rejection)) => (false, rejection.to_string()),
                 // No answer: the agent asks again in its next session.
                 Err(_) => return,
             };
-            let answer = api::BeginAnswer { key: Some(key), begun, reason };
-            let message = api::ToAgent { message: Some(to_agent::Message::BeginAnswer(answer)) };
-            let _ = outgoing.send(Ok(message)).await;
+            let _ = send(&outgoing, answer(begun, reason)).await;
         });
     }
 
     /// Commits that a process is ready, unless the log has it already. The agent repeats it, so it gets no answer.
     pub(super) fn commit_ready(&self, api::Ready { key, outputs }: api::Ready) {
         let Some(key) = key.as_ref().map(convert::key) else { return };
-        if self.cluster.machine().read(|state| state.awaits_ready(&self.instance, &key)) {
+        if self.term.cluster.read(|state| state.awaits_ready(&self.instance, &key)) {
             let command = Command::Ready { instance: self.instance.clone(), key, outputs };
-            let leader_term = Arc::clone(&self.leader_term);
-            tokio::spawn(async move { _ = leader_term.proposer.propose(command).await });
+            let term = Arc::clone(&self.term);
+            spawn(async move { _ = term.proposer.propose(command).await });
         }
     }
 
     pub(super) fn commit_report(&self, mut report: api::Report) {
         // In cluster version 1, an attempt that lacks outputs counts as succeeded. The version only rises, so the entry
         // can hold the field.
-        report.lacks = report.lacks.filter(|_| self.cluster.version() >= since::OUTPUT_CHECKS);
+        report.lacks = report.lacks.filter(|_| self.term.cluster.version() >= since::OUTPUT_CHECKS);
         let key = report.key.clone();
-        let (leader_term, outgoing) = (Arc::clone(&self.leader_term), self.outgoing.clone());
+        let (term, outgoing) = (Arc::clone(&self.term), self.outgoing.clone());
         let command = match convert::report(self.instance.clone(), report) {
             Ok(command) => command,
             Err(reason) => {
@@ -63,8 +64,8 @@ impl Session {
         };
         let dropped =
             sabotage::planted(Bug::DropLateResult) && key.as_ref().is_some_and(|key| self.is_late(key));
-        tokio::spawn(async move {
-            match leader_term.proposer.propose(command).await {
+        spawn(async move {
+            match term.proposer.propose(command).await {
                 _ if dropped => {}
                 Ok(_) => {}
                 // A report of a run that this cluster never had can only be dropped.
@@ -74,14 +75,14 @@ impl Session {
                 Err(_) => return,
             }
             let acknowledged = to_agent::Message::ReportAcknowledged(api::ReportAcknowledged { key });
-            let _ = outgoing.send(Ok(api::ToAgent { message: Some(acknowledged) })).await;
+            let _ = send(&outgoing, acknowledged).await;
         });
     }
 
     /// Whether the attempt began so long ago that its lease may have expired since, or another leader been elected.
     fn is_late(&self, key: &api::AttemptKey) -> bool {
-        let now_ms = self.leader_term.clock.now().time_ms;
-        self.cluster.machine().read(|state| {
+        let now_ms = self.term.clock.now().time_ms;
+        self.term.cluster.read(|state| {
             let steps = state.runs.get(&key.run).map(|run| &run.steps);
             let mut attempts = steps.into_iter().flatten().flat_map(|step| &step.attempts);
             let begun = attempts.find(|attempt| attempt.token == key.token).and_then(|attempt| attempt.begun);

@@ -4,7 +4,8 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use baton_api as api;
-use baton_api::{from_agent, to_agent};
+use baton_api::from_agent::Message;
+use baton_api::to_agent;
 use baton_engine::Command;
 use baton_engine::command::AgentInstance;
 use baton_engine::leader::leases::Renewal;
@@ -18,16 +19,15 @@ use tracing::{Instrument as _, debug_span};
 
 use crate::grpc::convert;
 use crate::grpc::message_limits::Limits;
-use crate::leader::term::{self, LeaderTerm};
-use crate::raft::{Cluster, WatchKey};
+use crate::leader::term::{LeaderTerm, wait_until_set};
+use crate::raft::WatchKey;
 
 pub(super) struct Session {
-    pub(super) leader_term: Arc<LeaderTerm>,
-    pub(super) cluster: Cluster,
+    pub(super) term: Arc<LeaderTerm>,
     pub(super) instance: AgentInstance,
     /// The identity in the agent's certificate.
     pub(super) caller: Caller,
-    pub(super) outgoing: mpsc::Sender<Result<api::ToAgent, Status>>,
+    pub(super) outgoing: Outgoing,
     /// The message sizes that its agent accepts.
     pub(super) limits: Limits,
     pub(super) replaced: watch::Receiver<bool>,
@@ -41,12 +41,19 @@ pub(super) struct Session {
 /// The agent has disconnected, or this session must end.
 pub(super) struct SessionClosed;
 
+/// Where messages for the agent wait.
+pub(super) type Outgoing = mpsc::Sender<Result<api::ToAgent, Status>>;
+
+pub(super) async fn send(outgoing: &Outgoing, message: to_agent::Message) -> Result<(), SessionClosed> {
+    outgoing.send(Ok(api::ToAgent { message: Some(message) })).await.map_err(|_| SessionClosed)
+}
+
 impl Session {
-    pub(super) async fn run(mut self, first: from_agent::Message, mut incoming: Streaming<api::FromAgent>) {
-        let mut watch = self.cluster.machine().watch(WatchKey::Agent(self.instance.agent.clone()));
-        let (mut over, mut replaced) = (self.leader_term.over(), self.replaced.clone());
-        let mut over = pin!(term::wait_until_set(&mut over));
-        let mut replaced = pin!(term::wait_until_set(&mut replaced));
+    pub(super) async fn run(mut self, first: Message, mut incoming: Streaming<api::FromAgent>) {
+        let mut watch = self.term.cluster.machine().watch(WatchKey::Agent(self.instance.agent.clone()));
+        let (mut over, mut replaced) = (self.term.over(), self.replaced.clone());
+        let mut over = pin!(wait_until_set(&mut over));
+        let mut replaced = pin!(wait_until_set(&mut replaced));
         let mut gone = self.handle_message(first).await;
         while gone.is_ok() && self.send_effects().await.is_ok() {
             let mut changed = pin!(watch.changed());
@@ -63,17 +70,16 @@ impl Session {
                 }
             }
         }
-        self.leader_term.shorten_lease(&self.instance);
+        self.term.shorten_lease(&self.instance);
         tracing::info!(agent = %self.instance.agent, "session closed");
     }
 
     /// Sends the agent what it should be doing and was not sent in this session.
     async fn send_effects(&mut self) -> Result<(), SessionClosed> {
         let was_busy = self.dispatcher.is_busy();
-        let effects =
-            self.cluster.machine().read(|state| self.dispatcher.next_effects(state, &self.instance));
+        let effects = self.term.cluster.read(|state| self.dispatcher.next_effects(state, &self.instance));
         if self.dispatcher.is_busy() && !was_busy {
-            self.leader_term.shorten_lease(&self.instance);
+            self.term.shorten_lease(&self.instance);
         }
         for effect in effects.ok_or(SessionClosed)? {
             let stage = debug_span!(target: "stage", "send", agent = %self.instance.agent, token = effect.key().token);
@@ -81,62 +87,54 @@ impl Session {
             if let to_agent::Message::Assignment(assignment) = &mut message {
                 self.limits.truncate_outputs(assignment);
             }
-            self.send(message).instrument(stage).await?;
+            send(&self.outgoing, message).instrument(stage).await?;
         }
         Ok(())
     }
 
-    async fn handle_message(&mut self, message: from_agent::Message) -> Result<(), SessionClosed> {
+    async fn handle_message(&mut self, message: Message) -> Result<(), SessionClosed> {
         match message {
-            from_agent::Message::Hello(_) | from_agent::Message::Recount(_) => Err(SessionClosed),
-            from_agent::Message::Renew(_) if self.is_revoked() => Err(SessionClosed),
-            from_agent::Message::Renew(renew) => {
-                if renew.leaving {
-                    self.record_stop().await?;
-                }
-                let confirmed =
-                    if sabotage::planted(Bug::OneWayHeartbeat) { u64::MAX } else { renew.answered };
-                let renewal =
-                    Renewal { sequence: renew.sequence, confirmed, busy: self.dispatcher.is_busy() };
-                if let Some(pace) = self.leader_term.renew_lease(&self.instance, renewal) {
-                    let renew_ms = u64::try_from(pace.as_millis()).ok();
-                    let may_end = Some(renew.leaving && self.is_idle());
-                    let servers = self.changed_servers();
-                    let renewed = api::Renewed { sequence: renew.sequence, renew_ms, may_end, servers };
-                    self.send(to_agent::Message::Renewed(renewed)).await?;
-                }
-                Ok(())
-            }
-            from_agent::Message::Goodbye(_) => {
+            Message::Hello(_) | Message::Recount(_) => return Err(SessionClosed),
+            Message::Renew(_) if self.is_revoked() => return Err(SessionClosed),
+            Message::Renew(renew) => self.renew(renew).await?,
+            Message::Goodbye(_) => {
                 self.record_stop().await?;
-                self.send(to_agent::Message::Goodbye(api::Goodbye {})).await?;
-                Err(SessionClosed)
+                send(&self.outgoing, to_agent::Message::Goodbye(api::Goodbye {})).await?;
+                return Err(SessionClosed);
             }
-            from_agent::Message::Begin(begin) => {
-                if let Some(key) = begin.key {
-                    self.commit_begin(key);
-                }
-                Ok(())
-            }
-            from_agent::Message::Ready(ready) => {
-                self.commit_ready(ready);
-                Ok(())
-            }
-            from_agent::Message::Report(report) => {
-                self.commit_report(report);
-                Ok(())
-            }
-            from_agent::Message::DrillMarks(ref found) => self.forward_answer(found.question, message),
-            from_agent::Message::Output(ref read) => self.forward_answer(read.question, message),
-            from_agent::Message::QueryAnswer(ref answer) => self.forward_answer(answer.question, message),
+            Message::Begin(begin) => self.commit_begin(begin),
+            Message::Ready(ready) => self.commit_ready(ready),
+            Message::Report(report) => self.commit_report(report),
+            Message::DrillMarks(ref found) => self.forward_answer(found.question, message),
+            Message::Output(ref read) => self.forward_answer(read.question, message),
+            Message::QueryAnswer(ref answer) => self.forward_answer(answer.question, message),
         }
+        Ok(())
+    }
+
+    async fn renew(&mut self, renew: api::Renew) -> Result<(), SessionClosed> {
+        if renew.leaving {
+            self.record_stop().await?;
+        }
+        let confirmed = if sabotage::planted(Bug::OneWayHeartbeat) { u64::MAX } else { renew.answered };
+        let renewal = Renewal { sequence: renew.sequence, confirmed, busy: self.dispatcher.is_busy() };
+        let Some(pace) = self.term.renew_lease(&self.instance, renewal) else { return Ok(()) };
+        let renew_ms = u64::try_from(pace.as_millis()).ok();
+        let may_end = Some(renew.leaving && self.is_idle());
+        let servers = self.changed_servers();
+        let renewed = api::Renewed { sequence: renew.sequence, renew_ms, may_end, servers };
+        send(&self.outgoing, to_agent::Message::Renewed(renewed)).await
+    }
+
+    fn forward_answer(&self, question: u64, message: Message) {
+        self.term.questions.answer(&self.instance.agent, question, message);
     }
 
     /// Writes into the log that the agent is being stopped. If this fails, the agent tells the next leader.
     async fn record_stop(&mut self) -> Result<(), SessionClosed> {
-        if self.cluster.version() >= since::DOUBTED_SILENCE && !self.leaving {
+        if self.term.cluster.version() >= since::DOUBTED_SILENCE && !self.leaving {
             let stop = Command::StopAgent { instance: self.instance.clone() };
-            self.leader_term.proposer.propose(stop).await.map_err(|_| SessionClosed)?;
+            self.term.proposer.propose(stop).await.map_err(|_| SessionClosed)?;
             self.leaving = true;
         }
         Ok(())
@@ -144,16 +142,16 @@ impl Session {
 
     /// The coordinators' addresses, if they have changed since the agent was told. It needs them once this leader is gone.
     fn changed_servers(&mut self) -> Vec<String> {
-        if self.cluster.has_addresses(&self.servers) {
+        if self.term.cluster.has_addresses(&self.servers) {
             return Vec::new();
         }
-        self.servers = self.cluster.addresses();
+        self.servers = self.term.cluster.addresses();
         self.servers.clone()
     }
 
     /// Whether the agent has no attempts. Once it is leaving, that stays so.
     fn is_idle(&self) -> bool {
-        self.cluster.machine().read(|state| {
+        self.term.cluster.read(|state| {
             let agent = state.agents.by_name.get(&self.instance.agent);
             agent.is_none_or(|agent| agent.open.is_empty())
         })
@@ -162,18 +160,9 @@ impl Session {
     /// Whether its certificate was revoked meanwhile.
     fn is_revoked(&self) -> bool {
         let Caller::Proven(proven) = &self.caller else { return false };
-        self.cluster.machine().read(|state| {
+        self.term.cluster.read(|state| {
             let access = &state.access.0;
             !access.revoked.is_empty() && !access.is_valid(&proven.name.to_string(), proven.made_s)
         })
-    }
-
-    fn forward_answer(&self, question: u64, message: from_agent::Message) -> Result<(), SessionClosed> {
-        self.leader_term.questions.answer(&self.instance.agent, question, message);
-        Ok(())
-    }
-
-    pub(super) async fn send(&self, message: to_agent::Message) -> Result<(), SessionClosed> {
-        self.outgoing.send(Ok(api::ToAgent { message: Some(message) })).await.map_err(|_| SessionClosed)
     }
 }

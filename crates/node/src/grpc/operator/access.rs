@@ -1,10 +1,13 @@
 //! Handles requests about roles, the audit, enrollment and certificate renewal.
 
-use baton_api as api;
+use baton_api::{
+    self as api, ChangeAccessRequest, ChangeAccessResponse, EnrollRequest, GetAccessRequest, GetAuditRequest,
+    RenewCertificateRequest,
+};
 use baton_engine::access::{Access, AccessChange, Account, Grant, IdentityProvider, Invitation, ROLES};
 use baton_engine::audit::AuditRecord;
 use baton_engine::command::Request as By;
-use baton_engine::{Answer, Command, State};
+use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
 use baton_identity::authority::{AGENT, LOGIN, PERSON};
 use baton_identity::credentials::Credentials;
@@ -15,9 +18,9 @@ use baton_plan::since;
 use time::Duration;
 use tonic::{Code, Status};
 
-use super::{OperatorService, unexpected};
+use super::{Handled, OperatorService, unexpected, without_roles};
 use crate::access::roles::names;
-use crate::leader::clock::wall_ms;
+use crate::clock::wall_ms;
 
 /// Records of the audit in one page, if the caller sets no limit.
 const DEFAULT_PAGE_SIZE: usize = 1000;
@@ -28,31 +31,29 @@ const MAX_INVITATION_MS: u64 = 30 * 24 * 3_600_000;
 impl OperatorService {
     pub(super) async fn handle_change_access(
         &self,
-        request: api::ChangeAccessRequest,
-    ) -> Result<api::ChangeAccessResponse, Status> {
-        let now_ms = self.cluster.machine().read(|state| state.stamp.wall_ms);
+        request: ChangeAccessRequest,
+    ) -> Handled<ChangeAccessResponse> {
+        let now_ms = self.cluster.read(|state| state.stamp.wall_ms);
         let change = parse_change(&request, now_ms).map_err(Status::invalid_argument)?;
         if matches!(change, AccessChange::Invite { .. }) {
             self.credentials()?;
         }
-        let request = By { id: request.request_id, operator: request.operator, roles: Vec::new() };
+        let request = without_roles(request.request_id, request.operator);
         let command = Command::ChangeAccess { request, change };
-        if self.cluster.version() < command.needs_version() {
-            return Err(Status::aborted(
-                "this cluster cannot do this yet: upgrade all members, then run `baton cluster upgrade finalize`",
-            ));
-        }
-        let (revision, _) = self.propose(command).await?;
-        Ok(api::ChangeAccessResponse { revision })
+        let refusal =
+            "this cluster cannot do this yet: upgrade all members, then run `baton cluster upgrade finalize`";
+        self.require_version(command.needs_version(), refusal)?;
+        Ok(ChangeAccessResponse { revision: self.commit(command).await? })
     }
 
     /// Returns all access settings to administrators. Other callers see only their own roles.
-    pub(super) async fn access(
+    pub(super) async fn handle_get_access(
         &self,
-        request: api::GetAccessRequest,
+        request: GetAccessRequest,
         caller: &Caller,
-    ) -> Result<api::AccessView, Status> {
-        let mut answer = self.read(request.stale, |state, revision| view(&state.access.0, revision)).await?;
+    ) -> Handled<api::AccessView> {
+        let revision = self.revision(request.stale).await?;
+        let mut answer = self.cluster.read(|state| view(&state.access.0, revision));
         if let Caller::Proven(proven) = caller
             && self.require_role(caller, "admin", None).is_err()
         {
@@ -64,23 +65,18 @@ impl OperatorService {
         Ok(answer)
     }
 
-    pub(super) async fn handle_get_audit(
-        &self,
-        request: api::GetAuditRequest,
-    ) -> Result<api::AuditView, Status> {
+    pub(super) async fn handle_get_audit(&self, request: GetAuditRequest) -> Handled<api::AuditView> {
         let limit = if request.limit == 0 { DEFAULT_PAGE_SIZE } else { request.limit as usize };
-        let page = |state: &State, revision| {
+        let revision = self.revision(request.stale).await?;
+        let records = self.cluster.read(|state| {
             let records = state.audit.0.records.iter().filter(|record| record.sequence > request.after);
-            api::AuditView {
-                records: records.take(limit).map(|record| audit_view(record)).collect(),
-                revision,
-            }
-        };
-        self.read(request.stale, page).await
+            records.take(limit).map(|record| audit_view(record)).collect()
+        });
+        Ok(api::AuditView { records, revision })
     }
 
     /// Issues a certificate for the secret of an invitation, or for an ID token.
-    pub(super) async fn handle_enroll(&self, request: api::EnrollRequest) -> Result<api::Enrolled, Status> {
+    pub(super) async fn handle_enroll(&self, request: EnrollRequest) -> Handled<api::Enrolled> {
         let credentials = self.credentials()?.clone();
         if !request.token.is_empty() {
             let person = self.logins.person(&self.provider()?, &request.token, now_s()).await?;
@@ -90,57 +86,50 @@ impl OperatorService {
         let digest = digest_of(&request.secret);
         // The same request again, after a leader has died, gets the same name.
         let id = format!("enroll/{digest}/{}", digest_of(&request.request));
-        let by = By { id, operator: "invitation".into(), roles: Vec::new() };
-        let command = Command::ChangeAccess { request: by, change: AccessChange::Accept { digest } };
-        let name = match self.propose(command).await? {
-            (_, Answer::Accepted { name }) => name,
-            (_, other) => return Err(unexpected(&other)),
-        };
+        let name =
+            self.admit(without_roles(id, "invitation".into()), AccessChange::Accept { digest }).await?;
         let name = Name::parse(&name).ok_or_else(|| Status::internal(format!("`{name}` is no name")))?;
-        sign(
-            &credentials,
-            &request.request,
-            &name,
-            &[],
-            if matches!(name, Name::Agent { .. }) { AGENT } else { PERSON },
-        )
+        let time = if matches!(name, Name::Agent { .. }) { AGENT } else { PERSON };
+        sign(&credentials, &request.request, &name, &[], time)
+    }
+
+    /// Proposes a change that lets somebody in, and returns the name that the cluster has for them.
+    async fn admit(&self, request: By, change: AccessChange) -> Result<String, Status> {
+        match self.propose(Command::ChangeAccess { request, change }).await? {
+            (_, Answer::Accepted { name }) => Ok(name),
+            (_, other) => Err(unexpected(&other)),
+        }
     }
 
     /// Returns the cluster's name for a person who has logged in. Only the first login writes to the log, so later ones
     /// work without a leader.
     async fn admit_person(&self, person: &Person, certificate: &str) -> Result<String, Status> {
         let Person { id, name, .. } = person;
-        let known = self.cluster.machine().read(|state| state.access.0.accounts.0.get(id).cloned());
+        let known = self.cluster.read(|state| state.access.0.accounts.0.get(id).cloned());
         if let Some(known) = known {
             return Ok(known);
         }
         if self.cluster.version() < since::ACCOUNTS {
             return Ok(name.clone());
         }
-        let request_id = format!("login/{}", digest_of(certificate));
-        let by = By { id: request_id, operator: name.clone(), roles: Vec::new() };
+        let by = without_roles(format!("login/{}", digest_of(certificate)), name.clone());
         let change = AccessChange::Admit(Account { id: id.clone(), name: name.clone() });
-        match self.propose(Command::ChangeAccess { request: by, change }).await {
-            Ok((_, Answer::Accepted { name })) => Ok(name),
-            Ok((_, other)) => Err(unexpected(&other)),
-            Err(status) => {
-                if status.code() == Code::Aborted {
-                    self.refusals.note(format!("account {id}"), &format!("login as person/{name}"));
-                }
-                Err(status)
+        self.admit(by, change).await.inspect_err(|status| {
+            if status.code() == Code::Aborted {
+                self.refusals.note(format!("account {id}"), &format!("login as person/{name}"));
             }
-        }
+        })
     }
 
     /// Issues a new certificate to a caller with a valid one, or to an agent with an expired one.
     pub(super) async fn handle_renew_certificate(
         &self,
-        caller: Option<Caller>,
-        request: &api::RenewCertificateRequest,
-    ) -> Result<api::Enrolled, Status> {
+        caller: Caller,
+        request: &RenewCertificateRequest,
+    ) -> Handled<api::Enrolled> {
         let credentials = self.credentials()?;
         let proven = match caller {
-            Some(Caller::Proven(proven)) => proven,
+            Caller::Proven(proven) => proven,
             _ if request.expired.is_empty() => {
                 return Err(Status::permission_denied("there is no certificate to renew; log in first"));
             }
@@ -159,22 +148,19 @@ impl OperatorService {
     }
 
     fn verify_expired_agent(&self, certificates: &str, request: &str) -> Result<VerifiedIdentity, Status> {
-        let refused = |why: String| Status::permission_denied(why);
         let proven = self.credentials()?.verify_expired(certificates, request);
-        let proven = proven.map_err(|error| refused(error.to_string()))?;
+        let proven = proven.map_err(|error| Status::permission_denied(error.to_string()))?;
         let name = &proven.name;
-        if !matches!(name, Name::Agent { .. }) {
-            return Err(refused(format!(
-                "the certificate of {name} has expired; ask for another invitation"
-            )));
-        }
-        let is_valid = |state: &State| state.access.0.is_valid(&name.to_string(), proven.made_s);
-        match self.cluster.machine().read(is_valid) {
-            true => Ok(proven),
-            false => {
-                Err(refused(format!("the certificate of {name} was revoked; ask for another invitation")))
-            }
-        }
+        let problem = if !matches!(name, Name::Agent { .. }) {
+            "has expired"
+        } else if !self.cluster.read(|state| state.access.0.is_valid(&name.to_string(), proven.made_s)) {
+            "was revoked"
+        } else {
+            return Ok(proven);
+        };
+        Err(Status::permission_denied(format!(
+            "the certificate of {name} {problem}; ask for another invitation"
+        )))
     }
 
     fn credentials(&self) -> Result<&Credentials, Status> {
@@ -186,7 +172,7 @@ impl OperatorService {
     }
 
     fn provider(&self) -> Result<IdentityProvider, Status> {
-        let provider = self.cluster.machine().read(|state| state.access.0.provider.clone());
+        let provider = self.cluster.read(|state| state.access.0.provider.clone());
         provider.ok_or_else(|| {
             Status::aborted("this cluster has no identity provider; ask an administrator for an invitation")
         })
@@ -209,8 +195,8 @@ fn sign(
 }
 
 /// Reads a change. The error says what is wrong with it.
-fn parse_change(request: &api::ChangeAccessRequest, now_ms: i64) -> Result<AccessChange, String> {
-    let api::ChangeAccessRequest { change, to, role, plans, digest, within_ms, account, .. } = request;
+fn parse_change(request: &ChangeAccessRequest, now_ms: i64) -> Result<AccessChange, String> {
+    let ChangeAccessRequest { change, to, role, plans, digest, within_ms, account, .. } = request;
     if change == "provider" {
         return parse_provider(request.provider.clone().unwrap_or_default()).map(AccessChange::SetProvider);
     }
@@ -292,11 +278,8 @@ fn now_s() -> i64 {
 }
 
 fn view(access: &Access, revision: u64) -> api::AccessView {
-    let grants = access.grants.iter().map(|grant| api::GrantView {
-        to: grant.to.clone(),
-        role: grant.role.clone(),
-        plans: grant.plans.clone(),
-    });
+    let grants =
+        access.grants.iter().cloned().map(|Grant { to, role, plans }| api::GrantView { to, role, plans });
     let administrators = access
         .administrators_at(now_s())
         .map(|(name, one)| api::AdministratorView { name: name.clone(), until_ms: one.ends_s * 1000 });

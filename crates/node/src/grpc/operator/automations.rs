@@ -2,10 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_api as api;
+use baton_api::{
+    ChangeAutomationRequest, ChangeAutomationResponse, ListAutomationsRequest, ListAutomationsResponse,
+    RegisterAutomationRequest, RegisterAutomationResponse, SendSignalRequest, SendSignalResponse,
+    SwitchAutomationRequest, SwitchAutomationResponse, TestTriggerRequest, TestTriggerResponse,
+};
 use baton_engine::access::covers;
-use baton_engine::command::{AutomationChange, Request as By, Signal};
-use baton_engine::{Answer, Command, State};
+use baton_engine::command::{AutomationChange, Signal};
+use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
 use baton_plan::Automation;
 use baton_plan::automation::{Kind, When};
@@ -14,9 +18,9 @@ use baton_plan::since;
 use baton_plan::stored::Since;
 use tonic::Status;
 
-use super::{OperatorService, unexpected};
+use super::plans::check;
+use super::{Handled, OperatorService, format_regions, known_regions, unexpected, without_roles};
 use crate::access::claims;
-use crate::blocking::run_blocking;
 use crate::grpc::catalogue::TemplateCatalogue;
 use crate::grpc::view;
 
@@ -30,12 +34,12 @@ const MAX_LABEL_BYTES: usize = 1024;
 impl OperatorService {
     pub(super) async fn handle_register_automation(
         &self,
-        request: api::RegisterAutomationRequest,
+        request: RegisterAutomationRequest,
         caller: &Caller,
-    ) -> Result<api::RegisterAutomationResponse, Status> {
+    ) -> Handled<RegisterAutomationResponse> {
         self.require_leader()?;
         self.require_automation()?;
-        let api::RegisterAutomationRequest { request_id, source, operator, kind } = request;
+        let RegisterAutomationRequest { request_id, source, operator, kind } = request;
         let automation = self.check_source(source.clone()).await?;
         let found = automation.kind();
         if found.word() != kind {
@@ -44,48 +48,44 @@ impl OperatorService {
                 "this is a {found}, not a {kind}; register it with `baton {command} register FILE`"
             )));
         }
-        if automation.concerns_data() && self.cluster.version() < since::DATASETS {
-            return Err(Status::aborted(
-                "this cluster has no datasets yet: upgrade all members, then run `baton cluster upgrade finalize`",
-            ));
+        if automation.concerns_data() {
+            let refusal = "this cluster has no datasets yet: upgrade all members, then run `baton cluster upgrade finalize`";
+            self.require_version(since::DATASETS, refusal)?;
         }
-        if matches!(&automation, Automation::Drill(drill) if drill.needs_version() > self.cluster.version()) {
-            return Err(Status::aborted(
-                "the drill has keys that this cluster does not support yet: upgrade all members, then run `baton cluster \
-                 upgrade finalize`",
-            ));
+        if let Automation::Drill(drill) = &automation {
+            let refusal = "the drill has keys that this cluster does not support yet: upgrade all members, then run \
+                           `baton cluster upgrade finalize`";
+            self.require_version(drill.needs_version(), refusal)?;
         }
         self.require_author(caller, &automation)?;
         self.require_author_of_registered(caller, found, &automation.about().name)?;
-        let request = By { id: request_id, operator, roles: Vec::new() };
+        let request = without_roles(request_id, operator);
         let warnings = self.automation_region_warnings(&automation);
         let command = Command::RegisterAutomation { request, automation: Box::new(automation), source };
         match self.propose(command).await? {
             (revision, Answer::Registered { name, unchanged, .. }) => {
-                Ok(api::RegisterAutomationResponse { kind, name, unchanged, revision, warnings })
+                Ok(RegisterAutomationResponse { kind, name, unchanged, revision, warnings })
             }
             (_, other) => Err(unexpected(&other)),
         }
     }
 
-    pub(super) async fn automations(
+    pub(super) async fn handle_list_automations(
         &self,
-        request: api::ListAutomationsRequest,
-    ) -> Result<api::ListAutomationsResponse, Status> {
-        let kind = kind(&request.kind)?;
-        let list = |state: &State, revision| {
-            let name = (!request.name.is_empty()).then_some(request.name.as_str());
-            view::automations(state, kind, name, revision)
-        };
-        let mut answer = self.read(request.stale, list).await?;
+        request: ListAutomationsRequest,
+    ) -> Handled<ListAutomationsResponse> {
+        let kind = parse_kind(&request.kind)?;
+        let name = (!request.name.is_empty()).then_some(request.name.as_str());
+        let revision = self.revision(request.stale).await?;
+        let mut answer = self.cluster.read(|state| view::automations(state, kind, name, revision));
         let machine = self.cluster.machine();
         for firing in answer.automations.iter_mut().flat_map(|automation| &mut automation.firings) {
             let status = machine.read(|state| state.runs.get(&firing.run).map(|run| run.status));
             let status = status.or_else(|| Some(machine.archive().find(&firing.run)?.1.status));
             firing.run_status = status.map(|status| status.word().to_owned()).unwrap_or_default();
         }
-        if !request.name.is_empty() && answer.automations.is_empty() {
-            let (word, command, name) = (kind.word(), kind.command(), &request.name);
+        if let Some(name) = name.filter(|_| answer.automations.is_empty()) {
+            let (word, command) = (kind.word(), kind.command());
             return Err(Status::not_found(format!(
                 "there is no {word} `{name}`; `baton {command} list` shows them"
             )));
@@ -95,11 +95,11 @@ impl OperatorService {
 
     pub(super) async fn handle_change_automation(
         &self,
-        request: api::ChangeAutomationRequest,
+        request: ChangeAutomationRequest,
         caller: &Caller,
-    ) -> Result<api::ChangeAutomationResponse, Status> {
+    ) -> Handled<ChangeAutomationResponse> {
         self.require_automation()?;
-        let api::ChangeAutomationRequest { request_id, operator, kind: word, name, change, reason } = request;
+        let ChangeAutomationRequest { request_id, operator, kind: word, name, change, reason } = request;
         let change = match change.as_str() {
             "enable" => AutomationChange::Enable,
             "disable" => AutomationChange::Disable,
@@ -109,47 +109,40 @@ impl OperatorService {
                 return Err(Status::invalid_argument(text));
             }
         };
-        self.require_author_of_registered(caller, kind(&word)?, &name)?;
-        let request = By { id: request_id, operator, roles: Vec::new() };
-        let command = Command::ChangeAutomation { request, kind: kind(&word)?, name, change, reason };
-        let (revision, _) = self.propose(command).await?;
-        Ok(api::ChangeAutomationResponse { revision })
+        let kind = parse_kind(&word)?;
+        self.require_author_of_registered(caller, kind, &name)?;
+        let request = without_roles(request_id, operator);
+        let command = Command::ChangeAutomation { request, kind, name, change, reason };
+        Ok(ChangeAutomationResponse { revision: self.commit(command).await? })
     }
 
     pub(super) async fn handle_switch_automation(
         &self,
-        request: api::SwitchAutomationRequest,
-    ) -> Result<api::SwitchAutomationResponse, Status> {
+        request: SwitchAutomationRequest,
+    ) -> Handled<SwitchAutomationResponse> {
         self.require_automation()?;
-        let api::SwitchAutomationRequest { request_id, operator, off, reason } = request;
-        let request = By { id: request_id, operator, roles: Vec::new() };
-        let (revision, _) = self.propose(Command::SwitchAutomation { request, off, reason }).await?;
-        Ok(api::SwitchAutomationResponse { revision })
+        let SwitchAutomationRequest { request_id, operator, off, reason } = request;
+        let request = without_roles(request_id, operator);
+        let revision = self.commit(Command::SwitchAutomation { request, off, reason }).await?;
+        Ok(SwitchAutomationResponse { revision })
     }
 
     /// Requires the role `author` for every plan that the automation starts, reports on or has the data of. A dataset
     /// without plans counts as a plan of its name.
     fn require_author(&self, caller: &Caller, automation: &Automation) -> Result<(), Status> {
+        let require = |plan: &String| self.require_role(caller, "author", Some(plan));
         match automation {
-            Automation::Trigger(trigger) => self.require_role(caller, "author", Some(&trigger.then.plan)),
-            Automation::Drill(drill) => self.require_role(caller, "author", Some(&drill.target)),
+            Automation::Trigger(trigger) => require(&trigger.then.plan),
+            Automation::Drill(drill) => require(&drill.target),
             Automation::Dataset(dataset) => {
                 let name = &dataset.about.name;
-                let plans = self.cluster.machine().read(|state| state.plans_recovering(name));
-                match plans.is_empty() {
-                    true => self.require_role(caller, "author", Some(name)),
-                    false => {
-                        plans.iter().try_for_each(|plan| self.require_role(caller, "author", Some(plan)))
-                    }
-                }
+                let plans = self.cluster.read(|state| state.plans_recovering(name));
+                if plans.is_empty() { require(name) } else { plans.iter().try_for_each(require) }
             }
             Automation::Notification(notification) if notification.plans.is_empty() => {
                 self.require_role(caller, "author", None)
             }
-            Automation::Notification(notification) => notification
-                .plans
-                .iter()
-                .try_for_each(|plans| self.require_role(caller, "author", Some(plans))),
+            Automation::Notification(notification) => notification.plans.iter().try_for_each(require),
         }
     }
 
@@ -161,30 +154,28 @@ impl OperatorService {
         name: &str,
     ) -> Result<(), Status> {
         let place = (kind, name.to_owned());
-        let known = self.cluster.machine().read(|state| state.automations.0.by_name.get(&place).cloned());
+        let known = self.cluster.read(|state| state.automations.0.by_name.get(&place).cloned());
         known.map_or(Ok(()), |known| self.require_author(caller, &known.automation))
     }
 
     pub(crate) async fn handle_send_signal(
         &self,
-        request: api::SendSignalRequest,
+        request: SendSignalRequest,
         caller: &Caller,
-    ) -> Result<api::SendSignalResponse, Status> {
+    ) -> Handled<SendSignalResponse> {
         self.require_automation()?;
-        let api::SendSignalRequest { request_id, name, labels, source, resolved, since_ms } = request;
+        let SendSignalRequest { request_id, name, labels, source, resolved, since_ms } = request;
         let labels: BTreeMap<_, _> = labels.into_iter().collect();
         check_signal_size(&name, &source, &labels)?;
         // One team's trigger must not keep another team's alerts away.
-        let plans = self.cluster.machine().read(|state| state.plans_affected_by(&labels));
+        let plans = self.cluster.read(|state| state.plans_affected_by(&labels));
         let (mut spared_plans, mut refused, all) = (BTreeSet::new(), None, plans.len());
+        let scope = labels.get(SCOPE_LABEL);
         for plan in plans {
             if let Err(status) = self.require_role(caller, "operator", Some(&plan)) {
                 spared_plans.insert(plan);
                 refused = Some(status);
-            } else if labels
-                .get(SCOPE_LABEL)
-                .is_some_and(|scope| !scope.split(',').any(|plans| covers(plans, &plan)))
-            {
+            } else if scope.is_some_and(|scope| !scope.split(',').any(|plans| covers(plans, &plan))) {
                 spared_plans.insert(plan);
             }
         }
@@ -193,20 +184,20 @@ impl OperatorService {
         {
             return Err(status);
         }
-        let request = By { id: request_id, operator: source.clone(), roles: Vec::new() };
+        let request = without_roles(request_id, source.clone());
         let signal = Signal { name, labels, source, resolved };
         let since_wall_ms = Since(since_ms.filter(|_| self.cluster.version() >= since::LASTING_CONDITIONS));
         let spared_plans = Since(spared_plans);
-        let (revision, _) =
-            self.propose(Command::ReceiveSignal { request, signal, since_wall_ms, spared_plans }).await?;
-        let effects = self.cluster.machine().read(|state| view::effects(state, revision));
-        Ok(api::SendSignalResponse { effects, revision })
+        let revision =
+            self.commit(Command::ReceiveSignal { request, signal, since_wall_ms, spared_plans }).await?;
+        let effects = self.cluster.read(|state| view::effects(state, revision));
+        Ok(SendSignalResponse { effects, revision })
     }
 
     /// Labels the signal of a sender who may start only some plans with these plans. The label still limits the signal after a
     /// follower has forwarded it, and it keeps one team from repeating or resolving another team's alert.
-    pub(crate) fn scope_signal(&self, signal: &mut api::SendSignalRequest, caller: &Caller) {
-        let scope = self.cluster.machine().read(|state| claims::operated_plans(caller, &state.access.0));
+    pub(crate) fn scope_signal(&self, signal: &mut SendSignalRequest, caller: &Caller) {
+        let scope = self.cluster.read(|state| claims::operated_plans(caller, &state.access.0));
         if let Some(scope) = scope.filter(|_| self.cluster.version() >= since::SPARED_PLANS) {
             signal.request_id = format!("{}/{:x}", signal.request_id, baton_engine::chain::digest(&scope));
             signal.labels.insert(SCOPE_LABEL.to_owned(), scope);
@@ -215,32 +206,32 @@ impl OperatorService {
 
     pub(super) async fn handle_test_trigger(
         &self,
-        request: api::TestTriggerRequest,
-    ) -> Result<api::TestTriggerResponse, Status> {
+        request: TestTriggerRequest,
+    ) -> Handled<TestTriggerResponse> {
         let Automation::Trigger(trigger) = self.check_source(request.source).await? else {
             return Err(Status::invalid_argument("only a trigger can be tested"));
         };
         let since_ms = i64::try_from(request.since_ms).unwrap_or(i64::MAX);
-        let test = |state: &State, revision| {
+        let revision = self.revision(false).await?;
+        Ok(self.cluster.read(|state| {
             let since_wall_ms = state.stamp.wall_ms.saturating_sub(since_ms);
             let signals = state.automations.0.signals.iter().map(|received| received.at.stamp.wall_ms);
-            api::TestTriggerResponse {
+            TestTriggerResponse {
                 firings: state.would_fire(&trigger, since_wall_ms).iter().map(view::firing).collect(),
                 signals: signals.clone().filter(|at_ms| *at_ms >= since_wall_ms).count() as u64,
                 from_ms: signals.min().unwrap_or(0),
                 revision,
             }
-        };
-        self.read(false, test).await
+        }))
     }
 
     /// Warns of regions in a trigger or a dataset that have never had a coordinator or an agent. They are usually
     /// typing errors.
     fn automation_region_warnings(&self, automation: &Automation) -> Vec<String> {
         let members = self.cluster.member_regions();
-        self.cluster.machine().read(|state| {
-            let known: BTreeSet<_> = members.iter().map(String::as_str).chain(state.served()).collect();
-            let regions = Vec::from_iter(known.iter().copied()).join(", ");
+        self.cluster.read(|state| {
+            let known = known_regions(state, &members);
+ let regions = format_regions(&known);
             let warning = |region: &String| {
                 let text = format!("region {region} has never had a coordinator or an agent; the regions are {regions}");
                 (!known.contains(region.as_str())).then_some(text)
@@ -268,8 +259,7 @@ impl OperatorService {
             let named: BTreeSet<_> = awaited.into_iter().chain(given).collect();
             let alone = match &trigger.when {
                 When::Region { region, witnesses: Since(None), .. } => Some(region),
-                When::Region { .. } => None,
-                When::Signal { .. } | When::Probe { .. } | When::Returned { .. } => None,
+                When::Region { .. } | When::Signal { .. } | When::Probe { .. } | When::Returned { .. } => None,
             };
             let alone =
                 alone.filter(|region| !members.contains(*region) && state.is_on_single_machine(region));
@@ -285,28 +275,19 @@ impl OperatorService {
 
     /// Reads a trigger or a notification, with the step templates that were registered.
     async fn check_source(&self, source: String) -> Result<Automation, Status> {
-        let catalogue = self.cluster.machine().read(TemplateCatalogue::of);
-        let checked = run_blocking(move || {
-            baton_plan::check_automation(&source, &catalogue)
-                .map_err(|problems| baton_plan::problem::render(&source, "file", &problems))
-        });
-        let checked = checked.await.map_err(|_| Status::internal("the check was interrupted"))?;
-        checked.map_err(Status::invalid_argument)
+        let catalogue = self.cluster.read(TemplateCatalogue::of);
+        check(source, "file", move |source| baton_plan::check_automation(source, &catalogue)).await
     }
 
     /// Requires a cluster version with automations, because older members cannot read these commands.
     fn require_automation(&self) -> Result<(), Status> {
-        match self.cluster.version() >= since::AUTOMATIONS {
-            true => Ok(()),
-            false => Err(Status::aborted(
-                "this cluster has no triggers, notifications and signals yet: upgrade all members, then run `baton cluster \
-                 upgrade finalize`",
-            )),
-        }
+        let refusal = "this cluster has no triggers, notifications and signals yet: upgrade all members, then run `baton \
+                       cluster upgrade finalize`";
+        self.require_version(since::AUTOMATIONS, refusal)
     }
 }
 
-fn kind(word: &str) -> Result<Kind, Status> {
+fn parse_kind(word: &str) -> Result<Kind, Status> {
     let kinds = [Kind::Trigger, Kind::Notification, Kind::Drill, Kind::Dataset];
     let found = kinds.into_iter().find(|kind| kind.word() == word);
     found.ok_or_else(|| {

@@ -1,59 +1,77 @@
 //! Decisions of people about a run, and their result.
 
-use baton_api as api;
+use baton_api::{DecisionRequest, DecisionResponse};
 use baton_engine::command::{Choice, Decision, Request as By};
 use baton_engine::run::Run;
 use baton_engine::{Command, State, scope};
 use baton_plan::since;
 use baton_plan::stored::Since;
-use tonic::Status;
+use tonic::{Request, Status};
 
-use super::OperatorService;
+use super::{Handled, OperatorService};
+use crate::access::claims;
 use crate::grpc::{convert, view};
 
 impl OperatorService {
-    pub(super) async fn handle_decide(
+    /// Refuses a decision that the caller's roles do not cover, and puts the caller's name and roles into the others.
+    pub(super) fn authorize_decision(
         &self,
-        request: api::DecisionRequest,
-    ) -> Result<api::DecisionResponse, Status> {
+        request: Request<DecisionRequest>,
+    ) -> Result<DecisionRequest, Status> {
+        let caller = claims::caller_of(request.extensions());
+        let (run, step) = (request.get_ref().run.clone(), request.get_ref().step.clone());
+        let about = self.cluster.machine().read_run(&run, |state, run| {
+            let index = scope::find(run, &state.plans, &step);
+            let asked_for = index.map(|index| state.approvers(run, index)).unwrap_or_default();
+            // People approve steps of the plan that asks, also where another one carries it out.
+            let frame =
+                index.filter(|_| !asked_for.is_empty()).map_or(0, |index| run.steps[index].origin.frame);
+            (run.frames[frame].plan.clone(), asked_for)
+        });
+        // A run that is not there is refused with its own reason.
+        let (plan, asked_for) = about.ok().flatten().unwrap_or_default();
+        let plan = self.plan_behind(&plan);
+        let request = self.name_caller(request, plan.as_deref());
+        claims::authorize_decision(&caller, &request, plan.as_deref(), &asked_for)?;
+        Ok(request)
+    }
+
+    pub(super) async fn handle_decide(&self, request: DecisionRequest) -> Handled<DecisionResponse> {
         let decision =
             convert::decision(&request.decision, &request.step).map_err(Status::invalid_argument)?;
         // Older members cannot read it.
-        let repeats = matches!(decision, Decision::Step { choice: Choice::Repeat { .. }, .. });
-        if (decision == Decision::Reopen || repeats) && self.cluster.version() < since::REOPENING {
-            return Err(Status::aborted(
-                "this cluster cannot repeat a run or a branch yet: upgrade all members, then run `baton cluster upgrade \
-                 finalize`",
-            ));
+        if matches!(decision, Decision::Reopen | Decision::Step { choice: Choice::Repeat { .. }, .. }) {
+            let refusal = "this cluster cannot repeat a run or a branch yet: upgrade all members, then run `baton cluster \
+                           upgrade finalize`";
+            self.require_version(since::REOPENING, refusal)?;
         }
         let step = match &decision {
             Decision::Step { step, .. } => Some(step.clone()),
             Decision::Escalate { step } => step.clone(),
             _ => None,
         };
-        let api::DecisionRequest { request_id, run, reason, operator, roles, question, .. } = request;
-        if question.is_some() && self.cluster.version() < since::NUMBERED_QUESTIONS {
-            return Err(Status::aborted(
-                "questions have numbers from cluster version 3 on: leave the number out, or run `baton cluster upgrade \
-                 finalize`",
-            ));
+        let DecisionRequest { request_id, run, reason, operator, roles, question, .. } = request;
+        if question.is_some() {
+            let refusal = "questions have numbers from cluster version 3 on: leave the number out, or run `baton cluster \
+                           upgrade finalize`";
+            self.require_version(since::NUMBERED_QUESTIONS, refusal)?;
         }
         let request = By { id: request_id, operator, roles };
         let command =
             Command::Decide { request, run: run.clone(), decision, reason, question: Since(question) };
-        let (revision, _) = self.propose(command).await?;
+        let revision = self.commit(command).await?;
         let standing =
             |state: &State, run: &Run| decision_response(state, run, step.as_deref(), self.now_ms(state));
         // The decision is in the log, even if the run cannot be read now.
         let standing = self.cluster.machine().read_run(&run, standing).ok().flatten();
-        Ok(api::DecisionResponse { revision, ..standing.unwrap_or_default() })
+        Ok(DecisionResponse { revision, ..standing.unwrap_or_default() })
     }
 }
 
 /// The status of a run and of one of its steps.
-fn decision_response(state: &State, run: &Run, step: Option<&str>, now_ms: u64) -> api::DecisionResponse {
+fn decision_response(state: &State, run: &Run, step: Option<&str>, now_ms: u64) -> DecisionResponse {
     let index = step.and_then(|step| scope::find(run, &state.plans, step));
-    api::DecisionResponse {
+    DecisionResponse {
         status: run.status.word().into(),
         reason: state.why(run).unwrap_or_default(),
         step_status: index.map(|index| run.steps[index].status.word().into()).unwrap_or_default(),

@@ -3,10 +3,13 @@
 use std::thread;
 use std::time::Duration;
 
-use baton_api as api;
+use baton_api::{
+    self as api, DrillMarksRequest, DrillTermsRequest, TakeLeaderAwayRequest, TakeLeaderAwayResponse,
+    TransferLeaderRequest,
+};
 use tonic::Status;
 
-use super::OperatorService;
+use super::{Handled, OperatorService};
 use crate::drill::terms::DrillFault;
 use crate::drill::{fault, marks};
 
@@ -16,34 +19,34 @@ const FAULT_DELAY: Duration = Duration::from_millis(20);
 const FREEZE_ELECTION_TIMEOUTS: u32 = 10;
 
 impl OperatorService {
-    pub(super) async fn drill_terms(
+    pub(super) async fn handle_get_drill_terms(
         &self,
-        request: api::DrillTermsRequest,
-    ) -> Result<api::DrillTerms, Status> {
+        request: DrillTermsRequest,
+    ) -> Handled<api::DrillTerms> {
         self.require_leader()?;
-        let how = DrillFault::read(&request.how).map_err(Status::invalid_argument)?;
+        let how = DrillFault::parse(&request.how).map_err(Status::invalid_argument)?;
         self.linearize().await?;
         Ok(self.cluster.drill_terms(how, request.despite_runs).await)
     }
 
     pub(super) async fn handle_take_leader_away(
         &self,
-        request: api::TakeLeaderAwayRequest,
-    ) -> Result<api::TakeLeaderAwayResponse, Status> {
-        let api::TakeLeaderAwayRequest { from, how, despite_runs } = request;
+        request: TakeLeaderAwayRequest,
+    ) -> Handled<TakeLeaderAwayResponse> {
+        let TakeLeaderAwayRequest { from, how, despite_runs } = request;
         self.require_leader()?;
         // A repeated request: its first answer was lost, and another leader has taken over.
         if from != self.config.id {
-            return Ok(api::TakeLeaderAwayResponse {});
+            return Ok(TakeLeaderAwayResponse {});
         }
-        let terms = self.drill_terms(api::DrillTermsRequest { how: how.clone(), despite_runs }).await?;
+        let terms = self.handle_get_drill_terms(DrillTermsRequest { how: how.clone(), despite_runs }).await?;
         if !terms.hindrances.is_empty() {
             return Err(Status::aborted(terms.hindrances.join("\n")));
         }
         tracing::warn!(how, "a drill takes this leader away");
-        match DrillFault::read(&how).map_err(Status::invalid_argument)? {
+        match DrillFault::parse(&how).map_err(Status::invalid_argument)? {
             DrillFault::Transfer => {
-                self.handle_transfer_leader(api::TransferLeaderRequest { from, to: None }).await?;
+                self.handle_transfer_leader(TransferLeaderRequest { from, to: None }).await?;
             }
             DrillFault::Freeze => {
                 let pause = FREEZE_ELECTION_TIMEOUTS * Duration::from_millis(self.config.election_ms.1);
@@ -55,19 +58,20 @@ impl OperatorService {
             }
             DrillFault::Kill => inject_after_response(|| fault::kill()),
         }
-        Ok(api::TakeLeaderAwayResponse {})
+        Ok(TakeLeaderAwayResponse {})
     }
 
-    pub(super) async fn drill_marks(
+    pub(super) async fn handle_get_drill_marks(
         &self,
-        request: api::DrillMarksRequest,
-    ) -> Result<api::DrillMarks, Status> {
+        request: DrillMarksRequest,
+    ) -> Handled<api::DrillMarks> {
         let leader_term = self.require_leader()?;
-        let live = self.read(false, |state, _| {
+        self.revision(false).await?;
+        let live = self.cluster.read(|state| {
             let live = state.agents.by_name.iter().filter(|(_, agent)| agent.live);
             live.map(|(name, _)| name.clone()).collect()
         });
-        Ok(marks::find(&leader_term.questions, request, live.await?).await)
+        Ok(marks::find(&leader_term.questions, request, live).await)
     }
 }
 

@@ -10,6 +10,7 @@ use baton_engine::run::{Run, Status as RunStatus};
 use baton_engine::summary::Summary;
 use tonic::Status;
 
+use super::no_plan;
 use crate::grpc::{convert, view};
 use crate::raft::Machine;
 use crate::raft::archive::{Row, RunArchive};
@@ -34,7 +35,7 @@ pub(super) fn check_filter(
         )));
     }
     if !plan.is_empty() && !state.plans.contains_key(plan) {
-        return Err(Status::not_found(format!("there is no plan `{plan}`; `baton plan list` shows them")));
+        return Err(no_plan(plan));
     }
     if !after.is_empty() && !state.runs.contains_key(after) && archive.find(after).is_none() {
         return Err(convert::rejected(State::no_run(after)));

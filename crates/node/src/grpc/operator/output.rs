@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use baton_api as api;
-use baton_api::{from_agent, to_agent};
+use baton_api::{self as api, GetOutputRequest, GetOutputResponse, from_agent, to_agent};
 use baton_engine::run::Run;
 use baton_engine::{State, scope};
 use tonic::Status;
 
-use super::OperatorService;
 use super::runs::require_run;
+use super::{Handled, OperatorService};
 
 const MAX_OUTPUT_BYTES: u32 = 256 << 10;
 /// An agent that needs longer counts as silent.
@@ -23,28 +22,20 @@ struct AttemptFacts {
     is_live: bool,
     /// Its last lines, as it reported them; none while it is under way.
     tail: Vec<api::OutputLine>,
-    answer: api::GetOutputResponse,
+    answer: GetOutputResponse,
 }
 
 impl OperatorService {
-    pub(super) async fn output(
-        &self,
-        request: api::GetOutputRequest,
-    ) -> Result<api::GetOutputResponse, Status> {
-        let leader_term = self.require_leader()?;
-        self.linearize().await?;
+    pub(super) async fn handle_get_output(&self, request: GetOutputRequest) -> Handled<GetOutputResponse> {
+        let leader_term = self.confirm_leader().await?;
         let machine = self.cluster.machine();
         let known = machine.read_run(&request.run, |state, run| attempt_facts(state, run, &request));
         let known = require_run(machine, &request.run, known)??;
         let AttemptFacts { agent, token, is_live, tail, mut answer } = known;
-        let mut asked = leader_term.questions.ask(&BTreeSet::from([agent.clone()]), |question| {
-            to_agent::Message::ReadOutput(api::ReadOutput {
-                question,
-                token,
-                offset: request.offset,
-                most: MAX_OUTPUT_BYTES,
-            })
-        });
+        let (offset, most) = (request.offset, MAX_OUTPUT_BYTES);
+        let read =
+            |question| to_agent::Message::ReadOutput(api::ReadOutput { question, token, offset, most });
+        let mut asked = leader_term.questions.ask(&BTreeSet::from([agent.clone()]), read);
         let agent_answer = match is_live {
             true => tokio::time::timeout(AGENT_TIMEOUT, asked.answers.recv()).await.ok().flatten(),
             false => None,
@@ -71,7 +62,7 @@ impl OperatorService {
     }
 }
 
-fn attempt_facts(state: &State, run: &Run, request: &api::GetOutputRequest) -> Result<AttemptFacts, Status> {
+fn attempt_facts(state: &State, run: &Run, request: &GetOutputRequest) -> Result<AttemptFacts, Status> {
     let step = &request.step;
     let index = scope::find(run, &state.plans, step)
         .ok_or_else(|| Status::not_found(format!("run `{}` has no step `{step}`", run.id)))?;
@@ -100,7 +91,7 @@ fn attempt_facts(state: &State, run: &Run, request: &api::GetOutputRequest) -> R
         token: attempt.token,
         is_live: state.agents.by_name.get(&agent).is_some_and(|agent| agent.live),
         tail: [lines(&attempt.stdout, false), lines(&attempt.stderr, true)].concat(),
-        answer: api::GetOutputResponse {
+        answer: GetOutputResponse {
             attempt: attempt.number,
             next: request.offset,
             ended: !attempt.is_under_way(),

@@ -1,30 +1,35 @@
 //! Plans and step templates. They are checked once, here, and the log carries the checked form.
 
-use baton_api as api;
+use baton_api::{
+    GetPlanRequest, GetPlanResponse, GetTemplateRequest, GetTemplateResponse, ListPlansRequest,
+    ListPlansResponse, RegisterPlanRequest, RegisterPlanResponse,
+};
 use baton_engine::automations::is_part;
-use baton_engine::command::Request as By;
-use baton_engine::{Answer, Command, State};
+use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
-use baton_plan::{CheckedDocument, Plan};
+use baton_plan::CheckedDocument;
+use baton_plan::automation::Kind;
+use baton_plan::problem::{Problem, render};
 use tonic::Status;
 
-use super::{OperatorService, unexpected};
+use super::{Handled, OperatorService, no_plan, unexpected, without_roles};
 use crate::blocking::run_blocking;
 use crate::grpc::catalogue::TemplateCatalogue;
 use crate::grpc::view;
 
 impl OperatorService {
-    pub(super) async fn register(
+    pub(super) async fn handle_register_plan(
         &self,
-        request: api::RegisterPlanRequest,
+        request: RegisterPlanRequest,
         caller: &Caller,
-    ) -> Result<api::RegisterPlanResponse, Status> {
+    ) -> Handled<RegisterPlanResponse> {
         // Only the leader knows every template that was registered.
         self.require_leader()?;
-        let api::RegisterPlanRequest { request_id, source, operator } = request;
-        let catalogue = self.cluster.machine().read(TemplateCatalogue::of);
-        let described = check(source.clone(), catalogue).await?;
-        let request = By { id: request_id, operator, roles: Vec::new() };
+        let RegisterPlanRequest { request_id, source, operator } = request;
+        let catalogue = self.cluster.read(TemplateCatalogue::of);
+        let parse = move |source: &str| baton_plan::check_document(source, &catalogue);
+        let described = check(source.clone(), "plan", parse).await?;
+        let request = without_roles(request_id, operator);
         let (kind, command) = match described {
             CheckedDocument::Plan(checked) => {
                 self.require_role(caller, "author", Some(&checked.plan.name))?;
@@ -33,16 +38,17 @@ impl OperatorService {
                 }
                 for data in &checked.plan.data.0 {
                     // Its runs move the home, so a plan cannot adopt the dataset of another team.
-                    let plans = self.cluster.machine().read(|state| state.plans_recovering(&data.name));
+                    let plans = self.cluster.read(|state| state.plans_recovering(&data.name));
                     if !plans.contains(&checked.plan.name) {
-                        self.require_author_of_registered(
-                            caller,
-                            baton_plan::automation::Kind::Dataset,
-                            &data.name,
-                        )?;
+                        self.require_author_of_registered(caller, Kind::Dataset, &data.name)?;
                     }
                 }
-                self.check_version(&checked.plan)?;
+                let refusal = format!(
+                    "plan `{}` uses keys of a newer release, which this cluster cannot carry out yet: upgrade all members, \
+                     then run `baton cluster upgrade finalize`",
+                    checked.plan.name
+                );
+                self.require_version(checked.plan.needs_version(), &refusal)?;
                 ("Plan", Command::RegisterPlan { request, plan: Box::new(checked.plan), source })
             }
             CheckedDocument::StepTemplate { template, .. } => {
@@ -58,46 +64,30 @@ impl OperatorService {
         };
         match self.propose(command).await? {
             (revision, Answer::Registered { name, version, unchanged }) => {
-                Ok(api::RegisterPlanResponse { name, version, unchanged, revision, kind: kind.into() })
+                Ok(RegisterPlanResponse { name, version, unchanged, revision, kind: kind.into() })
             }
             (_, other) => Err(unexpected(&other)),
         }
     }
 
-    /// Refuses a plan with keys that the cluster's version does not support yet.
-    fn check_version(&self, plan: &Plan) -> Result<(), Status> {
-        match plan.needs_version() > self.cluster.version() {
-            true => Err(Status::aborted(format!(
-                "plan `{}` uses keys of a newer release, which this cluster cannot carry out yet: upgrade all members, then \
-                 run `baton cluster upgrade finalize`",
-                plan.name
-            ))),
-            false => Ok(()),
-        }
-    }
-
-    pub(super) async fn plans(
-        &self,
-        request: api::ListPlansRequest,
-    ) -> Result<api::ListPlansResponse, Status> {
-        let list = |state: &State, revision| {
+    pub(super) async fn handle_list_plans(&self, request: ListPlansRequest) -> Handled<ListPlansResponse> {
+        let revision = self.revision(request.stale).await?;
+        self.cluster.read(|state| {
             let plans = state.plans.iter().filter(|(name, _)| !is_part(name));
             let readiness = &state.readiness.0;
             let newest = plans.filter_map(|(name, history)| {
                 Some(view::plan(history, history.version(None)?, readiness.plans.get(name)))
             });
             let last_backup_ms = readiness.backup_wall_ms;
-            api::ListPlansResponse { plans: newest.collect(), revision, last_backup_ms }
-        };
-        self.read(request.stale, list).await
+            Ok(ListPlansResponse { plans: newest.collect(), revision, last_backup_ms })
+        })
     }
 
-    pub(super) async fn plan(&self, request: api::GetPlanRequest) -> Result<api::GetPlanResponse, Status> {
-        let api::GetPlanRequest { name, version, stale } = request;
-        let get = |state: &State, revision| {
-            let missing =
-                || Status::not_found(format!("there is no plan `{name}`; `baton plan list` shows them"));
-            let history = state.plans.get(&name).ok_or_else(missing)?;
+    pub(super) async fn handle_get_plan(&self, request: GetPlanRequest) -> Handled<GetPlanResponse> {
+        let GetPlanRequest { name, version, stale } = request;
+        let revision = self.revision(stale).await?;
+        self.cluster.read(|state| {
+            let history = state.plans.get(&name).ok_or_else(|| no_plan(&name))?;
             let found = history.version((version != 0).then_some(version)).ok_or_else(|| {
                 let newest = history.versions.len();
                 Status::not_found(format!("plan `{name}` has no version {version}; the newest is {newest}"))
@@ -111,53 +101,37 @@ impl OperatorService {
                 Status::internal(format!("plan `{name}` cannot be written as JSON: {error}"))
             })?;
             let plan = Some(view::plan(history, found, state.readiness.0.plans.get(&name)));
-            Ok(api::GetPlanResponse { plan, source: found.source.clone(), revision, checked })
-        };
-        self.read(stale, get).await?
+            Ok(GetPlanResponse { plan, source: found.source.clone(), revision, checked })
+ })
     }
 
-    pub(super) async fn templates(
+    pub(super) async fn handle_get_template(
         &self,
-        request: api::ListTemplatesRequest,
-    ) -> Result<api::ListTemplatesResponse, Status> {
-        let list = |state: &State, revision| {
-            let catalogue = TemplateCatalogue::of(state);
-            let newest = catalogue.all().into_iter().map(|found| view::template(&found));
-            api::ListTemplatesResponse { templates: newest.collect(), revision }
+        request: GetTemplateRequest,
+    ) -> Handled<GetTemplateResponse> {
+        let GetTemplateRequest { name, version, stale } = request;
+        let revision = self.revision(stale).await?;
+        let catalogue = self.cluster.read(TemplateCatalogue::of);
+        let Some(found) = catalogue.get(&name, version) else {
+            return Err(Status::not_found(match catalogue.get(&name, None) {
+                Some(newest) => {
+                    let (version, newest) = (version.unwrap_or_default(), newest.version());
+                    format!("step template `{name}` has no version {version}; the newest is {newest}")
+                }
+                None => format!("there is no step template `{name}`; `baton plan templates` shows them"),
+            }));
         };
-        self.read(request.stale, list).await
-    }
-
-    pub(super) async fn template(
-        &self,
-        request: api::GetTemplateRequest,
-    ) -> Result<api::GetTemplateResponse, Status> {
-        let api::GetTemplateRequest { name, version, stale } = request;
-        let get = |state: &State, revision| {
-            let catalogue = TemplateCatalogue::of(state);
-            let found = catalogue.get(&name, version).ok_or_else(|| match catalogue.get(&name, None) {
-                Some(newest) => Status::not_found(format!(
-                    "step template `{name}` has no version {}; the newest is {}",
-                    version.unwrap_or_default(),
-                    newest.version()
-                )),
-                None => Status::not_found(format!(
-                    "there is no step template `{name}`; `baton plan templates` shows them"
-                )),
-            })?;
-            let source = found.source();
-            Ok(api::GetTemplateResponse { template: Some(view::template(&found)), source, revision })
-        };
-        self.read(stale, get).await?
+        Ok(GetTemplateResponse { template: Some(view::template(&found)), source: found.source(), revision })
     }
 }
 
-/// Checks a text against all known templates, on a thread of its own.
-async fn check(source: String, catalogue: TemplateCatalogue) -> Result<CheckedDocument, Status> {
-    let checked = run_blocking(move || {
-        baton_plan::check_document(&source, &catalogue)
-            .map_err(|problems| baton_plan::problem::render(&source, "plan", &problems))
-    });
+/// Checks a text on a thread of its own. Problems call the text by this name.
+pub(super) async fn check<T: Send + 'static>(
+    source: String,
+    name: &'static str,
+    parse: impl FnOnce(&str) -> Result<T, Vec<Problem>> + Send + 'static,
+) -> Result<T, Status> {
+    let checked = run_blocking(move || parse(&source).map_err(|problems| render(&source, name, &problems)));
     let checked = checked.await.map_err(|_| Status::internal("the check was interrupted"))?;
     checked.map_err(Status::invalid_argument)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_api as api;
+use baton_api::{self as api, GetReadinessRequest};
 use baton_engine::State;
 use baton_engine::automations::is_part;
 use baton_engine::effect::readiness::{Scenario, Survey};
@@ -12,23 +12,23 @@ use baton_plan::params::is_region;
 use baton_plan::ready::NO_REGION;
 use tonic::Status;
 
-use super::OperatorService;
+use super::{Handled, OperatorService, format_regions, known_regions, no_plan};
+use crate::clock::wall_ms;
 use crate::grpc::{convert, view};
-use crate::leader::clock::wall_ms;
 use crate::leader::readiness::{MAX_PLANS, check};
 
 impl OperatorService {
     pub(super) async fn handle_get_readiness(
         &self,
-        request: api::GetReadinessRequest,
+        request: GetReadinessRequest,
         caller: &Caller,
-    ) -> Result<api::ReadinessList, Status> {
+    ) -> Handled<api::ReadinessList> {
         let members = self.cluster.member_regions();
-        let select = |state: &State| {
-            let regions = members.iter().map(String::as_str).chain(state.served()).collect();
-            check_region(&request.if_lost, &regions).and_then(|()| select_plans(state, &request))
-        };
-        let surveys = self.read(request.stale, |state, _| select(state)).await??;
+        self.revision(request.stale).await?;
+        let surveys = self.cluster.read(|state| {
+            check_region(&request.if_lost, &known_regions(state, &members))?;
+            select_plans(state, &request)
+        })?;
         // Parameters become arguments of commands on agents, so they need the role that may start the plan.
         for survey in surveys.iter().filter(|survey| !survey.scenario.params.is_empty()) {
             self.require_role(caller, "operator", Some(&survey.scenario.plan))?;
@@ -36,10 +36,7 @@ impl OperatorService {
         let results = if request.stale { BTreeMap::new() } else { self.check_now(&surveys).await? };
         let term = self.require_leader().ok();
         let checked_wall_ms = |plan: &str| term.as_ref()?.readiness.checked_wall_ms(plan);
-        Ok(self
-            .cluster
-            .machine()
-            .read(|state| view::readiness(state, &surveys, results, checked_wall_ms, wall_ms())))
+        Ok(self.cluster.read(|state| view::readiness(state, &surveys, results, checked_wall_ms, wall_ms())))
     }
 
     async fn check_now(&self, surveys: &[Survey]) -> Result<BTreeMap<String, CheckResult>, Status> {
@@ -47,7 +44,7 @@ impl OperatorService {
         let (asked_ms, mut results) = (term.clock.now().time_ms, BTreeMap::new());
         for some in surveys.chunks(MAX_PLANS) {
             let scenarios = some.iter().map(|survey| survey.scenario.clone()).collect();
-            results.extend(check(&self.cluster, &term, scenarios, asked_ms).await.results);
+            results.extend(check(&term, scenarios, asked_ms).await.results);
         }
         // A leader that was replaced meanwhile has lost its agents, and the next one knows better.
         let is_over = *term.over().borrow();
@@ -65,21 +62,21 @@ fn check_region(if_lost: &str, regions: &BTreeSet<&str>) -> Result<(), Status> {
             "the name of a region has lower-case letters, digits and dashes",
         ));
     }
-    let regions = Vec::from_iter(regions.iter().copied()).join(", ");
+    let regions = format_regions(regions);
     Err(Status::not_found(format!(
         "region {if_lost} has never had a coordinator or an agent; the regions are {regions}"
     )))
 }
 
 /// The plans of a request. Without a name, each plan gets those of the parameters that it has.
-fn select_plans(state: &State, request: &api::GetReadinessRequest) -> Result<Vec<Survey>, Status> {
-    let api::GetReadinessRequest { plan, params, if_lost, .. } = request;
+fn select_plans(state: &State, request: &GetReadinessRequest) -> Result<Vec<Survey>, Status> {
+    let GetReadinessRequest { plan, params, if_lost, .. } = request;
     let begin = |plan: &String, params| {
         let if_lost = (!if_lost.is_empty()).then(|| if_lost.clone());
         state.begin_survey(&Scenario { plan: plan.clone(), params, if_lost }).map_err(convert::rejected)
     };
     if is_part(plan) {
-        return Err(Status::not_found(format!("there is no plan `{plan}`; `baton plan list` shows them")));
+        return Err(no_plan(plan));
     }
     if !plan.is_empty() {
         return Ok(vec![begin(plan, params.clone())?]);
@@ -92,11 +89,9 @@ fn select_plans(state: &State, request: &api::GetReadinessRequest) -> Result<Vec
             surveys.push(begin(name, own)?);
         }
     }
-    match params.keys().find(|name| !surveys.iter().any(|survey| survey.scenario.params.contains_key(*name)))
-    {
-        Some(name) => {
-            Err(Status::invalid_argument(format!("no plan that is checked has a parameter `{name}`")))
-        }
-        None => Ok(surveys),
+    let is_used = |name: &&String| surveys.iter().any(|survey| survey.scenario.params.contains_key(*name));
+    if let Some(name) = params.keys().find(|name| !is_used(name)) {
+        return Err(Status::invalid_argument(format!("no plan that is checked has a parameter `{name}`")));
     }
+    Ok(surveys)
 }

@@ -6,10 +6,12 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
-use baton_api as api;
+use baton_api::{
+    self as api, GetEventsRequest, GetEventsResponse, GetRunRequest, ListRunsRequest, ListRunsResponse,
+    StartRunRequest, StartRunResponse,
+};
 use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::command::{Mode, Request as By};
-use baton_engine::plans::PlanVersion;
 use baton_engine::run::Run;
 use baton_engine::{Answer, Batch, Command, State};
 use baton_plan::params::is_region;
@@ -17,18 +19,19 @@ use baton_plan::plan::{Action, ParamKind, Setting};
 use baton_plan::since;
 use baton_plan::stored::Since;
 use baton_storage::log::random_id;
+use tokio::sync::mpsc;
 use tokio::time::sleep;
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 use super::list_runs::{check_filter, list};
-use super::{OperatorService, unexpected};
-use crate::blocking::{in_place, run_blocking};
+use super::{Handled, OperatorService, format_regions, known_regions, unexpected};
+use crate::blocking::{in_place, run_blocking_io};
 use crate::grpc::{convert, view};
 use crate::leader::term::{self, LeaderTerm};
-
-use crate::raft::{Cluster, Machine, Watch, WatchKey};
+use crate::raft::{Machine, Watch, WatchKey};
+use crate::tasks::spawn;
 
 /// Events in one page of a timeline, if the caller sets no limit.
 const DEFAULT_PAGE_SIZE: usize = 1000;
@@ -48,21 +51,21 @@ const QUORUM_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) type Views = Pin<Box<dyn Stream<Item = Result<api::RunView, Status>> + Send>>;
 
 impl OperatorService {
-    pub(super) async fn start(&self, request: api::StartRunRequest) -> Result<api::StartRunResponse, Status> {
+    pub(super) async fn handle_start_run(&self, request: StartRunRequest) -> Handled<StartRunResponse> {
         let command = self.start_command(request)?;
         match self.propose(command).await? {
             (revision, Answer::Started { run }) => {
                 let mut warnings = self.region_warnings(&run);
                 warnings.extend(self.real_steps_warning(&run));
                 warnings.extend(self.isolation_warning(&run));
-                Ok(api::StartRunResponse { run, revision, warnings })
+                Ok(StartRunResponse { run, revision, warnings })
             }
             (_, other) => Err(unexpected(&other)),
         }
     }
 
     /// Starts the run in a copy of the state, and returns the regions that it would isolate although they answer.
-    pub(super) fn answering(&self, request: api::StartRunRequest) -> Result<Vec<String>, Status> {
+    pub(super) fn handle_get_answering_regions(&self, request: StartRunRequest) -> Handled<Vec<String>> {
         if request.drill || request.mode == "graceful" {
             return Ok(Vec::new());
         }
@@ -86,17 +89,16 @@ impl OperatorService {
         })
     }
 
-    fn start_command(&self, mut request: api::StartRunRequest) -> Result<Command, Status> {
+    fn start_command(&self, mut request: StartRunRequest) -> Result<Command, Status> {
         if !request.profile.is_empty() {
             self.apply_profile(&mut request)?;
         }
         if request.known_regions {
             self.check_regions(&request)?;
         }
-        if request.not_before_ms != 0 && self.cluster.version() < since::DELAYED_STARTS {
-            return Err(Status::aborted(
-                "this cluster cannot start runs later yet: upgrade all members, then run `baton cluster upgrade finalize`",
-            ));
+        if request.not_before_ms != 0 {
+            let refusal = "this cluster cannot start runs later yet: upgrade all members, then run `baton cluster upgrade finalize`";
+            self.require_version(since::DELAYED_STARTS, refusal)?;
         }
         Ok(Command::StartRun {
             mode: convert::mode(&request.mode).map_err(Status::invalid_argument)?,
@@ -112,16 +114,13 @@ impl OperatorService {
     }
 
     /// Fills in the parameters that a profile of the plan gives, and keeps the run to the version that was read.
-    fn apply_profile(&self, request: &mut api::StartRunRequest) -> Result<(), Status> {
-        self.cluster.machine().read(|state| {
-            let history = state.plans.get(&request.plan);
-            let newest = history.and_then(|history| history.version(None));
-            let newest = newest.ok_or_else(|| {
-                Status::not_found(format!(
-                    "there is no plan `{}`; register it with `baton plan register FILE`",
-                    request.plan
-                ))
-            })?;
+    fn apply_profile(&self, request: &mut StartRunRequest) -> Result<(), Status> {
+        self.cluster.read(|state| {
+            let plan = &request.plan;
+            let Some(newest) = state.plans.get(plan).and_then(|history| history.version(None)) else {
+                let text = format!("there is no plan `{plan}`; register it with `baton plan register FILE`");
+                return Err(Status::not_found(text));
+            };
             let given = std::mem::take(&mut request.params).into_iter().collect();
             let params =
                 newest.plan.with_profile(&request.profile, given).map_err(Status::invalid_argument)?;
@@ -134,27 +133,21 @@ impl OperatorService {
     }
 
     /// Refuses a parameter that names a region which has never had a coordinator or an agent.
-    fn check_regions(&self, request: &api::StartRunRequest) -> Result<(), Status> {
+    fn check_regions(&self, request: &StartRunRequest) -> Result<(), Status> {
         let members = self.cluster.member_regions();
-        self.cluster.machine().read(|state| {
+        self.cluster.read(|state| {
             let newest = state.plans.get(&request.plan).and_then(|history| history.version(None));
             let params = newest.iter().flat_map(|version| &version.plan.params);
             for param in params.filter(|param| param.kind == ParamKind::Region) {
-                let Some(region) = request.params.get(&param.name).map(|region| region.trim().to_lowercase())
-                else {
-                    continue;
-                };
-                if !is_region(&region) || members.contains(&region) || state.served().any(|served| served == region)
-                {
-                    continue;
+                let region = request.params.get(&param.name).map(|region| region.trim().to_lowercase());
+                if let Some(region) = region.filter(|region| is_region(region) && is_new(state, &members, region)) {
+                    return Err(Status::aborted(format!(
+                        "parameter `{}` names region {region}, which has neither a server nor an agent; the regions are {}. If \
+                         the plan starts them there, add `--new-regions`",
+                        param.name,
+                        format_regions(&known_regions(state, &members))
+                    )));
                 }
-                let known: BTreeSet<_> = members.iter().map(String::as_str).chain(state.served()).collect();
-                return Err(Status::aborted(format!(
-                    "parameter `{}` names region {region}, which has neither a server nor an agent; the regions are {}. If \
-                     the plan starts them there, add `--new-regions`",
-                    param.name,
-                    Vec::from_iter(known).join(", ")
-                )));
             }
             Ok(())
         })
@@ -163,25 +156,19 @@ impl OperatorService {
     /// Warns of steps that a drill does as in a real run, because the plan does not say otherwise.
     fn real_steps_warning(&self, run: &str) -> Option<String> {
         let acts = self.cluster.machine().read_run(run, |state, run| {
+            if !run.drill {
+                return Vec::new();
+            }
             // The plan of a registered drill only has its checks, and the drilled plan as a child.
-            let plans = (run.drill && !is_part(&run.plan) && !run.plan.starts_with(DRILL_PREFIX))
-                .then(|| state.version_of(run))
-                .into_iter();
-            let children = run
-                .pins
-                .iter()
-                .filter(|_| run.drill)
-                .filter_map(|(name, version)| state.plans.get(name)?.version(Some(*version)).cloned());
+            let is_own = !is_part(&run.plan) && !run.plan.starts_with(DRILL_PREFIX);
+            let own = is_own.then(|| state.version_of(run));
+            let children =
+                run.pins.iter().filter_map(|(name, version)| state.plans.get(name)?.version(Some(*version)));
             let mode = if run.mode == Mode::Graceful { Setting::Graceful } else { Setting::Ungraceful };
-            let named = |version: Arc<PlanVersion>| {
-                // The steps of child plans are listed themselves.
-                let steps = version
-                    .plan
-                    .real_steps_in_drill(mode)
-                    .filter(|step| matches!(step.work.action, Action::Command(_)));
-                steps.map(|step| step.name.clone()).collect::<Vec<_>>()
-            };
-            plans.chain(children).flat_map(named).collect::<Vec<_>>()
+            let steps = own.iter().chain(children).flat_map(|version| version.plan.real_steps_in_drill(mode));
+            // The steps of child plans are listed themselves.
+            let commands = steps.filter(|step| matches!(step.work.action, Action::Command(_)));
+            commands.map(|step| step.name.clone()).collect()
         });
         let acts = acts.ok().flatten().filter(|acts| !acts.is_empty())?;
         Some(format!(
@@ -193,93 +180,83 @@ impl OperatorService {
     /// Warns of regions where no member or agent ever was. They are usually typing errors, and the run would wait there
     /// forever.
     fn region_warnings(&self, run: &str) -> Vec<String> {
-        let membership = self.cluster.membership();
-        let members: BTreeSet<_> = membership.nodes().map(|(_, member)| member.region.as_str()).collect();
+        let members = self.cluster.member_regions();
         let warnings = self.cluster.machine().read_run(run, |state, run| {
-            let unknown = |region: &String| {
-                !members.contains(region.as_str()) && !state.served().any(|served| served == region)
-            };
-            let unknown: Vec<_> = state.asked_for(run).into_iter().filter(unknown).collect();
-            let known = || Vec::from_iter(members.iter().copied().chain(state.served()).collect::<BTreeSet<_>>());
             let warning = |region| {
                 format!(
                     "region {region} has never had a coordinator or an agent, and run {} needs it: its steps there wait for an agent; \
                      the regions are {}",
                     run.id,
-                    known().join(", ")
+                    format_regions(&known_regions(state, &members))
                 )
             };
-            unknown.into_iter().map(warning).collect()
+            state.asked_for(run).into_iter().filter(|region| is_new(state, &members, region)).map(warning).collect()
         });
         // The run has started, even if it cannot be read now.
         warnings.ok().flatten().unwrap_or_default()
     }
 
-    pub(super) async fn runs(&self, request: api::ListRunsRequest) -> Result<api::ListRunsResponse, Status> {
-        let revision = self.read(request.stale, |state, revision| {
-            check_filter(state, self.cluster.machine().archive(), &request).map(|()| revision)
-        });
-        let revision = revision.await??;
-        let cluster = self.cluster.clone();
-        run_blocking(move || list(cluster.machine(), &request, revision))
-            .await
-            .map_err(unreadable)?
-            .map_err(unreadable)
+    pub(super) async fn handle_list_runs(&self, request: ListRunsRequest) -> Handled<ListRunsResponse> {
+        let revision = self.revision(request.stale).await?;
+        let machine = Arc::clone(self.cluster.machine());
+        machine.read(|state| check_filter(state, machine.archive(), &request))?;
+        run_blocking_io(move || list(&machine, &request, revision)).await.map_err(unreadable)
     }
 
-    pub(super) async fn run(&self, request: api::GetRunRequest) -> Result<api::RunView, Status> {
-        let revision = self.read(request.stale, |_, revision| revision).await?;
+    pub(super) async fn handle_get_run(&self, request: GetRunRequest) -> Handled<api::RunView> {
+        let revision = self.revision(request.stale).await?;
         let machine = self.cluster.machine();
         let run = require_run(machine, &request.run, machine.run(&request.run))?;
         let view = view_of(machine, &run, 0, self.clock_ms(), revision);
-        let remaining = view::remaining(self.cluster.machine(), &request.run, view.now_ms).await;
+        let remaining = view::remaining(machine, &request.run, view.now_ms).await;
         Ok(api::RunView { remaining, ..view })
     }
 
-    pub(super) async fn watch(&self, id: String) -> Result<Views, Status> {
+    pub(super) async fn handle_watch_run(&self, id: String) -> Handled<Views> {
         self.linearize().await?;
         let leader_term = self.require_leader()?;
         let machine = self.cluster.machine();
         require_run(machine, &id, machine.read_run(&id, |_, _| ()))?;
-        let (views, stream) = tokio::sync::mpsc::channel(16);
-        tokio::spawn(stream_run(self.cluster.clone(), leader_term, id, views));
+        let (views, stream) = mpsc::channel(16);
+        spawn(stream_run(leader_term, id, views));
         Ok(Box::pin(ReceiverStream::new(stream)))
     }
 
-    pub(super) async fn events(
-        &self,
-        request: api::GetEventsRequest,
-    ) -> Result<api::GetEventsResponse, Status> {
-        let api::GetEventsRequest { run, after, limit, stale, records } = request;
+    pub(super) async fn handle_get_events(&self, request: GetEventsRequest) -> Handled<GetEventsResponse> {
+        let GetEventsRequest { run, after, limit, stale, records } = request;
         let limit = if limit == 0 { DEFAULT_PAGE_SIZE } else { limit as usize };
-        let revision = self.read(stale, |_, revision| revision).await?;
+        let revision = self.revision(stale).await?;
         let machine = self.cluster.machine();
         let run = require_run(machine, &run, machine.run(&run))?;
         let after = after as usize;
         let more = run.timeline.len() > after.saturating_add(limit);
         let events = in_place(|| view::events(&run, after, limit, records));
-        Ok(api::GetEventsResponse { events, more, revision })
+        Ok(GetEventsResponse { events, more, revision })
     }
+}
+
+/// Whether a region has never had a coordinator or an agent.
+fn is_new(state: &State, of_members: &BTreeSet<String>, region: &str) -> bool {
+    !of_members.contains(region) && !state.served().any(|served| served == region)
 }
 
 /// Sends a run whenever it has changed, until it has ended, the term is over, or the client is gone. Also stops if the
 /// leader has no quorum, because a newer leader may have changes that this one never gets.
 async fn stream_run(
-    cluster: Cluster,
     leader_term: Arc<LeaderTerm>,
     id: String,
-    views: tokio::sync::mpsc::Sender<Result<api::RunView, Status>>,
+    views: mpsc::Sender<Result<api::RunView, Status>>,
 ) {
-    let applied = cluster.machine().applied();
-    let mut watch = cluster.machine().watch(WatchKey::Run(id.clone()));
+    let machine = leader_term.cluster.machine();
+    let mut watch = machine.watch(WatchKey::Run(id.clone()));
     let mut over = leader_term.over();
     let mut since = 0;
     loop {
-        let revision = *applied.borrow();
-        let update = match cluster.machine().run(&id) {
+        let revision = machine.revision();
+        let update = match machine.run(&id) {
             Ok(run) => run.filter(|run| run.changed > since || since == 0).map(|run| {
                 let now_ms = leader_term.clock.now().time_ms;
-                let view = view_of(cluster.machine(), &run, since, now_ms, revision);
+                let view = view_of(machine, &run, since, now_ms, revision);
                 (run.status.has_ended(), Ok(view))
             }),
             Err(error) => Some((true, Err(unreadable(error)))),
@@ -290,7 +267,7 @@ async fn stream_run(
             if views.send(update).await.is_err() || ended {
                 return;
             }
-            pause_after(steps, cluster.machine(), &id, &mut watch).await;
+            pause_after(steps, machine, &id, &mut watch).await;
             continue;
         }
         tokio::select! {

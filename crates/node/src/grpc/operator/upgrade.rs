@@ -2,11 +2,10 @@
 
 use baton_api as api;
 use baton_engine::Command;
-use baton_plan::since;
-use baton_plan::stored;
+use baton_plan::{since, stored};
 use tonic::Status;
 
-use super::OperatorService;
+use super::{Handled, OperatorService};
 use crate::raft::upgrade::hindrances;
 
 /// What Baton may do without a person while the cluster version is lower.
@@ -29,11 +28,11 @@ const OLD_VERSION_RISKS: [(u32, &str); 6] = [
 ];
 
 impl OperatorService {
-    pub(super) async fn upgrade(&self) -> Result<api::Upgrade, Status> {
+    pub(super) async fn handle_get_upgrade(&self) -> Handled<api::Upgrade> {
         let leader_term = self.require_leader()?;
         let revision = self.linearize().await?;
         let members = self.cluster.releases().await;
-        let (cluster_version, agents) = self.cluster.machine().read(|state| {
+        let (cluster_version, agents) = self.cluster.read(|state| {
             let agents = state.agents.by_name.values().map(|agent| api::AgentRelease {
                 name: agent.join.instance.agent.clone(),
                 region: agent.join.region.clone(),
@@ -50,9 +49,9 @@ impl OperatorService {
     }
 
     /// Raises the cluster's version to the newest one. Does nothing if the cluster already has it.
-    pub(super) async fn handle_finalize_upgrade(&self) -> Result<api::Upgrade, Status> {
+    pub(super) async fn handle_finalize_upgrade(&self) -> Handled<api::Upgrade> {
         loop {
-            let upgrade = self.upgrade().await?;
+            let upgrade = self.handle_get_upgrade().await?;
             if upgrade.cluster_version == upgrade.newest_version {
                 return Ok(upgrade);
             }

@@ -26,8 +26,9 @@ struct StreamState {
 
 /// Handles a stream of frames, and returns the answers.
 pub(super) fn answers(service: PeerService, frames: Streaming<Frame>) -> Frames {
-    let (cluster, state) = (service.cluster().clone(), Arc::new(StreamState::default()));
-    let requests = requests(service, frames, Arc::clone(&state)).take_until(wait_for_shutdown(&cluster));
+    let (cluster, state) = (service.cluster.clone(), Arc::new(StreamState::default()));
+    // An idle stream must not keep the server from ending.
+    let requests = requests(service, frames, Arc::clone(&state)).take_until(cluster.stopped());
     let appended = cluster.raft().stream_append(requests);
     let shared = Arc::clone(&state);
     let answers = appended.map(move |appended| answer(&cluster, &shared, appended));
@@ -41,7 +42,7 @@ fn requests(
     frames: Streaming<Frame>,
     state: Arc<StreamState>,
 ) -> impl Stream<Item = AppendRequest> + Send + 'static {
-    let connection = LeaderConnection::new(service.cluster().clone());
+    let connection = LeaderConnection::new(service.cluster.clone());
     stream::unfold(
         (service, frames, state, connection),
         |(service, mut frames, state, mut connection)| async {
@@ -66,12 +67,6 @@ fn answer(cluster: &Cluster, state: &StreamState, appended: Appended) -> Result<
     let answer = convert::append_answer(appended.map_err(stopped)?.into());
     let leader = state.leader.get().map(String::as_str).unwrap_or_default();
     Ok(cluster.identity().frame(leader, codec::encode(&answer)))
-}
-
-/// Completes when Raft stops here, because an idle stream must not keep the server from ending.
-fn wait_for_shutdown(cluster: &Cluster) -> impl Future<Output = ()> + Send + use<> {
-    let mut leadership = cluster.leadership();
-    async move { while leadership.changed().await.is_ok() {} }
 }
 
 #[cfg(test)]

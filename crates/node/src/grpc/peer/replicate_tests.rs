@@ -49,6 +49,14 @@ impl Member {
         Self { _folder: folder, cluster, gate, frames, answers }
     }
 
+    async fn with_one_entry() -> Self {
+        let mut member = Self::streamed_to().await;
+        member.gate.open();
+        member.asks(0);
+        assert_eq!(member.answers().await, AppendAnswer::Taken);
+        member
+    }
+
     /// Sends the entry of this index, for the data folder `to`.
     fn asks_of(&self, index: u64, to: &str) {
         let at = |index| Position { term: 1, index };
@@ -124,10 +132,7 @@ async fn a_refused_frame_ends_the_stream_after_earlier_answers() {
 
 #[tokio::test]
 async fn a_distrusted_member_is_told_so() {
-    let mut member = Member::streamed_to().await;
-    member.gate.open();
-    member.asks(0);
-    assert_eq!(member.answers().await, AppendAnswer::Taken);
+    let mut member = Member::with_one_entry().await;
     member.cluster.identity().distrust("one");
     member.asks(1);
     let refused = member.answers.message().await.unwrap_err();
@@ -146,10 +151,8 @@ async fn a_leader_that_wakes_up_too_late_is_told_of_its_successor() {
     assert_eq!(member.answers().await, AppendAnswer::Taken);
     assert_eq!(member.answers().await, AppendAnswer::Taken);
     let mut applied = member.cluster.machine().applied();
-    tokio::time::timeout(PATIENCE, applied.wait_for(|applied| *applied >= 1))
-        .await
-        .expect("it is applied")
-        .unwrap();
+    let is_applied = tokio::time::timeout(PATIENCE, applied.wait_for(|applied| *applied >= 1));
+    is_applied.await.expect("it is applied").unwrap();
     member.sends(Some(at(1, 0)), at(1, 1), None, &to);
     assert_eq!(member.answers().await, AppendAnswer::Newer(Vote { term: 2, node: 2, committed: true }));
     assert_eq!(member.cluster.lost_entries_reason(), None);
@@ -157,10 +160,7 @@ async fn a_leader_that_wakes_up_too_late_is_told_of_its_successor() {
 
 #[tokio::test]
 async fn an_idle_stream_ends_with_raft() {
-    let mut member = Member::streamed_to().await;
-    member.gate.open();
-    member.asks(0);
-    assert_eq!(member.answers().await, AppendAnswer::Taken);
+    let mut member = Member::with_one_entry().await;
     member.cluster.shutdown().await.unwrap();
     assert!(member.answers.message().await.unwrap().is_none());
 }

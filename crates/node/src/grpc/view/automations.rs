@@ -9,7 +9,7 @@ use baton_plan::automation::{Drill, Kind, When};
 use baton_plan::duration::format;
 
 use super::datasets::dataset;
-use crate::leader::clock::wall_ms;
+use crate::clock::wall_ms;
 
 /// All of one kind, or the one of this name.
 pub(crate) fn automations(
@@ -58,7 +58,7 @@ fn disabled_by(word: &DisabledBy) -> api::AutomationWord {
 }
 
 fn automation(state: &State, one: &Registered) -> api::AutomationView {
-    let about = one.automation.about().clone();
+    let (kind, about) = (one.automation.kind(), one.automation.about().clone());
     let (mut when, then) = describe_automation(&one.automation);
     if let Automation::Drill(Drill { schedule: Some(schedule), .. }) = &one.automation
         && schedule.monthly.0.is_some()
@@ -67,10 +67,8 @@ fn automation(state: &State, one: &Registered) -> api::AutomationView {
         when = format!("{when}; next: {}", utc(one.due_wall_ms));
     }
     api::AutomationView {
-        dataset: (one.automation.kind() == Kind::Dataset)
-            .then(|| dataset(state, &about.name, wall_ms()))
-            .flatten(),
-        kind: one.automation.kind().word().into(),
+        dataset: if kind == Kind::Dataset { dataset(state, &about.name, wall_ms()) } else { None },
+        kind: kind.word().into(),
         name: about.name,
         owner: about.owner.unwrap_or_default(),
         description: about.description.unwrap_or_default(),
@@ -111,11 +109,8 @@ fn describe_automation(automation: &Automation) -> (String, String) {
         Automation::Drill(drill) => (drill.format_start(), drill.target.clone()),
         Automation::Notification(notification) => {
             let on: Vec<_> = notification.on.iter().map(|occasion| occasion.word()).collect();
-            let plans = if notification.plans.is_empty() {
-                "all plans".to_owned()
-            } else {
-                notification.plans.join(", ")
-            };
+            let plans = &notification.plans;
+            let plans = if plans.is_empty() { "all plans".to_owned() } else { plans.join(", ") };
             (on.join(", "), format!("tell about {plans}"))
         }
     }

@@ -21,7 +21,7 @@ pub(super) fn dataset(state: &State, name: &str, now_wall_ms: i64) -> Option<api
 
 fn copy(copy: &CopyRef<'_>, now_wall_ms: i64) -> api::CopyView {
     let status = copy.status(now_wall_ms);
-    let problems = status.problems.into_iter();
+    let problems = status.problems.into_iter().map(|one| api::CopyProblem { what: one.what, next: one.next });
     api::CopyView {
         region: copy.region.to_owned(),
         by: copy.copy.by.name().into(),
@@ -34,9 +34,7 @@ fn copy(copy: &CopyRef<'_>, now_wall_ms: i64) -> api::CopyView {
         age_ms: status.age_ms,
         old: status.is_old,
         ready: status.is_ready,
-        problems: problems
-            .map(|problem| api::CopyProblem { what: problem.what, next: problem.next })
-            .collect(),
+        problems: problems.collect(),
     }
 }
 

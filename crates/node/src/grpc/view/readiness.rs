@@ -50,10 +50,8 @@ pub(crate) fn readiness(
     };
     let mut plans: Vec<_> = surveys.iter().map(view).collect();
     plans.sort_by_key(|plan| (plan.ready != Some(false), plan.ready.is_some(), plan.warnings.is_empty()));
-    api::ReadinessList {
-        plans,
-        warnings: backup_warning(state, now_wall_ms).map(problem).into_iter().collect(),
-    }
+    let warnings = backup_warning(state, now_wall_ms).map(problem).into_iter().collect();
+    api::ReadinessList { plans, warnings }
 }
 
 fn recorded(state: &State, survey: &Survey, checked_wall_ms: Option<i64>) -> CheckResult {
@@ -67,13 +65,8 @@ fn recorded(state: &State, survey: &Survey, checked_wall_ms: Option<i64>) -> Che
             && scenario.params.is_empty()
     });
     let Some(mut result) = known.cloned() else {
-        let unchecked = || {
-            survey
-                .obstacle()
-                .cloned()
-                .unwrap_or_else(|| Problem::new("it has not been checked yet", scenario.command()))
-        };
-        let problems = vec![pause.unwrap_or_else(unchecked)];
+        let unchecked = || Problem::new("it has not been checked yet", scenario.command());
+        let problems = vec![pause.or_else(|| survey.obstacle().cloned()).unwrap_or_else(unchecked)];
         return CheckResult { if_lost: survey.if_lost.clone(), problems, ..CheckResult::default() };
     };
     result.wall_ms = result.wall_ms.max(checked_wall_ms.unwrap_or(0));
@@ -94,13 +87,9 @@ fn age_warnings(state: &State, survey: &Survey, now_wall_ms: i64) -> impl Iterat
         Some(last) => days_beyond(last.wall_ms, now_wall_ms, MAX_SUCCESS_AGE_DAYS)
             .map(|days| format!("it last succeeded {days} days ago")),
     };
-    let review =
-        days_beyond(survey.version.registered.stamp.wall_ms, now_wall_ms, MAX_VERSION_AGE_DAYS).map(|days| {
-            Problem::new(
-                format!("it was last changed {days} days ago and needs a review"),
-                format!("baton plan get {name}"),
-            )
-        });
+    let review = days_beyond(survey.version.registered.stamp.wall_ms, now_wall_ms, MAX_VERSION_AGE_DAYS)
+        .map(|days| format!("it was last changed {days} days ago and needs a review"))
+        .map(|what| Problem::new(what, format!("baton plan get {name}")));
     success.map(|what| Problem::new(what, survey.drill_command())).into_iter().chain(review)
 }
 

@@ -86,7 +86,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
     let version = state.version_of(run);
     let critical = version.graph.critical_path();
     let steps = &version.plan.steps;
-    let estimated = steps.iter().any(|step| step.estimate_ms.is_some());
+    let first = critical.first().filter(|_| steps.iter().any(|step| step.estimate_ms.is_some()));
     api::RunView {
         summary: Some(summary(state.summary(run), run.needs_operator())),
         mode: scope::mode_word(run.mode).into(),
@@ -105,10 +105,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
         operator: run.operator.clone(),
         revision,
         now_ms,
-        predicted_ms: critical
-            .first()
-            .filter(|_| estimated)
-            .map_or(0, |first| version.graph.remaining_ms(*first)),
+        predicted_ms: first.map_or(0, |first| version.graph.remaining_ms(*first)),
         locks: run.locks.clone(),
         waits_for_locks: queued_for(state, run, now_ms),
         children: run.pins.clone(),

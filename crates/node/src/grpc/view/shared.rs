@@ -38,11 +38,11 @@ pub(crate) fn regions(state: &State, members: &[(u64, String)], leader: Option<u
     for agent in state.agents.by_name.values() {
         let region = regions.entry(agent.join.region.clone()).or_default();
         region.running += agent.open.len() as u32;
-        match agent.live {
-            true => {
-                (region.agents_live, region.slots) = (region.agents_live + 1, region.slots + agent.join.slots)
-            }
-            false => region.agents_silent += 1,
+        if agent.live {
+            region.agents_live += 1;
+            region.slots += agent.join.slots;
+        } else {
+            region.agents_silent += 1;
         }
     }
     for (name, lost) in &state.lost {
@@ -50,10 +50,8 @@ pub(crate) fn regions(state: &State, members: &[(u64, String)], leader: Option<u
         (region.lost, region.lost_since_ms) = (true, lost.at.stamp.wall_ms);
         (region.lost_by, region.reason) = (lost.operator.clone(), lost.reason.clone());
     }
-    regions
-        .into_iter()
-        .map(|(name, region)| with_contact(state, api::RegionView { name, ..region }))
-        .collect()
+    let named = regions.into_iter().map(|(name, region)| api::RegionView { name, ..region });
+    named.map(|region| with_contact(state, region)).collect()
 }
 
 /// Adds whether the region is heard, and by whom.
@@ -117,20 +115,22 @@ pub(super) fn held_by_others(
     owner: &Owner,
     now_ms: u64,
 ) -> Vec<api::LockView> {
-    let version = state.version.0;
-    let foreign = names
-        .iter()
-        .filter_map(|name| state.locks.blocker(version, std::slice::from_ref(name), |one| one == owner));
-    foreign.map(|(name, held)| lock(state, name, held, now_ms)).collect()
+    blocking_locks(state, names, owner).map(|(name, held)| lock(state, name, held, now_ms)).collect()
+}
+
+fn blocking_locks<'a>(
+    state: &'a State,
+    names: &'a [String],
+    owner: &'a Owner,
+) -> impl Iterator<Item = (&'a str, &'a Lock)> {
+    names.chunks(1).filter_map(move |name| state.locks.blocker(state.version.0, name, |one| one == owner))
 }
 
 /// The locks that the run, or one of its steps, waits for because another owner holds them.
 fn awaited_by(state: &State, run: &Run) -> Vec<String> {
     let foreign = |names: &[String], step| {
         let owner = Owner { run: run.id.clone(), step };
-        let one =
-            |name| state.locks.blocker(state.version.0, std::slice::from_ref(name), |one| *one == owner);
-        names.iter().filter_map(one).map(|(held, _)| held.to_owned()).collect::<Vec<_>>()
+        blocking_locks(state, names, &owner).map(|(held, _)| held.to_owned()).collect::<Vec<_>>()
     };
     if run.queued {
         return foreign(&run.locks, None);

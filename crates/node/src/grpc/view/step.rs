@@ -8,14 +8,13 @@ use baton_engine::locks::Owner;
 use baton_engine::regions::region;
 use baton_engine::run::Run;
 use baton_engine::scope::{self, RunScope};
-use baton_engine::stamp::Moment;
 use baton_engine::step::{Attempt, Outcome, Status};
 use baton_engine::{State, plans::Plans};
 use baton_plan::plan::{Action, Step, StepIndex, Work};
 use baton_plan::reference::Template;
 
 use super::shared;
-use crate::grpc::convert::decision_name;
+use crate::grpc::convert::{decision_name, footprint};
 
 /// By this time after the timeout, the agent should have ended the attempt and reported it.
 const OVERDUE_MS: u64 = 5000;
@@ -77,6 +76,8 @@ pub(super) fn step(
     let doubt = state.doubt(run, index, now_ms);
     let (began, ended) = seen.times();
     let usual = run.forecast.0.as_ref().and_then(|forecast| forecast.usual(&scope::name(run, plans, index)));
+    let reason = state.reason(run, index).or_else(|| overdue_hint(state, run, index, now_ms));
+    let not_before_ms = if seen.status.is_settled() { 0 } else { seen.not_before_ms };
     api::StepView {
         usual: usual.map(super::run::spread),
         started_at_ms: began.map_or(0, |began| began.wall_ms),
@@ -87,10 +88,7 @@ pub(super) fn step(
         parent: run.chain(index).nth(1).map(|group| scope::name(run, plans, group)).unwrap_or_default(),
         item: seen.origin.item.clone().unwrap_or_default(),
         status: seen.status.word().into(),
-        reason: state
-            .reason(run, index)
-            .or_else(|| overdue_hint(state, run, index, now_ms))
-            .unwrap_or_default(),
+        reason: reason.unwrap_or_default(),
         region: region(run, plans, index).or_else(literal).unwrap_or_default(),
         idempotent: forward_work(run, plans, index).idempotent,
         optional: scope::is_optional(run, plans, index),
@@ -102,11 +100,7 @@ pub(super) fn step(
         mode: scope::mode_word(scope::mode(run, index)).into(),
         needs: needs(run, plans, index),
         estimate_ms: described.estimate_ms.unwrap_or(0),
-        not_before_ms_left: if seen.status.is_settled() {
-            0
-        } else {
-            seen.not_before_ms.saturating_sub(now_ms)
-        },
+        not_before_ms_left: not_before_ms.saturating_sub(now_ms),
         locks: seen.locks.to_vec(),
         waits_for_locks: awaited_locks(state, run, index, now_ms),
         draws: described.draws.iter().map(|draw| (draw.resource.clone(), draw.units)).collect(),
@@ -184,32 +178,24 @@ pub(crate) fn approval(state: &State, run: &Run, index: StepIndex, now_ms: u64) 
     }
     let scope = RunScope { run, plans: &state.plans, index };
     let text = |template: &Template| template.render(&scope).unwrap_or_else(|_| template.to_string());
-    let asked = match &forward_work(run, &state.plans, index).action {
-        Action::Approval(approval) => api::ApprovalView {
-            message: text(&approval.message),
-            approvers: approval.approvers,
-            roles: approval.roles.clone(),
-            two_person: approval.two_person,
-            ..Default::default()
-        },
-        Action::Manual(manual) => api::ApprovalView {
-            message: text(&manual.instructions),
-            approvers: 1,
-            roles: manual.roles.clone(),
-            ..Default::default()
-        },
-        Action::Gate(gate) if seen.gate == Some(false) => api::ApprovalView {
-            message: gate.expression.source().to_owned(),
-            approvers: 1,
-            ..Default::default()
-        },
+    let (message, approvers, roles, two_person) = match &forward_work(run, &state.plans, index).action {
+        Action::Approval(asked) => {
+            (text(&asked.message), asked.approvers, asked.roles.clone(), asked.two_person)
+        }
+        Action::Manual(manual) => (text(&manual.instructions), 1, manual.roles.clone(), false),
+        Action::Gate(gate) if seen.gate == Some(false) => {
+            (gate.expression.source().to_owned(), 1, Vec::new(), false)
+        }
         _ => return None,
     };
     let deadline_ms = seen.deadline_ms.filter(|_| seen.status == Status::AwaitingApproval);
     Some(api::ApprovalView {
+        message,
+        approvers,
+        roles,
+        two_person,
         approved_by: seen.approvals.iter().map(|said| said.operator.clone()).collect(),
         deadline_ms_left: deadline_ms.map(|deadline_ms| deadline_ms.saturating_sub(now_ms)),
-        ..asked
     })
 }
 
@@ -219,20 +205,14 @@ fn doubt_view(doubt: Doubt) -> api::DoubtView {
         command: choice.command,
         what: choice.effect,
     });
+    let choices = choices.collect();
     let (endangers, danger) = doubt.danger.map(|danger| (danger.region, danger.text)).unwrap_or_default();
-    api::DoubtView {
-        known: doubt.known,
-        choices: choices.collect(),
-        endangers,
-        danger,
-        question: doubt.question,
-    }
+    api::DoubtView { known: doubt.known, choices, endangers, danger, question: doubt.question }
 }
 
 fn attempt(attempt: &Attempt, now_ms: u64) -> api::AttemptView {
     let started = attempt.begun.unwrap_or(attempt.granted);
     let ended_ms = attempt.ended.map_or(now_ms, |ended| ended.stamp.time_ms);
-    let wall_ms = |at: Option<Moment>| at.map_or(0, |at| at.stamp.wall_ms);
     api::AttemptView {
         attempt: attempt.number,
         token: attempt.token,
@@ -241,12 +221,12 @@ fn attempt(attempt: &Attempt, now_ms: u64) -> api::AttemptView {
         outcome: attempt.outcome.map_or("", Outcome::word).into(),
         exit_code: attempt.exit_code,
         started_at_ms: started.stamp.wall_ms,
-        ended_at_ms: wall_ms(attempt.ended),
+        ended_at_ms: attempt.ended.map_or(0, |ended| ended.stamp.wall_ms),
         stdout: attempt.stdout.clone(),
         stderr: attempt.stderr.clone(),
         reason: attempt.reason.clone().unwrap_or_default(),
         begun: attempt.begun.is_some(),
-        footprint: attempt.footprint.0.as_deref().map(crate::grpc::convert::footprint::to_wire),
+        footprint: attempt.footprint.0.as_deref().map(footprint::to_wire),
         elapsed_ms: ended_ms.saturating_sub(started.stamp.time_ms),
         ready_ms: attempt.ready_ms.0.map(|ready_ms| ready_ms.saturating_sub(started.stamp.time_ms)),
     }

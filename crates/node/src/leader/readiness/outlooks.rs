@@ -1,12 +1,13 @@
 //! The forecast of each plan. It is the most expensive part of a check, so it is kept until one of its inputs changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use baton_engine::effect::readiness::{Outlook, Survey};
 use baton_engine::run::Status;
 use baton_forecast::{PastRun, forecast_survey, past_run};
 
+use crate::locks::lock;
 use crate::raft::Machine;
 use crate::raft::archive::Row;
 
@@ -33,28 +34,21 @@ impl ForecastCache {
     pub(super) fn get(&self, machine: &Machine, survey: &Survey) -> Option<Outlook> {
         let plan = &survey.scenario.plan;
         let last_success = machine.read(|state| state.readiness.0.plans.get(plan)?.last());
+        let plans = [&survey.version].into_iter().chain(survey.children.values());
         let inputs = Inputs {
-            versions: [&survey.version]
-                .into_iter()
-                .chain(survey.children.values())
-                .map(|one| one.version)
-                .collect(),
+            versions: plans.map(|one| one.version).collect(),
             params: survey.params.clone(),
             lost: survey.lost.clone(),
             slots: survey.slots.clone(),
             last_success_wall_ms: last_success.map(|success| success.wall_ms),
         };
-        if let Some((_, outlook)) = self.by_plan().get(plan).filter(|(known, _)| *known == inputs) {
+        if let Some((_, outlook)) = lock(&self.0).get(plan).filter(|(known, _)| *known == inputs) {
             return *outlook;
         }
         let past = last_success.map(|_| past_runs(machine, survey)).unwrap_or_default();
         let outlook = forecast_survey(survey, &past);
-        self.by_plan().insert(plan.clone(), (inputs, outlook));
+        lock(&self.0).insert(plan.clone(), (inputs, outlook));
         outlook
-    }
-
-    fn by_plan(&self) -> MutexGuard<'_, ByPlan> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

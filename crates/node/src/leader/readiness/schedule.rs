@@ -8,9 +8,10 @@ use baton_engine::effect::readiness::Scenario;
 use baton_plan::since;
 use tokio::time::{Instant, sleep};
 
-use super::{LastCheck, MAX_PLANS, check};
+use super::checker::LastCheck;
+use super::{MAX_PLANS, check};
 use crate::leader::term::LeaderTerm;
-use crate::raft::Cluster;
+use crate::locks::lock;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Agents need a moment to find a new leader, and a new plan is often started at once.
@@ -23,18 +24,17 @@ const REST_FACTOR: u32 = 100;
 const MAX_OWED_REST: Duration = Duration::from_secs(600);
 
 /// Checks the plans in turn while this coordinator leads.
-pub(in crate::leader) async fn follow(cluster: &Cluster, term: &LeaderTerm) {
+pub(in crate::leader) async fn follow(term: &LeaderTerm) {
     let began_ms = term.clock.now().time_ms;
     let (mut rested_at, mut is_idle) = (Instant::now(), true);
     loop {
         let owed = rested_at.saturating_duration_since(Instant::now() + MAX_OWED_REST);
         sleep(if is_idle { owed.max(POLL_INTERVAL) } else { owed }).await;
         let now_ms = term.clock.now().time_ms;
-        let due = cluster.machine().read(|state| due_plans(state, term, began_ms, now_ms));
+        let due = term.cluster.read(|state| due_plans(state, term, began_ms, now_ms));
         is_idle = true;
         if let Some(fresh_ms) = due.iter().map(|(due_ms, _)| *due_ms).max() {
-            let round =
-                check(cluster, term, due.into_iter().map(|(_, scenario)| scenario).collect(), fresh_ms).await;
+            let round = check(term, due.into_iter().map(|(_, scenario)| scenario).collect(), fresh_ms).await;
             rested_at = rested_at.max(Instant::now()) + round.cost * REST_FACTOR;
             is_idle = round.results.len() < MAX_PLANS;
         }
@@ -46,7 +46,7 @@ fn due_plans(state: &State, term: &LeaderTerm, began_ms: u64, now_ms: u64) -> Ve
     if state.version.0 < since::READINESS || state.run_that_pauses_checks().is_some() {
         return Vec::new();
     }
-    let checks = term.readiness.last();
+    let checks = lock(&term.readiness.last);
     let mut due = Vec::new();
     for (name, history) in state.plans.iter().filter(|(name, _)| !is_part(name)) {
         let Some(version) = history.version(None) else { continue };

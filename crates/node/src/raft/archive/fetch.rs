@@ -3,12 +3,14 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use baton_storage::archive::ArchivePosition;
 use baton_storage::codec;
 use futures::Stream;
 
 use super::RunArchive;
+use super::repair::RepairSources;
 use crate::blocking::{run_blocking, run_blocking_io};
 use crate::raft::cluster::Cluster;
 use crate::raft::members::identity::MemberIdentity;
@@ -21,12 +23,14 @@ const PART_BYTES: usize = 1 << 20;
 /// How many parts are made durable with one sync. After a crash they are sent again, but each sync keeps others from
 /// the disk.
 const PARTS_PER_SYNC: usize = 16;
+/// Pause before the others are asked again for records that this member cannot start without.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Fetches from a member what an archive lacks before `to`.
 ///
 /// # Errors
 /// A member that does not answer, or whose archive does not continue this one; those of the disk.
-pub(crate) async fn fetch(
+async fn fetch(
     identity: &MemberIdentity,
     peers: &Peers,
     archive: &Arc<RunArchive>,
@@ -68,11 +72,51 @@ pub(crate) async fn fetch(
     Ok(())
 }
 
-impl Cluster {
-    /// Fetches from a member what this one's archive lacks before `to`.
+impl RepairSources {
+    /// Fetches what the archive lacks before `to`. Waits as long as it takes until another member has it, because this
+    /// one has no state to start with otherwise.
     ///
     /// # Errors
-    /// As [`fetch`].
+    /// If there is no other member.
+    pub(crate) async fn complete(
+        &self,
+        archive: &Arc<RunArchive>,
+        to: ArchivePosition,
+    ) -> anyhow::Result<()> {
+        let lacks = to.count.saturating_sub(archive.files().reach().count);
+        tracing::error!(
+            "the archive of ended runs is damaged: {lacks} of {} runs are read from another member and written again",
+            to.count
+        );
+        anyhow::ensure!(
+            !self.members().is_empty(),
+            "no other member has what is damaged in the archive of ended runs"
+        );
+        let mut last_logged = String::new();
+        loop {
+            for member in self.members() {
+                match fetch(&self.identity, &self.peers, archive, &member, to).await {
+                    Ok(()) => {
+                        tracing::info!(from = member.address, "the archive of ended runs is whole again");
+                        return Ok(());
+                    }
+                    Err(error) if last_logged != error.to_string() => {
+                        last_logged = error.to_string();
+                        tracing::warn!(
+                            from = member.address,
+                            "the archive of ended runs is not whole yet: {last_logged}"
+                        );
+                    }
+                    Err(_) => {}
+                }
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+}
+
+impl Cluster {
+    /// Fetches from a member what this one's archive lacks before `to`.
     pub(crate) async fn fetch_archive(&self, source: &Member, to: ArchivePosition) -> anyhow::Result<()> {
         fetch(self.identity(), &self.0.peers, self.machine().archive(), source, to).await
     }

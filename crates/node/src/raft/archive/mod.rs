@@ -8,7 +8,7 @@ pub(super) mod repair;
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Arc, Mutex, OnceLock, RwLock};
 
 use baton_engine::chain;
 use baton_engine::run::Run;
@@ -21,6 +21,7 @@ use baton_storage::codec;
 use self::index::Index;
 pub(crate) use self::index::Row;
 use self::repair::RepairSources;
+use crate::locks::{lock, read_lock, write_lock};
 use crate::raft::store::formats::{ArchivedLine, ArchivedRun, DeletedRun, verify_run};
 use crate::raft::types::Membership;
 
@@ -91,15 +92,14 @@ impl RunArchive {
     /// Sets the position to `mark`, and indexes the runs before it. Returns false if the files do not hold exactly
     /// those. Blocks.
     pub(crate) fn seek(&self, mark: ArchivePosition) -> io::Result<bool> {
-        let mut index = self.index.write().unwrap_or_else(PoisonError::into_inner);
+        let mut index = write_lock(&self.index);
         if !self.files.seek(mark) {
             return Ok(false);
         }
         *index = Index::default();
-        self.newest().clear();
+        lock(&self.newest).clear();
         for count in 0..mark.count {
-            let ArchivedLine(summary, _) = codec::decode(&self.files.line(count)?).map_err(damaged)?;
-            index.note(count, &summary);
+            index.note(count, &self.summary(count)?);
         }
         Ok(true)
     }
@@ -111,19 +111,19 @@ impl RunArchive {
         let line = ArchivedLine(summary, written);
         let count = self.files.add(&Entry { digest, line: codec::encode(&line), body })?;
         if run.steps.len() <= RUN_CACHE_LIMITS.1 {
-            let mut newest = self.newest();
+            let mut newest = lock(&self.newest);
             newest.push_back((count, Arc::clone(run)));
             if newest.len() > RUN_CACHE_LIMITS.0 {
                 newest.pop_front();
             }
         }
-        self.index.write().unwrap_or_else(PoisonError::into_inner).note(count, &line.0);
+        write_lock(&self.index).note(count, &line.0);
         Ok(())
     }
 
     /// A run's number and row; `None` if it was never at rest.
     pub(crate) fn find(&self, id: &str) -> Option<(u64, Row)> {
-        let index = self.read();
+        let index = read_lock(&self.index);
         let number = index.number(id)?;
         Some((number, index.row(number)?))
     }
@@ -135,7 +135,7 @@ impl RunArchive {
 
     /// Reads the run of a record, from another member if it is damaged here. `None` if it was deleted. Blocks.
     pub(crate) fn run(&self, count: u64) -> io::Result<Option<Arc<Run>>> {
-        if let Some((_, run)) = self.newest().iter().rev().find(|(known, _)| *known == count) {
+        if let Some((_, run)) = lock(&self.newest).iter().rev().find(|(known, _)| *known == count) {
             return Ok(Some(Arc::clone(run)));
         }
         let body = self.files.body(count)?;
@@ -147,7 +147,7 @@ impl RunArchive {
 
     /// Deletes runs that ended before this cluster time. They stay in lists. Blocks.
     pub(crate) fn delete_until(&self, until_ms: u64) -> io::Result<()> {
-        let mut checked = self.checked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut checked = lock(&self.checked);
         let mut deleted = 0_u64;
         while *checked < self.files.mark().count {
             let ended = self.summary(*checked)?.ended;
@@ -159,7 +159,7 @@ impl RunArchive {
             *checked += 1;
         }
         if deleted > 0 {
-            self.newest().clear();
+            lock(&self.newest).clear();
             tracing::info!(deleted, "deleted old runs");
         }
         Ok(())
@@ -215,22 +215,13 @@ impl RunArchive {
         limit: usize,
         wanted: impl Fn(u64, &Row) -> bool,
     ) -> Vec<(u64, Row)> {
-        let index = self.read();
-        let rows = index.newest_first(before).filter(|(number, row)| wanted(*number, row));
-        rows.take(limit).collect()
+        let index = read_lock(&self.index);
+        index.newest_first(before).filter(|(number, row)| wanted(*number, row)).take(limit).collect()
     }
 
     /// The files, from which other members and backups get copies.
     pub(crate) fn files(&self) -> &Archive {
         &self.files
-    }
-
-    fn newest(&self) -> MutexGuard<'_, VecDeque<(u64, Arc<Run>)>> {
-        self.newest.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn read(&self) -> RwLockReadGuard<'_, Index> {
-        self.index.read().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

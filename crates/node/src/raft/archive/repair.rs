@@ -2,7 +2,7 @@
 //! as long as one member has each record intact.
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use baton_storage::archive::{ArchivePosition, Entry};
@@ -10,22 +10,19 @@ use baton_storage::codec;
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 
-use super::RunArchive;
-use super::fetch;
 use crate::blocking::has_threads;
+use crate::locks::lock;
 use crate::raft::members::identity::MemberIdentity;
 use crate::raft::network::peers::{Peers, Purpose};
 use crate::raft::store::formats::{ArchivePart, ArchiveRequest, verify_run};
 use crate::raft::types::{Member, Membership};
 
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause before the others are asked again for records that this member cannot start without.
-const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The members that damaged records can be read from.
 pub(crate) struct RepairSources {
-    pub(crate) identity: Arc<MemberIdentity>,
-    pub(crate) peers: Peers,
+    pub(super) identity: Arc<MemberIdentity>,
+    pub(super) peers: Peers,
     members: Mutex<Vec<Member>>,
 }
 
@@ -40,11 +37,11 @@ impl RepairSources {
     pub(crate) fn set_members(&self, members: &Membership) {
         let others = members.nodes().map(|(_, member)| member);
         let others = others.filter(|member| member.incarnation != self.identity.incarnation());
-        *self.members.lock().unwrap_or_else(PoisonError::into_inner) = others.cloned().collect();
+        *lock(&self.members) = others.cloned().collect();
     }
 
-    fn members(&self) -> Vec<Member> {
-        self.members.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub(super) fn members(&self) -> Vec<Member> {
+        lock(&self.members).clone()
     }
 
     /// Reads the record after `from` from the first member that has it intact. Blocks.
@@ -77,46 +74,5 @@ impl RepairSources {
         let entry = entries.into_iter().next().ok_or_else(|| io::Error::other("it sent no record"))?;
         verify_run(&entry.body)?;
         Ok(entry)
-    }
-
-    /// Fetches what the archive lacks before `to`. Waits as long as it takes until another member has it, because this
-    /// one has no state to start with otherwise.
-    ///
-    /// # Errors
-    /// If there is no other member.
-    pub(crate) async fn complete(
-        &self,
-        archive: &Arc<RunArchive>,
-        to: ArchivePosition,
-    ) -> anyhow::Result<()> {
-        let lacks = to.count.saturating_sub(archive.files().reach().count);
-        tracing::error!(
-            "the archive of ended runs is damaged: {lacks} of {} runs are read from another member and written again",
-            to.count
-        );
-        anyhow::ensure!(
-            !self.members().is_empty(),
-            "no other member has what is damaged in the archive of ended runs"
-        );
-        let mut last_logged = String::new();
-        loop {
-            for member in self.members() {
-                match fetch::fetch(&self.identity, &self.peers, archive, &member, to).await {
-                    Ok(()) => {
-                        tracing::info!(from = member.address, "the archive of ended runs is whole again");
-                        return Ok(());
-                    }
-                    Err(error) if last_logged != error.to_string() => {
-                        last_logged = error.to_string();
-                        tracing::warn!(
-                            from = member.address,
-                            "the archive of ended runs is not whole yet: {last_logged}"
-                        );
-                    }
-                    Err(_) => {}
-                }
-            }
-            tokio::time::sleep(RETRY_INTERVAL).await;
-        }
     }
 }

@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use baton_plan::since;
+use futures::FutureExt as _;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
@@ -48,7 +49,7 @@ impl Drop for LeaderConnection {
             && self.from == Some(*leader)
         {
             self.cluster.0.leader_gone.store(*leader, Ordering::Relaxed);
-            runtime.spawn(stand_for_election(self.cluster.clone(), *leader, leadership));
+            runtime.spawn(stand_for_election(self.cluster.clone(), *leader, leadership).boxed());
         }
     }
 }

@@ -2,23 +2,8 @@
 //! was elected by members that had gone back to old data while this one was away, and following it would destroy what
 //! may be the only copy.
 
-use baton_storage::position::Position;
-
 use crate::raft::cluster::Cluster;
 use crate::raft::store::formats::Append;
-
-/// The first committed entry here where the leader has a different one. `own` returns the position of an entry in this
-/// log.
-pub(crate) fn first_conflict(
-    committed: Option<Position>,
-    request: &Append,
-    own: impl Fn(u64) -> Option<Position>,
-) -> Option<Position> {
-    let committed = committed?.index;
-    let positions = request.after.into_iter().chain(request.entries.iter().map(|entry| entry.at));
-    let mut positions = positions.take_while(|at| at.index <= committed);
-    positions.find_map(|at| own(at.index).filter(|own| *own != at))
-}
 
 impl Cluster {
     /// Why this member does not follow any leader, if that is so.
@@ -50,25 +35,5 @@ impl Cluster {
             tracing::error!("{sentence}");
         }
         Err(sentence)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use baton_storage::position::Vote;
-
-    use super::*;
-
-    #[test]
-    fn a_leader_may_replace_what_was_never_committed_and_nothing_else() {
-        let at = |term, index| Position { term, index };
-        let own = |index| (index <= 9).then_some(at(2, index));
-        let vote = Vote { term: 3, node: 1, committed: true };
-        let says = |after| Append { vote, after: Some(after), entries: Vec::new(), committed: None };
-        let committed = Some(at(2, 7));
-        assert_eq!(first_conflict(committed, &says(at(2, 7)), own), None);
-        assert_eq!(first_conflict(committed, &says(at(3, 8)), own), None);
-        assert_eq!(first_conflict(committed, &says(at(3, 7)), own), Some(at(2, 7)));
-        assert_eq!(first_conflict(None, &says(at(3, 7)), own), None);
     }
 }

@@ -2,6 +2,8 @@
 
 pub(super) mod fast_election;
 pub(super) mod first_vote;
-pub(super) mod lost_entries;
-pub(super) mod remembered_peers;
+mod lost_entries;
+pub(super) mod peer_memory;
+mod remembered_peers;
 pub(crate) mod stale_data;
+mod voting;

@@ -29,11 +29,8 @@ pub(crate) async fn check(
         let answer = peers.identify(identity.introduction(), &member.address, POLL_TIMEOUT).await?;
         describe_rollback(identity.reach(), *id, answer.remembered)
     });
-    let answers = futures::future::join_all(asked).await;
-    match answers.into_iter().flatten().next() {
-        None => Ok(()),
-        Some(sentence) => anyhow::bail!(sentence),
-    }
+    let sentence = futures::future::join_all(asked).await.into_iter().flatten().next();
+    sentence.map_or(Ok(()), |sentence| anyhow::bail!(sentence))
 }
 
 /// Ends this process if member `from` remembers more of its data than there is. The next member to be asked might not

@@ -2,7 +2,7 @@
 //! itself, and shows whether it is complete.
 
 use std::fs::File;
-use std::io::{self, BufReader, Write};
+use std::io::{self, BufReader, Read as _, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
@@ -67,7 +67,7 @@ pub struct Contents {
 pub(crate) struct Backup {
     pub(crate) head: BackupHead,
     pub(crate) state: State,
-    pub(crate) archived: Archived<BufReader<File>>,
+    pub(crate) archived: Archived,
 }
 
 /// A backup that is being made: its beginning, and how many entries of the archive follow.
@@ -78,15 +78,12 @@ pub(crate) struct BackupPrefix {
 
 impl Cluster {
     /// Makes the beginning of a backup. It is not older than anything acknowledged before the call.
-    ///
-    /// # Errors
-    /// As [`Cluster::linearize`].
     pub(crate) async fn begin_backup(&self, wall_ms: i64) -> Result<BackupPrefix, ReadError> {
         self.linearize().await?;
         // The index first: the state may be newer than what the head says, never older.
-        let index = *self.machine().applied().borrow();
+        let index = self.machine().revision();
         let files = self.machine().archive().files();
-        let (state, archived) = self.machine().read(|state| (state.clone(), files.mark().count));
+        let (state, archived) = self.read(|state| (state.clone(), files.mark().count));
         let term = self.leadership().borrow().term;
         let members = convert::members(&self.membership());
         let (cluster, at) = (self.identity().cluster(), Position { term, index });
@@ -175,14 +172,14 @@ fn next<R: Record>(stream: &mut impl io::Read) -> anyhow::Result<R> {
 }
 
 /// The archive's entries in a backup. Bytes after the last entry are an error.
-pub(crate) struct Archived<S> {
-    stream: S,
+pub(crate) struct Archived {
+    stream: BufReader<File>,
     /// How many entries are still to come, those in `entries` included.
     left: u64,
     entries: std::vec::IntoIter<Entry>,
 }
 
-impl<S: io::Read> Archived<S> {
+impl Archived {
     fn advance(&mut self) -> anyhow::Result<Option<Entry>> {
         if self.left == 0 {
             ensure!(self.stream.read(&mut [0])? == 0, "something follows its end");
@@ -197,7 +194,7 @@ impl<S: io::Read> Archived<S> {
     }
 }
 
-impl<S: io::Read> Iterator for Archived<S> {
+impl Iterator for Archived {
     type Item = anyhow::Result<Entry>;
 
     fn next(&mut self) -> Option<Self::Item> {

@@ -1,7 +1,7 @@
 //! Who this member is, and which frames it accepts from the other members.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, RwLock};
 
 use baton_api::{Frame, IdentifyRequest};
 use baton_storage::advice::REPLACE;
@@ -10,7 +10,8 @@ use baton_storage::log::Reached;
 use baton_storage::position::Reach;
 use baton_storage::sabotage::{self, Bug};
 
-use crate::raft::election::remembered_peers::PeerMemory;
+use crate::locks::{read_lock, write_lock};
+use crate::raft::election::peer_memory::PeerMemory;
 use crate::raft::types::Membership;
 
 /// This member's identity and the cluster that it belongs to.
@@ -54,19 +55,14 @@ pub(crate) enum Refusal {
 }
 
 impl MemberIdentity {
-    pub(crate) fn new(identity: Identity, cluster: String, reached: Arc<Reached>) -> Self {
-        Self {
-            identity,
-            cluster: RwLock::new(cluster),
-            distrusted: RwLock::default(),
-            reached,
-            memory: PeerMemory::default(),
-        }
-    }
-
-    /// Adds what this member knew before it was started.
-    pub(crate) fn with_memory(self, memory: PeerMemory) -> Self {
-        Self { memory, ..self }
+    /// `memory` is what this member knew before it was started.
+    pub(crate) fn new(
+        identity: Identity,
+        cluster: String,
+        reached: Arc<Reached>,
+        memory: PeerMemory,
+    ) -> Self {
+        Self { identity, cluster: RwLock::new(cluster), distrusted: RwLock::default(), reached, memory }
     }
 
     /// What this member knows of the others.
@@ -81,39 +77,30 @@ impl MemberIdentity {
 
     /// The request with which this member asks another for its identity.
     pub(crate) fn introduction(&self) -> IdentifyRequest {
-        IdentifyRequest {
-            from: self.identity.node,
-            incarnation: self.identity.incarnation.clone(),
-            stopping: false,
-        }
+        IdentifyRequest { from: self.identity.node, incarnation: self.incarnation().into(), stopping: false }
     }
 
     /// The cluster's id; empty before the first start.
     pub(crate) fn cluster(&self) -> String {
-        let cluster = self.cluster.read();
-        cluster.unwrap_or_else(PoisonError::into_inner).clone()
+        read_lock(&self.cluster).clone()
     }
 
     /// Sets the cluster's id, which must be on disk already.
     pub(crate) fn join(&self, cluster: String) {
-        let mut own = self.cluster.write().unwrap_or_else(PoisonError::into_inner);
-        *own = cluster;
+        *write_lock(&self.cluster) = cluster;
     }
 
     /// Stops sending to this data folder and accepting anything from it.
     pub(crate) fn distrust(&self, incarnation: &str) {
-        if sabotage::planted(Bug::EmptyDataDir) {
-            return;
+        if !sabotage::planted(Bug::EmptyDataDir) {
+            write_lock(&self.distrusted).insert(incarnation.to_owned());
         }
-        let mut disowned = self.distrusted.write().unwrap_or_else(PoisonError::into_inner);
-        disowned.insert(incarnation.to_owned());
     }
 
     /// # Errors
     /// [`Refusal::Disowned`] if this data folder has forgotten acknowledged entries.
     pub(crate) fn check_trusted(&self, incarnation: &str) -> Result<(), Refusal> {
-        let disowned = self.distrusted.read().unwrap_or_else(PoisonError::into_inner);
-        match disowned.contains(incarnation) {
+        match read_lock(&self.distrusted).contains(incarnation) {
             true => Err(Refusal::Disowned { incarnation: incarnation.to_owned() }),
             false => Ok(()),
         }
@@ -132,8 +119,8 @@ impl MemberIdentity {
     }
 
     /// The highest reach that was seen of a data folder. Frames to its member carry it, so that the member can compare.
-    pub(crate) fn recall(&self, incarnation: &str) -> Option<Reach> {
-        self.memory.recall(incarnation)
+    pub(crate) fn recall(&self, incarnation: &str) -> Option<baton_api::Reach> {
+        self.memory.recall(incarnation).map(wire_reach)
     }
 
     /// A frame from this member to the one with the data folder `to`.
@@ -145,15 +132,12 @@ impl MemberIdentity {
             body,
             to: to.to_owned(),
             reach: Some(wire_reach(self.reach())),
-            remembered: self.recall(to).map(wire_reach),
+            remembered: self.recall(to),
         }
     }
 
     /// Checks an incoming frame. A member without a cluster accepts the frame's cluster, because only a membership that
     /// names this data folder can have addressed it.
-    ///
-    /// # Errors
-    /// As [`Refusal`].
     pub(crate) fn check(&self, frame: &Frame, membership: &Membership) -> Result<(), Refusal> {
         self.check_trusted(&frame.incarnation)?;
         if sabotage::planted(Bug::EmptyDataDir) {
@@ -182,7 +166,7 @@ impl MemberIdentity {
     }
 }
 
-pub(crate) fn wire_reach(reach: Reach) -> baton_api::Reach {
+fn wire_reach(reach: Reach) -> baton_api::Reach {
     baton_api::Reach { term: reach.term, index: reach.index }
 }
 

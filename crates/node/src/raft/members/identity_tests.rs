@@ -7,7 +7,7 @@ use crate::raft::types::Member;
 
 fn identity(cluster: &str) -> MemberIdentity {
     let identity = Identity { node: 2, incarnation: "two".into() };
-    MemberIdentity::new(identity, cluster.into(), Arc::default())
+    MemberIdentity::new(identity, cluster.into(), Arc::default(), PeerMemory::default())
 }
 
 fn membership() -> Membership {
@@ -59,6 +59,6 @@ fn the_farthest_reach_of_a_data_folder_is_remembered() {
     for (term, index) in [(2, 9), (3, 0), (2, 12)] {
         identity.remember(&reaching(term, index));
     }
-    assert_eq!(identity.recall("one"), Some(Reach { term: 3, index: 0 }));
+    assert_eq!(identity.recall("one"), Some(baton_api::Reach { term: 3, index: 0 }));
     assert_eq!(identity.recall("another"), None);
 }

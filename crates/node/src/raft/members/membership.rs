@@ -1,6 +1,6 @@
 //! The cluster's members, and how they change while it runs. The leader makes one change at a time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use baton_plan::stored;
@@ -35,7 +35,7 @@ pub(crate) enum ChangeError {
 
 type ChangeResult = Result<(), ChangeError>;
 
-fn refused<T>(text: String) -> Result<T, ChangeError> {
+fn refused(text: String) -> ChangeResult {
     Err(ChangeError::Refused(text))
 }
 
@@ -43,13 +43,12 @@ impl Cluster {
     /// Adds a coordinator as a learner, which gets the log but has no vote. If it is a member already, notes where it is now.
     pub(crate) async fn add_member(&self, id: u64, region: String, address: String) -> ChangeResult {
         let _one_at_a_time = self.0.changing.lock().await;
-        if self.machine().read(|state| state.retired.contains(&id)) {
+        if self.read(|state| state.retired.contains(&id)) {
             return refused(format!(
                 "id {id} was removed from this cluster once, and is never used again: choose another"
             ));
         }
-        let found = self.0.peers.identify(self.0.identity.introduction(), &address, IDENTIFY_TIMEOUT).await;
-        let Some(found) = found else {
+        let Some(found) = self.identify(&address, IDENTIFY_TIMEOUT).await else {
             return refused(format!(
                 "no coordinator answers at {address}: start it there first, with `baton server --id {id} --region \
                  {region} --listen {address} --join {} --data-dir FOLDER`",
@@ -103,8 +102,7 @@ impl Cluster {
         let known = membership.get_node(&id)?;
         let listens = config.listen.to_string();
         let address = if config.advertise == known.address { &listens } else { &config.advertise };
-        let found =
-            self.0.peers.identify(self.0.identity.introduction(), &known.address, IDENTIFY_TIMEOUT).await;
+        let found = self.identify(&known.address, IDENTIFY_TIMEOUT).await;
         let is_found = found.is_some_and(|found| found.incarnation == known.incarnation);
         let address = if is_found { &known.address } else { address };
         let add = format!("baton cluster add --id {id} --region {region} --address {address}");
@@ -128,15 +126,12 @@ impl Cluster {
     pub(crate) async fn promote_member(&self, id: u64) -> ChangeResult {
         let _one_at_a_time = self.0.changing.lock().await;
         let membership = self.membership();
-        if membership.get_node(&id).is_none() {
-            return Err(not_found(id));
-        }
+        let member = membership.get_node(&id).ok_or_else(|| not_found(id))?;
         let voters = membership.get_joint_config();
         if voters.iter().all(|voters| voters.contains(&id)) {
             return Ok(());
         }
-        if let Some(member) = membership.get_node(&id)
-            && let Some(answer) = self.reach(id, member).await
+        if let Some(answer) = self.reach(id, member).await
             && !answer.cannot_write.is_empty()
         {
             return refused(format!(
@@ -162,23 +157,19 @@ impl Cluster {
     pub(crate) async fn check_removable(&self, id: u64) -> ChangeResult {
         let membership = self.membership();
         if membership.get_node(&id).is_none() {
-            return match self.machine().read(|state| state.retired.contains(&id)) {
+            return match self.read(|state| state.retired.contains(&id)) {
                 true => Ok(()),
                 false => Err(not_found(id)),
             };
         }
-        let rest: BTreeSet<u64> = membership.voter_ids().filter(|voter| *voter != id).collect();
+        let rest = members_where(&membership, |other| other != id && is_voter(&membership, other));
         if rest.is_empty() {
             return refused(format!(
                 "member {id} is the only one with a vote: add and promote another first"
             ));
         }
-        let answers = rest.iter().map(async |voter| match membership.get_node(voter) {
-            Some(member) => self.reach_writable(*voter, member).await.is_some(),
-            None => false,
-        });
-        let answering =
-            futures::future::join_all(answers).await.into_iter().filter(|answers| *answers).count();
+        let answers = self.reach_all(&rest).await.into_iter().flatten();
+        let answering = answers.filter(|answer| answer.cannot_write.is_empty()).count();
         if 2 * answering <= rest.len() {
             return refused(format!(
                 "without member {id}, {answering} of the {} members with a vote would answer and take writes, which is no \
@@ -200,7 +191,7 @@ impl Cluster {
         if membership.get_node(&id).is_none() {
             return Ok(());
         }
-        if membership.voter_ids().any(|voter| voter == id) {
+        if is_voter(&membership, id) {
             self.change(ChangeMembers::RemoveVoters([id].into()), false).await
         } else {
             self.change(ChangeMembers::RemoveNodes([id].into()), false).await
@@ -212,22 +203,19 @@ impl Cluster {
         let membership = self.membership();
         let to = match to {
             Some(id) if membership.get_node(&id).is_none() => return Err(not_found(id)),
-            Some(id) if !membership.voter_ids().any(|voter| voter == id) => {
+            Some(id) if !is_voter(&membership, id) => {
                 return refused(format!("member {id} is a learner, which cannot lead: promote it first"));
             }
-            Some(id) => self.can_succeed(id).await.then_some(id).ok_or_else(|| {
-                ChangeError::Refused(format!(
+            Some(id) if !self.can_succeed(id).await => {
+                return refused(format!(
                     "member {id} does not answer, takes no writes, or does not have all of the log yet"
-                ))
-            })?,
-            None => match self.successor().await {
-                Some(id) => id,
-                None => {
-                    return refused(
-                        "no other member answers and has all of the log: nobody could take over".into(),
-                    );
-                }
-            },
+                ));
+            }
+            Some(id) => id,
+            None => {
+                let nobody = "no other member answers and has all of the log: nobody could take over";
+                self.successor().await.ok_or_else(|| ChangeError::Refused(nobody.into()))?
+            }
         };
         if to == self.0.config.id {
             return Ok(());
@@ -247,10 +235,7 @@ impl Cluster {
 
     /// The members' addresses, for clients that look for the leader.
     pub(crate) fn addresses(&self) -> Vec<String> {
-        let membership = self.membership();
-        let addresses: BTreeMap<u64, String> =
-            membership.nodes().map(|(id, member)| (*id, member.address.clone())).collect();
-        addresses.into_values().collect()
+        self.members().into_iter().map(|(_, member)| member.address).collect()
     }
 
     /// Whether these are the members' addresses. Each renewal of a lease asks this, so nothing is copied.
@@ -262,8 +247,7 @@ impl Cluster {
 
     /// Whether these are the members, and their addresses.
     pub(crate) fn has_members_at(&self, peers: &BTreeMap<u64, String>) -> bool {
-        let membership = self.membership();
-        membership.nodes().map(|(id, member)| (id, &member.address)).eq(peers)
+        self.membership().nodes().map(|(id, member)| (id, &member.address)).eq(peers)
     }
 
     /// Waits until this member has been removed from its cluster, and returns the message about it.
@@ -274,7 +258,7 @@ impl Cluster {
             let membership = self.membership();
             // A new member reads the log from its beginning, where the membership does not name it yet. So only the
             // retired id counts.
-            let retired = self.machine().read(|state| state.retired.contains(&id));
+            let retired = self.read(|state| state.retired.contains(&id));
             if retired && membership.get_node(&id).is_none() || self.is_retired_elsewhere(&membership).await {
                 return anyhow::anyhow!(
                     "member {id} has been removed from the cluster, and its id is never used again: to bring the machine \
@@ -292,9 +276,7 @@ impl Cluster {
         }
         let (own, cluster) = (self.0.config.id, self.identity().cluster());
         let others = membership.nodes().filter(|(id, _)| **id != own);
-        let asked = others.map(async |(_, member)| {
-            self.0.peers.identify(self.0.identity.introduction(), &member.address, IDENTIFY_TIMEOUT).await
-        });
+        let asked = others.map(async |(_, member)| self.identify(&member.address, IDENTIFY_TIMEOUT).await);
         let answers = futures::future::join_all(asked).await;
         answers.into_iter().flatten().any(|other| {
             let member = other.members.iter().any(|known| known.id == own);

@@ -24,13 +24,13 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::backup::{self, Backup};
-use crate::leader::clock::wall_ms;
+use crate::clock::wall_ms;
 use crate::raft::archive::RunArchive;
 use crate::raft::network::peers::Peers;
 use crate::raft::store::convert;
 use crate::raft::store::log_store::{LogStore, Opened};
 use crate::raft::store::snapshot::{Loaded, SnapshotFolder};
-use crate::raft::types::{Member, Membership, Proposal, SnapshotMeta, StoredMembership};
+use crate::raft::types::{Member, Membership, Proposal, SnapshotMeta, StoredMembership, members_where};
 
 /// How long a member of the old cluster may take to answer.
 const REACH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -83,7 +83,7 @@ struct RestoredData {
     cluster: String,
     at: Position,
     /// The old cluster's members, except the one that the copy is from.
-    others: BTreeMap<u64, Member>,
+    others: Vec<(u64, Member)>,
     state: State,
     /// The runs that are not in the state, in the archive's order.
     archived: Entries,
@@ -115,7 +115,7 @@ pub async fn restore_over(
     notice: impl FnOnce(&[String]),
 ) -> anyhow::Result<Restored> {
     let copy = tokio::task::spawn_blocking(move || read(&source)).await??;
-    notice(&copy.others.values().map(|member| member.address.clone()).collect::<Vec<_>>());
+    notice(&copy.others.iter().map(|(_, member)| member.address.clone()).collect::<Vec<_>>());
     let running_members = running_members(connect, &copy).await;
     if copy.cause == Cause::Forced && !running_members.is_empty() {
         bail!(
@@ -131,17 +131,9 @@ fn read(source: &Source) -> anyhow::Result<RestoredData> {
     match source {
         Source::Backup(path) => {
             let Backup { head, state, archived } = backup::read(path)?;
-            let others = convert::membership(head.members)?;
-            let others = others.nodes().map(|(id, member)| (*id, member.clone())).collect();
-            let archived = Box::new(archived);
-            Ok(RestoredData {
-                cluster: head.cluster,
-                at: head.at,
-                others,
-                state,
-                archived,
-                cause: Cause::Restored,
-            })
+            let others = members_where(&convert::membership(head.members)?, |_| true);
+            let (cluster, at, archived) = (head.cluster, head.at, Box::new(archived));
+            Ok(RestoredData { cluster, at, others, state, archived, cause: Cause::Restored })
         }
         Source::DataDir(folder) => read_member(folder),
     }
@@ -155,12 +147,8 @@ fn read_member(folder: &Path) -> anyhow::Result<RestoredData> {
     let own = hard.identity.node;
     let Opened { store, cluster, .. } = LogStore::open(folder, own, Arc::new(|_: &io::Error| {}))?;
     let (_, loaded) = SnapshotFolder::open(&folder.join("snapshots"))?;
-    let (mut state, mut at, mut members, mark) = match loaded {
-        Some(Loaded { meta, archived, state }) => {
-            (state, meta.last_log_id, meta.last_membership.membership().clone(), archived)
-        }
-        None => Default::default(),
-    };
+    let Loaded { meta, archived: mark, mut state } = loaded.unwrap_or_default();
+    let (mut at, mut members) = (meta.last_log_id, meta.last_membership.membership().clone());
     let archive = RunArchive::open(&folder.join("archive"), mark)?;
     for entry in store.entries_after(at.map(|at| at.index))? {
         at = Some(entry.log_id);
@@ -177,8 +165,7 @@ fn read_member(folder: &Path) -> anyhow::Result<RestoredData> {
         }
     }
     let at = at.with_context(|| format!("{} holds nothing yet", folder.display()))?;
-    let others = members.nodes().filter(|(id, _)| **id != own);
-    let others = others.map(|(id, member)| (*id, member.clone())).collect();
+    let others = members_where(&members, |id| id != own);
     let entries = (0..mark.count).map(move |count| Ok(archive.files().entry(count)?));
     let (at, archived) = (convert::position(at), Box::new(entries));
     Ok(RestoredData { cluster, at, others, state, archived, cause: Cause::Forced })
@@ -238,10 +225,8 @@ fn write(copy: RestoredData, founder: &Founder, running_members: Vec<String>) ->
     let left_ms = epoch::over_at_ms(epoch).saturating_sub(wall_ms()).clamp(0, 1000);
     std::thread::sleep(Duration::from_millis(left_ms.unsigned_abs()));
     std::fs::rename(&unfinished, target).with_context(|| format!("cannot make {}", target.display()))?;
-    match target.parent().filter(|parent| !parent.as_os_str().is_empty()) {
-        Some(parent) => file::sync_folder(parent)?,
-        None => file::sync_folder(Path::new("."))?,
-    }
+    let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty());
+    file::sync_folder(parent.unwrap_or(Path::new(".")))?;
     Ok(restored)
 }
 
@@ -251,10 +236,7 @@ fn record_ancestor(state: &mut State, at: Position, from: String) -> anyhow::Res
     let mut commands: Vec<_> =
         (state.version.0 + 1..=stored::NEWEST).map(|to| Command::RaiseVersion { to }).collect();
     commands.push(Command::Descend { from });
-    let stamp = Stamp { time_ms: state.stamp.time_ms, wall_ms: wall_ms() };
-    let batch = Batch { stamp, term: state.leader.term, commands };
-    let refused = state.apply(at.index, &batch).into_iter().find_map(Result::err);
-    refused.map_or(Ok(()), |rejection| bail!("{rejection}"))
+    apply(state, Position { term: state.leader.term, ..at }, wall_ms(), commands)
 }
 
 /// Begins the epoch as if by the log's next entry, so that it has begun before any member of the new cluster runs.
@@ -264,27 +246,25 @@ fn begin_epoch(state: &mut State, at: Position, cause: Cause) -> anyhow::Result<
     }
     let wall_ms = wall_ms();
     let epoch = epoch::after(state.reconciliation.epoch, state.tokens, wall_ms);
-    let stamp = Stamp { time_ms: state.stamp.time_ms, wall_ms };
-    let batch = Batch { stamp, term: at.term, commands: vec![Command::BeginEpoch { epoch, cause }] };
-    match state.apply(at.index, &batch).remove(0) {
-        Ok(_) => Ok(epoch),
-        Err(rejection) => bail!("{rejection}"),
-    }
+    apply(state, at, wall_ms, vec![Command::BeginEpoch { epoch, cause }])?;
+    Ok(epoch)
 }
 
 /// Begins the epoch, and treats every agent's journal as incomplete.
 fn distrust_journals(state: &mut State, at: Position) -> anyhow::Result<u64> {
     let (operator, reason) = ("baton cluster restore".to_owned(), "agents were restored as well".to_owned());
     let request = Request { id: random_id()?, operator, roles: Vec::new() };
-    let wall_ms = wall_ms();
     let note = Command::NoteOutage { may_be_old: Some(state.stamp.wall_ms) };
     let commands = vec![note, Command::ConfirmData { request, restored: true, reason }];
+    apply(state, Position { term: state.leader.term, ..at }, wall_ms(), commands)?;
+    Ok(state.reconciliation.epoch)
+}
+
+/// Applies commands as if they were the entry at this position. None may be rejected.
+fn apply(state: &mut State, at: Position, wall_ms: i64, commands: Vec<Command>) -> anyhow::Result<()> {
     let stamp = Stamp { time_ms: state.stamp.time_ms, wall_ms };
-    let refused = state.apply(at.index, &Batch { stamp, term: state.leader.term, commands });
-    match refused.into_iter().find_map(Result::err) {
-        None => Ok(state.reconciliation.epoch),
-        Some(rejection) => bail!("{rejection}"),
-    }
+    let replies = state.apply(at.index, &Batch { stamp, term: at.term, commands });
+    replies.into_iter().find_map(Result::err).map_or(Ok(()), |rejection| bail!("{rejection}"))
 }
 
 fn write_data_dir(

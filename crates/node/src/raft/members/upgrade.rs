@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_api::{Identity, MemberRelease};
-use baton_plan::since;
-use baton_plan::stored;
+use baton_plan::{since, stored};
 
 use crate::blocking::run_blocking_io;
 use crate::raft::cluster::Cluster;
+use crate::tasks::spawn;
 
 /// How often a member checks whether the cluster's version has been raised.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -17,18 +17,15 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 impl Cluster {
     /// The release that every member runs, ordered by member id.
     pub(crate) async fn releases(&self) -> Vec<MemberRelease> {
-        let membership = self.membership();
-        let asked = membership.nodes().map(async |(id, member)| {
-            let answer = self.reach(*id, member).await;
-            release(*id, &member.region, answer)
-        });
-        futures::future::join_all(asked).await
+        let members = self.members();
+        let answers = self.reach_all(&members).await.into_iter().zip(members);
+        answers.map(|(answer, (id, member))| release(id, &member.region, answer)).collect()
     }
 
     /// Has the log keep a journal from cluster version 2 on. Programs of the first release cannot read it.
     pub(crate) fn watch_version(&self) {
         let inner = Arc::downgrade(&self.0);
-        tokio::spawn(async move {
+        spawn(async move {
             while let Some(cluster) = inner.upgrade().map(Cluster) {
                 if cluster.version() >= since::LOG_JOURNAL {
                     let log = Arc::clone(&cluster.0.log);
@@ -45,7 +42,7 @@ impl Cluster {
 
     /// The current cluster version.
     pub(crate) fn version(&self) -> u32 {
-        self.machine().read(|state| state.version.0)
+        self.read(|state| state.version.0)
     }
 }
 

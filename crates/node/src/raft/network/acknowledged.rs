@@ -2,10 +2,11 @@
 //! itself would continue to rely on it.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use baton_storage::position::{Position, Vote};
 
+use crate::locks::lock;
 use crate::raft::store::formats::{Append, AppendAnswer};
 
 /// A request to append, without the entries: enough to understand the answer.
@@ -33,9 +34,8 @@ pub(crate) struct Acknowledged(Arc<Mutex<BTreeMap<u64, (Vote, u64)>>>);
 impl Acknowledged {
     /// Describes a request to a member, with what the member has acknowledged so far.
     pub(crate) fn ask(&self, member: u64, append: &Append) -> SentAppend {
-        let members = self.members();
-        let known = members.get(&member).filter(|(vote, _)| *vote == append.vote);
-        SentAppend { acknowledged: known.map(|(_, index)| *index), ..SentAppend::of(append) }
+        let acknowledged = index_under(&lock(&self.0), member, append.vote);
+        SentAppend { acknowledged, ..SentAppend::of(append) }
     }
 
     /// Notes a member's answer. Returns whether it denies an entry that the member had acknowledged to the same leader
@@ -48,11 +48,9 @@ impl Acknowledged {
                 asked.acknowledged.is_some_and(|known| after.index <= known)
             }
             (AppendAnswer::Taken, _) => {
-                let mut members = self.members();
-                let known =
-                    members.get(&member).filter(|(vote, _)| *vote == asked.vote).map(|(_, index)| *index);
-                if let Some(last) = asked.through.filter(|last| known.is_none_or(|known| known < last.index))
-                {
+                let mut members = lock(&self.0);
+                let known = index_under(&members, member, asked.vote);
+                if let Some(last) = asked.through.filter(|last| known < Some(last.index)) {
                     members.insert(member, (asked.vote, last.index));
                 }
                 false
@@ -60,10 +58,11 @@ impl Acknowledged {
             _ => false,
         }
     }
+}
 
-    fn members(&self) -> MutexGuard<'_, BTreeMap<u64, (Vote, u64)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+/// How far a member has acknowledged the log to the leader with this vote.
+fn index_under(members: &BTreeMap<u64, (Vote, u64)>, member: u64, vote: Vote) -> Option<u64> {
+    members.get(&member).filter(|(known, _)| *known == vote).map(|(_, index)| *index)
 }
 
 #[cfg(test)]

@@ -1,18 +1,20 @@
 //! Polls the other members and keeps the [`ContactTable`].
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
-use baton_api::{self as api, IdentifyRequest, Identity};
+use baton_api::{IdentifyRequest, Identity, RegionContact as WireContact};
 use baton_engine::leader::contact_table::{
     ContactReport, ContactTable, POLL_INTERVAL, PollAnswer, RegionContact,
 };
 use tokio::time::Instant;
 
 use super::peers::Peers;
+use crate::locks::lock;
 use crate::raft::cluster::Cluster;
 use crate::raft::types::Member;
+use crate::tasks::spawn;
 
 /// The pause between two checks whether the connections for the log are open.
 const OPEN_INTERVAL: Duration = Duration::from_secs(5);
@@ -22,16 +24,13 @@ const GOODBYE_TIMEOUT: Duration = Duration::from_millis(300);
 impl Cluster {
     /// What this member has heard of the others, on the clock of [`Cluster::uptime`].
     pub(crate) fn contacts(&self) -> MutexGuard<'_, ContactTable> {
-        self.0.contacts.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0.contacts)
     }
 
     /// Which other regions this member hears, for its answers to polls.
-    pub(crate) fn own_contacts(&self) -> Vec<api::RegionContact> {
-        let to_wire = |RegionContact { region, heard, unanswered_ms }| api::RegionContact {
-            region,
-            heard,
-            unanswered_ms,
-        };
+    pub(crate) fn own_contacts(&self) -> Vec<WireContact> {
+        let to_wire =
+            |RegionContact { region, heard, unanswered_ms }| WireContact { region, heard, unanswered_ms };
         self.contacts().own_contacts(self.uptime()).into_iter().map(to_wire).collect()
     }
 
@@ -49,7 +48,7 @@ impl Cluster {
         let questions = self.questions().into_iter().map(|question| async move {
             let asker = IdentifyRequest { stopping: true, ..question.asker };
             // A member that misses it considers this one lost.
-            let _ = question.peers.ask(asker, &question.member.address, GOODBYE_TIMEOUT).await;
+            question.peers.identify(asker, &question.member.address, GOODBYE_TIMEOUT).await;
         });
         futures::future::join_all(questions).await;
     }
@@ -79,12 +78,12 @@ impl Cluster {
     pub(crate) fn watch_contacts(&self) {
         let mut opened = None::<Instant>;
         let cluster = Arc::downgrade(&self.0);
-        tokio::spawn(async move {
+        spawn(async move {
             while let Some(questions) = cluster.upgrade().map(|inner| Cluster(inner).questions()) {
                 if opened.is_none_or(|opened| opened.elapsed() > OPEN_INTERVAL) {
                     opened = Some(Instant::now());
                     for PeerPoll { peers, asker, member, .. } in questions.iter().cloned() {
-                        tokio::spawn(async move { peers.open_for_log(asker, &member.address).await });
+                        spawn(async move { peers.open_for_log(asker, &member.address).await });
                     }
                 }
                 let answers = futures::future::join_all(questions.into_iter().map(PeerPoll::ask)).await;
@@ -102,23 +101,18 @@ impl Cluster {
 
     /// What to ask the other members.
     fn questions(&self) -> Vec<PeerPoll> {
-        let membership = self.membership();
-        let others = membership.nodes().filter(|(id, _)| **id != self.0.config.id);
-        let others = others.inspect(|(_, member)| self.0.peers.note_address(member));
-        let question = |(id, member): (&u64, &Member)| PeerPoll {
-            id: *id,
-            member: member.clone(),
-            peers: self.0.peers.clone(),
-            asker: self.0.identity.introduction(),
-            within: self.reach_timeout(),
+        let question = |(id, member)| {
+            let (peers, asker) = (self.0.peers.clone(), self.0.identity.introduction());
+            peers.note_address(&member);
+            PeerPoll { id, member, peers, asker, within: self.reach_timeout() }
         };
-        others.map(question).collect()
+        self.other_members().into_iter().map(question).collect()
     }
 }
 
 fn poll_answer(identity: Identity) -> PollAnswer {
     let from_wire =
-        |api::RegionContact { region, heard, unanswered_ms }| RegionContact { region, heard, unanswered_ms };
+        |WireContact { region, heard, unanswered_ms }| RegionContact { region, heard, unanswered_ms };
     let contacts = identity.contacts.into_iter().map(from_wire).collect();
     PollAnswer { contacts, cannot_write: !identity.cannot_write.is_empty() }
 }

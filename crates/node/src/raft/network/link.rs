@@ -1,7 +1,6 @@
 //! The link to one other member, which checks and decodes every frame. Every call has a deadline: without one,
 //! replication hangs on a member that was cut off, even after the partition has ended.
 
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -91,7 +90,7 @@ impl Link {
     {
         self.check_trusted()?;
         let frame = self.frame(codec::encode(question));
-        self.answer(within, send(self.peers.client(&self.peers.address_of(&self.target), over)?, frame)).await
+        self.answer(within, send(self.client(over)?, frame)).await
     }
 
     async fn answer<A: Record>(
@@ -164,8 +163,8 @@ impl Link {
         self.identity.frame(&self.target.incarnation, body)
     }
 
-    pub(crate) fn client(&self) -> Result<PeerClient<Channel>, tonic::transport::Error> {
-        self.peers.client(&self.peers.address_of(&self.target), self.purpose)
+    pub(crate) fn client(&self, purpose: Purpose) -> Result<PeerClient<Channel>, tonic::transport::Error> {
+        self.peers.client(&self.peers.address_of(&self.target), purpose)
     }
 
     pub(crate) async fn send_snapshot(
@@ -174,7 +173,7 @@ impl Link {
         snapshot: SnapshotBytes,
     ) -> Result<SnapshotAnswer, CallError> {
         self.check_trusted()?;
-        let mut client = self.peers.client(&self.peers.address_of(&self.target), Purpose::Snapshot)?;
+        let mut client = self.client(Purpose::Snapshot)?;
         let identity = Arc::clone(&self.identity);
         let to = self.target.incarnation.clone();
         let frames = futures::stream::unfold(Some(0), move |at: Option<u64>| {

@@ -1,6 +1,6 @@
 //! Raft's messages to the other members.
 
-pub(super) mod acknowledged;
+mod acknowledged;
 mod contacts;
 mod in_flight;
 mod link;
@@ -9,7 +9,6 @@ mod pipeline;
 #[cfg(test)]
 pub(crate) mod pipes;
 
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,12 +38,16 @@ const BACKOFF: Duration = Duration::from_millis(50);
 
 /// Creates the links to the other members.
 pub(crate) struct Network {
-    pub(crate) identity: Arc<MemberIdentity>,
-    pub(crate) peers: Peers,
-    pub(crate) acknowledged: Acknowledged,
+    identity: Arc<MemberIdentity>,
+    peers: Peers,
+    acknowledged: Acknowledged,
 }
 
 impl Network {
+    pub(crate) fn new(identity: Arc<MemberIdentity>, peers: Peers) -> Self {
+        Self { identity, peers, acknowledged: Acknowledged::default() }
+    }
+
     fn link(&self, id: u64, target: &Member, purpose: Purpose) -> Link {
         Link {
             id,
@@ -103,7 +106,7 @@ impl RaftNetworkV2<Types> for Link {
         S: Stream<Item = AppendRequest> + OptionalSend + Unpin + 'static,
     {
         match self.purpose {
-            Purpose::Log => Box::pin(async { Ok(pipeline::replicate(self, input, option)) }),
+            Purpose::Log => Box::pin(async { Ok(pipeline::replicate(self, Box::pin(input), option)) }),
             Purpose::Heartbeat | Purpose::Snapshot => stream_append_sequential(self, input, option),
         }
     }

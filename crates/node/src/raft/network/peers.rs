@@ -1,7 +1,7 @@
 //! Connections to the other members. They are made at the first use, kept, and repaired automatically.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use baton_api::peer_client::PeerClient;
@@ -10,6 +10,7 @@ use baton_storage::codec::BODY_LIMIT;
 use baton_transport::connect::Connect;
 use tonic::transport::{Channel, Endpoint};
 
+use crate::locks::lock;
 use crate::raft::types::Member;
 
 /// The largest message between members, in bytes. Every record that can be written fits.
@@ -56,7 +57,7 @@ impl Peers {
 
     /// Notes where a member is.
     pub(crate) fn note_address(&self, member: &Member) {
-        let mut addresses = self.addresses.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut addresses = lock(&self.addresses);
         if addresses.get(&member.incarnation) != Some(&member.address) {
             addresses.insert(member.incarnation.clone(), member.address.clone());
         }
@@ -64,8 +65,7 @@ impl Peers {
 
     /// Where a member is now.
     pub(crate) fn address_of(&self, member: &Member) -> String {
-        let addresses = self.addresses.lock().unwrap_or_else(PoisonError::into_inner);
-        addresses.get(&member.incarnation).unwrap_or(&member.address).clone()
+        lock(&self.addresses).get(&member.incarnation).unwrap_or(&member.address).clone()
     }
 
     /// A client for the member at `address`.
@@ -74,7 +74,7 @@ impl Peers {
         address: &str,
         purpose: Purpose,
     ) -> Result<PeerClient<Channel>, tonic::transport::Error> {
-        let mut channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut channels = lock(&self.channels);
         let key = (address.to_owned(), purpose);
         let channel = match channels.get(&key) {
             Some(channel) => channel.clone(),
@@ -98,7 +98,7 @@ impl Peers {
     /// Logs why the member at `address` refuses this one, once for each reason, because it is asked many times a
     /// second.
     pub(crate) fn note_refusal(&self, address: &str, reason: &str) {
-        let mut refusals = self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut refusals = lock(&self.refusals);
         if refusals.get(address).map(String::as_str) != Some(reason) {
             tracing::warn!(address, reason, "a member refuses this one");
             refusals.insert(address.to_owned(), reason.to_owned());
@@ -106,19 +106,7 @@ impl Peers {
     }
 
     /// Asks who is at `address`.
-    ///
-    /// # Errors
-    /// As [`NoAnswer`].
     pub(crate) async fn ask(
-        &self,
-        asker: IdentifyRequest,
-        address: &str,
-        within: Duration,
-    ) -> Result<Identity, NoAnswer> {
-        self.ask_over(Purpose::Heartbeat, asker, address, within).await
-    }
-
-    async fn ask_over(
         &self,
         purpose: Purpose,
         asker: IdentifyRequest,
@@ -135,7 +123,7 @@ impl Peers {
     /// look for the new leader.
     pub(crate) async fn open_for_log(&self, asker: IdentifyRequest, address: &str) {
         // Only the connection matters, not the answer. An error occurs again when the connection is needed.
-        let _ = self.ask_over(Purpose::Log, asker, address, CONNECT_TIMEOUT).await;
+        let _ = self.ask(Purpose::Log, asker, address, CONNECT_TIMEOUT).await;
     }
 
     /// Asks who is at `address`; `None` if there is no answer in time.
@@ -145,6 +133,6 @@ impl Peers {
         address: &str,
         within: Duration,
     ) -> Option<Identity> {
-        self.ask(asker, address, within).await.ok()
+        self.ask(Purpose::Heartbeat, asker, address, within).await.ok()
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use baton_api::Frame;
 use baton_storage::codec;
 use futures::stream::{self, BoxStream, Fuse};
-use futures::{Stream, StreamExt as _, TryFutureExt as _};
+use futures::{StreamExt as _, TryFutureExt as _};
 use openraft::errors::RPCError;
 use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::StreamAppendResult;
@@ -28,28 +28,27 @@ use crate::raft::types::*;
 /// applies the commit that much later.
 const COMMIT_DELAY: Duration = Duration::from_millis(2);
 
+type Requests = BoxStream<'static, AppendRequest>;
 type AppendResult = Result<StreamAppendResult<Types>, RPCError<Types>>;
 
 /// Sends Raft's requests, and returns the results in order.
-pub(crate) fn replicate<'s, S>(link: &'s mut Link, input: S, option: RPCOption) -> BoxStream<'s, AppendResult>
-where
-    S: Stream<Item = AppendRequest> + Send + Unpin + 'static,
-{
+pub(crate) fn replicate<'s>(
+    link: &'s mut Link,
+    input: Requests,
+    option: RPCOption,
+) -> BoxStream<'s, AppendResult> {
     let pipeline = Transport::Stream(Box::new(Pipeline::new(link, input, option)));
     Box::pin(stream::unfold(Some(pipeline), |way| async { way?.next().await }))
 }
 
 /// How the messages are sent.
-enum Transport<'s, S> {
-    Stream(Box<Pipeline<'s, S>>),
+enum Transport<'s> {
+    Stream(Box<Pipeline<'s>>),
     /// To an older member: one call after the other.
     Calls(BoxStream<'s, AppendResult>),
 }
 
-impl<'s, S> Transport<'s, S>
-where
-    S: Stream<Item = AppendRequest> + Send + Unpin + 'static,
-{
+impl<'s> Transport<'s> {
     async fn next(self) -> Option<(AppendResult, Option<Self>)> {
         let mut pipeline = match self {
             Self::Stream(pipeline) => pipeline,
@@ -92,11 +91,11 @@ struct PeerStream {
     answers: BoxStream<'static, Result<Frame, Status>>,
 }
 
-struct Pipeline<'s, S> {
+struct Pipeline<'s> {
     link: &'s mut Link,
     /// Raft's requests. They are taken only while there is room, and never by another task, because Raft waits until
     /// they are dropped after the pipeline has ended.
-    input: Fuse<S>,
+    input: Fuse<Requests>,
     option: RPCOption,
     /// Opened with the first message. If it breaks while nothing is under way, the next message opens it again.
     peer_stream: Option<PeerStream>,
@@ -111,11 +110,8 @@ struct Pipeline<'s, S> {
     taken: Option<u64>,
 }
 
-impl<'s, S> Pipeline<'s, S>
-where
-    S: Stream<Item = AppendRequest> + Send + Unpin + 'static,
-{
-    fn new(link: &'s mut Link, input: S, option: RPCOption) -> Self {
+impl<'s> Pipeline<'s> {
+    fn new(link: &'s mut Link, input: Requests, option: RPCOption) -> Self {
         let now = Instant::now();
         let in_flight = InFlight::new(link.append_timeout(&option), now);
         let alarm = Box::pin(sleep_until(now));
@@ -283,7 +279,7 @@ where
 }
 
 fn open(link: &Link) -> Result<PeerStream, CallError> {
-    let mut client = link.client()?;
+    let mut client = link.client(link.purpose)?;
     let (frames, sent) = mpsc::channel(MAX_MESSAGES);
     let call = async move { client.replicate(ReceiverStream::new(sent)).await };
     let answers = call.map_ok(tonic::Response::into_inner).try_flatten_stream();

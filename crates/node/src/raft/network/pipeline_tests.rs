@@ -13,9 +13,9 @@ use openraft::raft::StreamAppendError;
 use tokio::sync::mpsc;
 
 use super::*;
+use crate::raft::election::peer_memory::PeerMemory;
 use crate::raft::members::identity::MemberIdentity;
 use crate::raft::network::Network;
-use crate::raft::network::acknowledged::Acknowledged;
 use crate::raft::network::peers::Peers;
 use crate::raft::store::formats::{Append, AppendAnswer, Payload, WireEntry};
 use follower::{Follower, Stream as Taken};
@@ -47,22 +47,14 @@ struct Leader {
     session: tokio::task::JoinHandle<Link>,
 }
 
-async fn link(follower: &Follower) -> (Link, Arc<MemberIdentity>) {
-    let identity = Identity { node: 1, incarnation: "one".into() };
-    let identity = Arc::new(MemberIdentity::new(identity, "cluster".into(), Arc::default()));
-    let mut network = Network {
-        identity: Arc::clone(&identity),
-        peers: Peers::over(Arc::new(follower.way.clone())),
-        acknowledged: Acknowledged::default(),
-    };
-    let target = Member { address: "follower:1".into(), incarnation: "two".into(), ..Member::default() };
-    (network.new_client(2, &target).await, identity)
-}
-
 impl Leader {
     async fn of(follower: &Follower) -> Self {
-        let (link, identity) = link(follower).await;
-        Self::over(link, identity)
+        let identity = Identity { node: 1, incarnation: "one".into() };
+        let identity =
+            Arc::new(MemberIdentity::new(identity, "cluster".into(), Arc::default(), PeerMemory::default()));
+        let mut network = Network::new(Arc::clone(&identity), Peers::over(Arc::new(follower.way.clone())));
+        let target = Member { address: "follower:1".into(), incarnation: "two".into(), ..Member::default() };
+        Self::over(network.new_client(2, &target).await, identity)
     }
 
     fn over(mut link: Link, identity: Arc<MemberIdentity>) -> Self {
@@ -116,40 +108,45 @@ async fn settled() {
     tokio::time::sleep(Duration::from_millis(1)).await;
 }
 
+/// The follower takes the oldest message, and the leader hears that the log is there up to this entry.
+async fn acknowledge(stream: &Taken, leader: &mut Leader, through: u64) {
+    stream.says(AppendAnswer::Taken);
+    leader.hears(through).await;
+}
+
 /// A pipeline whose first entry the follower has acknowledged.
-async fn one_taken(leader: &mut Leader, follower: &mut Follower) -> Taken {
+async fn one_taken() -> (Leader, Follower, Taken) {
+    let mut follower = Follower::new();
+    let mut leader = Leader::of(&follower).await;
     leader.asks(0);
     let mut stream = follower.stream().await;
     stream.asked().await;
-    stream.says(AppendAnswer::Taken);
-    leader.hears(1).await;
-    stream
+    acknowledge(&stream, &mut leader, 1).await;
+    (leader, follower, stream)
 }
 
 /// The first entry, which is sent alone, and then two that the follower has not answered.
-async fn two_under_way(leader: &mut Leader, follower: &mut Follower) -> Taken {
+async fn two_under_way() -> (Leader, Follower, Taken) {
+    let mut follower = Follower::new();
+    let mut leader = Leader::of(&follower).await;
     leader.asks(0);
     let mut stream = follower.stream().await;
     assert_eq!(stream.asked().await, at(1));
     leader.asks(1);
     leader.asks(2);
-    stream.says(AppendAnswer::Taken);
-    leader.hears(1).await;
+    acknowledge(&stream, &mut leader, 1).await;
     assert_eq!(stream.asked().await, at(2));
     assert_eq!(stream.asked().await, at(3));
-    stream
+    (leader, follower, stream)
 }
 
 #[tokio::test(start_paused = true)]
 async fn several_appends_are_in_flight_and_answered_in_order() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let mut stream = two_under_way(&mut leader, &mut follower).await;
+    let (mut leader, _follower, mut stream) = two_under_way().await;
     leader.asks(3);
     assert_eq!(stream.asked().await, at(4));
     for through in 2..=4 {
-        stream.says(AppendAnswer::Taken);
-        leader.hears(through).await;
+        acknowledge(&stream, &mut leader, through).await;
     }
     let leader = leader.again().await;
     assert!(stream.is_let_go().await);
@@ -158,22 +155,16 @@ async fn several_appends_are_in_flight_and_answered_in_order() {
 
 #[tokio::test(start_paused = true)]
 async fn appends_in_flight_are_answered_after_the_last_request() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let stream = two_under_way(&mut leader, &mut follower).await;
+    let (mut leader, _follower, stream) = two_under_way().await;
     leader.is_done();
-    stream.says(AppendAnswer::Taken);
-    leader.hears(2).await;
-    stream.says(AppendAnswer::Taken);
-    leader.hears(3).await;
+    acknowledge(&stream, &mut leader, 2).await;
+    acknowledge(&stream, &mut leader, 3).await;
     assert!(leader.told.recv().await.is_none());
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_conflict_ends_the_pipeline_and_later_appends_are_sent_again() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let mut stream = one_taken(&mut leader, &mut follower).await;
+    let (mut leader, mut follower, mut stream) = one_taken().await;
     leader.asks(8);
     leader.asks(9);
     stream.asked().await;
@@ -189,15 +180,12 @@ async fn a_conflict_ends_the_pipeline_and_later_appends_are_sent_again() {
     leader.asks(1);
     let mut stream = follower.stream().await;
     assert_eq!(stream.asked().await, at(2));
-    stream.says(AppendAnswer::Taken);
-    leader.hears(2).await;
+    acknowledge(&stream, &mut leader, 2).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_partial_success_ends_the_pipeline() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let stream = two_under_way(&mut leader, &mut follower).await;
+    let (mut leader, _follower, stream) = two_under_way().await;
     stream.says(AppendAnswer::TakenUpTo(at(1)));
     leader.hears(1).await;
     assert!(leader.told.recv().await.is_none());
@@ -205,11 +193,8 @@ async fn a_partial_success_ends_the_pipeline() {
 
 #[tokio::test(start_paused = true)]
 async fn a_follower_that_lost_acknowledged_entries_is_distrusted() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let stream = two_under_way(&mut leader, &mut follower).await;
-    stream.says(AppendAnswer::Taken);
-    leader.hears(2).await;
+    let (mut leader, mut follower, stream) = two_under_way().await;
+    acknowledge(&stream, &mut leader, 2).await;
     stream.says(AppendAnswer::Conflict);
     let error = leader.fails().await.to_string();
     assert!(error.contains("has forgotten entries that it had acknowledged"), "{error}");
@@ -224,9 +209,7 @@ async fn a_follower_that_lost_acknowledged_entries_is_distrusted() {
 
 #[tokio::test(start_paused = true)]
 async fn a_broken_stream_ends_the_pipeline_and_the_next_continues() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let stream = two_under_way(&mut leader, &mut follower).await;
+    let (mut leader, mut follower, stream) = two_under_way().await;
     drop(stream);
     assert!(matches!(leader.fails().await, RPCError::Unreachable(_)));
 
@@ -234,15 +217,12 @@ async fn a_broken_stream_ends_the_pipeline_and_the_next_continues() {
     leader.asks(1);
     let mut stream = follower.stream().await;
     assert_eq!(stream.asked().await, at(2));
-    stream.says(AppendAnswer::Taken);
-    leader.hears(2).await;
+    acknowledge(&stream, &mut leader, 2).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_refusal_follows_earlier_answers() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let stream = two_under_way(&mut leader, &mut follower).await;
+    let (mut leader, _follower, stream) = two_under_way().await;
     stream.says(AppendAnswer::Taken);
     stream.refuses(Status::resource_exhausted("this coordinator's disk is almost full"));
     leader.hears(2).await;
@@ -252,9 +232,7 @@ async fn a_refusal_follows_earlier_answers() {
 
 #[tokio::test(start_paused = true)]
 async fn a_stream_that_breaks_idle_is_opened_again_unnoticed() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let stream = one_taken(&mut leader, &mut follower).await;
+    let (mut leader, mut follower, stream) = one_taken().await;
     drop(stream);
     settled().await;
 
@@ -263,32 +241,26 @@ async fn a_stream_that_breaks_idle_is_opened_again_unnoticed() {
     let mut stream = follower.stream().await;
     for through in 2..=3 {
         assert_eq!(stream.asked().await, at(through));
-        stream.says(AppendAnswer::Taken);
-        leader.hears(through).await;
+        acknowledge(&stream, &mut leader, through).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_commit_is_sent_with_the_next_entries() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let mut stream = two_under_way(&mut leader, &mut follower).await;
+    let (mut leader, _follower, mut stream) = two_under_way().await;
     for _ in 0..2 {
         leader.requests.send(commits(3)).unwrap();
     }
     leader.asks(3);
     assert_eq!(stream.asked().await, at(4));
     for through in 2..=4 {
-        stream.says(AppendAnswer::Taken);
-        leader.hears(through).await;
+        acknowledge(&stream, &mut leader, through).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_commit_is_sent_alone_if_no_entries_follow() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let mut stream = two_under_way(&mut leader, &mut follower).await;
+    let (mut leader, _follower, mut stream) = two_under_way().await;
     let begun = Instant::now();
     leader.requests.send(commits(1)).unwrap();
     settled().await;
@@ -296,16 +268,13 @@ async fn a_commit_is_sent_alone_if_no_entries_follow() {
     assert_eq!(stream.asks().await.committed, at(3));
     assert!((COMMIT_DELAY..2 * COMMIT_DELAY).contains(&begun.elapsed()), "{:?}", begun.elapsed());
     for through in [2, 3, 3] {
-        stream.says(AppendAnswer::Taken);
-        leader.hears(through).await;
+        acknowledge(&stream, &mut leader, through).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn appends_in_flight_are_limited() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let mut stream = one_taken(&mut leader, &mut follower).await;
+    let (mut leader, _follower, mut stream) = one_taken().await;
     (0..MAX_MESSAGES as u64).for_each(|before| leader.asks(1 + before));
     let last = 1 + MAX_MESSAGES as u64;
     for through in 2..=last {
@@ -315,12 +284,10 @@ async fn appends_in_flight_are_limited() {
     settled().await;
     assert!(stream.is_silent());
     for through in 2..=last {
-        stream.says(AppendAnswer::Taken);
-        leader.hears(through).await;
+        acknowledge(&stream, &mut leader, through).await;
     }
     assert_eq!(stream.asked().await, at(last + 1));
-    stream.says(AppendAnswer::Taken);
-    leader.hears(last + 1).await;
+    acknowledge(&stream, &mut leader, last + 1).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -333,8 +300,7 @@ async fn a_single_commit_is_sent_at_once() {
     let mut stream = follower.stream().await;
     assert_eq!(stream.asks().await.entries, []);
     assert!(begun.elapsed() < COMMIT_DELAY);
-    stream.says(AppendAnswer::Taken);
-    leader.hears(0).await;
+    acknowledge(&stream, &mut leader, 0).await;
     assert!(leader.told.recv().await.is_none());
 }
 
@@ -385,13 +351,10 @@ async fn an_older_member_gets_the_remaining_appends_after_the_last_request() {
 
 #[tokio::test(start_paused = true)]
 async fn silence_ends_the_pipeline_and_each_timeout_starts_at_the_previous_answer() {
-    let mut follower = Follower::new();
-    let mut leader = Leader::of(&follower).await;
-    let stream = two_under_way(&mut leader, &mut follower).await;
+    let (mut leader, _follower, stream) = two_under_way().await;
     let begun = Instant::now();
     tokio::time::sleep(Duration::from_millis(1500)).await;
-    stream.says(AppendAnswer::Taken);
-    leader.hears(2).await;
+    acknowledge(&stream, &mut leader, 2).await;
     let error = leader.fails().await;
     assert!(matches!(error, RPCError::Network(_)), "{error}");
     let waited = begun.elapsed();

@@ -3,7 +3,6 @@
 use std::convert::Infallible;
 use std::future::{Ready, ready};
 use std::io;
-use std::task::{Context, Poll};
 
 use baton_api::peer_server::{Peer, PeerServer};
 use baton_transport::connect::{Connect, Connecting};
@@ -12,8 +11,8 @@ use hyper_util::rt::TokioIo;
 use tokio::io::DuplexStream;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::UnboundedReceiverStream;
-use tonic::codegen::Service;
-use tonic::transport::{Channel, Endpoint, Server, Uri};
+use tonic::transport::{Channel, Endpoint, Server};
+use tower::service_fn;
 
 const PIPE_BYTES: usize = 1 << 20;
 
@@ -29,31 +28,21 @@ impl Pipes {
         tokio::spawn(Server::builder().add_service(door).serve_with_incoming(connections));
         Self(pipes)
     }
+
+    fn open(&self) -> Ready<io::Result<TokioIo<DuplexStream>>> {
+        let (near, far) = tokio::io::duplex(PIPE_BYTES);
+        ready(self.0.send(far).map(|()| TokioIo::new(near)).map_err(io::Error::other))
+    }
 }
 
 impl Connect for Pipes {
     fn connect_lazy(&self, to: &Endpoint) -> Channel {
-        to.connect_with_connector_lazy(self.clone())
+        let pipes = self.clone();
+        to.connect_with_connector_lazy(service_fn(move |_| pipes.open()))
     }
 
     fn connect(&self, to: &Endpoint) -> Connecting {
         let (to, pipes) = (to.clone(), self.clone());
-        Box::pin(async move { to.connect_with_connector(pipes).await })
-    }
-}
-
-impl Service<Uri> for Pipes {
-    type Response = TokioIo<DuplexStream>;
-    type Error = io::Error;
-    type Future = Ready<io::Result<Self::Response>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, _: Uri) -> Self::Future {
-        let (near, far) = tokio::io::duplex(PIPE_BYTES);
-        let sent = self.0.send(far).map_err(io::Error::other);
-        ready(sent.map(|()| TokioIo::new(near)))
+        Box::pin(async move { to.connect_with_connector(service_fn(move |_| pipes.open())).await })
     }
 }

@@ -9,6 +9,7 @@ use baton_storage::ballast::LOW_BYTES;
 
 use crate::blocking::run_blocking_io;
 use crate::raft::cluster::Cluster;
+use crate::tasks::spawn;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -31,9 +32,9 @@ impl Cluster {
     /// Checks the disk until the cluster is dropped.
     pub(crate) fn watch_disk_space(&self) {
         let inner = Arc::downgrade(&self.0);
-        tokio::spawn(async move {
-            while let Some(inner) = inner.upgrade() {
-                check_disk_space(Cluster(inner)).await;
+        spawn(async move {
+            while let Some(cluster) = inner.upgrade().map(Cluster) {
+                check_disk_space(cluster).await;
                 tokio::time::sleep(CHECK_INTERVAL).await;
             }
         });

@@ -45,6 +45,10 @@ fn read(at: Position, body: &[u8]) -> Result<Entry, codec::Error> {
     convert::entry(at, codec::decode::<Payload>(body)?)
 }
 
+fn decoded_bytes(entries: &BTreeMap<u64, Cached>) -> usize {
+    entries.values().filter(|cached| cached.decoded.is_some()).map(|cached| cached.body.len()).sum()
+}
+
 impl LogCache {
     /// Adds an entry that was found on disk.
     ///
@@ -81,9 +85,6 @@ impl LogCache {
     }
 
     /// As [`LogCache::range`], but stops after `most` bytes. Returns at least one entry.
-    ///
-    /// # Errors
-    /// As [`LogCache::range`].
     pub(crate) fn first_of(&self, range: impl RangeBounds<u64>, most: usize) -> io::Result<Vec<Entry>> {
         let (mut entries, mut bytes) = (Vec::new(), 0);
         for (_, cached) in self.entries.range(range) {
@@ -113,9 +114,7 @@ impl LogCache {
 
     /// Drops all entries from `first` on.
     pub(crate) fn truncate(&mut self, first: u64) {
-        let cut = self.entries.split_off(&first);
-        let decoded = cut.values().filter(|cached| cached.decoded.is_some());
-        self.decoded_bytes -= decoded.map(|cached| cached.body.len()).sum::<usize>();
+        self.decoded_bytes -= decoded_bytes(&self.entries.split_off(&first));
         self.decoded_from = self.decoded_from.min(first);
     }
 
@@ -123,8 +122,7 @@ impl LogCache {
     pub(crate) fn purge(&mut self, first: u64) -> impl Send + use<> {
         let kept = self.entries.split_off(&first);
         let purged = std::mem::replace(&mut self.entries, kept);
-        let decoded = purged.values().filter(|cached| cached.decoded.is_some());
-        self.decoded_bytes -= decoded.map(|cached| cached.body.len()).sum::<usize>();
+        self.decoded_bytes -= decoded_bytes(&purged);
         purged
     }
 }
@@ -156,8 +154,7 @@ mod tests {
     }
 
     fn count_decoded_bytes(cache: &LogCache) -> usize {
-        let decoded = cache.entries.values().filter(|cached| cached.decoded.is_some());
-        let bytes = decoded.map(|cached| cached.body.len()).sum();
+        let bytes = decoded_bytes(&cache.entries);
         assert_eq!(cache.decoded_bytes, bytes);
         bytes
     }

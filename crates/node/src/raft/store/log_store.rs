@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::RangeBounds;
 use std::path::Path;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, RwLock};
 
 use baton_storage::codec;
 use baton_storage::hard_state::Identity;
@@ -20,7 +20,7 @@ use super::convert;
 use super::formats::Append;
 use super::log_cache::LogCache;
 use crate::blocking::{run_blocking, run_blocking_io};
-use crate::raft::election::lost_entries;
+use crate::locks::{read_lock, write_lock};
 use crate::raft::types::*;
 
 /// Entries are sent to a follower in messages of about this many bytes.
@@ -80,12 +80,8 @@ impl LogStore {
         for (at, body) in entries {
             cache.entries.load(at, body)?;
         }
-        Ok(Opened {
-            identity,
-            cluster,
-            purged: cache.purged,
-            store: Self { log, cache: Arc::new(RwLock::new(cache)) },
-        })
+        let purged = cache.purged;
+        Ok(Opened { store: Self { log, cache: Arc::new(RwLock::new(cache)) }, identity, cluster, purged })
     }
 
     /// Every entry after `index`.
@@ -94,7 +90,7 @@ impl LogStore {
     /// An entry that cannot be decoded.
     pub(crate) fn entries_after(&self, index: Option<u64>) -> io::Result<Vec<Entry>> {
         let first = index.map_or(0, |index| index + 1);
-        self.read().entries.range(first..)
+        read_lock(&self.cache).entries.range(first..)
     }
 
     /// The log on disk.
@@ -105,37 +101,29 @@ impl LogStore {
     /// The first committed entry here that a leader contradicts. `before` is an entry that was committed before this
     /// member started.
     pub(crate) fn first_conflict(&self, before: Option<Position>, asked: &Append) -> Option<Position> {
-        let cache = self.read();
+        let cache = read_lock(&self.cache);
         // A leader that was frozen or cut off can still offer entries that were never committed. Raft refuses its old vote.
         if cache.vote.is_some_and(|vote| convert::vote_record(&vote).is_after(&asked.vote)) {
             return None;
         }
         let committed = before.max(cache.committed.map(convert::position));
-        lost_entries::first_conflict(committed, asked, |index| cache.entries.at(index))
+        first_conflict(committed, asked, |index| cache.entries.at(index))
     }
 
     /// The position of the last entry.
     pub(crate) fn last(&self) -> Option<Position> {
-        let cache = self.read();
+        let cache = read_lock(&self.cache);
         cache.entries.last().or(cache.purged).map(convert::position)
     }
 
     /// The newest membership among the entries.
     pub(crate) fn membership(&self) -> Option<Membership> {
-        let cache = self.read();
+        let cache = read_lock(&self.cache);
         let mut payloads = cache.entries.newest_first().filter_map(|entry| Some(entry.ok()?.payload));
         payloads.find_map(|payload| match payload {
             EntryPayload::Membership(membership) => Some(membership),
             _ => None,
         })
-    }
-
-    fn read(&self) -> RwLockReadGuard<'_, Cache> {
-        self.cache.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn write(&self) -> RwLockWriteGuard<'_, Cache> {
-        self.cache.write().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -144,15 +132,15 @@ impl RaftLogReader<Types> for LogStore {
         &mut self,
         range: R,
     ) -> io::Result<Vec<Entry>> {
-        self.read().entries.range(range)
+        read_lock(&self.cache).entries.range(range)
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        self.read().entries.first_of(start..end, MESSAGE_BYTES)
+        read_lock(&self.cache).entries.first_of(start..end, MESSAGE_BYTES)
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
-        Ok(self.read().vote)
+        Ok(read_lock(&self.cache).vote)
     }
 }
 
@@ -160,7 +148,7 @@ impl RaftLogStorage<Types> for LogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
-        let cache = self.read();
+        let cache = read_lock(&self.cache);
         let last = cache.entries.last();
         Ok(LogState { last_purged_log_id: cache.purged, last_log_id: last.or(cache.purged) })
     }
@@ -177,18 +165,18 @@ impl RaftLogStorage<Types> for LogStore {
         });
         self.log.save_vote(convert::vote_record(vote), done)?;
         answered.await.map_err(io::Error::other)??;
-        self.write().vote = Some(*vote);
+        write_lock(&self.cache).vote = Some(*vote);
         Ok(())
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         self.log.note_committed(committed.map(convert::position));
-        self.write().committed = committed;
+        write_lock(&self.cache).committed = committed;
         Ok(())
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
-        Ok(self.read().committed)
+        Ok(read_lock(&self.cache).committed)
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> io::Result<()>
@@ -201,7 +189,7 @@ impl RaftLogStorage<Types> for LogStore {
         let mut bodies = Vec::new();
         {
             // Entries are readable before they are durable, so that a follower's flush overlaps the leader's.
-            let mut cache = self.write();
+            let mut cache = write_lock(&self.cache);
             for entry in entries {
                 let body = codec::encode(&convert::payload(&entry));
                 let at = convert::position(entry.log_id);
@@ -223,18 +211,51 @@ impl RaftLogStorage<Types> for LogStore {
         let after = last.map(convert::position);
         let first = after.map_or(0, |at| at.index + 1);
         run_blocking_io(move || log.truncate_after(after)).await?;
-        self.write().entries.truncate(first);
+        write_lock(&self.cache).entries.truncate(first);
         Ok(())
     }
 
     async fn purge(&mut self, through: LogId) -> io::Result<()> {
         self.log.purge(convert::position(through))?;
-        let mut cache = self.write();
+        let mut cache = write_lock(&self.cache);
         cache.purged = Some(through);
         let given_up = cache.entries.purge(through.index + 1);
         drop(cache);
         // Freeing thousands of entries takes a moment, which would hold up Raft's own task.
         drop(run_blocking(move || drop(given_up)));
         Ok(())
+    }
+}
+
+/// The first committed entry here where the leader has a different one. `own` returns the position of an entry in this
+/// log.
+fn first_conflict(
+    committed: Option<Position>,
+    request: &Append,
+    own: impl Fn(u64) -> Option<Position>,
+) -> Option<Position> {
+    let committed = committed?.index;
+    let positions = request.after.into_iter().chain(request.entries.iter().map(|entry| entry.at));
+    let mut positions = positions.take_while(|at| at.index <= committed);
+    positions.find_map(|at| own(at.index).filter(|own| *own != at))
+}
+
+#[cfg(test)]
+mod tests {
+    use baton_storage::position::Vote;
+
+    use super::*;
+
+    #[test]
+    fn a_leader_may_replace_what_was_never_committed_and_nothing_else() {
+        let at = |term, index| Position { term, index };
+        let own = |index| (index <= 9).then_some(at(2, index));
+        let vote = Vote { term: 3, node: 1, committed: true };
+        let says = |after| Append { vote, after: Some(after), entries: Vec::new(), committed: None };
+        let committed = Some(at(2, 7));
+        assert_eq!(first_conflict(committed, &says(at(2, 7)), own), None);
+        assert_eq!(first_conflict(committed, &says(at(3, 8)), own), None);
+        assert_eq!(first_conflict(committed, &says(at(3, 7)), own), Some(at(2, 7)));
+        assert_eq!(first_conflict(None, &says(at(3, 7)), own), None);
     }
 }

@@ -2,8 +2,9 @@
 
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use baton_engine::State;
 use baton_storage::advice::REPLACE;
@@ -12,6 +13,7 @@ use baton_storage::{codec, file};
 
 use super::convert;
 use super::formats::{SnapshotHead, SnapshotState};
+use crate::locks::lock;
 use crate::raft::archive::RunArchive;
 use crate::raft::types::{Member, SnapshotMeta, Types};
 
@@ -26,7 +28,6 @@ pub(crate) struct SnapshotBytes(Arc<File>);
 impl SnapshotBytes {
     /// Reads up to `len` bytes from `at`; fewer only at the end. Blocks.
     pub(crate) fn read_at(&self, at: u64, len: usize) -> io::Result<Vec<u8>> {
-        use std::os::unix::fs::FileExt;
         let rest = self.0.metadata()?.len().saturating_sub(at);
         let len = len.min(usize::try_from(rest).unwrap_or(usize::MAX));
         let mut bytes = vec![0; len];
@@ -49,6 +50,7 @@ pub(crate) struct SnapshotFolder {
 }
 
 /// A snapshot that was read.
+#[derive(Default)]
 pub(crate) struct Loaded {
     pub(crate) meta: SnapshotMeta,
     /// The end of the archive that belongs to the state.
@@ -75,16 +77,14 @@ impl SnapshotFolder {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => return Err(error.into()),
         };
-        *folder.lock() = loaded.as_ref().map(|loaded| loaded.meta.clone());
+        *lock(&folder.current) = loaded.as_ref().map(|loaded| loaded.meta.clone());
         Ok((folder, loaded))
     }
 
     /// The current snapshot.
     pub(crate) fn current(&self) -> io::Result<Option<(SnapshotMeta, SnapshotBytes)>> {
-        let current = self.lock();
-        let Some(meta) = current.clone() else {
-            return Ok(None);
-        };
+        let current = lock(&self.current);
+        let Some(meta) = current.clone() else { return Ok(None) };
         let file = File::open(self.current_path())?;
         Ok(Some((meta, SnapshotBytes(Arc::new(file)))))
     }
@@ -97,9 +97,9 @@ impl SnapshotFolder {
         archived: ArchivePosition,
         state: State,
     ) -> io::Result<()> {
-        let _writing = self.writing();
+        let _writing = lock(&self.writing);
         // Raft may ask for the current snapshot meanwhile, so that lock is held only for the replacement.
-        if !is_newer(meta, self.lock().as_ref()) {
+        if !is_newer(meta, lock(&self.current).as_ref()) {
             return Ok(());
         }
         let path = self.current_path();
@@ -111,7 +111,7 @@ impl SnapshotFolder {
             Ok(file)
         };
         let file = write().map_err(|error| file::named("write", &path, &error))?;
-        let mut current = self.lock();
+        let mut current = lock(&self.current);
         file::rename_durably(&file, &unfinished, &path)?;
         *current = Some(meta.clone());
         Ok(())
@@ -126,8 +126,8 @@ impl SnapshotFolder {
             return Err(io::Error::other("a snapshot came without the archive that goes with it"));
         }
         archive.files().sync()?;
-        let _writing = self.writing();
-        let mut current = self.lock();
+        let _writing = lock(&self.writing);
+        let mut current = lock(&self.current);
         if is_newer(&loaded.meta, current.as_ref()) {
             file::write_durably(&self.current_path(), &bytes)?;
             *current = Some(loaded.meta.clone());
@@ -155,14 +155,6 @@ impl SnapshotFolder {
 
     fn current_path(&self) -> PathBuf {
         self.path.join("current")
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<SnapshotMeta>> {
-        self.current.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn writing(&self) -> MutexGuard<'_, ()> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, TryLockError};
+use std::sync::{Arc, Mutex, RwLock, RwLockReadGuard, TryLockError};
 use std::time::Instant;
 
 use baton_engine::retention::DAY_MS;
@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use super::digest::{self, Digests};
 use super::snapshot::{Loaded, RaftSnapshot, SnapshotBytes, SnapshotFolder};
 use crate::blocking::{in_place, run_blocking_io};
+use crate::locks::{lock, read_lock, write_lock};
 use crate::platform::Witness;
 use crate::raft::archive::RunArchive;
 use crate::raft::types::*;
@@ -52,14 +53,15 @@ impl Machine {
 
     /// Reads the state. Nothing is applied while `look` runs, so it must be short.
     pub fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
-        match self.state.try_read() {
-            Ok(state) => look(&state),
-            Err(TryLockError::Poisoned(state)) => look(&state.into_inner()),
-            // A long entry is being applied.
-            Err(TryLockError::WouldBlock) => {
-                in_place(|| look(&self.state.read().unwrap_or_else(PoisonError::into_inner)))
-            }
-        }
+        look(&self.state())
+    }
+
+    /// Locks the state for reading. If a long entry is being applied, other tasks get another thread meanwhile.
+    fn state(&self) -> RwLockReadGuard<'_, State> {
+        self.state.try_read().unwrap_or_else(|refused| match refused {
+            TryLockError::Poisoned(state) => state.into_inner(),
+            TryLockError::WouldBlock => in_place(|| read_lock(&self.state)),
+        })
     }
 
     /// Reads a run, which may be in the archive, as [`Machine::read`]. `None` if there is no such run. Blocks.
@@ -82,9 +84,6 @@ impl Machine {
     }
 
     /// Returns a run for work that is too long to hold the state's lock. `None` if there is no such run. Blocks.
-    ///
-    /// # Errors
-    /// Those of the disk.
     pub(crate) fn run(&self, id: &str) -> io::Result<Option<Arc<Run>>> {
         match self.read(|state| state.runs.get(id).map(Arc::clone)) {
             Some(run) => Ok(Some(run)),
@@ -119,29 +118,30 @@ impl Machine {
         self.applied.subscribe()
     }
 
-    /// Watches one run or one agent: only its own changes wake the caller.
-    pub(crate) fn watch(self: &Arc<Self>, what: WatchKey) -> Watch {
-        let mut watched = self.lock_watchers();
-        let sender = watched.entry(what.clone()).or_insert_with(|| watch::Sender::new(0));
-        Watch { changes: Some(sender.subscribe()), machine: Arc::clone(self), what }
+    /// The index of the last applied entry.
+    pub(crate) fn revision(&self) -> u64 {
+        *self.applied.borrow()
     }
 
-    fn lock_watchers(&self) -> MutexGuard<'_, BTreeMap<WatchKey, watch::Sender<u64>>> {
-        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Watches one run or one agent: only its own changes wake the caller.
+    pub(crate) fn watch(self: &Arc<Self>, what: WatchKey) -> Watch {
+        let mut watched = lock(&self.watched);
+        let sender = watched.entry(what.clone()).or_insert_with(|| watch::Sender::new(0));
+        Watch { changes: Some(sender.subscribe()), machine: Arc::clone(self), what }
     }
 
     /// Cluster time in milliseconds, as far as this member can tell: the newest stamp, plus what its monotonic clock
     /// has measured since it applied that stamp. A new leader continues from there, so that the time without a leader
     /// counts too.
     pub fn time_ms(&self) -> u64 {
-        let since = self.applied_at.read().unwrap_or_else(PoisonError::into_inner).elapsed();
+        let since = read_lock(&self.applied_at).elapsed();
         let stamp_ms = self.read(|state| state.stamp.time_ms);
         stamp_ms.saturating_add(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
     }
 
     /// Wakes the watchers of everything that the last applied entry changed.
     fn notify_watchers(&self, index: u64) {
-        let watched = self.lock_watchers();
+        let watched = lock(&self.watched);
         if !watched.is_empty() {
             self.read(|state| {
                 let runs = state.touched.0.iter().cloned().map(WatchKey::Run);
@@ -156,9 +156,7 @@ impl Machine {
         match self.state.try_write() {
             Ok(mut state) => change(&mut state),
             Err(TryLockError::Poisoned(state)) => change(&mut state.into_inner()),
-            Err(TryLockError::WouldBlock) => {
-                in_place(|| change(&mut self.state.write().unwrap_or_else(PoisonError::into_inner)))
-            }
+            Err(TryLockError::WouldBlock) => in_place(|| change(&mut write_lock(&self.state))),
         }
     }
 }
@@ -194,7 +192,7 @@ impl Watch {
 impl Drop for Watch {
     fn drop(&mut self) {
         drop(self.changes.take());
-        let mut watched = self.machine.lock_watchers();
+        let mut watched = lock(&self.machine.watched);
         if watched.get(&self.what).is_some_and(|sender| sender.receiver_count() == 0) {
             watched.remove(&self.what);
         }
@@ -215,28 +213,17 @@ pub(crate) struct MachineStore {
 
 impl MachineStore {
     /// Creates a machine with the state of the current snapshot. Blocks.
-    ///
-    /// # Errors
-    /// Those of the archive.
     pub(crate) fn new(
         snapshots: SnapshotFolder,
-        archive: impl Into<Arc<RunArchive>>,
+        archive: Arc<RunArchive>,
         loaded: Option<Loaded>,
         witness: Option<Witness>,
     ) -> io::Result<(Self, Arc<Machine>)> {
-        let (state, meta) = match loaded {
-            Some(loaded) => (loaded.state, loaded.meta),
-            None => (State::default(), SnapshotMeta::default()),
-        };
+        let Loaded { state, meta, .. } = loaded.unwrap_or_default();
         let applied = meta.last_log_id.map_or(0, |last| last.index);
-        let machine = Arc::new(Machine::new(state, archive.into(), applied));
-        let store = Self {
-            machine: Arc::clone(&machine),
-            last: meta.last_log_id,
-            membership: meta.last_membership,
-            snapshots,
-            witness,
-        };
+        let machine = Arc::new(Machine::new(state, archive, applied));
+        let (last, membership) = (meta.last_log_id, meta.last_membership);
+        let store = Self { machine: Arc::clone(&machine), last, membership, snapshots, witness };
         // The state still holds runs at rest after a restore, or if a version without an archive wrote the snapshot.
         let at_rest = machine.read(State::at_rest);
         store.archive(&at_rest, &BTreeMap::new())?;
@@ -269,8 +256,7 @@ impl MachineStore {
     /// archive.
     #[tracing::instrument(target = "stage", name = "apply", level = "debug", skip(self, batch))]
     fn apply_batch(&mut self, index: u64, batch: &Batch) -> io::Result<Vec<Reply>> {
-        let machine = &self.machine;
-        if machine.read(|state| state.reach(batch)) > MAX_INLINE_STEPS {
+        if self.machine.read(|state| state.reach(batch)) > MAX_INLINE_STEPS {
             return in_place(|| self.apply_here(index, batch));
         }
         self.apply_here(index, batch)
@@ -286,7 +272,7 @@ impl MachineStore {
             machine.changed_by.store(index, Ordering::Relaxed);
             state.apply(index, batch)
         });
-        *machine.applied_at.write().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+        *write_lock(&machine.applied_at) = Instant::now();
         self.notify_witness(index, Some(batch));
         let at_rest = machine.read(|state| state.newly_at_rest(batch));
         let loaded = loaded.into_iter().map(|run| (run.id.clone(), run)).collect();
@@ -362,7 +348,7 @@ impl RaftStateMachine<Types> for MachineStore {
         });
         tracing::info!(applied, "caught up by a snapshot");
         self.machine.applied.send_replace(applied);
-        self.machine.lock_watchers().values().for_each(|sender| _ = sender.send_replace(applied));
+        lock(&self.machine.watched).values().for_each(|sender| _ = sender.send_replace(applied));
         Ok(())
     }
 

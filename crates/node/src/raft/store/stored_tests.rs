@@ -11,8 +11,10 @@ use baton_engine::command::{
     AdminAction, AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice,
     ContactUpdate, Decision, Join, Mode, Request, Resolution, Signal, SilentCoordinators, Subject,
 };
+use baton_engine::datasets::{CopyState, Measurement};
 use baton_engine::event::{Event, TimelineEntry as Line};
 use baton_engine::forecast::{DurationRange, Forecast};
+use baton_engine::log::footprint::Footprint;
 use baton_engine::readiness::{CheckResult, ChildWithData, Problem};
 use baton_engine::run::Status;
 use baton_engine::scope;
@@ -143,6 +145,19 @@ impl Writer {
         self.apply(command).expect("it is registered");
     }
 
+    fn register_automation(&mut self, source: &str) {
+        let automation = Box::new(check_automation(source, builtin()).expect("a sound file"));
+        let (request, source) = (self.request(), source.to_owned());
+        self.apply(Command::RegisterAutomation { request, automation, source }).expect("it is kept");
+    }
+
+    fn signal(&mut self, source: &str, label: &str, value: &str, since_wall_ms: Option<i64>) -> Reply {
+        let labels = BTreeMap::from([(label.to_owned(), value.to_owned())]);
+        let signal = Signal { name: "down".into(), labels, source: source.into(), resolved: false };
+        let (since_wall_ms, spared_plans) = (Since(since_wall_ms), Since::default());
+        self.apply(Command::ReceiveSignal { request: self.request(), signal, since_wall_ms, spared_plans })
+    }
+
     fn join(&mut self, agent: &str, region: &str, journal: &str) {
         let join = Join {
             instance: instance(agent, journal),
@@ -156,21 +171,16 @@ impl Writer {
     }
 
     fn start(&mut self, drill: bool, queue: bool) {
-        let (request, plan) = (self.request(), "site".to_owned());
-        let salt = Since(format!("salt-{}", self.log.len()));
-        let params = [("tables".to_owned(), "orders,items".to_owned())].into();
-        let (version, mode) = (Some(1), Mode::Graceful);
-        let not_before_wall_ms = Default::default();
         let start = Command::StartRun {
-            request,
-            plan,
-            version,
-            params,
-            mode,
+            request: self.request(),
+            plan: "site".into(),
+            version: Some(1),
+            params: [("tables".to_owned(), "orders,items".to_owned())].into(),
+            mode: Mode::Graceful,
             drill,
             queue,
-            salt,
-            not_before_wall_ms,
+            salt: Since(format!("salt-{}", self.log.len())),
+            not_before_wall_ms: Default::default(),
         };
         self.apply(start).expect("the run starts");
     }
@@ -192,7 +202,7 @@ impl Writer {
             stdout: format!("{step} wrote this"),
             stderr: format!("{step} warned"),
             lacks: Since(None),
-            footprint: Since(Some(Box::new(baton_engine::log::footprint::Footprint {
+            footprint: Since(Some(Box::new(Footprint {
                 cpu_ms: 120,
                 peak_memory_kib: 4096,
                 read_kib: 8,
@@ -208,14 +218,8 @@ impl Writer {
     }
 
     fn decide(&mut self, run: &str, decision: Decision) {
-        let (request, reason) = (self.request(), "checked by hand".to_owned());
-        let _ = self.apply(Command::Decide {
-            request,
-            run: run.into(),
-            decision,
-            reason,
-            question: Default::default(),
-        });
+        let (request, run, reason) = (self.request(), run.to_owned(), "checked by hand".to_owned());
+        let _ = self.apply(Command::Decide { request, run, decision, reason, question: Default::default() });
     }
 
     fn choose(&mut self, step: &str, choice: Choice) {
@@ -292,15 +296,11 @@ fn write_log(version: u32) -> Writer {
         let unanswered_ms = BTreeMap::from([("south".to_owned(), 1500)]);
         let newer = u32::from(version >= 3);
         let coordinators = SilentCoordinators { stopped: newer, vanished: 2 * newer };
-        let seen = BTreeMap::from([(
-            "north".to_owned(),
-            ContactUpdate { heard_by, unanswered_ms, coordinators: Since(coordinators) },
-        )]);
+        let update = ContactUpdate { heard_by, unanswered_ms, coordinators: Since(coordinators) };
+        let seen = BTreeMap::from([("north".to_owned(), update)]);
         writer.apply(Command::ObserveRegions { seen }).expect("coordinators hear a region");
         for (kind, source) in AUTOMATIONS {
-            let automation = Box::new(check_automation(source, builtin()).expect("a sound file"));
-            let (request, source) = (writer.request(), source.to_owned());
-            writer.apply(Command::RegisterAutomation { request, automation, source }).expect("it is kept");
+            writer.register_automation(source);
             let (request, name, reason) = (writer.request(), "it".to_owned(), "noisy".to_owned());
             let change = AutomationChange::Disable;
             writer
@@ -309,16 +309,7 @@ fn write_log(version: u32) -> Writer {
         }
         let (request, off, reason) = (writer.request(), true, "we move".to_owned());
         writer.apply(Command::SwitchAutomation { request, off, reason }).expect("automation is off");
-        let labels = BTreeMap::from([("region".to_owned(), "north".to_owned())]);
-        let (name, source, resolved) = ("down".to_owned(), "prometheus".to_owned(), false);
-        let (request, signal) = (writer.request(), Signal { name, labels, source, resolved });
-        let receive = Command::ReceiveSignal {
-            request,
-            signal,
-            since_wall_ms: Since(None),
-            spared_plans: Since::default(),
-        };
-        writer.apply(receive).expect("the signal is kept");
+        writer.signal("prometheus", "region", "north", None).expect("the signal is kept");
         let [to, role, plans] = ["group/sre", "operator", "shop-*"].map(str::to_owned);
         let invitation =
             Invitation { name: "person/ana".into(), until_wall_ms: i64::MAX, by: "person/ben".into() };
@@ -337,8 +328,6 @@ fn write_log(version: u32) -> Writer {
             let request = writer.request();
             writer.apply(Command::ChangeAccess { request, change }).expect("access is changed");
         }
-    }
-    if writer.state.version.0 >= 2 {
         for done in [AdminAction::AddMember(4), AdminAction::RemoveMember(4), AdminAction::Backup] {
             let request = writer.request();
             writer.apply(Command::Note { request, done }).expect("it is noted");
@@ -352,34 +341,21 @@ fn write_log(version: u32) -> Writer {
     }
     if version >= 3 {
         for text in [BY_ALERT, BY_RETURN, DATASET, MONTHLY_DRILL] {
-            let automation = Box::new(check_automation(text, builtin()).expect("a sound file"));
-            let (request, source) = (writer.request(), text.to_owned());
-            writer.apply(Command::RegisterAutomation { request, automation, source }).expect("it is kept");
+            writer.register_automation(text);
         }
         let outputs =
             [("behind_ms", "400"), ("confirmed", "t"), ("sync", "f"), ("compared_ms", "1"), ("problem", "p")];
         let outputs = Ok(outputs.map(|(name, value)| (name.to_owned(), value.to_owned())).into());
-        let mut state = Box::<baton_engine::datasets::CopyState>::default();
-        let measurement = baton_engine::datasets::Measurement {
-            wall_ms: 5,
-            outputs,
-            home_error: Some("e".into()),
-            home_heard_wall_ms: Some(4),
-        };
+        let mut state = Box::<CopyState>::default();
+        let measurement =
+            Measurement { wall_ms: 5, outputs, home_error: Some("e".into()), home_heard_wall_ms: Some(4) };
         state.add(&measurement, baton_plan::dataset::CopyMethod::Keys, None);
         let generation = writer.state.automations.0.datasets.0["orders"].generation;
         let record = Command::RecordCopy { data: "orders".into(), copy: "west".into(), generation, state };
         writer.apply(record).expect("it is kept");
-        let labels = BTreeMap::from([("a".to_owned(), "b".to_owned())]);
-        let (name, source, resolved) = ("down".to_owned(), "alertmanager".to_owned(), false);
-        let (request, signal) = (writer.request(), Signal { name, labels, source, resolved });
-        let receive = Command::ReceiveSignal {
-            request,
-            signal,
-            since_wall_ms: Since(Some(5)),
-            spared_plans: Since::default(),
-        };
-        writer.apply(receive).expect("the start is held back, because automation is off");
+        writer
+            .signal("alertmanager", "a", "b", Some(5))
+            .expect("the start is held back, because automation is off");
         writer.apply(Command::StopAgent { instance: instance("w1", "1") }).expect("an agent is stopped");
         for change in [AgentChange::Resume, AgentChange::Drain] {
             let (request, agent, reason) = (writer.request(), "w1".to_owned(), "a new kernel".to_owned());
@@ -421,10 +397,8 @@ fn write_log(version: u32) -> Writer {
     let (epoch, cause) = (5, Cause::Restored);
     writer.apply(Command::BeginEpoch { epoch, cause }).expect("an epoch begins");
     let (held, over) = (writer.key("site-1", "promote"), writer.key("site-1", "lag"));
-    let (held, over) = (
-        AttemptKey { token: held.token + 900, ..held },
-        AttemptKey { token: over.token, attempt: 0, ..over },
-    );
+    let held = AttemptKey { token: held.token + 900, ..held };
+    let over = AttemptKey { attempt: 0, ..over };
     let recount = Command::Recount { instance: instance("w1", "1"), held: vec![held], over: vec![over] };
     writer.apply(recount).expect("the agent tells what it did");
     for decision in [

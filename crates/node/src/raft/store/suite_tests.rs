@@ -22,7 +22,7 @@ impl StoreBuilder<Types, LogStore, MachineStore, TempDir> for Builder {
         let opened = LogStore::open(folder.path(), 1, failure).unwrap();
         let (snapshots, loaded) = SnapshotFolder::open(&folder.path().join("snapshots")).unwrap();
         let archive = RunArchive::open(&folder.path().join("archive"), ArchivePosition::default()).unwrap();
-        let (machine, _) = MachineStore::new(snapshots, archive, loaded, None).unwrap();
+        let (machine, _) = MachineStore::new(snapshots, Arc::new(archive), loaded, None).unwrap();
         Ok((folder, opened.store, machine))
     }
 }

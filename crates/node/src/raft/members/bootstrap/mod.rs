@@ -4,7 +4,7 @@ mod decide;
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use baton_storage::log::random_id;
@@ -12,6 +12,7 @@ use baton_storage::log::random_id;
 use self::decide::Step;
 use crate::blocking::run_blocking_io;
 use crate::config::Config;
+use crate::locks::lock;
 use crate::raft::cluster::Cluster;
 use crate::raft::types::*;
 
@@ -42,11 +43,11 @@ impl Cluster {
 
     /// What this member waits for before it belongs to a cluster.
     pub(crate) fn waits_for(&self) -> Option<String> {
-        self.0.waits_for.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        lock(&self.0.waits_for).clone()
     }
 
     fn log_waiting(&self, sentence: Option<String>) {
-        let mut last_logged = self.0.waits_for.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last_logged = lock(&self.0.waits_for);
         if *last_logged != sentence {
             sentence.iter().for_each(|sentence| tracing::info!("{sentence}"));
             *last_logged = sentence;
@@ -56,8 +57,7 @@ impl Cluster {
     async fn next_step(&self) -> anyhow::Result<Step> {
         if let Some(address) = &self.0.config.join {
             let own = self.introduce().await;
-            let answer =
-                self.0.peers.identify(self.0.identity.introduction(), address, IDENTIFY_TIMEOUT).await;
+            let answer = self.identify(address, IDENTIFY_TIMEOUT).await;
             return Ok(decide::decide_joining(&own, answer.as_ref()));
         }
         if self.0.config.peers.is_empty() {
@@ -98,9 +98,7 @@ impl Cluster {
         let ask = self.0.config.peers.iter().map(async |(id, address)| {
             let identity = match *id == own {
                 true => Some(self.introduce().await),
-                false => {
-                    self.0.peers.identify(self.0.identity.introduction(), address, IDENTIFY_TIMEOUT).await
-                }
+                false => self.identify(address, IDENTIFY_TIMEOUT).await,
             };
             (*id, identity)
         });

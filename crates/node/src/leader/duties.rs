@@ -1,0 +1,142 @@
+//! What a coordinator does from its election to the end of its term. A new leader does what its predecessor did: it reads
+//! the state and acts on it. A takeover needs nothing else.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use baton_engine::leader::outage;
+use baton_engine::{Command, State};
+use baton_plan::stored;
+use tokio::sync::watch;
+
+use super::propose::{ProposeError, Proposer, RETRY_INTERVAL};
+use super::term::LeaderTerm;
+use super::{conditions, contacts, copies, forecasts, handover, objectives, preference, readiness};
+use crate::clock::{Clock, wall_ms};
+use crate::config::Config;
+use crate::raft::{Cluster, Leadership, upgrade};
+
+/// Pause before a newly elected leader checks again whether it has applied everything.
+const CATCH_UP_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Runs a leader term whenever this coordinator is the elected leader.
+pub(crate) async fn follow_leadership(
+    config: Arc<Config>,
+    cluster: Cluster,
+    current: watch::Sender<Option<Arc<LeaderTerm>>>,
+) {
+    let mut leadership = cluster.leadership();
+    loop {
+        let Leadership { leads, term, .. } = *leadership.borrow_and_update();
+        if leads {
+            tokio::select! {
+                () = lead(&config, &cluster, term, &current) => {}
+                () = wait_for_loss(leadership.clone(), term) => {}
+            }
+            if let Some(leader_term) = current.send_replace(None) {
+                tracing::info!(term, "no longer leads");
+                leader_term.end();
+            }
+        }
+        if leadership.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+async fn wait_for_loss(mut leadership: watch::Receiver<Leadership>, term: u64) {
+    // An error means that Raft has stopped, which ends the term too.
+    let _ = leadership.wait_for(|seen| !seen.leads || seen.term != term).await;
+}
+
+async fn lead(
+    config: &Config,
+    cluster: &Cluster,
+    term: u64,
+    current: &watch::Sender<Option<Arc<LeaderTerm>>>,
+) {
+    let Some(leader_term) = begin_term(config, cluster, term).await else { return };
+    tracing::info!(term, "leads");
+    current.send_replace(Some(Arc::clone(&leader_term)));
+    tokio::join!(
+        leader_term.expire_leases(),
+        leader_term.propose_ticks(),
+        conditions::evaluate(&leader_term),
+        copies::follow(&leader_term),
+        preference::follow(config, cluster),
+        handover::follow(&leader_term),
+        contacts::follow(&leader_term),
+        readiness::schedule::follow(&leader_term),
+        forecasts::follow(&leader_term),
+        objectives::follow(&leader_term)
+    );
+}
+
+/// Applies everything that was committed before, then writes the new term into the log. After that entry, proposals of
+/// earlier leaders have no effect.
+async fn begin_term(config: &Config, cluster: &Cluster, term: u64) -> Option<Arc<LeaderTerm>> {
+    while let Err(reason) = cluster.linearize().await {
+        tracing::debug!(term, %reason, "cannot lead yet");
+        tokio::time::sleep(CATCH_UP_INTERVAL).await;
+    }
+    let outage = find_outage(cluster).await;
+    let clock = Clock::from(cluster.machine().time_ms());
+    let proposer = Proposer::start(cluster.clone(), clock.clone(), term);
+    if cluster.read(|state| state.leader.term == 0) {
+        begin_with_newest_version(cluster, &proposer).await;
+    }
+    // A proposal whose answer was lost may have been committed.
+    let has_begun = |state: &State| state.leader.term == term && state.leader.node == config.id;
+    loop {
+        match proposer.propose(Command::BeginTerm { node: config.id }).await {
+            Ok(_) => break,
+            Err(ProposeError::Rejected(_)) => return None,
+            Err(ProposeError::NotLeader) if cluster.read(has_begun) => break,
+            Err(reason) => {
+                tracing::debug!(term, %reason, "cannot lead yet");
+                tokio::time::sleep(RETRY_INTERVAL).await;
+            }
+        }
+    }
+    // The outage must be in the log before any agent is sent anything.
+    while let Some(outage) = &outage {
+        match proposer.propose(outage.clone()).await {
+            Ok(_) => break,
+            Err(ProposeError::Rejected(_)) => return None,
+            Err(reason) => {
+                tracing::debug!(%reason, "the outage cannot be noted yet");
+                tokio::time::sleep(RETRY_INTERVAL).await;
+            }
+        }
+    }
+    if let Some(time) = cluster.take_time_since_last_leader() {
+        baton_observe::record_takeover(time);
+    }
+    Some(Arc::new(LeaderTerm::new(config, cluster, term, proposer, clock)))
+}
+
+/// The command that records a time without a leader before this term, if there was one.
+async fn find_outage(cluster: &Cluster) -> Option<Command> {
+    let now_ms = wall_ms();
+    let detect = |uptimes: &[Duration]| cluster.read(|state| outage::detect(state, now_ms, uptimes));
+    // The others are asked only if it matters, because one that does not answer delays the takeover.
+    detect(&[])?;
+    detect(&cluster.member_uptimes().await)
+}
+
+/// Raises a new cluster to the newest version that all of its members know. No operator needs to decide this, because a
+/// cluster that never had a leader has no older version to return to.
+async fn begin_with_newest_version(cluster: &Cluster, proposer: &Proposer) {
+    let members = cluster.releases().await;
+    for to in cluster.version() + 1..=stored::NEWEST {
+        let waits_for = upgrade::hindrances(&members, to);
+        if !waits_for.is_empty() {
+            let waits_for = waits_for.join("; ");
+            tracing::warn!(%waits_for, "the cluster begins with an older version; `baton cluster upgrade finalize` raises it");
+            return;
+        }
+        if proposer.propose(Command::RaiseVersion { to }).await.is_err() {
+            return;
+        }
+    }
+}
