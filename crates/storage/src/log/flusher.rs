@@ -15,11 +15,13 @@ use crate::ballast::is_full;
 use crate::db::Db;
 use crate::hard_state::{self, HardState, HardStateFile};
 
-/// A request to make something durable.
-pub(super) enum FlushRequest {
-    Write(LogEnd, Vec<Put>, Done),
-    Cluster(String, Done),
-    Journal(Done),
+/// A request to make a change durable, and its callback.
+pub(super) type FlushRequest = (Change, Done);
+
+pub(super) enum Change {
+    Write(LogEnd, Vec<Put>),
+    Cluster(String),
+    Journal,
 }
 
 /// The files that the thread writes.
@@ -182,31 +184,24 @@ struct Round {
 }
 
 fn gather(state: &HardState, requests: impl Iterator<Item = FlushRequest>) -> Round {
-    let mut next = state.clone();
-    let (mut waiting, mut all, mut newest, mut journal) = (Vec::new(), Vec::new(), None, false);
-    for request in requests {
-        match request {
-            FlushRequest::Write(log_end, mut puts, done) => {
-                newest = Some(log_end);
-                all.append(&mut puts);
-                next.vote = log_end.vote;
-                next.last = log_end.last;
-                next.chain = log_end.chain;
+    let (puts, waiting) = (Vec::new(), Vec::new());
+    let mut round = Round { next: state.clone(), log_end: None, puts, waiting, journal: false };
+    for (change, done) in requests {
+        match change {
+            Change::Write(log_end, mut puts) => {
+                round.log_end = Some(log_end);
+                round.puts.append(&mut puts);
+                let next = &mut round.next;
+                (next.vote, next.last, next.chain) = (log_end.vote, log_end.last, log_end.chain);
                 // Entries may be committed elsewhere before they are durable here.
                 if log_end.committed.map(|c| c.index) <= log_end.last.map(|l| l.index) {
                     next.committed = log_end.committed;
                 }
-                waiting.push(done);
             }
-            FlushRequest::Cluster(cluster, done) => {
-                next.cluster = cluster;
-                waiting.push(done);
-            }
-            FlushRequest::Journal(done) => {
-                journal = true;
-                waiting.push(done);
-            }
+            Change::Cluster(cluster) => round.next.cluster = cluster,
+            Change::Journal => round.journal = true,
         }
+        round.waiting.push(done);
     }
-    Round { next, log_end: newest, puts: all, waiting, journal }
+    round
 }

@@ -27,7 +27,7 @@ use crate::layout::Prefix;
 use crate::position::{Position, Reach, Vote};
 use crate::table::{self, Table};
 
-use flusher::FlushRequest;
+use flusher::{Change, FlushRequest};
 use journal::Put;
 use records::{Entry, PURGED, Purged, VOTE};
 use recover::{RecoveredLog, recover};
@@ -153,6 +153,14 @@ impl Log {
         result.inspect_err(|error| (self.on_failure)(error))
     }
 
+    /// Asks the flusher and waits for its answer.
+    fn make_durable(&self, change: Change) -> io::Result<()> {
+        let (answer, answered) = mpsc::sync_channel(1);
+        // Sending fails only if the caller below has stopped waiting.
+        self.flusher.submit((change, Box::new(move |result| drop(answer.send(result)))))?;
+        answered.recv().unwrap_or_else(|_| Err(closed_error()))
+    }
+
     fn log_end(&self) -> MutexGuard<'_, LogEnd> {
         self.log_end.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -171,7 +179,7 @@ impl LogDisk for Log {
             log_end.last = Some(position);
             puts.push(Put { index, record });
         }
-        self.flusher.submit(FlushRequest::Write(*log_end, puts, done))
+        self.flusher.submit((Change::Write(*log_end, puts), done))
     }
 
     fn save_vote(&self, vote: Vote, done: Done) -> io::Result<()> {
@@ -179,7 +187,7 @@ impl LogDisk for Log {
         let votes: Table<Vote> = self.db.table(Prefix::Head);
         self.report_failure(votes.put(VOTE, &vote))?;
         log_end.vote = Some(vote);
-        self.flusher.submit(FlushRequest::Write(*log_end, Vec::new(), done))
+        self.flusher.submit((Change::Write(*log_end, Vec::new()), done))
     }
 
     fn note_committed(&self, committed: Option<Position>) {
@@ -187,7 +195,7 @@ impl LogDisk for Log {
     }
 
     fn join_cluster(&self, cluster: &str) -> io::Result<()> {
-        wait(|done| self.flusher.submit(FlushRequest::Cluster(cluster.to_owned(), done)))
+        self.make_durable(Change::Cluster(cluster.to_owned()))
     }
 
     fn truncate_after(&self, after: Option<Position>) -> io::Result<()> {
@@ -196,7 +204,7 @@ impl LogDisk for Log {
         let Some(last) = log_end.last.filter(|last| last.index >= first) else { return Ok(()) };
         (log_end.last, log_end.chain) = self.end_at(after)?;
         // The hard state goes first: it must never claim more entries than the database holds.
-        wait(|done| self.flusher.submit(FlushRequest::Write(*log_end, Vec::new(), done)))?;
+        self.make_durable(Change::Write(*log_end, Vec::new()))?;
         for index in (first..=last.index).rev() {
             self.report_failure(self.entries.remove(index))?;
         }
@@ -227,7 +235,7 @@ impl LogDisk for Log {
     }
 
     fn keep_journal(&self) -> io::Result<()> {
-        wait(|done| self.flusher.submit(FlushRequest::Journal(done)))
+        self.make_durable(Change::Journal)
     }
 
     fn reached(&self) -> Arc<Reached> {
@@ -252,16 +260,6 @@ fn check_order(last: Option<Position>, next: Position) -> io::Result<()> {
         )),
         _ => Ok(()),
     }
-}
-
-/// Asks the flusher and waits for its answer.
-fn wait(ask: impl FnOnce(Done) -> io::Result<()>) -> io::Result<()> {
-    let (answer, answered) = mpsc::sync_channel(1);
-    ask(Box::new(move |result| {
-        // This fails only if the caller below has stopped waiting.
-        let _ = answer.send(result);
-    }))?;
-    answered.recv().unwrap_or_else(|_| Err(closed_error()))
 }
 
 fn to_io_error(error: table::Error) -> io::Error {

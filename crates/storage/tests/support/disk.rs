@@ -29,18 +29,18 @@ enum Pending {
     Room(usize),
 }
 
-#[derive(Default)]
 struct Image {
+    name: String,
+    /// A sync does nothing, as if the device had lied.
+    lies: bool,
     durable: Vec<u8>,
     pending: Vec<Pending>,
 }
 
 /// What is known of the watched files.
 pub(crate) struct Disk {
-    names: BTreeMap<u64, String>,
+    /// By inode.
     images: BTreeMap<u64, Image>,
-    /// Of these a sync does nothing, as if the device had lied.
-    lying: Vec<u64>,
     random: fastrand::Rng,
     /// Syncs fail from now on; how many have.
     failing: Option<usize>,
@@ -70,26 +70,13 @@ pub(crate) fn watch(
     one_in: usize,
     on_cut: impl FnMut(Crash) + Send + 'static,
 ) {
-    let mut watched = Disk {
-        names: BTreeMap::new(),
-        images: BTreeMap::new(),
-        lying: Vec::new(),
-        failing: None,
-        random: fastrand::Rng::with_seed(seed),
-        one_in,
-        on_cut: Box::new(on_cut),
-    };
-    for name in names {
+    let image = |name: &&str| {
         let path = folder.join(name);
-        let inode = std::fs::metadata(&path).unwrap().ino();
-        let durable = std::fs::read(&path).unwrap();
-        watched.names.insert(inode, (*name).into());
-        watched.images.insert(inode, Image { durable, pending: Vec::new() });
-        if lying.contains(name) {
-            watched.lying.push(inode);
-        }
-    }
-    *disk() = Some(watched);
+        let (inode, durable) = (std::fs::metadata(&path).unwrap().ino(), std::fs::read(&path).unwrap());
+        (inode, Image { name: (*name).into(), lies: lying.contains(name), durable, pending: Vec::new() })
+    };
+    let (images, random) = (names.iter().map(image).collect(), fastrand::Rng::with_seed(seed));
+    *disk() = Some(Disk { images, random, failing: None, one_in, on_cut: Box::new(on_cut) });
 }
 
 /// Every sync of a watched file fails from now on.
@@ -108,10 +95,9 @@ pub(crate) fn unwatch() {
 }
 
 impl Disk {
-    fn event(&mut self, inode: u64, change: impl FnOnce(&mut Image, bool)) {
-        let lies = self.lying.contains(&inode);
+    fn event(&mut self, inode: u64, change: impl FnOnce(&mut Image)) {
         if let Some(image) = self.images.get_mut(&inode) {
-            change(image, lies);
+            change(image);
             if self.random.usize(..self.one_in) == 0 {
                 self.cut();
             }
@@ -121,9 +107,8 @@ impl Disk {
     fn cut(&mut self) {
         let tears = [Tear::Nothing, Tear::Everything, Tear::SomeWrites, Tear::SomeSectors];
         let tear = tears[self.random.usize(..tears.len())];
-        let names = &self.names;
-        let random = &mut self.random;
-        let files = self.images.iter().map(|(inode, image)| (names[inode].clone(), image.torn(tear, random)));
+        let files =
+            self.images.values().map(|image| (image.name.clone(), image.torn(tear, &mut self.random)));
         let files = files.collect();
         (self.on_cut)(Crash { tear, files });
     }
@@ -155,6 +140,9 @@ impl Image {
     }
 
     fn sync(&mut self) {
+        if self.lies {
+            return;
+        }
         for pending in std::mem::take(&mut self.pending) {
             match pending {
                 Pending::Write(at, data) => put(&mut self.durable, at, &data),
@@ -192,7 +180,7 @@ fn inode(fd: c_int) -> u64 {
     }
 }
 
-fn watched(fd: c_int, change: impl FnOnce(&mut Image, bool)) -> bool {
+fn watched(fd: c_int, change: impl FnOnce(&mut Image)) -> bool {
     let mut disk = disk();
     let Some(disk) = disk.as_mut() else { return false };
     let inode = inode(fd);
@@ -221,7 +209,7 @@ unsafe extern "C" fn pwrite64(fd: c_int, bytes: *const c_void, count: size_t, at
     if let (Ok(length), Ok(at)) = (usize::try_from(written), usize::try_from(at)) {
         // SAFETY: the kernel has just read that many bytes from there.
         let data = unsafe { std::slice::from_raw_parts(bytes.cast::<u8>(), length) };
-        watched(fd, |image, _| image.pending.push(Pending::Write(at, data.to_vec())));
+        watched(fd, |image| image.pending.push(Pending::Write(at, data.to_vec())));
     }
     written
 }
@@ -233,7 +221,7 @@ unsafe extern "C" fn ftruncate64(fd: c_int, length: off64_t) -> c_int {
     // SAFETY: takes numbers only.
     let result = unsafe { libc::syscall(libc::SYS_ftruncate, fd, length) } as c_int;
     if let (0, Ok(length)) = (result, usize::try_from(length)) {
-        watched(fd, |image, _| image.pending.push(Pending::Length(length)));
+        watched(fd, |image| image.pending.push(Pending::Length(length)));
     }
     result
 }
@@ -245,7 +233,7 @@ unsafe extern "C" fn fallocate64(fd: c_int, mode: c_int, at: off64_t, length: of
     // SAFETY: takes numbers only.
     let result = unsafe { libc::syscall(libc::SYS_fallocate, fd, mode, at, length) } as c_int;
     if let (0, Ok(end)) = (result, usize::try_from(at + length)) {
-        watched(fd, |image, _| image.pending.push(Pending::Room(end)));
+        watched(fd, |image| image.pending.push(Pending::Room(end)));
     }
     result
 }
@@ -256,12 +244,7 @@ fn sync(fd: c_int, call: c_long) -> c_int {
         unsafe { *libc::__errno_location() = libc::EIO };
         return -1;
     }
-    let sync = |image: &mut Image, lies: bool| {
-        if !lies {
-            image.sync();
-        }
-    };
-    match watched(fd, sync) {
+    match watched(fd, Image::sync) {
         // The real device need not be troubled: what it would hold is known here.
         true => 0,
         // SAFETY: takes a number only.
