@@ -1,8 +1,6 @@
 //! Coordinators in this process, over loopback, for tests of raft.
 #![allow(dead_code, reason = "each test binary uses its own part")]
 
-mod older;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
@@ -20,9 +18,10 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio_stream::wrappers::TcpListenerStream;
+use tonic::body::Body;
+use tonic::codegen::http::{Request, Uri};
 use tonic::transport::Server;
-
-use older::Door;
+use tower::util::MapRequestLayer;
 
 /// Far beyond what anything here takes: only a test that would fail waits this long.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -101,11 +100,13 @@ impl Site {
         let cluster = within(open(config.clone())).await?;
         let listener = within(bind(config.listen)).await;
         let (stop, stopped) = oneshot::channel::<()>();
-        let door = Door::of(cluster.peer_service(), self.older.contains(&id));
-        let streams = door.streams();
+        let (streams, is_older) = (Arc::new(AtomicUsize::new(0)), self.older.contains(&id));
+        let counted = Arc::clone(&streams);
+        let door = MapRequestLayer::new(move |request| watch_streams(request, &counted, is_older));
         // Dropping the sender stops the server as well.
         let (connections, stopped) = (TcpListenerStream::new(listener), async { _ = stopped.await });
-        let server = Server::builder().add_service(door).serve_with_incoming_shutdown(connections, stopped);
+        let server = Server::builder().layer(door).add_service(cluster.peer_service());
+        let server = server.serve_with_incoming_shutdown(connections, stopped);
         let server = tokio::spawn(async { server.await.unwrap() });
         let node = Node { cluster, streams, stop, server };
         self.nodes.insert(id, node);
@@ -205,6 +206,17 @@ impl Site {
         let machine = self.cluster(id).machine();
         machine.read(|state| state.agents.by_name.keys().cloned().collect())
     }
+}
+
+/// Counts requests for a stream of entries. For an older member, they become calls of a method that does not exist.
+fn watch_streams(mut request: Request<Body>, streams: &AtomicUsize, is_older: bool) -> Request<Body> {
+    if request.uri().path() == "/baton.v1.Peer/Replicate" {
+        streams.fetch_add(1, Ordering::Relaxed);
+        if is_older {
+            *request.uri_mut() = Uri::from_static("/baton.v1.Peer/Unknown");
+        }
+    }
+    request
 }
 
 /// A loopback address that no other site uses, so that no other test gets the port of a member that does not run.
