@@ -49,18 +49,18 @@ pub(crate) struct Arguments {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Demonstrate a failover across three local regions, kill the leader halfway, and verify that nothing was repeated
-    Demo(demo::Options),
+    Demo(demo::DemoArgs),
     /// Run a cluster on this machine until Ctrl-C
-    Dev(dev::Arguments),
+    Dev(dev::DevArgs),
     /// Run one coordinator
-    Server(server::Arguments),
+    Server(server::ServerArgs),
     /// Run an agent, or manage the agents of a cluster
-    Agent(agent::Arguments),
+    Agent(agent::AgentArgs),
     /// Open the web console to follow runs and make decisions
     ///
     /// The console runs on this machine, acts in your name, and works as long as one coordinator can be reached. The
     /// printed link opens it in one browser.
-    Console(console::Arguments),
+    Console(console::ConsoleArgs),
     /// Write, check, simulate and register plans
     #[command(subcommand)]
     Plan(plan::Command),
@@ -112,21 +112,18 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Audit(audit::Command),
     /// Get your certificate with an invitation or from your identity provider
-    Login(login::Arguments),
+    Login(login::LoginArgs),
     /// Practise recovery with drills of plans and of the leader
     #[command(subcommand)]
     Drill(drill::Command),
     /// Print the completion script of a shell
-    Completion(completion::Arguments),
+    Completion(completion::CompletionArgs),
 }
 
 /// Runs the command.
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
-        Command::Demo(options) => match demo::run(options).await? {
-            true => Ok(Exit::Done),
-            false => Ok(Exit::Error),
-        },
+        Command::Demo(options) => demo::run(options).await,
         Command::Dev(arguments) => dev::run(arguments).await,
         Command::Server(arguments) => server::run(arguments).await,
         Command::Agent(arguments) => agent::run(arguments).await,

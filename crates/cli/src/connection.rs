@@ -12,6 +12,9 @@ use crate::failure::Failure;
 /// The default of `--timeout`.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
+const SERVERS_HINT: &str =
+    "give --servers HOST:PORT,… or set BATON_SERVERS; `baton dev` starts a cluster and prints its own";
+
 /// How to reach the cluster.
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Connection {
@@ -29,7 +32,7 @@ pub(crate) struct Connection {
 impl Connection {
     /// The value that names the coordinators. An empty variable counts as not set.
     fn server_list(&self) -> Option<&str> {
-        self.servers.as_deref().filter(|servers| !split_addresses(servers).is_empty())
+        self.servers.as_deref().filter(|servers| !split_list(servers).is_empty())
     }
 
     /// The folder of the caller's certificate. The folder of `baton login` is used only if no coordinators are named,
@@ -56,30 +59,32 @@ impl Connection {
 
     /// Creates a client, which connects at the first request.
     pub(crate) fn client(&self) -> Result<Client, Failure> {
-        let within = self.timeout.unwrap_or(DEFAULT_TIMEOUT);
-        if let Some(certs) = self.certs() {
-            return Ok(Client::connect_as(&certs, &split_addresses(self.server_list().unwrap_or_default()))?
-                .with_deadline(within));
-        }
-        let Some(servers) = self.server_list() else {
-            return Err(Failure::usage("no coordinator is named")
-                .hint("give --servers HOST:PORT,… or set BATON_SERVERS; `baton dev` starts a cluster and prints its own"));
+        let servers = split_list(self.server_list().unwrap_or_default());
+        let client = match self.certs() {
+            Some(certs) => Client::connect_as(&certs, &servers)?,
+            None if servers.is_empty() => {
+                return Err(Failure::usage("no coordinator is named").hint(SERVERS_HINT));
+            }
+            None => Client::connect(&servers)?,
         };
-        Ok(Client::connect(&split_addresses(servers))?.with_deadline(within))
+        Ok(client.with_deadline(self.timeout.unwrap_or(DEFAULT_TIMEOUT)))
     }
 }
 
 /// Where `baton login` keeps its certificate.
 pub(crate) fn default_certs_dir() -> Option<PathBuf> {
-    let set =
-        |variable: &str| std::env::var_os(variable).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let configuration = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")));
-    configuration.map(|folder| folder.join("baton"))
+    let home = || Some(PathBuf::from(variable("HOME")?).join(".config"));
+    Some(variable("XDG_CONFIG_HOME").map(PathBuf::from).or_else(home)?.join("baton"))
 }
 
-/// Splits a comma-separated list of addresses.
-pub(crate) fn split_addresses(list: &str) -> Vec<String> {
-    list.split(',').map(unquoted).filter(|address| !address.is_empty()).map(str::to_owned).collect()
+/// The value of an environment variable. An empty one counts as not set.
+pub(crate) fn variable(name: &str) -> Option<OsString> {
+    std::env::var_os(name).filter(|value| !value.is_empty())
+}
+
+/// Splits a comma-separated list, such as one of addresses.
+pub(crate) fn split_list(list: &str) -> Vec<String> {
+    list.split(',').map(unquoted).filter(|item| !item.is_empty()).map(str::to_owned).collect()
 }
 
 /// A value without the quotes around it, which `docker run --env-file` leaves there.

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::fmt::Display;
 use std::process::ExitCode;
 
-use baton_client::Error;
+use baton_client::{Error, NoQuorum};
 use baton_plan::shell::quoted;
 use clap::error::ErrorKind;
 use owo_colors::OwoColorize;
@@ -88,6 +88,10 @@ impl Failure {
         Self::new(Exit::Usage, message)
     }
 
+    pub(crate) fn refused(message: impl Into<String>) -> Self {
+        Self::new(Exit::Refused, message)
+    }
+
     pub(crate) fn hint(self, hint: impl Into<String>) -> Self {
         Self { hint: Some(hint.into()), ..self }
     }
@@ -152,22 +156,25 @@ impl From<anyhow::Error> for Failure {
     }
 }
 
+/// An error about certificates is a usage error, because the caller has to fix it.
+impl From<baton_identity::Error> for Failure {
+    fn from(error: baton_identity::Error) -> Self {
+        Self::usage(error.to_string())
+    }
+}
+
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         let message = error.to_string();
         match error {
-            Error::NoQuorum(no_quorum) => {
-                Self::new(Exit::NoQuorum, message).hint(match no_quorum.request_id {
-                    Some(id) if no_quorum.may_be_written => format!(
-                        "repeat the same command with --request-id {}: it takes effect at most once",
-                        quoted(&id)
-                    ),
-                    _ => {
-                        "`baton cluster status` shows which coordinators answer; use --timeout to wait longer"
-                            .to_owned()
-                    }
-                })
+            Error::NoQuorum(NoQuorum { request_id: Some(id), may_be_written: true, .. }) => {
+                let id = quoted(&id);
+                let hint =
+                    format!("repeat the same command with --request-id {id}: it takes effect at most once");
+                Self::new(Exit::NoQuorum, message).hint(hint)
             }
+            Error::NoQuorum(_) => Self::new(Exit::NoQuorum, message)
+                .hint("`baton cluster status` shows which coordinators answer; use --timeout to wait longer"),
             Error::NotFound(_) => Self::new(Exit::NotFound, message),
             Error::Refused(_) => Self::new(Exit::Refused, message),
             Error::InvalidPlan(_) => Self::new(Exit::InvalidPlan, message),
@@ -184,8 +191,7 @@ pub(crate) fn io(what: impl Display) -> impl FnOnce(std::io::Error) -> Failure {
 
 /// Prints clap's result: help goes to stdout, and errors go to stderr, as JSON if that was requested.
 pub(crate) fn usage(error: &clap::Error) -> ExitCode {
-    let asked_for = matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion);
-    if asked_for {
+    if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
         // If stdout is closed, there is nobody to tell.
         let _ = error.print();
         return Exit::Done.into();
@@ -196,13 +202,11 @@ pub(crate) fn usage(error: &clap::Error) -> ExitCode {
         let format = if wants_json { Format::Json } else { Format::Table };
         return non_utf8_failure(std::env::args_os().skip(1), std::env::vars_os()).print(format);
     }
-    match wants_json {
-        true => usage_failure(error).print(Format::Json),
-        false => {
-            stderr::print_line(error.render().ansi().to_string().trim_end());
-            Exit::Usage.into()
-        }
+    if wants_json {
+        return usage_failure(error).print(Format::Json);
     }
+    stderr::print_line(error.render().ansi().to_string().trim_end());
+    Exit::Usage.into()
 }
 
 /// Names the argument or the `BATON_` variable that is not UTF-8.

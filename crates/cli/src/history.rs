@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use baton_client::view::{Footprint, RunView, StepView, Time};
+use baton_client::view::{AttemptView, Footprint, RunView, StepView, Time};
 use baton_client::{Client, Filter, Search};
 use baton_forecast::{History, PastRun};
 use baton_plan::plan::Plan;
@@ -59,18 +59,23 @@ pub(crate) struct DiskLimit {
     pub(crate) waited_percent: u64,
 }
 
+/// The search for the newest runs of a plan that have ended.
+pub(crate) fn ended_runs(plan: &str, since: Option<Duration>) -> Search {
+    let mut search = Search::default();
+    search.filter = Filter { limit: MAX_RUNS, plan: Some(plan.to_owned()), ..Filter::default() };
+    search.statuses = ["succeeded", "failed", "undone"].map(str::to_owned).to_vec();
+    search.since = since;
+    search
+}
+
 /// The steps that were done in the newest runs of a plan that have ended, the newest run first.
 pub(crate) async fn samples(
     client: &Client,
     plan: &str,
     since: Option<Duration>,
 ) -> Result<Vec<Sample>, Failure> {
-    let mut search = Search::default();
-    search.filter = Filter { limit: MAX_RUNS, plan: Some(plan.to_owned()), ..Filter::default() };
-    search.statuses = ["succeeded", "failed", "undone"].map(str::to_owned).to_vec();
-    search.since = since;
     let mut samples = Vec::new();
-    for run in client.find_runs(&search, false).await?.runs {
+    for run in client.find_runs(&ended_runs(plan, since), false).await?.runs {
         samples.extend(run_samples(&client.get_run(&run.run, false).await?));
     }
     Ok(samples)
@@ -83,16 +88,13 @@ fn run_samples(run: &RunView) -> impl Iterator<Item = Sample> + '_ {
     let undone = run.steps.iter().filter(|step| step.direction == "undo").flat_map(|step| {
         ["do", "undo"].into_iter().filter_map(|direction| {
             let attempt = step.attempts.iter().rfind(|attempt| attempt.direction == direction)?;
-            let (took_ms, status) = (attempt.elapsed_ms, attempt.outcome.clone()?);
-            let is_undo = direction == "undo";
-            let (last_attempt_ms, ended_at) = (Some(took_ms), attempt.ended_at);
             Some(Sample {
-                took_ms,
+                took_ms: attempt.elapsed_ms,
                 waited_ms: 0,
-                last_attempt_ms,
-                status,
-                is_undo,
-                ended_at,
+                last_attempt_ms: Some(attempt.elapsed_ms),
+                status: attempt.outcome.clone()?,
+                is_undo: direction == "undo",
+                ended_at: attempt.ended_at,
                 footprint: attempt.footprint,
                 ..sample(run, step)
             })
@@ -104,10 +106,8 @@ fn run_samples(run: &RunView) -> impl Iterator<Item = Sample> + '_ {
 fn sample(run: &RunView, step: &StepView) -> Sample {
     // With a reason, a person or a probe has decided, and an attempt without an exit code was ended by that decision.
     let is_decided = step.status == "succeeded" && step.reason.is_some();
-    let last = step
-        .attempts
-        .last()
-        .filter(|last| !is_decided || last.exit_code == Some(0) || last.ready_ms.is_some());
+    let has_ended_itself = |last: &&AttemptView| last.exit_code == Some(0) || last.ready_ms.is_some();
+    let last = step.attempts.last().filter(|last| !is_decided || has_ended_itself(last));
     let last_attempt_ms = last.map(|last| last.elapsed_ms);
     let others =
         step.attempts.iter().rev().skip(last.iter().count()).filter(|other| other.exit_code.is_some());
@@ -135,13 +135,8 @@ fn sample(run: &RunView, step: &StepView) -> Sample {
     }
 }
 
-/// What earlier runs tell about the next run of a plan. A step that drills replace by another action is learned only from
-/// runs of the same kind.
-pub(crate) async fn fetch_history(client: &Client, plan: &Plan, drill: bool) -> Result<History, Failure> {
-    Ok(summarize(&comparable_samples(client, plan, drill).await?))
-}
-
-/// The samples that [`fetch_history`] uses.
+/// The samples that tell something about the next run of a plan. A step that drills replace by another action is learned
+/// only from runs of the same kind.
 pub(crate) async fn comparable_samples(
     client: &Client,
     plan: &Plan,
@@ -195,8 +190,6 @@ pub(crate) fn disk_limits(samples: &[Sample]) -> Vec<DiskLimit> {
 
 #[cfg(test)]
 mod tests {
-    use baton_client::view::AttemptView;
-
     use super::*;
     use crate::render::samples::{running, step};
 

@@ -80,10 +80,8 @@ fn names_in_lines(text: &str) -> Result<Vec<String>, String> {
             || name.contains(": ")
         {
             let line = row.position().map_or(0, csv::Position::line);
-            return Err(format!(
-                "line {line}: `{}` is not a service name; {FORMAT_HINT}",
-                name.escape_debug()
-            ));
+            let name = name.escape_debug();
+            return Err(format!("line {line}: `{name}` is not a service name; {FORMAT_HINT}"));
         }
         names.extend((!name.is_empty()).then(|| name.to_owned()));
     }

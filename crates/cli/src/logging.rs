@@ -10,6 +10,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
+use crate::connection::variable;
 use crate::stderr;
 
 /// The default filter. It turns off `openraft::raft`, because the callers log those errors themselves.
@@ -28,15 +29,13 @@ pub(crate) enum LogFormat {
 /// Starts logging. The default level is `info`, and `BATON_LOG` can change it (`debug`, `baton_node=trace`, …). With
 /// `stage=debug`, each stage of a step is a span that logs its duration. `observed` stages are measured for monitoring.
 pub(crate) fn start(format: LogFormat, observed: bool) {
-    let wanted = std::env::var_os("BATON_LOG").filter(|wanted| !wanted.is_empty());
-    let filter = wanted.map(|wanted| filter(&wanted.to_string_lossy())).transpose();
+    let filter = variable("BATON_LOG").map(|wanted| filter(&wanted.to_string_lossy())).transpose();
     let filter = filter.unwrap_or_else(|why| {
         stderr::print_line(format!("warning: {why}. It is ignored"));
         None
     });
     let filter = filter.unwrap_or_else(|| EnvFilter::new(DEFAULT_FILTER));
-    let colour =
-        std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
+    let colour = std::io::stderr().is_terminal() && variable("NO_COLOR").is_none();
     let lines = tracing_subscriber::fmt::layer()
         .with_writer(std::io::stderr)
         // Spans log their duration when they close.

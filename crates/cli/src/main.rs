@@ -2,7 +2,7 @@
 //!
 //! | question | where it is answered |
 //! |---|---|
-//! | Which commands are there, and which flags do they have? | `arguments`; `commands` has one file for each command or group |
+//! | Which commands are there, and which flags do they have? | `arguments`; `commands` has one file for each command or group, and the shared flags in `flags` |
 //! | Which exit code does an error have? Which does a run have? | `failure`; `follow::exit` |
 //! | Is the output a table, JSON or YAML? | `format`; `output` prints data, and `stderr` messages |
 //! | What does a table look like? | `render`, which has no side effects |
@@ -14,7 +14,7 @@
 //! | What do reports say? How long did steps take before? | `report`, `history` |
 //! | How does a cluster run on this machine? | `local`, for `baton dev` and `demo` |
 //! | What does `baton drill leader` do? | `leader_drill` |
-//! | Which decisions ask for confirmation? Which runs does a filter select? | `commands::run::decide`, `commands::run::selection` |
+//! | Which decisions ask for confirmation? Which runs does a filter select? | `commands::run::decide`, `commands::run::selection`; `prompt` asks |
 //! | How do flags become the configuration of a coordinator or an agent? | `commands::server`, `commands::agent` |
 //! | Where do the console's forecasts and reports come from? | `commands::plan::forecaster`, `commands::run::report` |
 //! | Which certificates does a new cluster get? | `certs` |
@@ -23,6 +23,7 @@
 //! | Which commands are missing from the help? | `commands::internal` |
 //! | Where is `cluster.json` written? | `local::manifest` |
 
+mod address;
 mod allocator;
 mod arguments;
 mod certs;
@@ -42,6 +43,7 @@ mod operator;
 mod output;
 mod plan_file;
 mod point_in_time;
+mod prompt;
 mod region_name;
 mod render;
 mod report;
@@ -68,10 +70,7 @@ fn main() -> ExitCode {
         Ok(parsed) => parsed,
         Err(error) => return failure::usage(&error),
     };
-    match run(arguments.command) {
-        Ok(exit) => exit.into(),
-        Err(failure) => failure.print(format),
-    }
+    run(arguments.command).map_or_else(|failure| failure.print(format), ExitCode::from)
 }
 
 /// Uses half of the cores. The other half writes to the disk, and a task that stays on its thread causes no wake-up.

@@ -3,14 +3,13 @@
 
 use baton_client::{Origin, new_request_id};
 
-use crate::connection::unquoted;
+use crate::connection::{unquoted, variable};
 use crate::failure::Failure;
 use crate::terminal::is_terminal_control;
 
 /// The default name of the operator.
 fn name() -> Result<String, Failure> {
-    let set = |variable: &str| std::env::var_os(variable).filter(|value| !value.is_empty());
-    let user = match set("USER").or_else(|| set("LOGNAME")) {
+    let user = match variable("USER").or_else(|| variable("LOGNAME")) {
         Some(user) => user.into_string().map_err(|user| {
             Failure::usage(format!("the user's name `{}` is not UTF-8", user.to_string_lossy()))
                 .hint("give your name with --operator NAME")
@@ -86,6 +85,12 @@ impl Decider {
         let roles = roles.map(|role| require_printable("a role", role)).collect::<Result<_, _>>()?;
         Ok(Origin { roles, ..self.request.origin()? })
     }
+}
+
+/// The origin of one of several requests that a command sends. Its id is derived from the command's, so that the whole
+/// command can be repeated.
+pub(crate) fn derived_origin(origin: &Origin, part: &str) -> Origin {
+    Origin { request_id: format!("{}.{part}", origin.request_id), ..origin.clone() }
 }
 
 fn require_printable(what: &str, text: &str) -> Result<String, Failure> {

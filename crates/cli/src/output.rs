@@ -1,5 +1,6 @@
 //! Prints data to stdout in the chosen format.
 
+use std::fmt::Display;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
 use serde::Serialize;
@@ -36,20 +37,35 @@ pub(crate) trait Data: Serialize {
 pub(crate) fn text(data: &impl Data, format: Format) -> Result<String, Failure> {
     Ok(match format {
         Format::Table => data.table(),
-        Format::Json => {
-            let json = serde_json::to_string_pretty(data);
-            json.map_err(|error| Failure::internal(format!("the answer cannot be written as JSON: {error}")))?
-                + "\n"
-        }
-        Format::Yaml => serde_saphyr::to_string(data)
-            .map_err(|error| Failure::internal(format!("the answer cannot be written as YAML: {error}")))?,
-        Format::Name => data.names().into_iter().map(|name| name + "\n").collect(),
+        Format::Json => serde_json::to_string_pretty(data).map_err(json_failure)? + "\n",
+        Format::Yaml => serde_saphyr::to_string(data).map_err(yaml_failure)?,
+        Format::Name => lines(data.names()),
     })
+}
+
+// `text` is compiled once for each type of data. These parts of it are compiled only once.
+
+pub(crate) fn json_failure(error: serde_json::Error) -> Failure {
+    Failure::internal(format!("the answer cannot be written as JSON: {error}"))
+}
+
+fn yaml_failure(error: impl Display) -> Failure {
+    Failure::internal(format!("the answer cannot be written as YAML: {error}"))
+}
+
+/// Ends each text with a line break.
+pub(crate) fn lines(texts: Vec<String>) -> String {
+    texts.into_iter().map(|text| text + "\n").collect()
 }
 
 /// Prints data. The command has then succeeded.
 pub(crate) fn print(data: &impl Data, output: Output) -> Result<Exit, Failure> {
-    write(&text(data, output.format)?)?;
+    print_text(&text(data, output.format)?)
+}
+
+/// Prints a text that has only one format. The command has then succeeded.
+pub(crate) fn print_text(text: &str) -> Result<Exit, Failure> {
+    write(text)?;
     Ok(Exit::Done)
 }
 

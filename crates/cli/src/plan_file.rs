@@ -191,28 +191,14 @@ mod tests {
 
     #[test]
     fn a_file_is_told_from_a_name() {
-        for file in [
-            "./shop",
-            "plans/shop",
-            "shop.yaml",
-            "shop.yml",
-            "shop.json",
-            "-",
-            "plans/shop@2",
-            "Shop.YML",
-            "shop.Yaml ",
-        ] {
+        let names = ["shop.yaml", "shop.yml", "shop.json", "Shop.YML", "shop.Yaml "];
+        for file in names.into_iter().chain(["./shop", "plans/shop", "-", "plans/shop@2"]) {
             assert_eq!(parse_plan_argument(file), PlanArgument::File(file.into()));
         }
+        let registered = |name: &str, version| PlanArgument::Registered { name: name.into(), version };
         for name in ["shop", "shop-failover", "yaml"] {
-            assert_eq!(
-                parse_plan_argument(name),
-                PlanArgument::Registered { name: name.into(), version: None }
-            );
+            assert_eq!(parse_plan_argument(name), registered(name, None));
         }
-        assert_eq!(
-            parse_plan_argument("shop@2"),
-            PlanArgument::Registered { name: "shop".into(), version: Some(2) }
-        );
+        assert_eq!(parse_plan_argument("shop@2"), registered("shop", Some(2)));
     }
 }

@@ -53,14 +53,13 @@ fn since(text: &str, now: &Zoned) -> Result<Duration, String> {
 
 fn parse_point(text: &str, now: &Zoned, side: Side) -> Result<Zoned, String> {
     let text = text.trim();
-    match text.parse::<Zoned>() {
-        Ok(zoned) => Ok(zoned),
-        Err(_) => match text.parse::<Timestamp>() {
-            Ok(timestamp) => Ok(timestamp.to_zoned(now.time_zone().clone())),
-            Err(_) => parse_date_time_zone(text, now, side)
-                .ok_or_else(|| format!("`{text}` is no time; {FORMAT_HINT}"))?,
-        },
+    if let Ok(zoned) = text.parse::<Zoned>() {
+        return Ok(zoned);
     }
+    if let Ok(timestamp) = text.parse::<Timestamp>() {
+        return Ok(timestamp.to_zoned(now.time_zone().clone()));
+    }
+    parse_date_time_zone(text, now, side).ok_or_else(|| format!("`{text}` is no time; {FORMAT_HINT}"))?
 }
 
 /// Parses `[DATE] [TIME] [ZONE]`. Returns `None` if the text has another form.

@@ -11,11 +11,11 @@ use baton_identity::name::{Name, group};
 use clap::Subcommand;
 use clap::builder::NonEmptyStringValueParser;
 
-use crate::commands::automation::ChangeArgs;
-use crate::commands::cert::{certificate_failure, parse_identity_name};
-use crate::commands::list::List;
-use crate::connection::{Connection, duration, split_addresses};
+use crate::commands::cert::parse_identity_name;
+use crate::commands::flags::{ChangeArgs, ReadArgs};
+use crate::connection::{Connection, duration, split_list};
 use crate::failure::{Exit, Failure};
+use crate::operator::derived_origin;
 use crate::output;
 use crate::render::{AccessChanged, Invited};
 
@@ -34,26 +34,65 @@ pub(crate) enum Command {
     ///
     /// Administrators created by `baton cert init` or `baton cert admin` appear after they have used their certificate.
     /// If you are not an administrator, you see only your own roles.
-    List(List),
+    List(ReadArgs),
     /// Let people log in through an OpenID Connect identity provider
     ///
     /// Prints the command that people use to log in. Grant roles to the groups that the provider reports.
-    Provider(SetProvider),
+    Provider {
+        /// The provider's issuer URL, as it appears in its tokens
+        #[arg(long, value_name = "URL", required_unless_present = "none", requires = "client", value_parser = parse_issuer)]
+        issuer: Option<String>,
+        /// The client id of this cluster at the provider
+        #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
+        client: Option<String>,
+        /// The claim that lists a person's groups
+        #[arg(long, value_name = "CLAIM", default_value = "groups")]
+        groups_claim: String,
+        /// Turn off login through the provider
+        #[arg(long, conflicts_with = "issuer")]
+        none: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// Assign an account at the identity provider to a person
     ///
     /// An account keeps the name from its first login. A login with a name that belongs to another account is refused.
     /// `baton audit list` shows the refusal and the id of the account.
-    Account(Account),
+    Account {
+        /// The account's id, which the provider sends as `sub`
+        #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new(), allow_hyphen_values = true)]
+        id: String,
+        /// The account's owner. If the name or the account belonged to someone else, existing certificates with that name
+        /// are revoked
+        #[arg(long, value_name = "NAME", value_parser = parse_identity_name)]
+        person: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// Create a single-use invitation for a person or a program
     ///
     /// Prints the command that they run to get their certificate.
-    Invite(Invite),
+    Invite {
+        #[command(flatten)]
+        who: GrantSubject,
+        /// Also grant this role
+        #[arg(long, value_name = "ROLE", value_parser = parse_identity_name)]
+        role: Option<String>,
+        /// Grant the role only for these plans: a name, or a prefix such as 'shop-*' [default: all plans]
+        #[arg(long, value_name = "PLANS", default_value = "*", hide_default_value = true, value_parser = parse_plan_filter, requires = "role")]
+        plans: String,
+        /// How long the invitation is valid
+        #[arg(long, value_name = "DURATION", default_value = "24h", value_parser = duration)]
+        ttl: Duration,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
 }
 
 /// The person, program or group that a command applies to.
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = false)]
-struct GrantSubject {
+pub(crate) struct GrantSubject {
     /// A person
     #[arg(long, value_name = "NAME", value_parser = parse_identity_name)]
     person: Option<String>,
@@ -90,65 +129,14 @@ pub(crate) struct GrantArgs {
     change: ChangeArgs,
 }
 
-/// Flags of `baton access provider`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct SetProvider {
-    /// The provider's issuer URL, as it appears in its tokens
-    #[arg(long, value_name = "URL", required_unless_present = "none", requires = "client", value_parser = parse_issuer)]
-    issuer: Option<String>,
-    /// The client id of this cluster at the provider
-    #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
-    client: Option<String>,
-    /// The claim that lists a person's groups
-    #[arg(long, value_name = "CLAIM", default_value = "groups")]
-    groups_claim: String,
-    /// Turn off login through the provider
-    #[arg(long, conflicts_with = "issuer")]
-    none: bool,
-    #[command(flatten)]
-    change: ChangeArgs,
-}
-
-/// Flags of `baton access account`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Account {
-    /// The account's id, which the provider sends as `sub`
-    #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new(), allow_hyphen_values = true)]
-    id: String,
-    /// The account's owner. If the name or the account belonged to someone else, existing certificates with that name
-    /// are revoked
-    #[arg(long, value_name = "NAME", value_parser = parse_identity_name)]
-    person: String,
-    #[command(flatten)]
-    change: ChangeArgs,
-}
-
-/// Flags of `baton access invite`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Invite {
-    #[command(flatten)]
-    who: GrantSubject,
-    /// Also grant this role
-    #[arg(long, value_name = "ROLE", value_parser = parse_identity_name)]
-    role: Option<String>,
-    /// Grant the role only for these plans: a name, or a prefix such as 'shop-*' [default: all plans]
-    #[arg(long, value_name = "PLANS", default_value = "*", hide_default_value = true, value_parser = parse_plan_filter, requires = "role")]
-    plans: String,
-    /// How long the invitation is valid
-    #[arg(long, value_name = "DURATION", default_value = "24h", value_parser = duration)]
-    ttl: Duration,
-    #[command(flatten)]
-    change: ChangeArgs,
-}
-
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
         Command::Grant(granting) => granting.run(AccessChange::Grant, "has").await,
         Command::Revoke(granting) => granting.run(AccessChange::Withdraw, "no longer has").await,
-        Command::List(List { stale, connection, output }) => {
-            output::print(&connection.client()?.access(stale).await?, output)
+        Command::List(read) => {
+            output::print(&read.connection.client()?.access(read.stale).await?, read.output)
         }
-        Command::Provider(SetProvider { issuer, client: id, groups_claim, none: _, change }) => {
+        Command::Provider { issuer, client: id, groups_claim, none: _, change } => {
             let ChangeArgs { request, connection, output } = change;
             let (origin, client) = (request.origin()?, connection.client()?);
             let provider = issuer.map(|issuer| IdentityProvider {
@@ -156,24 +144,23 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
                 client: id.unwrap_or_default(),
                 groups: groups_claim,
             });
-            let text = provider.as_ref().map_or("no identity provider", |_| "an identity provider");
-            let text = format!("has {text}");
             let settled = client.change_access(&AccessChange::Provider(provider.clone()), &origin).await?;
             if provider.is_none() {
-                let settled = ChangeResult { name: "the cluster".to_owned(), ..settled };
-                return output::print(&AccessChanged::of(settled, text), output);
+                let cluster = ChangeResult { name: "the cluster".to_owned(), ..settled };
+                let changed = AccessChanged::of(cluster, "has no identity provider".to_owned());
+                return output::print(&changed, output);
             }
             // An invitation without a secret leads to a login at the provider. The name is only a placeholder.
             let word =
                 encode_invitation(&client, &connection, &Name::Person("anybody".to_owned()), String::new())?;
             output::print(&Invited::to_log_in("everybody".to_owned(), word), output)
         }
-        Command::Account(Account { id, person, change: ChangeArgs { request, connection, output } }) => {
+        Command::Account { id, person, change: ChangeArgs { request, connection, output } } => {
             let change = AccessChange::Assign { account: id.clone(), name: format!("person/{person}") };
             let settled = connection.client()?.change_access(&change, &request.origin()?).await?;
             output::print(&AccessChanged::of(settled, format!("has the account {id}")), output)
         }
-        Command::Invite(Invite { who, role, plans, ttl, change }) => {
+        Command::Invite { who, role, plans, ttl, change } => {
             let ChangeArgs { request, connection, output } = change;
             let (name, origin, client) = (who.name(), request.origin()?, connection.client()?);
             let name = Name::parse(&name).ok_or_else(|| {
@@ -181,8 +168,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             })?;
             if let Some(role) = role {
                 let grant = Grant { to: name.to_string(), role, plans };
-                let origin = Origin { request_id: format!("{}.role", origin.request_id), ..origin.clone() };
-                client.change_access(&AccessChange::Grant(grant), &origin).await?;
+                client.change_access(&AccessChange::Grant(grant), &derived_origin(&origin, "role")).await?;
             }
             let word = create_invitation(&client, &connection, &name, ttl, &origin).await?;
             output::print(&Invited::to_log_in(name.to_string(), word), output)
@@ -191,7 +177,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
 }
 
 impl GrantArgs {
-    async fn run(self, change: impl Fn(Grant) -> AccessChange, has: &str) -> Result<Exit, Failure> {
+    async fn run(self, change: fn(Grant) -> AccessChange, has: &str) -> Result<Exit, Failure> {
         let Self { who, role, plans, change: ChangeArgs { request, connection, output } } = self;
         let text = format!("{has} the role {role} for {}", if plans == "*" { "all plans" } else { &plans });
         let (change, origin) = (change(Grant { to: who.name(), role, plans }), request.origin()?);
@@ -234,7 +220,7 @@ pub(super) async fn create_invitation(
     ttl: Duration,
     origin: &Origin,
 ) -> Result<String, Failure> {
-    let secret = secret().map_err(certificate_failure)?;
+    let secret = secret()?;
     let change = AccessChange::Invite { name: name.to_string(), digest: digest_of(&secret), within: ttl };
     client.change_access(&change, origin).await?;
     encode_invitation(client, connection, name, secret)
@@ -253,16 +239,16 @@ fn encode_invitation(
         )
     })?;
     let folder = Folder::at(certs);
-    let own = Credentials::open(folder.clone()).map_err(certificate_failure)?.own();
+    let own = Credentials::open(folder.clone())?.own();
     let invitation = Invitation {
         name: name.clone(),
         cluster: own.map(|own| own.cluster).unwrap_or_default(),
         servers: match client.servers() {
-            [] => split_addresses(&folder.read(SERVERS).map_err(certificate_failure)?),
+            [] => split_list(&folder.read(SERVERS)?),
             servers => servers.to_vec(),
         },
         secret,
-        root: folder.read(ROOT).map_err(certificate_failure)?,
+        root: folder.read(ROOT)?,
     };
     Ok(invitation.encode())
 }

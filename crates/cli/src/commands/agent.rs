@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use baton_client::{Client, check_address};
+use baton_client::{Client, check_address, view};
 use baton_identity::folder::{Folder, SERVERS};
 use baton_identity::invitation::Invitation;
 use baton_identity::name::Name;
@@ -14,15 +14,15 @@ use baton_plan::native::FAULT_KINDS;
 use clap::Subcommand;
 use tokio::time::{sleep, timeout};
 
+use crate::address::parse_listen_address;
 use crate::commands::access::create_invitation;
-use crate::commands::automation::ChangeArgs;
-use crate::commands::cert::{certificate_failure, parse_identity_name};
-use crate::commands::server::parse_listen_address;
+use crate::commands::cert::parse_identity_name;
+use crate::commands::flags::{ChangeArgs, QueryArgs};
 use crate::commands::shutdown_signal;
-use crate::connection::{Connection, duration, split_addresses};
+use crate::connection::{duration, split_list};
 use crate::failure::{Exit, Failure, io};
 use crate::logging::{self, LogFormat};
-use crate::output::{self, Output};
+use crate::output;
 use crate::region_name;
 use crate::render::{AgentChange, AgentChanged, AgentList, Invited};
 use crate::terminal::is_terminal_control;
@@ -30,37 +30,62 @@ use crate::terminal::is_terminal_control;
 /// Flags of `baton agent`.
 #[derive(Debug, clap::Args)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
-pub(crate) struct Arguments {
+pub(crate) struct AgentArgs {
     #[command(subcommand)]
     command: Option<Command>,
     #[command(flatten)]
-    agent: Option<Agent>,
+    agent: Option<StartArgs>,
 }
 
 /// Subcommands of `baton agent`.
 #[derive(Debug, Subcommand)]
 enum Command {
     /// List the agents of a cluster
-    List(List),
+    List(QueryArgs),
     /// Invite a new agent, and print the command that starts it on its host
-    Invite(Invite),
+    Invite {
+        /// The agent's name, unique in the cluster
+        #[arg(long, value_name = "A", value_parser = parse_identity_name)]
+        name: String,
+        /// The region in which the agent runs steps
+        #[arg(long, value_name = "R", value_parser = region_name::new)]
+        region: String,
+        /// How long the invitation is valid
+        #[arg(long, value_name = "DURATION", default_value = "15m", value_parser = duration)]
+        ttl: Duration,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// Stop giving steps to an agent, so that its host can be shut down; running steps continue
     ///
     /// The agent takes steps again after a restart or after `baton agent resume`. If all agents of a region are
     /// drained, the steps for that region wait.
-    Drain(Drain),
+    Drain(DrainArgs),
     /// Give a drained agent steps again
-    Resume(Resume),
+    Resume {
+        /// The agent's name
+        name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// Remove an agent that will never return
     ///
     /// Stop it first. In a cluster with certificates, also revoke its certificate: `baton cert revoke
     /// agent/REGION/NAME`.
-    Remove(Remove),
+    Remove {
+        /// The agent's name
+        name: String,
+        /// How you know that nothing on its host can act any more; required if the agent still had steps
+        #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+        reason: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
 }
 
 /// Flags of `baton agent drain`.
 #[derive(Debug, clap::Args)]
-struct Drain {
+struct DrainArgs {
     /// The agent's name
     name: String,
     /// Wait until its running steps have ended
@@ -76,55 +101,9 @@ struct Drain {
     change: ChangeArgs,
 }
 
-/// Flags of `baton agent resume`.
-#[derive(Debug, clap::Args)]
-struct Resume {
-    /// The agent's name
-    name: String,
-    #[command(flatten)]
-    change: ChangeArgs,
-}
-
-/// Flags of `baton agent remove`.
-#[derive(Debug, clap::Args)]
-struct Remove {
-    /// The agent's name
-    name: String,
-    /// How you know that nothing on its host can act any more; required if the agent still had steps
-    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
-    reason: String,
-    #[command(flatten)]
-    change: ChangeArgs,
-}
-
-/// Flags of `baton agent invite`.
-#[derive(Debug, clap::Args)]
-struct Invite {
-    /// The agent's name, unique in the cluster
-    #[arg(long, value_name = "A", value_parser = parse_identity_name)]
-    name: String,
-    /// The region in which the agent runs steps
-    #[arg(long, value_name = "R", value_parser = region_name::new)]
-    region: String,
-    /// How long the invitation is valid
-    #[arg(long, value_name = "DURATION", default_value = "15m", value_parser = duration)]
-    ttl: Duration,
-    #[command(flatten)]
-    change: ChangeArgs,
-}
-
-/// Flags of `baton agent list`.
-#[derive(Debug, clap::Args)]
-struct List {
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
-}
-
 /// Flags for running an agent.
 #[derive(Debug, clap::Args)]
-struct Agent {
+struct StartArgs {
     /// The agent's name, unique in the cluster
     #[arg(long, value_name = "A", value_parser = parse_agent_name, required_unless_present = "invite")]
     name: Option<String>,
@@ -193,69 +172,49 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const DEFAULT_SLOTS: u32 = 32;
 const MAX_SLOTS: i64 = 1024;
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
+pub(crate) async fn run(arguments: AgentArgs) -> Result<Exit, Failure> {
     match (arguments.command, arguments.agent) {
-        (Some(Command::List(list)), _) => {
-            let status = list.connection.client()?.cluster_status().await?;
-            output::print(&AgentList::from(status), list.output)
-        }
-        (Some(Command::Invite(invite)), _) => invite.run().await,
-        (Some(Command::Drain(drain)), _) => drain.run().await,
-        (Some(Command::Resume(Resume { name, change })), _) => {
-            change_agent(name, AgentChange::Resume, "", change).await
-        }
-        (Some(Command::Remove(Remove { name, reason, change })), _) => {
-            change_agent(name, AgentChange::Remove, &reason, change).await
-        }
-        (None, Some(agent)) => {
-            let (format, observed) = (agent.log_format, agent.observe.is_some());
-            let invited =
-                agent.invite.as_deref().map(Invitation::decode).transpose().map_err(certificate_failure)?;
-            let drain = agent.drain.unwrap_or_default();
-            let config = agent.config(invited.as_ref())?;
-            logging::start(format, observed);
-            if let (Some(invited), Some(certs)) = (&invited, &config.certs) {
-                let entered = enroll(&Folder::at(certs), invited).await;
-                entered.map_err(|error| Failure::new(Exit::Refused, error.to_string()))?;
-            }
-            baton_agent::run_and_drain(config, Box::pin(shutdown_signal()), drain).await?;
-            Ok(Exit::Done)
-        }
+        (Some(command), _) => manage(command).await,
+        (None, Some(agent)) => agent.run().await,
         (None, None) => Err(Failure::usage("an agent needs --name, --region, --servers and --data-dir")),
     }
 }
 
-impl Invite {
-    async fn run(self) -> Result<Exit, Failure> {
-        let Self { name, region, ttl, change: ChangeArgs { request, connection, output } } = self;
-        let (origin, client) = (request.origin()?, connection.client()?);
-        let guest = Name::Agent { region, name };
-        let word = create_invitation(&client, &connection, &guest, ttl, &origin).await?;
-        let command = format!("baton agent --data-dir /var/lib/baton-agent/data --invite {word}");
-        output::print(&Invited { name: guest.to_string(), invitation: word, command }, output)
+async fn manage(command: Command) -> Result<Exit, Failure> {
+    match command {
+        Command::List(QueryArgs { connection, output }) => {
+            output::print(&AgentList::from(connection.client()?.cluster_status().await?), output)
+        }
+        Command::Invite { name, region, ttl, change: ChangeArgs { request, connection, output } } => {
+            let (origin, client) = (request.origin()?, connection.client()?);
+            let guest = Name::Agent { region, name };
+            let word = create_invitation(&client, &connection, &guest, ttl, &origin).await?;
+            let command = format!("baton agent --data-dir /var/lib/baton-agent/data --invite {word}");
+            output::print(&Invited { name: guest.to_string(), invitation: word, command }, output)
+        }
+        Command::Drain(drain) => drain.run().await,
+        Command::Resume { name, change } => change_agent(name, AgentChange::Resume, "", change).await,
+        Command::Remove { name, reason, change } => {
+            change_agent(name, AgentChange::Remove, &reason, change).await
+        }
     }
 }
 
-impl Drain {
+impl DrainArgs {
     async fn run(self) -> Result<Exit, Failure> {
-        let Self { name, wait, wait_timeout, reason, change: ChangeArgs { request, connection, output } } =
-            self;
-        let client = connection.client()?;
-        let revision =
-            client.change_agent(&name, AgentChange::Drain.as_str(), &reason, &request.origin()?).await?;
-        if wait {
-            let idle = wait_until_idle(&client, &name);
-            match wait_timeout {
-                None => idle.await?,
-                Some(limit) => timeout(limit, idle).await.unwrap_or_else(|_| {
-                    let text = format!(
-                        "timed out waiting for agent {name}, which still has steps; it stays drained"
-                    );
-                    Err(Failure::new(Exit::WaitTimedOut, text).hint("`baton agent list` shows how many"))
-                })?,
-            }
+        let Self { name, wait, wait_timeout, reason, change } = self;
+        let (client, origin) = (change.connection.client()?, change.request.origin()?);
+        let revision = client.change_agent(&name, AgentChange::Drain.as_str(), &reason, &origin).await?;
+        let timed_out = |_| {
+            let text = format!("timed out waiting for agent {name}, which still has steps; it stays drained");
+            Failure::new(Exit::WaitTimedOut, text).hint("`baton agent list` shows how many")
+        };
+        match wait_timeout {
+            _ if !wait => {}
+            None => wait_until_idle(&client, &name).await?,
+            Some(limit) => timeout(limit, wait_until_idle(&client, &name)).await.map_err(timed_out)??,
         }
-        output::print(&AgentChanged { agent: name, change: AgentChange::Drain, revision }, output)
+        output::print(&AgentChanged { agent: name, change: AgentChange::Drain, revision }, change.output)
     }
 }
 
@@ -267,17 +226,15 @@ async fn wait_until_idle(client: &Client, name: &str) -> Result<(), Failure> {
             continue;
         };
         match status.agents.iter().find(|agent| agent.name == name) {
-            Some(agent) if agent.running > 0 && agent.status != "live" => {
-                let text = format!(
-                    "agent {name} stopped answering, and {} of its steps have not ended",
-                    agent.running
-                );
+            Some(view::Agent { running: running @ 1.., status, .. }) if status != "live" => {
+                let text =
+                    format!("agent {name} stopped answering, and {running} of its steps have not ended");
                 return Err(Failure::new(Exit::NeedsOperator, text)
                     .hint("start it again, or see `baton run list` for what waits for a person"));
             }
             Some(agent) if agent.status == "live" && !agent.drained => {
                 let text = format!("agent {name} gets steps again: it was resumed, or started again");
-                return Err(Failure::new(Exit::Refused, text));
+                return Err(Failure::refused(text));
             }
             Some(agent) if agent.running > 0 => sleep(POLL_INTERVAL).await,
             _ => return Ok(()),
@@ -305,17 +262,26 @@ fn invited_name_and_region(invited: &Invitation) -> Result<(String, String), Fai
     }
 }
 
-impl Agent {
+impl StartArgs {
+    async fn run(self) -> Result<Exit, Failure> {
+        let (format, drain) = (self.log_format, self.drain.unwrap_or_default());
+        let invited = self.invite.as_deref().map(Invitation::decode).transpose()?;
+        let config = self.config(invited.as_ref())?;
+        logging::start(format, config.observe.is_some());
+        if let (Some(invited), Some(certs)) = (&invited, &config.certs) {
+            enroll(&Folder::at(certs), invited).await.map_err(|error| Failure::refused(error.to_string()))?;
+        }
+        baton_agent::run_and_drain(config, Box::pin(shutdown_signal()), drain).await?;
+        Ok(Exit::Done)
+    }
+
     fn config(self, invited: Option<&Invitation>) -> Result<baton_agent::Config, Failure> {
-        let settings = match &self.config {
-            Some(file) => read_settings(file)?,
-            None => Settings::default(),
-        };
+        let settings = self.config.as_deref().map(read_settings).transpose()?.unwrap_or_default();
         let from_outside =
             || std::env::var_os("BATON_SERVERS").map(|servers| servers.to_string_lossy().into_owned());
         let servers = match invited {
             Some(invited) => invited.servers.clone(),
-            None => split_addresses(&self.servers.or_else(from_outside).unwrap_or_default()),
+            None => split_list(&self.servers.or_else(from_outside).unwrap_or_default()),
         };
         let (name, region) = match invited {
             Some(invited) => invited_name_and_region(invited)?,
@@ -324,7 +290,7 @@ impl Agent {
         let certs = self.certs.or_else(|| invited.map(|_| self.data_dir.join("certs")));
         // The coordinators may have moved since the command was written.
         let known = certs.as_ref().and_then(|certs| Folder::at(certs).read(SERVERS).ok());
-        let known = split_addresses(&known.unwrap_or_default());
+        let known = split_list(&known.unwrap_or_default());
         let new: Vec<_> = known.into_iter().filter(|server| !servers.contains(server)).collect();
         let servers = [servers, new].concat();
         if servers.is_empty() {
@@ -374,22 +340,16 @@ fn read_settings(file: &std::path::Path) -> Result<Settings, Failure> {
 
 /// Accepts only names that people can read and type.
 fn parse_agent_name(text: &str) -> Result<String, &'static str> {
-    match text.trim().is_empty()
-        || text.trim() != text
-        || text.len() > 200
-        || text.chars().any(is_terminal_control)
-    {
-        true => Err("a name must have 1 to 200 printable characters and must not start or end with a space"),
-        false => Ok(text.to_owned()),
+    match (1..=200).contains(&text.len()) && text.trim() == text && !text.contains(is_terminal_control) {
+        true => Ok(text.to_owned()),
+        false => Err("a name must have 1 to 200 printable characters and must not start or end with a space"),
     }
 }
 
 fn parse_labels(text: &str) -> Result<BTreeMap<String, String>, String> {
     let parts = text.split(',').filter(|part| !part.trim().is_empty());
     let pair = |part: &str| match part.split_once('=') {
-        Some((name, value)) if !name.trim().is_empty() => {
-            Ok((name.trim().to_owned(), value.trim().to_owned()))
-        }
+        Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().into(), value.trim().into())),
         _ => Err(format!("`{part}` is not NAME=VALUE")),
     };
     parts.map(pair).collect()

@@ -7,10 +7,11 @@ use baton_client::view::{Audit, AuditRecord};
 use baton_node::audit_link;
 use clap::Subcommand;
 
+use crate::commands::flags::ReadArgs;
 use crate::connection::Connection;
 use crate::failure::{Exit, Failure, io};
 use crate::file_name;
-use crate::output::{self, Output};
+use crate::output;
 
 /// How often `--follow` asks for new records.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -19,54 +20,37 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// List who requested what, newest last
-    List(List),
+    List {
+        /// Maximum number of records; the newest are shown
+        #[arg(long, value_name = "N", default_value_t = 50)]
+        limit: usize,
+        #[command(flatten)]
+        read: ReadArgs,
+    },
     /// Print all records that the cluster still has, one JSON object per line
     ///
     /// The cluster keeps the newest 5000 records. Use `--follow` to stream new ones to a file or a log collector.
-    Export(Export),
+    Export {
+        /// Keep printing new records until Ctrl-C
+        #[arg(long)]
+        follow: bool,
+        /// Only records after this number, such as the last one of the previous export
+        #[arg(long, value_name = "N", default_value_t = 0)]
+        after: u64,
+        #[command(flatten)]
+        connection: Connection,
+    },
     /// Check that no record in an exported file was changed, added or removed
-    Verify(Verify),
-}
-
-/// Flags of `baton audit list`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct List {
-    /// Maximum number of records; the newest are shown
-    #[arg(long, value_name = "N", default_value_t = 50)]
-    limit: usize,
-    /// Allow stale data from any coordinator, even without a leader
-    #[arg(long)]
-    stale: bool,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
-}
-
-/// Flags of `baton audit export`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Export {
-    /// Keep printing new records until Ctrl-C
-    #[arg(long)]
-    follow: bool,
-    /// Only records after this number, such as the last one of the previous export
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    after: u64,
-    #[command(flatten)]
-    connection: Connection,
-}
-
-/// Flags of `baton audit verify`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Verify {
-    /// The exported file; - is stdin
-    #[arg(value_parser = file_name::parser())]
-    file: String,
+    Verify {
+        /// The exported file; - is stdin
+        #[arg(value_parser = file_name::parser())]
+        file: String,
+    },
 }
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
-        Command::List(List { limit, stale, connection, output }) => {
+        Command::List { limit, read: ReadArgs { stale, connection, output } } => {
             let client = connection.client()?;
             let mut audit = Audit::default();
             loop {
@@ -81,7 +65,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             audit.records.drain(..audit.records.len().saturating_sub(limit));
             output::print(&audit, output)
         }
-        Command::Export(Export { follow, mut after, connection }) => {
+        Command::Export { follow, mut after, connection } => {
             let client = connection.client()?;
             loop {
                 let page = client.audit(after, false).await?;
@@ -99,14 +83,13 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
                 }
             }
         }
-        Command::Verify(Verify { file }) => {
+        Command::Verify { file } => {
             let text = match file.as_str() {
                 "-" => std::io::read_to_string(std::io::stdin()),
                 path => std::fs::read_to_string(path),
             };
             let count = verify(&text.map_err(io(format!("cannot read {file}")))?)?;
-            output::write(&format!("{count} records, all complete and unchanged\n"))?;
-            Ok(Exit::Done)
+            output::print_text(&format!("{count} records, all complete and unchanged\n"))
         }
     }
 }

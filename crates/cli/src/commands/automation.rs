@@ -1,14 +1,13 @@
 //! `baton automation …`: turns triggers and scheduled drills on or off. Also has the subcommands that `trigger`,
 //! `notification`, `drill` and `data` share.
 
+use baton_client::Client;
 use clap::Subcommand;
 
-use crate::commands::list::List;
-use crate::connection::Connection;
+use crate::commands::flags::{ChangeArgs, QueryArgs, ReadArgs, parse_non_blank};
 use crate::failure::{Exit, Failure};
 use crate::file_name;
-use crate::operator::Request;
-use crate::output::{self, Output};
+use crate::output;
 use crate::plan_file::{invalid, read};
 use crate::render::{AutomationDetails, AutomationSwitch};
 use crate::templates::Templates;
@@ -19,69 +18,36 @@ pub(crate) enum Command {
     /// Stop triggers and scheduled drills from starting runs, until `baton automation on`
     ///
     /// Triggers still record what they would have started, and notifications are still sent. Active runs continue.
-    Off(Off),
+    Off {
+        /// Reason, shown to other users
+        #[arg(long, value_name = "TEXT", value_parser = parse_non_blank)]
+        reason: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// Let triggers and scheduled drills start runs again
-    On(On),
+    On(ChangeArgs),
     /// Show whether automation is on, and who turned it off
-    Status(Status),
-}
-
-/// Flags of `baton automation off`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Off {
-    /// Reason, shown to other users
-    #[arg(long, value_name = "TEXT", value_parser = crate::commands::run::decide::parse_non_blank)]
-    reason: String,
-    #[command(flatten)]
-    change: ChangeArgs,
-}
-
-/// Flags of `baton automation on`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct On {
-    #[command(flatten)]
-    change: ChangeArgs,
-}
-
-/// Flags of `baton automation status`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Status {
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
-}
-
-/// Flags of everything that changes automation.
-#[derive(Debug, clap::Args)]
-pub(crate) struct ChangeArgs {
-    #[command(flatten)]
-    pub(super) request: Request,
-    #[command(flatten)]
-    pub(super) connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    Status(QueryArgs),
 }
 
 /// Flags of `register`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Register {
+pub(crate) struct RegisterArgs {
     /// The file to register; - is stdin
     #[arg(value_parser = file_name::parser())]
     file: String,
     #[command(flatten)]
-    pub(super) change: ChangeArgs,
+    change: ChangeArgs,
 }
 
 /// Flags of `show`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Show {
+pub(crate) struct ShowArgs {
     /// The registered name
     pub(super) name: String,
     #[command(flatten)]
-    pub(super) connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    pub(super) query: QueryArgs,
 }
 
 /// Flags of `disable`, `enable` and `delete`.
@@ -93,14 +59,14 @@ pub(crate) struct NameArgs {
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     reason: String,
     #[command(flatten)]
-    pub(super) change: ChangeArgs,
+    change: ChangeArgs,
 }
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     let (off, reason, change) = match command {
-        Command::Off(Off { reason, change }) => (true, reason, change),
-        Command::On(On { change }) => (false, String::new(), change),
-        Command::Status(Status { connection, output }) => {
+        Command::Off { reason, change } => (true, reason, change),
+        Command::On(change) => (false, String::new(), change),
+        Command::Status(QueryArgs { connection, output }) => {
             let list = connection.client()?.list_automations("trigger", None, false).await?;
             return output::print(&AutomationSwitch::of(list), output);
         }
@@ -110,18 +76,15 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     output::print(&changed, change.output)
 }
 
-pub(super) async fn register(kind: &str, arguments: Register) -> Result<Exit, Failure> {
-    let Register { file, change } = arguments;
+pub(super) async fn register(kind: &str, arguments: RegisterArgs) -> Result<Exit, Failure> {
+    let RegisterArgs { file, change } = arguments;
     let (client, origin) = (change.connection.client()?, change.request.origin()?);
     let source = load_checked_source(&file, &client).await?;
     output::print(&client.register_automation(kind, &source, &origin).await?, change.output)
 }
 
 /// Reads and checks an automation's file, and returns its text.
-pub(super) async fn load_checked_source(
-    file: &str,
-    client: &baton_client::Client,
-) -> Result<String, Failure> {
+pub(super) async fn load_checked_source(file: &str, client: &Client) -> Result<String, Failure> {
     let bytes = read(file)?;
     let source = String::from_utf8_lossy(&bytes).into_owned();
     let checked = Templates::default().check_automation(&bytes, Some(client)).await?;
@@ -129,19 +92,19 @@ pub(super) async fn load_checked_source(
     Ok(source)
 }
 
-pub(super) async fn list(kind: &str, arguments: List) -> Result<Exit, Failure> {
-    let list = arguments.connection.client()?.list_automations(kind, None, arguments.stale).await?;
-    output::print(&list, arguments.output)
+pub(super) async fn list(kind: &str, read: ReadArgs) -> Result<Exit, Failure> {
+    output::print(&read.connection.client()?.list_automations(kind, None, read.stale).await?, read.output)
 }
 
-pub(super) async fn show(kind: &str, arguments: Show) -> Result<Exit, Failure> {
-    let list = arguments.connection.client()?.list_automations(kind, Some(&arguments.name), false).await?;
-    let found = list.automations.into_iter().next();
-    let automation = found.ok_or_else(|| Failure::internal("the coordinator's answer is incomplete"))?;
-    output::print(
-        &AutomationDetails { kind: list.kind, automation, revision: list.revision },
-        arguments.output,
-    )
+pub(super) async fn show(kind: &str, ShowArgs { name, query }: ShowArgs) -> Result<Exit, Failure> {
+    let list = query.connection.client()?.list_automations(kind, Some(&name), false).await?;
+    let automation = first(list.automations)?;
+    output::print(&AutomationDetails { kind: list.kind, automation, revision: list.revision }, query.output)
+}
+
+/// The item of a list that was requested by its name.
+pub(super) fn first<T>(items: Vec<T>) -> Result<T, Failure> {
+    items.into_iter().next().ok_or_else(|| Failure::internal("the coordinator's answer is incomplete"))
 }
 
 pub(super) async fn change(kind: &str, change: &str, arguments: NameArgs) -> Result<Exit, Failure> {

@@ -1,6 +1,5 @@
 //! `baton cluster …`: members, leader, upgrades, backup and restore.
 
-use std::io::BufRead as _;
 use std::path::PathBuf;
 
 use baton_client::view::Time;
@@ -8,22 +7,20 @@ use baton_node::raft::backup;
 use baton_node::raft::restore::{Founder, Source, restore as make};
 use clap::Subcommand;
 
-use crate::commands::region::is_at_terminal;
-use crate::commands::server::parse_address;
-use crate::connection::Connection;
-use crate::failure::{Exit, Failure, io};
-use crate::operator::Decider;
+use crate::address::parse_address;
+use crate::commands::flags::{DecisionArgs, QueryArgs};
+use crate::failure::{Exit, Failure};
 use crate::output::{self, Output};
 use crate::render::{
     BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, Restored, Retention,
 };
-use crate::{region_name, stderr};
+use crate::{prompt, region_name, stderr};
 
 /// Subcommands of `baton cluster`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Show the leader, the members, and how much of the log each has applied
-    Status(Arguments),
+    Status(QueryArgs),
     /// Add a coordinator as a learner
     ///
     /// Start the new coordinator first, with `baton server --join` and an empty data directory. It waits until it is
@@ -31,35 +28,83 @@ pub(crate) enum Command {
     /// make it a voter with `baton cluster promote`.
     ///
     /// If a member has moved, use the same command to set its new address or region.
-    Add(Add),
+    Add {
+        /// The coordinator's id; must never have been used in this cluster
+        #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+        id: u64,
+        /// The coordinator's region
+        #[arg(long, value_name = "R", value_parser = region_name::new)]
+        region: String,
+        /// The address at which the others reach the coordinator
+        #[arg(long, value_name = "HOST:PORT", value_parser = parse_address)]
+        address: String,
+        #[command(flatten)]
+        query: QueryArgs,
+    },
     /// Make a learner a voter, after it has caught up
-    Promote(Member),
+    Promote(MemberArgs),
     /// Remove a coordinator permanently
     ///
     /// Its id can never be used again, so a machine that returns needs a new id. The command is refused if the
     /// remaining coordinators would have no majority. If the coordinator is the leader, it hands over first.
-    Remove(Member),
+    Remove(MemberArgs),
     /// Make another coordinator the leader
-    TransferLeader(Transfer),
+    TransferLeader {
+        /// The id of the new leader [default: a coordinator that has the whole log]
+        #[arg(long, value_name = "N")]
+        to: Option<u64>,
+        #[command(flatten)]
+        query: QueryArgs,
+    },
     /// Set the region in which the leader should be
     ///
     /// A step is up to one round trip faster when the leader is near its agent, so choose the region with the busiest
     /// agents. A leader in another region hands over once a coordinator in this region has been running, reachable and
     /// up to date for ten seconds. While the region is down, any other coordinator can lead. `baton cluster status`
     /// shows the preference.
-    PreferLeader(Prefer),
+    #[command(group = clap::ArgGroup::new("where").required(true).args(["region", "none"]))]
+    PreferLeader {
+        /// The preferred region
+        region: Option<String>,
+        /// Remove the preference
+        #[arg(long)]
+        none: bool,
+        #[command(flatten)]
+        terms: DecisionArgs,
+    },
     /// Confirm whether a machine was restored from a backup or snapshot while all coordinators were down
     ///
     /// Baton asks this if all coordinators started together and their newest record is more than ten minutes old or in
     /// the future, because all machines may then have been reset to an earlier state. In active runs, steps with
     /// `idempotent: false` wait for your answer. After `restored`, steps that may have run since the copy was made are
     /// probed, or a person must resolve them.
-    ConfirmData(ConfirmData),
+    ConfirmData {
+        /// `restored` if the data of any coordinator or agent was reset to an earlier state, otherwise `current`
+        #[arg(value_enum, value_name = "current|restored", hide_possible_values = true)]
+        data: Data,
+        /// How you know; recorded with the decision
+        #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+        reason: String,
+        #[command(flatten)]
+        terms: DecisionArgs,
+    },
     /// Set or show how long ended runs are kept
     ///
     /// Older runs are permanently deleted on every coordinator: their timelines, their outputs, and plan versions that
     /// no other run has used. `baton run list` still shows those runs. The newest version of each plan is kept.
-    Retention(RetentionArgs),
+    Retention {
+        /// Keep runs for this many days after they end; at least 30
+        #[arg(long, value_name = "N", conflicts_with = "forever", value_parser = clap::value_parser!(u32).range(30..))]
+        days: Option<u32>,
+        /// Keep runs forever, as a new cluster does
+        #[arg(long)]
+        forever: bool,
+        /// Reason, recorded in the audit log
+        #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+        reason: String,
+        #[command(flatten)]
+        terms: DecisionArgs,
+    },
     /// Show the status of an upgrade, or finalize it
     #[command(subcommand)]
     Upgrade(Upgrade),
@@ -67,7 +112,12 @@ pub(crate) enum Command {
     ///
     /// The backup contains everything that was acknowledged before the command started. The command reads the file back
     /// before it reports success.
-    Backup(Backup),
+    Backup {
+        /// The file to write; an existing file is replaced
+        file: PathBuf,
+        #[command(flatten)]
+        query: QueryArgs,
+    },
     /// Create a new cluster from a backup or from the data of a surviving coordinator
     ///
     /// The command works on files only, and creates the data directory of one coordinator. Start that coordinator with
@@ -79,16 +129,7 @@ pub(crate) enum Command {
     ///
     /// Use --from-data-dir if a majority of the coordinators is lost but one has survived. Choose the survivor with the
     /// longest log, and stop it first. The command is refused while another member of the old cluster answers.
-    Restore(Restore),
-}
-
-/// Flags of `baton cluster status`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    Restore(RestoreArgs),
 }
 
 /// Subcommands of `baton cluster upgrade`.
@@ -99,108 +140,22 @@ pub(crate) enum Upgrade {
     /// Upgrade the coordinators one at a time, then the agents. Runs continue meanwhile. Until you finalize the
     /// upgrade, the cluster keeps the data format and behaviour of its current version, and you can roll back each
     /// process.
-    Status(Arguments),
+    Status(QueryArgs),
     /// Raise the cluster to the newest version that all members support
     ///
     /// The command is refused while a coordinator runs an older release or does not answer. Afterwards, older releases
     /// cannot open the data.
-    Finalize(Arguments),
-}
-
-/// Flags of `baton cluster add`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Add {
-    /// The coordinator's id; must never have been used in this cluster
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    id: u64,
-    /// The coordinator's region
-    #[arg(long, value_name = "R", value_parser = region_name::new)]
-    region: String,
-    /// The address at which the others reach the coordinator
-    #[arg(long, value_name = "HOST:PORT", value_parser = parse_address)]
-    address: String,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    Finalize(QueryArgs),
 }
 
 /// Flags of `baton cluster promote` and `baton cluster remove`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Member {
+pub(crate) struct MemberArgs {
     /// The coordinator's id
     #[arg(value_name = "N")]
     id: u64,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
-}
-
-/// Flags of `baton cluster transfer-leader`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Transfer {
-    /// The id of the new leader [default: a coordinator that has the whole log]
-    #[arg(long, value_name = "N")]
-    to: Option<u64>,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
-}
-
-/// Flags of `baton cluster prefer-leader`.
-#[derive(Debug, clap::Args)]
-#[command(group = clap::ArgGroup::new("where").required(true).args(["region", "none"]))]
-pub(crate) struct Prefer {
-    /// The preferred region
-    region: Option<String>,
-    /// Remove the preference
-    #[arg(long)]
-    none: bool,
-    #[command(flatten)]
-    decider: Decider,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
-}
-
-/// Flags of `baton cluster confirm-data`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct ConfirmData {
-    /// `restored` if the data of any coordinator or agent was reset to an earlier state, otherwise `current`
-    #[arg(value_enum, value_name = "current|restored", hide_possible_values = true)]
-    data: Data,
-    /// How you know; recorded with the decision
-    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
-    reason: String,
-    #[command(flatten)]
-    decider: Decider,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
-}
-
-/// Flags of `baton cluster retention`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct RetentionArgs {
-    /// Keep runs for this many days after they end; at least 30
-    #[arg(long, value_name = "N", conflicts_with = "forever", value_parser = clap::value_parser!(u32).range(30..))]
-    days: Option<u32>,
-    /// Keep runs forever, as a new cluster does
-    #[arg(long)]
-    forever: bool,
-    /// Reason, recorded in the audit log
-    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
-    reason: String,
-    #[command(flatten)]
-    decider: Decider,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 /// Whether the machines still have their latest data.
@@ -212,21 +167,10 @@ pub(crate) enum Data {
     Restored,
 }
 
-/// Flags of `baton cluster backup`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Backup {
-    /// The file to write; an existing file is replaced
-    file: PathBuf,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
-}
-
 /// Flags of `baton cluster restore`.
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("from").required(true).args(["file", "from_data_dir"]))]
-pub(crate) struct Restore {
+pub(crate) struct RestoreArgs {
     /// A file that `baton cluster backup` wrote
     file: Option<PathBuf>,
     /// The data directory of a surviving coordinator, which must be stopped; it is not modified
@@ -254,94 +198,86 @@ pub(crate) struct Restore {
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
-        Command::Status(arguments) => status(arguments).await,
-        Command::Add(Add { id, region, address, connection, output }) => {
-            let client = connection.client()?;
+        Command::Status(QueryArgs { connection, output }) => {
+            output::print(&connection.client()?.cluster_status().await.map_err(status_failure)?, output)
+        }
+        Command::Add { id, region, address, query } => {
+            let client = query.connection.client()?;
             let revision = client.add_member(id, &region, &address).await?;
             let members = client.cluster_status().await?.members;
             let has_vote = members.iter().any(|member| member.id == id && member.role != "learner");
             let role = if has_vote { "voter" } else { "learner" };
-            output::print(&MemberChanged { member: id, role, revision }, output)
+            output::print(&MemberChanged { member: id, role, revision }, query.output)
         }
-        Command::Promote(Member { id, connection, output }) => {
-            let revision = connection.client()?.promote_member(id).await?;
-            output::print(&MemberChanged { member: id, role: "voter", revision }, output)
+        Command::Promote(MemberArgs { id, query }) => {
+            let revision = query.connection.client()?.promote_member(id).await?;
+            output::print(&MemberChanged { member: id, role: "voter", revision }, query.output)
         }
-        Command::Remove(Member { id, connection, output }) => {
-            let revision = connection.client()?.remove_member(id).await?;
-            output::print(&MemberChanged { member: id, role: "removed", revision }, output)
+        Command::Remove(MemberArgs { id, query }) => {
+            let revision = query.connection.client()?.remove_member(id).await?;
+            output::print(&MemberChanged { member: id, role: "removed", revision }, query.output)
         }
-        Command::TransferLeader(arguments) => transfer(arguments).await,
-        Command::PreferLeader(Prefer { region, none: _, decider, connection, output }) => {
+        Command::TransferLeader { to, query } => {
+            let client = query.connection.client()?;
+            // The current leader has to hand over; 0 if there is none.
+            let from = client.cluster_status().await?.leader.unwrap_or(0);
+            let leader = client.transfer_leader(from, to).await?;
+            output::print(&LeaderTransferred { from, leader }, query.output)
+        }
+        Command::PreferLeader { region, none: _, terms: DecisionArgs { decider, connection, output } } => {
             let revision = connection.client()?.prefer_leader(region.as_deref(), &decider.origin()?).await?;
             output::print(&LeaderPreferred { preferred_region: region, revision }, output)
         }
-        Command::ConfirmData(ConfirmData { data, reason, decider, connection, output }) => {
+        Command::ConfirmData { data, reason, terms: DecisionArgs { decider, connection, output } } => {
             let restored = data == Data::Restored;
             let revision = connection.client()?.confirm_data(restored, &reason, &decider.origin()?).await?;
             output::print(&DataConfirmed { restored, revision }, output)
         }
-        Command::Retention(RetentionArgs { days, forever, reason, decider, connection, output }) => {
-            let client = connection.client()?;
+        Command::Retention { days, forever, reason, terms } => {
+            let client = terms.connection.client()?;
             if days.is_some() || forever {
-                client.set_retention(days, &reason, &decider.origin()?).await?;
+                client.set_retention(days, &reason, &terms.decider.origin()?).await?;
             }
             let runs_kept_days = client.cluster_status().await?.runs_kept_days;
-            output::print(&Retention { runs_kept_days }, output)
+            output::print(&Retention { runs_kept_days }, terms.output)
         }
-        Command::Upgrade(Upgrade::Status(Arguments { connection, output })) => {
-            output::print(&connection.client()?.upgrade().await?, output)
+        Command::Upgrade(Upgrade::Status(query)) => {
+            output::print(&query.connection.client()?.upgrade().await?, query.output)
         }
-        Command::Upgrade(Upgrade::Finalize(Arguments { connection, output })) => {
-            output::print(&connection.client()?.finalize_upgrade().await?, output)
+        Command::Upgrade(Upgrade::Finalize(query)) => {
+            output::print(&query.connection.client()?.finalize_upgrade().await?, query.output)
         }
-        Command::Backup(arguments) => back_up(arguments).await,
+        Command::Backup { file, query } => {
+            let mut unfinished = backup::BackupWriter::create(&file)?;
+            query.connection.client()?.backup(|part| unfinished.add(part)).await?;
+            let backup::Contents { bytes, cluster, revision, wall_ms, runs, active } = unfinished.finish()?;
+            let (file, taken_at) = (file.display().to_string(), Time::from_ms(wall_ms));
+            output::print(&BackedUp { file, bytes, cluster, revision, taken_at, runs, active }, query.output)
+        }
         Command::Restore(arguments) => restore(arguments).await,
     }
 }
 
-async fn status(arguments: Arguments) -> Result<Exit, Failure> {
-    let status = arguments.connection.client()?.cluster_status().await.map_err(|error| match error {
+fn status_failure(error: baton_client::Error) -> Failure {
+    match error {
         baton_client::Error::NoQuorum(_) => Failure::from(error)
             .hint("check --servers, and that the coordinators run; cluster/runbooks/no-quorum.md has the next steps"),
         error => error.into(),
-    })?;
-    output::print(&status, arguments.output)
-}
-
-async fn transfer(Transfer { to, connection, output }: Transfer) -> Result<Exit, Failure> {
-    let client = connection.client()?;
-    // The current leader has to hand over; 0 if there is none.
-    let from = client.cluster_status().await?.leader.unwrap_or(0);
-    let leader = client.transfer_leader(from, to).await?;
-    output::print(&LeaderTransferred { from, leader }, output)
-}
-
-async fn back_up(Backup { file, connection, output }: Backup) -> Result<Exit, Failure> {
-    let mut unfinished = backup::BackupWriter::create(&file)?;
-    connection.client()?.backup(|part| unfinished.add(part)).await?;
-    let contents = unfinished.finish()?;
-    let backup::Contents { bytes, cluster, revision, wall_ms, runs, active } = contents;
-    let (file, taken_at) = (file.display().to_string(), Time::from_ms(wall_ms));
-    output::print(&BackedUp { file, bytes, cluster, revision, taken_at, runs, active }, output)
+    }
 }
 
 fn ask_about_agents() -> Result<Data, Failure> {
-    stderr::print_line(
-        "Was any agent's machine also restored from an older copy? Its journal would then lack some of what it did.\n\
-         Type yes or no:",
-    );
-    let mut typed = String::new();
-    std::io::stdin().lock().read_line(&mut typed).map_err(io("cannot read the answer"))?;
-    match typed.trim().to_lowercase().as_str() {
+    let question = "Was any agent's machine also restored from an older copy? Its journal would then lack some of what it did.\n\
+                    Type yes or no:";
+    match prompt::ask(question)?.as_str() {
         "yes" | "y" => Ok(Data::Restored),
         "no" | "n" => Ok(Data::Current),
         _ => Err(Failure::usage("nothing was restored: type yes or no, or pass --agents")),
     }
 }
 
-async fn restore(arguments: Restore) -> Result<Exit, Failure> {
-    let Restore { file, from_data_dir, data_dir, id, region, address, agents, output } = arguments;
+async fn restore(arguments: RestoreArgs) -> Result<Exit, Failure> {
+    let RestoreArgs { file, from_data_dir, data_dir, id, region, address, agents, output } = arguments;
     let source = match (file, from_data_dir) {
         (Some(file), None) => Source::Backup(file),
         (None, Some(folder)) => Source::DataDir(folder),
@@ -349,7 +285,7 @@ async fn restore(arguments: Restore) -> Result<Exit, Failure> {
     };
     let agents = match agents {
         Some(agents) => agents,
-        None if is_at_terminal() => ask_about_agents()?,
+        None if prompt::is_at_terminal() => ask_about_agents()?,
         None => Data::Current,
     };
     let founder = Founder {
@@ -361,14 +297,11 @@ async fn restore(arguments: Restore) -> Result<Exit, Failure> {
     };
     let notice = |members: &[String]| {
         if !members.is_empty() {
-            stderr::print_line(format!(
-                "asking whether members of the old cluster still answer: {}",
-                members.join(", ")
-            ));
+            let members = members.join(", ");
+            stderr::print_line(format!("asking whether members of the old cluster still answer: {members}"));
         }
     };
-    let made = make(source, founder, notice).await;
-    let made = made.map_err(|error| Failure::new(Exit::Refused, format!("{error:#}")))?;
+    let made = make(source, founder, notice).await.map_err(|error| Failure::refused(format!("{error:#}")))?;
     if !made.running_members.is_empty() {
         stderr::print_line(format!(
             "MEMBERS OF THE OLD CLUSTER STILL ANSWER: {}. Stop them, or agents will see two clusters.",

@@ -2,8 +2,8 @@
 
 use clap::Subcommand;
 
-use super::automation::{self, NameArgs, Register, Show};
-use super::list::List;
+use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
 use crate::output;
 use crate::render::DatasetDetails;
@@ -14,11 +14,11 @@ const KIND: &str = "dataset";
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Register a dataset, or replace the one with the same name
-    Register(Register),
+    Register(RegisterArgs),
     /// List each copy with its lag, and what a promotion would lose now
-    List(List),
+    List(ReadArgs),
     /// Show a dataset, the problems of its copies, and its file
-    Show(Show),
+    Show(ShowArgs),
     /// Delete a dataset and its measurements; the data itself is not touched
     Delete(NameArgs),
 }
@@ -26,15 +26,13 @@ pub(crate) enum Command {
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
         Command::Register(arguments) => automation::register(KIND, arguments).await,
-        Command::List(List { stale, connection, output }) => {
+        Command::List(ReadArgs { stale, connection, output }) => {
             output::print(&connection.client()?.list_datasets(None, stale).await?, output)
         }
-        Command::Show(Show { name, connection, output }) => {
-            let list = connection.client()?.list_datasets(Some(&name), false).await?;
-            let dataset = list.datasets.into_iter().next();
-            let dataset =
-                dataset.ok_or_else(|| Failure::internal("the coordinator's answer is incomplete"))?;
-            output::print(&DatasetDetails { dataset, revision: list.revision }, output)
+        Command::Show(ShowArgs { name, query }) => {
+            let list = query.connection.client()?.list_datasets(Some(&name), false).await?;
+            let dataset = automation::first(list.datasets)?;
+            output::print(&DatasetDetails { dataset, revision: list.revision }, query.output)
         }
         Command::Delete(arguments) => automation::change(KIND, "delete", arguments).await,
     }

@@ -9,8 +9,7 @@ use owo_colors::OwoColorize;
 use tokio::net::TcpListener;
 use tokio::time::interval;
 
-use crate::commands::plan::forecaster;
-use crate::commands::run::report::reporter;
+use crate::commands::console::open_console;
 use crate::commands::shutdown_signal;
 use crate::failure::{Exit, Failure, io};
 use crate::local::{Cluster, Layout, Process, describe_exit};
@@ -21,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Flags of `baton dev`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct DevArgs {
     /// Keep data, logs and cluster.json in this directory [default: a temporary directory]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
@@ -36,7 +35,7 @@ pub(crate) struct Arguments {
     secure: bool,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
+pub(crate) async fn run(arguments: DevArgs) -> Result<Exit, Failure> {
     let folder = Folder::open(arguments.dir)?;
     let layout = Layout {
         dir: folder.path.clone(),
@@ -71,16 +70,9 @@ async fn spawn_console(cluster: &mut Cluster) -> Result<String, Failure> {
     let address = listener.local_addr().map_err(io("cannot read the address of the listening socket"))?;
     // The console uses the administrator's certificate, so visitors need a key.
     let key = cluster.certs().map(|_| new_key());
-    let console = Console {
-        client: cluster.client().clone(),
-        has_certificate: key.is_some(),
-        operator: None,
-        roles: Vec::new(),
-        key: key.clone(),
-        // The coordinators need the other processors of this machine.
-        forecaster: Some(forecaster::console_forecaster(cluster.client(), 1)),
-        reporter: reporter(cluster.client()),
-    };
+    // The coordinators need the other processors of this machine.
+    let console = open_console(cluster.client().clone(), 1);
+    let console = Console { has_certificate: key.is_some(), key: key.clone(), ..console };
     tokio::spawn(baton_console::serve(listener, console));
     let key = key.map(|key| format!("/?key={key}")).unwrap_or_default();
     let address = format!("http://{address}{key}");
@@ -111,12 +103,8 @@ fn report_exit_once(process: &mut Process, mentioned: &mut Vec<u32>) {
     mentioned.push(process.pid());
     let member = process.member();
     let command = member.command.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
-    stderr::print_line(format!(
-        "{} (pid {}) {}. Start it again with:\n  {command}",
-        member.role.title(),
-        process.pid(),
-        describe_exit(status)
-    ));
+    let (title, pid, exit) = (member.role.title(), process.pid(), describe_exit(status));
+    stderr::print_line(format!("{title} (pid {pid}) {exit}. Start it again with:\n  {command}"));
 }
 
 /// The cluster's folder. A temporary one is deleted when the command ends.

@@ -10,10 +10,9 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
 
-use super::man;
 use crate::arguments::Arguments;
 use crate::demo::shop::{self, Shop};
-use crate::failure::Failure;
+use crate::failure::{Failure, io};
 use crate::format::Format;
 
 /// Runs the internal command that the arguments name; `None` if they name none.
@@ -24,9 +23,16 @@ pub(crate) fn run() -> Option<ExitCode> {
         ("act", [attempt]) => return Some(baton_agent::act(Path::new(attempt))),
         ("shop", _) => shop::run(Shop::parse_from(&arguments)).map_err(Failure::from),
         ("man", [folder]) if !folder.as_encoded_bytes().starts_with(b"-") => {
-            man::run(Path::new(folder), Arguments::command())
+            write_man_pages(Path::new(folder))
         }
         _ => return None,
     };
     Some(result.map_or_else(|failure| failure.print(Format::Table), |()| ExitCode::SUCCESS))
+}
+
+/// Writes a man page for each command.
+fn write_man_pages(folder: &Path) -> Result<(), Failure> {
+    std::fs::create_dir_all(folder)
+        .and_then(|()| clap_mangen::generate_to(Arguments::command(), folder))
+        .map_err(io(format!("cannot write man pages to {}", folder.display())))
 }

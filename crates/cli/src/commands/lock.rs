@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 
-use crate::commands::list::List;
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
 use crate::output;
 
@@ -10,10 +10,9 @@ use crate::output;
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// List held locks, who has held them for how long, and who is waiting
-    List(List),
+    List(ReadArgs),
 }
 
-pub(crate) async fn list(arguments: List) -> Result<Exit, Failure> {
-    let locks = arguments.connection.client()?.list_locks(arguments.stale).await?;
-    output::print(&locks, arguments.output)
+pub(crate) async fn list(read: ReadArgs) -> Result<Exit, Failure> {
+    output::print(&read.connection.client()?.list_locks(read.stale).await?, read.output)
 }

@@ -10,14 +10,13 @@ use baton_identity::name::Name;
 use baton_identity::oidc::device::{Prompt, login};
 use baton_identity::renewal::{enroll, enroll_with_token, provider};
 
-use crate::commands::cert::certificate_failure;
-use crate::connection::{default_certs_dir, split_addresses};
+use crate::connection::{default_certs_dir, split_list};
 use crate::failure::{Exit, Failure};
 use crate::{output, stderr};
 
 /// Flags of `baton login`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct LoginArgs {
     /// The invitation printed by `baton access invite` or `baton access provider`; not needed to log in again
     invitation: Option<String>,
     /// The directory in which to store the certificate [default: ~/.config/baton]
@@ -25,14 +24,14 @@ pub(crate) struct Arguments {
     certs: Option<PathBuf>,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
+pub(crate) async fn run(arguments: LoginArgs) -> Result<Exit, Failure> {
     let home = || {
         Failure::usage("there is no home directory")
             .hint("choose a directory for the certificate with --certs")
     };
     let folder = arguments.certs.clone().or_else(default_certs_dir).ok_or_else(home)?;
     let invitation = match &arguments.invitation {
-        Some(word) => Invitation::decode(word).map_err(certificate_failure)?,
+        Some(word) => Invitation::decode(word)?,
         None => invitation_from_certificate(&Folder::at(&folder))?,
     };
     if invitation.secret.is_empty() {
@@ -47,17 +46,13 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
         return Err(Failure::usage(format!("{} has the certificate of {}", folder.display(), other.name))
             .hint("remove it, or choose another directory with --certs"));
     }
-    let own = enroll(&Folder::at(&folder), &invitation)
-        .await
-        .map_err(|error| Failure::new(Exit::Refused, error.to_string()))?
-        .own();
+    let own = enroll(&Folder::at(&folder), &invitation).await.map_err(refused)?.own();
     let name = own.map_or(invitation.name, |own| own.name);
     let next = match arguments.certs {
         Some(folder) => format!("use it with: export BATON_CERTS={}", folder.display()),
         None => "every command uses it from now on".to_owned(),
     };
-    output::write(&format!("you are {name}; {next}\n"))?;
-    Ok(Exit::Done)
+    output::print_text(&format!("you are {name}; {next}\n"))
 }
 
 /// Builds an invitation without a secret from the certificate of the last login.
@@ -70,20 +65,22 @@ fn invitation_from_certificate(folder: &Folder) -> Result<Invitation, Failure> {
     Ok(Invitation {
         name: own.name,
         cluster: own.cluster,
-        servers: split_addresses(&folder.read(SERVERS).map_err(certificate_failure)?),
+        servers: split_list(&folder.read(SERVERS)?),
         secret: String::new(),
-        root: folder.read(ROOT).map_err(certificate_failure)?,
+        root: folder.read(ROOT)?,
     })
 }
 
 async fn login_at_provider(folder: &Folder, known: &Invitation) -> Result<Exit, Failure> {
-    let refused = |error: baton_identity::Error| Failure::new(Exit::Refused, error.to_string());
     let provider = provider(&known.cluster, &known.root, &known.servers).await.map_err(refused)?;
     let ask =
         |prompt: Prompt| stderr::print_line(format!("open {} and type {}", prompt.address, prompt.code));
     let token = login(&provider, ask).await.map_err(refused)?;
     let own = enroll_with_token(folder, known, token).await.map_err(refused)?.own();
     let own = own.ok_or_else(|| Failure::internal("the certificate contains no name"))?;
-    output::write(&format!("you are {} until {}\n", own.name, Time::from_ms(own.ends_s * 1000)))?;
-    Ok(Exit::Done)
+    output::print_text(&format!("you are {} until {}\n", own.name, Time::from_ms(own.ends_s * 1000)))
+}
+
+fn refused(error: baton_identity::Error) -> Failure {
+    Failure::refused(error.to_string())
 }

@@ -1,4 +1,4 @@
-//! The commands, one file each: flags, requests to the client, and output.
+//! The commands, one file for each command or group: flags, requests to the client, and output.
 
 pub(crate) mod access;
 pub(crate) mod agent;
@@ -11,11 +11,10 @@ pub(crate) mod console;
 pub(crate) mod data;
 pub(crate) mod dev;
 pub(crate) mod drill;
+mod flags;
 pub(crate) mod internal;
-pub(crate) mod list;
 pub(crate) mod lock;
 pub(crate) mod login;
-pub(crate) mod man;
 pub(crate) mod notification;
 pub(crate) mod plan;
 pub(crate) mod ready;

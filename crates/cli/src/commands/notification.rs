@@ -2,8 +2,8 @@
 
 use clap::Subcommand;
 
-use super::automation::{self, NameArgs, Register, Show};
-use super::list::List;
+use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
 
 const KIND: &str = "notification";
@@ -12,11 +12,11 @@ const KIND: &str = "notification";
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Register a notification, or replace the one with the same name
-    Register(Register),
+    Register(RegisterArgs),
     /// List notifications
-    List(List),
+    List(ReadArgs),
     /// Show a notification and its file
-    Show(Show),
+    Show(ShowArgs),
     /// Disable a notification without deleting it
     Disable(NameArgs),
     /// Enable a notification

@@ -1,9 +1,9 @@
 //! `baton ready`: checks whether plans would work now.
 
+use crate::commands::flags::QueryArgs;
 use crate::commands::run::start::{collect_params, parse_key_value};
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Output};
+use crate::output;
 
 /// Flags of `baton ready`.
 #[derive(Debug, clap::Args)]
@@ -23,18 +23,14 @@ pub(crate) struct ReadyArgs {
     #[arg(long)]
     stale: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 pub(crate) async fn run(arguments: ReadyArgs) -> Result<Exit, Failure> {
-    let ReadyArgs { plan, params: given, if_lost, strict, stale, connection, output } = arguments;
-    let list = connection
-        .client()?
-        .get_readiness(plan.as_deref(), collect_params(&given)?, if_lost.as_deref(), stale)
-        .await?;
-    output::print(&list, output)?;
+    let ReadyArgs { plan, params: given, if_lost, strict, stale, query } = arguments;
+    let (client, params) = (query.connection.client()?, collect_params(&given)?);
+    let list = client.get_readiness(plan.as_deref(), params, if_lost.as_deref(), stale).await?;
+    output::print(&list, query.output)?;
     let are_ready = list.plans.iter().all(|plan| plan.ready == Some(true));
     Ok(if strict && !are_ready { Exit::InvalidPlan } else { Exit::Done })
 }

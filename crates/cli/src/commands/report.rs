@@ -6,24 +6,23 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use baton_client::Client;
 use baton_client::view::Time;
-use baton_client::{Client, Filter, Search};
 use baton_plan::Plan;
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
 
-use crate::connection::Connection;
+use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::file_name;
+use crate::history::ended_runs;
 use crate::inventory::services;
-use crate::output::{self, Data, Output};
+use crate::output::{self, Data};
 use crate::plan_file::{executable_plan, read_text};
 use crate::point_in_time::parse_time_ago;
-use crate::render::{Cell, Table, span};
+use crate::render::{Table, or_dash, percent, span};
 use crate::report::{Practice, day, status_page};
 
-/// The maximum number of runs that are read for each plan.
-const MAX_RUNS: u32 = 50;
 /// The label by which a plan says which services it recovers.
 const SERVICE_LABEL: &str = "service";
 
@@ -35,18 +34,18 @@ pub(crate) enum Command {
     /// Plans that have never succeeded come first, because nothing shows that they work. Below the table, the report
     /// lists steps that no run or drill has ever executed, steps that are getting slower, and, with --inventory,
     /// services without a plan.
-    Objectives(Objectives),
+    Objectives(ObjectivesArgs),
     /// List open and late actions from reviews, and runs without a review
     ///
     /// `baton run report RUN > FILE` writes a report with a review to fill in. Keep these files in a directory, for
     /// example next to the plans. An action is done when its `done` column is not empty. It is late after the date in
     /// `until`, such as 2027-01-15.
-    Reviews(reviews::Reviews),
+    Reviews(reviews::ReviewsArgs),
 }
 
 /// Flags of `baton report objectives`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Objectives {
+pub(crate) struct ObjectivesArgs {
     /// Only runs within this duration (2160h) or since this time (2026-09-01)
     #[arg(long, value_name = "DURATION|TIME", value_parser = parse_time_ago)]
     since: Option<Duration>,
@@ -62,9 +61,7 @@ pub(crate) struct Objectives {
     #[arg(long)]
     strict: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 /// Values of `--format`.
@@ -98,14 +95,14 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     }
 }
 
-async fn objectives(arguments: Objectives) -> Result<Exit, Failure> {
-    let Objectives { since, inventory, page, strict, connection, output } = arguments;
+async fn objectives(arguments: ObjectivesArgs) -> Result<Exit, Failure> {
+    let ObjectivesArgs { since, inventory, page, strict, query } = arguments;
     let listed = |file: &str| {
         services(&read_text(file)?)
             .map_err(|why| Failure::usage(format!("{file} is not a list of services: {why}")))
     };
     let services = inventory.as_deref().map(listed).transpose()?;
-    let client = connection.client()?;
+    let client = query.connection.client()?;
     let (mut plans, mut covered) = (Vec::new(), BTreeSet::new());
     for summary in client.list_plans(false).await?.plans {
         let plan = executable_plan(&client.get_plan(&summary.plan, None, false).await?)?;
@@ -121,18 +118,14 @@ async fn objectives(arguments: Objectives) -> Result<Exit, Failure> {
             let plans = report.plans.iter().map(|line| (line.plan.as_str(), &line.practice));
             output::write(&status_page(plans, now()))?;
         }
-        None => _ = output::print(&report, output)?,
+        None => _ = output::print(&report, query.output)?,
     }
     report.failure().filter(|_| strict).map_or(Ok(Exit::Done), Err)
 }
 
 async fn line(client: &Client, plan: &Plan, since: Option<Duration>) -> Result<Line, Failure> {
-    let mut search = Search::default();
-    search.filter = Filter { limit: MAX_RUNS, plan: Some(plan.name.clone()), ..Filter::default() };
-    search.statuses = ["succeeded", "failed", "undone"].map(str::to_owned).to_vec();
-    search.since = since;
     let mut runs = Vec::new();
-    for run in client.find_runs(&search, false).await?.runs {
+    for run in client.find_runs(&ended_runs(&plan.name, since), false).await?.runs {
         runs.push(client.get_run(&run.run, false).await?);
     }
     let practice = Practice::of(plan, &runs, now());
@@ -151,42 +144,21 @@ fn covered_services(plan: &Plan) -> impl Iterator<Item = String> + '_ {
 
 impl Data for Report {
     fn table(&self) -> String {
-        let mut table = Table::new(&[
-            "PLAN",
-            "OWNER",
-            "OBJECTIVE",
-            "TOOK",
-            "WORST",
-            "MET",
-            "SINCE OUTAGE",
-            "WITHIN FORECAST",
-            "BY PEOPLE",
-            "LAST RUN",
-            "LAST DRILL",
-        ]);
-        let time = |ms: Option<u64>| ms.map_or("-".to_owned(), span);
-        let percent =
-            |share: Option<f64>| share.map_or("-".to_owned(), |share| format!("{:.0} %", share * 100.0));
-        for Line { plan, owner, practice } in &self.plans {
-            let kept = match practice.forecasts.made {
+        let table = Table::of(&self.plans)
+            .column("PLAN", |line| &line.plan)
+            .column("OWNER", |line| &line.owner)
+            .column("OBJECTIVE", |line| or_dash(line.practice.objective_ms.map(span)))
+            .column("TOOK", |line| or_dash(line.practice.median_ms.map(span)))
+            .column("WORST", |line| or_dash(line.practice.worst_ms.map(span)))
+            .column("MET", |line| or_dash(line.practice.met_count()))
+            .column("SINCE OUTAGE", |line| or_dash(line.practice.mean_since_outage_ms.map(span)))
+            .column("WITHIN FORECAST", |line| match line.practice.forecasts.made {
                 0 => "-".to_owned(),
-                made => format!("{} of {made}", practice.forecasts.kept),
-            };
-            let row = [
-                plan.clone(),
-                owner.clone(),
-                time(practice.objective_ms),
-                time(practice.median_ms),
-                time(practice.worst_ms),
-                practice.met_count().unwrap_or_else(|| "-".to_owned()),
-                time(practice.mean_since_outage_ms),
-                kept,
-                percent(practice.manual),
-                day(practice.last_run),
-                day(practice.last_drill),
-            ];
-            table.row(row.map(Cell::from));
-        }
+                made => format!("{} of {made}", line.practice.forecasts.kept),
+            })
+            .column("BY PEOPLE", |line| or_dash(line.practice.manual.map(percent)))
+            .column("LAST RUN", |line| day(line.practice.last_run))
+            .column("LAST DRILL", |line| day(line.practice.last_drill));
         table.text() + &self.findings()
     }
 
@@ -198,11 +170,8 @@ impl Data for Report {
 impl Report {
     /// Why `--strict` fails.
     fn failure(&self) -> Option<Failure> {
-        let unproven = self
-            .plans
-            .iter()
-            .filter(|line| line.practice.objective_ms.is_some() && !line.practice.latest_met);
-        let unproven = unproven.map(|line| match line.practice.runs {
+        let judged = self.plans.iter().filter(|line| line.practice.objective_ms.is_some());
+        let unproven = judged.filter(|line| !line.practice.latest_met).map(|line| match line.practice.runs {
             0 => format!("plan {} has never proven its objective", line.plan),
             _ => format!("plan {} did not meet its objective the last time", line.plan),
         });
@@ -222,21 +191,14 @@ impl Report {
             }
             for step in &practice.steps {
                 if let Some(slower_ms) = step.slower_ms_a_month {
-                    #[expect(
-                        clippy::cast_possible_truncation,
-                        clippy::cast_sign_loss,
-                        reason = "it is positive"
-                    )]
+                    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive")]
                     let slower = span(slower_ms as u64);
                     let _ = writeln!(text, "{plan}: {} takes {slower} longer each month", step.step);
                 }
             }
             if let Some(at) = practice.misses_from {
-                let _ = writeln!(
-                    text,
-                    "{plan}: misses its objective from {} if the trend continues",
-                    day(Some(at))
-                );
+                let from = day(Some(at));
+                let _ = writeln!(text, "{plan}: misses its objective from {from} if the trend continues");
             }
         }
         if let Some(uncovered) = self.uncovered.as_ref().filter(|uncovered| !uncovered.is_empty()) {

@@ -2,73 +2,54 @@
 
 use clap::Subcommand;
 
-use crate::commands::list::List;
-use crate::connection::Connection;
+use crate::commands::flags::{DecisionArgs, ReadArgs};
 use crate::failure::{Exit, Failure};
-use crate::operator::Decider;
-use crate::output::{self, Output};
+use crate::output;
 use crate::render::CapacitySet;
 
 /// Subcommands of `baton resource`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// List resources, their capacities, and the steps that use them
-    List(List),
+    List(ReadArgs),
     /// Set a resource's capacity for the whole cluster, even during a run
     ///
     /// The value overrides the capacity in the plans until you set it to `default`. Lowering it does not affect running
     /// steps: they keep their units, and new steps wait.
-    Set(Set),
-}
-
-/// Flags of `baton resource set`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Set {
-    /// The resource's name, as written in the plans
-    name: String,
-    /// Number of units that can be in use at the same time; `default` uses the capacity in the plans
-    #[arg(value_name = "N|default", value_parser = parse_capacity)]
-    capacity: Capacity,
-    /// Reason, recorded with the change
-    #[arg(long, value_name = "TEXT")]
-    reason: Option<String>,
-    #[command(flatten)]
-    decider: Decider,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    Set {
+        /// The resource's name, as written in the plans
+        name: String,
+        /// Number of units that can be in use at the same time; `default` uses the capacity in the plans
+        #[arg(value_name = "N|default", value_parser = parse_capacity)]
+        capacity: Capacity,
+        /// Reason, recorded with the change
+        #[arg(long, value_name = "TEXT")]
+        reason: Option<String>,
+        #[command(flatten)]
+        terms: DecisionArgs,
+    },
 }
 
 /// A number of units. `None` means the capacity in the plans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Capacity(Option<u32>);
+pub(crate) struct Capacity(Option<u32>);
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
-        Command::List(arguments) => {
-            let resources = arguments.connection.client()?.list_resources(arguments.stale).await?;
-            output::print(&resources, arguments.output)
+        Command::List(ReadArgs { stale, connection, output }) => {
+            output::print(&connection.client()?.list_resources(stale).await?, output)
         }
-        Command::Set(arguments) => set(arguments).await,
+        Command::Set { name, capacity: Capacity(capacity), reason, terms } => {
+            let (origin, reason) = (terms.decider.origin()?, reason.unwrap_or_default());
+            let set = terms.connection.client()?.set_capacity(&name, capacity, &reason, &origin).await?;
+            output::print(&CapacitySet { resource: set.name, capacity, revision: set.revision }, terms.output)
+        }
     }
 }
 
-async fn set(arguments: Set) -> Result<Exit, Failure> {
-    let Set { name, capacity: Capacity(capacity), reason, decider, connection, output } = arguments;
-    let (origin, reason) = (decider.origin()?, reason.unwrap_or_default());
-    let set = connection.client()?.set_capacity(&name, capacity, &reason, &origin).await?;
-    output::print(&CapacitySet { resource: set.name, capacity, revision: set.revision }, output)
-}
-
-fn parse_capacity(text: &str) -> Result<Capacity, String> {
-    match text {
-        "default" => Ok(Capacity(None)),
-        number => number
-            .parse()
-            .map(|units| Capacity(Some(units)))
-            .map_err(|_| "expected a whole number of units, or `default`".to_owned()),
-    }
+fn parse_capacity(text: &str) -> Result<Capacity, &'static str> {
+    let units = (text != "default").then(|| text.parse()).transpose();
+    units.map(Capacity).map_err(|_| "expected a whole number of units, or `default`")
 }
 
 #[cfg(test)]

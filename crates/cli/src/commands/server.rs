@@ -1,17 +1,17 @@
 //! `baton server`: runs one coordinator.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
+use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 
-use baton_client::{Client, check_address};
+use baton_client::Client;
 use baton_console::Console;
 use baton_node::{Config, Profile};
 use clap::ValueEnum;
 use tokio::sync::oneshot;
 
-use crate::commands::plan::forecaster;
-use crate::commands::run::report::reporter;
+use crate::address::{parse_address, parse_listen_address, parse_peers};
+use crate::commands::console::open_console;
 use crate::commands::shutdown_signal;
 use crate::failure::{Exit, Failure, io};
 use crate::logging::{self, LogFormat};
@@ -22,7 +22,7 @@ const CONSOLE_NICENESS: i32 = 10;
 
 /// Flags of `baton server`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct ServerArgs {
     /// This coordinator's id; never reuse it with another data directory
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     id: u64,
@@ -87,18 +87,15 @@ enum Plain {
     Accept,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { id, region, listen, data_dir, peers, join, profile, config: file, .. } = arguments;
-    let Arguments { observe, certs, plain, console, log_format, .. } = arguments;
+pub(crate) async fn run(arguments: ServerArgs) -> Result<Exit, Failure> {
+    let ServerArgs { id, region, listen, data_dir, peers, join, profile, config: file, .. } = arguments;
+    let ServerArgs { observe, certs, plain, console, log_format, .. } = arguments;
     if let Err(why) = region_name::new(&region) {
         // An existing coordinator may start, because its region is already in the cluster's log.
-        let is_there = std::fs::read_dir(&data_dir).is_ok_and(|mut files| files.next().is_some());
-        match is_there {
-            true => {
-                stderr::print_line(format!("warning: {why}. No plan can name the region of this coordinator"))
-            }
-            false => return Err(Failure::usage(why)),
+        if !std::fs::read_dir(&data_dir).is_ok_and(|mut files| files.next().is_some()) {
+            return Err(Failure::usage(why));
         }
+        stderr::print_line(format!("warning: {why}. No plan can name the region of this coordinator"));
     }
     let mut config = Config::new(id, region, listen, data_dir, peers.unwrap_or_default());
     config.join = join;
@@ -156,10 +153,8 @@ async fn spawn_console(address: SocketAddr, config: &Config) -> Result<(), Failu
             }
         });
     };
-    std::thread::Builder::new()
-        .name("console".into())
-        .spawn(work)
-        .map_err(io("cannot start the console's thread"))?;
+    let thread = std::thread::Builder::new().name("console".into());
+    thread.spawn(work).map_err(io("cannot start the console's thread"))?;
     began.await.map_err(|_| Failure::internal("the console has not started"))?
 }
 
@@ -170,60 +165,5 @@ fn build_console(
 ) -> Result<(tokio::net::TcpListener, Console), Failure> {
     let listener = tokio::net::TcpListener::from_std(listener).map_err(io("the console has no port"))?;
     let client = Client::connect(servers)?;
-    let forecaster = Some(forecaster::console_forecaster(&client, 1));
-    let reporter = reporter(&client);
-    Ok((
-        listener,
-        Console {
-            client,
-            has_certificate: false,
-            operator: None,
-            roles: Vec::new(),
-            key: None,
-            forecaster,
-            reporter,
-        },
-    ))
-}
-
-/// Parses the address of another process, without resolving it.
-pub(super) fn parse_address(text: &str) -> Result<String, String> {
-    check_address(text).map(|()| text.to_owned())
-}
-
-/// Parses an address to listen on, and resolves its host name.
-pub(super) fn parse_listen_address(text: &str) -> Result<SocketAddr, String> {
-    let addresses = text.to_socket_addrs().map_err(|error| format!("{error}; HOST:PORT is expected"))?;
-    let mut addresses: Vec<_> = addresses.collect();
-    addresses.sort_by_key(|address| !address.is_ipv4());
-    addresses.first().copied().ok_or_else(|| "the host name does not resolve to an address".to_owned())
-}
-
-pub(super) fn parse_peers(text: &str) -> Result<BTreeMap<u64, String>, String> {
-    let mut peers = BTreeMap::new();
-    for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-        let wrong = || format!("`{part}` is not ID=HOST:PORT, as in 1=127.0.0.1:7001");
-        let (id, address) = part.split_once('=').ok_or_else(wrong)?;
-        let id = id.parse::<u64>().ok().filter(|id| *id > 0).ok_or_else(wrong)?;
-        check_address(address).map_err(|_| wrong())?;
-        if peers.insert(id, address.to_owned()).is_some() {
-            return Err(format!("member {id} is named twice"));
-        }
-    }
-    Ok(peers)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn peers_are_read_and_mistakes_named() {
-        let read = parse_peers("1=127.0.0.1:7001, 2=host:7002").unwrap();
-        assert_eq!(read[&2], "host:7002");
-        assert!(parse_peers("1=a:1,1=b:2").unwrap_err().contains("member 1 is named twice"));
-        for wrong in ["127.0.0.1:7001", "x=a:1", "1=a", "1=:7", "0=a:1", "1=a:99999"] {
-            assert!(parse_peers(wrong).unwrap_err().contains("ID=HOST:PORT"), "{wrong}");
-        }
-    }
+    Ok((listener, open_console(client, 1)))
 }

@@ -18,14 +18,14 @@ use crate::commands::shutdown_signal;
 use crate::failure::{Exit, Failure};
 use crate::local::{Cluster, Layout};
 use progress::Progress;
-use stage::Stage;
+use stage::{FROM, ORDERS, Stage};
 
 /// The default plan.
 const PLAN: &str = include_str!("../../../../cluster/local/failover.yaml");
 
 /// Flags of `baton demo`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
+pub(crate) struct DemoArgs {
     /// Run this plan instead of cluster/local/failover.yaml
     #[arg(long, value_name = "FILE")]
     pub(crate) plan: Option<PathBuf>,
@@ -37,8 +37,8 @@ pub(crate) struct Options {
     pub(crate) keep: bool,
 }
 
-/// Runs the demo. Returns whether the proof holds.
-pub(crate) async fn run(options: Options) -> Result<bool, Failure> {
+/// Runs the demo, which succeeds if the proof holds.
+pub(crate) async fn run(options: DemoArgs) -> Result<Exit, Failure> {
     let plan = match &options.plan {
         None => PLAN.to_owned(),
         Some(file) => std::fs::read_to_string(file)
@@ -61,17 +61,15 @@ pub(crate) async fn run(options: Options) -> Result<bool, Failure> {
         Some(_) => {}
         None => progress.note(&format!("everything is in {}", folder.display())),
     }
-    holds
+    Ok(if holds? { Exit::Done } else { Exit::Error })
 }
 
 async fn play(plan: &str, folder: &std::path::Path, progress: &Progress) -> Result<bool, Failure> {
     progress.title("Three regions on this machine, and a shop that has to move");
     progress.note("the plan is cluster/local/failover.yaml; edit a copy and run it with --plan FILE");
     let stage = Stage::set(folder)?;
-    progress.event(&format!(
-        "the shop is open in {}, on port {}; {} orders are in its file",
-        stage.from, stage.from_port, stage.orders
-    ));
+    let port = stage.from_port;
+    progress.event(&format!("the shop is open in {FROM}, on port {port}; {ORDERS} orders are in its file"));
     let layout = Layout {
         dir: folder.join("cluster"),
         regions: ["east", "west", "north"].map(String::from).to_vec(),
@@ -87,7 +85,7 @@ async fn play(plan: &str, folder: &std::path::Path, progress: &Progress) -> Resu
 }
 
 /// The demo's folder: the one that the user named, or else a temporary one.
-fn folder(options: &Options) -> anyhow::Result<(PathBuf, Option<tempfile::TempDir>)> {
+fn folder(options: &DemoArgs) -> anyhow::Result<(PathBuf, Option<tempfile::TempDir>)> {
     if let Some(folder) = &options.dir {
         std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
         let empty = std::fs::read_dir(folder)?.next().is_none();

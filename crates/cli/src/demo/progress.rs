@@ -15,7 +15,8 @@ impl Progress {
         Progress { began: Instant::now() }
     }
 
-    fn line(&self, text: &str) {
+    /// Prints an event.
+    pub(crate) fn event(&self, text: &str) {
         let seconds = self.began.elapsed().as_secs_f64();
         let stamp = format!("{seconds:6.2}s");
         print_line(&format!("{}  {text}", stamp.dimmed()));
@@ -26,19 +27,14 @@ impl Progress {
         print_line(&format!("\n{}\n", text.bold()));
     }
 
-    /// Prints an event.
-    pub(crate) fn event(&self, text: &str) {
-        self.line(text);
-    }
-
     /// Prints a good event.
     pub(crate) fn good(&self, text: &str) {
-        self.line(&text.green().to_string());
+        self.event(&text.green().to_string());
     }
 
     /// Prints a bad event.
     pub(crate) fn bad(&self, text: &str) {
-        self.line(&text.red().bold().to_string());
+        self.event(&text.red().bold().to_string());
     }
 
     /// Prints a line without a time.

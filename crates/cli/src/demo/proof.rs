@@ -4,16 +4,13 @@ use baton_client::view::StepView;
 
 use crate::demo::progress::Progress;
 use crate::demo::shop;
-use crate::demo::stage::Stage;
+use crate::demo::stage::{ORDERS, Stage, TO};
 use crate::demo::story::DemoResult;
 
 /// Compares the effects at the target with what the run reports. Returns whether everything is consistent.
 pub(crate) fn prove(stage: &Stage, result: &DemoResult, progress: &Progress) -> anyhow::Result<bool> {
     progress.title("The proof, counted at the target");
-    progress.note(&format!(
-        "{:<18} {:<11} {:>7}  {:<8} {}",
-        "step", "may repeat", "effects", "attempts", "tokens seen"
-    ));
+    progress.note(&row("step", "may repeat", "effects", "attempts", "tokens seen"));
     let mut wrong = Vec::new();
     let command_steps = result.run.steps.iter().filter(|step| step.kind == "command");
     for step in command_steps {
@@ -40,18 +37,18 @@ pub(crate) fn prove(stage: &Stage, result: &DemoResult, progress: &Progress) -> 
     Ok(wrong.is_empty())
 }
 
+fn row(step: &str, may_repeat: &str, effects: &str, attempts: &str, tokens: &str) -> String {
+    format!("{step:<18} {may_repeat:<11} {effects:>7}  {attempts:<8} {tokens}")
+}
+
 /// Checks the effects of one step: exactly one, or at least one if the step may be repeated.
 fn check_effects(stage: &Stage, step: &StepView, progress: &Progress) -> Option<String> {
-    let witness = stage.witness(&step.step);
+    // A step writes a line each time it is executed.
+    let witness = stage.lines(&format!("witness/{}", step.step));
     let tokens: Vec<_> = witness.iter().filter_map(|line| line.split(' ').next()).collect();
     let may = if step.idempotent { "yes" } else { "no" };
-    progress.note(&format!(
-        "{:<18} {may:<11} {:>7}  {:<8} {}",
-        step.step,
-        witness.len(),
-        step.attempts.len(),
-        tokens.join(", ")
-    ));
+    let (effects, attempts) = (witness.len().to_string(), step.attempts.len().to_string());
+    progress.note(&row(&step.step, may, &effects, &attempts, &tokens.join(", ")));
     let granted: Vec<_> = step.attempts.iter().map(|attempt| attempt.token.to_string()).collect();
     if let Some(stranger) = tokens.iter().find(|token| !granted.iter().any(|one| one == *token)) {
         return Some(format!("{}: token {stranger} was seen, and never granted", step.step));
@@ -59,9 +56,7 @@ fn check_effects(stage: &Stage, step: &StepView, progress: &Progress) -> Option<
     match (witness.len(), step.idempotent) {
         (0, _) => Some(format!("{} never took effect, but the run says that it succeeded", step.step)),
         (1, _) | (_, true) => None,
-        (effects, false) => {
-            Some(format!("{} took effect {effects} times; it must not happen twice", step.step))
-        }
+        (_, false) => Some(format!("{} took effect {effects} times; it must not happen twice", step.step)),
     }
 }
 
@@ -88,10 +83,10 @@ fn check_target(stage: &Stage) -> anyhow::Result<Vec<String>> {
     must(stage.customer_port()? == stage.to_port, "customers are not sent to the new shop");
     must(stage.lines("generations").len() == 1, "there is not exactly one generation: a split brain");
     must(stage.lines("credentials").len() == 1, "the credential was not rotated exactly once");
-    let orders = stage.lines(&format!("{}/orders", stage.to));
-    let kept = (1..=stage.orders).all(|number| orders.contains(&format!("order {number}")));
+    let orders = stage.lines(&format!("{TO}/orders"));
+    let kept = (1..=ORDERS).all(|number| orders.contains(&format!("order {number}")));
     must(kept, "an order that was acknowledged is missing");
     let answer = shop::order(stage.customer_port()?, "an order after the failover")?;
-    must(answer == format!("accepted in {}", stage.to), "the new shop does not take orders");
+    must(answer == format!("accepted in {TO}"), "the new shop does not take orders");
     Ok(wrong)
 }

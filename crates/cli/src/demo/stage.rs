@@ -8,34 +8,30 @@ use std::path::{Path, PathBuf};
 use crate::demo::shop;
 
 /// The number of orders placed before the region is lost.
-const ORDERS: usize = 3;
+pub(crate) const ORDERS: usize = 3;
+/// The region that is lost.
+pub(crate) const FROM: &str = "east";
+/// The region that takes over.
+pub(crate) const TO: &str = "west";
 
 /// The state of the target before the failover.
 pub(crate) struct Stage {
     /// The folder with all its files.
     pub(crate) world: PathBuf,
-    /// The region that is lost.
-    pub(crate) from: String,
-    /// The region that takes over.
-    pub(crate) to: String,
     /// The port of the shop that is lost.
     pub(crate) from_port: u16,
     /// The port of the shop that takes over.
     pub(crate) to_port: u16,
-    /// The number of orders in the lost region's file.
-    pub(crate) orders: usize,
 }
 
 impl Stage {
     /// Opens the shop and places the first orders.
     pub(crate) fn set(folder: &Path) -> anyhow::Result<Stage> {
         let [from_port, to_port] = free_ports()?;
-        let world = folder.join("world");
-        std::fs::create_dir_all(world.join("east"))?;
-        let stage =
-            Stage { from: "east".into(), to: "west".into(), from_port, to_port, orders: ORDERS, world };
-        let region = stage.world.join(&stage.from);
-        shop::open(&stage.from, stage.from_port, &region.join("orders"), &region.join("shop.pid"))?;
+        let stage = Stage { world: folder.join("world"), from_port, to_port };
+        let region = stage.world.join(FROM);
+        std::fs::create_dir_all(&region)?;
+        shop::open(FROM, stage.from_port, &region.join("orders"), &region.join("shop.pid"))?;
         std::fs::write(stage.world.join("endpoint"), format!("{}\n", stage.from_port))?;
         for number in 1..=ORDERS {
             shop::order(stage.customer_port()?, &format!("order {number}"))?;
@@ -52,19 +48,14 @@ impl Stage {
     pub(crate) fn params(&self) -> anyhow::Result<BTreeMap<String, String>> {
         let program = std::env::current_exe()?.display().to_string();
         let params = [
-            ("from", self.from.clone()),
-            ("to", self.to.clone()),
+            ("from", FROM.to_owned()),
+            ("to", TO.to_owned()),
             ("w", self.world.display().to_string()),
             ("baton", program),
             ("from-port", self.from_port.to_string()),
             ("to-port", self.to_port.to_string()),
         ];
         Ok(params.map(|(name, value)| (name.to_owned(), value)).into())
-    }
-
-    /// The lines that a step wrote each time it was executed.
-    pub(crate) fn witness(&self, step: &str) -> Vec<String> {
-        self.lines(&format!("witness/{step}"))
     }
 
     /// The lines of a file in the target's folder; none if the file is missing.
@@ -83,7 +74,7 @@ fn free_ports() -> std::io::Result<[u16; 2]> {
 impl Drop for Stage {
     /// Ends the first shop, which the demo itself started.
     fn drop(&mut self) {
-        let pid = std::fs::read_to_string(self.world.join(&self.from).join("shop.pid"));
+        let pid = std::fs::read_to_string(self.world.join(FROM).join("shop.pid"));
         let pid = pid.ok().and_then(|text| text.trim().parse().ok()).and_then(rustix::process::Pid::from_raw);
         if let Some(pid) = pid
             && shop::is_open(self.from_port)

@@ -5,7 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, Result, bail};
 use baton_client::view::{RunView, StepView};
 use baton_client::{Client, Origin, Start, WatchEvent};
 
@@ -43,14 +43,13 @@ pub(crate) async fn play(
     stage: &Stage,
     plan: &str,
     progress: &Progress,
-) -> anyhow::Result<DemoResult> {
+) -> Result<DemoResult> {
     let client = cluster.client().clone();
     print_cluster(&client, progress).await?;
     progress.title("The region with the shop is lost: the failover runs");
     let origin = || Origin::new("demo");
     let registered = client.register_plan(plan, &origin()).await?;
-    let params = stage.params()?;
-    let start = Start { plan: registered.plan, params, ..Start::default() };
+    let start = Start { plan: registered.plan, params: stage.params()?, ..Start::default() };
     let run = client.start_run(&start, &origin()).await?.run;
     progress.event(&format!("run {run} is started; a quorum has it on disk"));
     let (run, kill, takeover_ms) = follow(cluster, &client, &run, progress).await?;
@@ -60,7 +59,7 @@ pub(crate) async fn play(
     Ok(DemoResult { run, interrupted_step: kill.step, takeover_ms })
 }
 
-async fn print_cluster(client: &Client, progress: &Progress) -> anyhow::Result<()> {
+async fn print_cluster(client: &Client, progress: &Progress) -> Result<()> {
     let status = client.cluster_status().await?;
     let leader = status.leading_member().context("nobody leads")?;
     progress.event(&format!("coordinator {} in {} leads, in term {}", leader.id, leader.region, status.term));
@@ -75,10 +74,10 @@ async fn follow(
     client: &Client,
     run: &str,
     progress: &Progress,
-) -> anyhow::Result<(RunView, Option<Kill>, u128)> {
+) -> Result<(RunView, Option<Kill>, u128)> {
     let mut watch = client.watch(run);
     let mut known = BTreeMap::new();
-    let (mut kill, mut takeover_ms, mut last) = (None::<Kill>, 0, None);
+    let (mut kill, mut takeover_ms, mut last) = (None::<Kill>, 0, None::<Arc<RunView>>);
     let deadline = Instant::now() + RUN_TIMEOUT;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
@@ -100,8 +99,7 @@ async fn follow(
         {
             kill = Some(kill_leader(cluster, client, step, progress).await?);
         }
-        last = Some(view);
-        if last.as_ref().is_some_and(|view| view.needs_operator) {
+        if last.insert(view).needs_operator {
             break;
         }
     }
@@ -124,26 +122,18 @@ async fn kill_leader(
     client: &Client,
     step: &StepView,
     progress: &Progress,
-) -> anyhow::Result<Kill> {
+) -> Result<Kill> {
     let leader = client.cluster_status().await?.leader.context("nobody leads")?;
     let process = cluster.server(leader).with_context(|| format!("there is no coordinator {leader}"))?;
     let pid = process.pid();
     process.signal(Signal::KILL);
-    let kill = Kill { leader, step: step.step.clone(), at: Instant::now() };
-    progress.bad(&format!(
-        "kill -9 {pid}: coordinator {leader}, the leader, dies in the middle of `{}`",
-        step.step
-    ));
+    let (step, at) = (step.step.clone(), Instant::now());
+    progress.bad(&format!("kill -9 {pid}: coordinator {leader}, the leader, dies in the middle of `{step}`"));
     progress.note("the step keeps running: its process belongs to a supervisor, not to a coordinator");
-    Ok(kill)
+    Ok(Kill { leader, step, at })
 }
 
-async fn print_takeover(
-    client: &Client,
-    kill: &Kill,
-    takeover_ms: u128,
-    progress: &Progress,
-) -> anyhow::Result<()> {
+async fn print_takeover(client: &Client, kill: &Kill, takeover_ms: u128, progress: &Progress) -> Result<()> {
     let status = client.cluster_status().await?;
     let leader = status.leading_member().context("nobody leads")?;
     anyhow::ensure!(leader.id != kill.leader, "coordinator {} was killed and leads", kill.leader);
@@ -168,22 +158,12 @@ fn print_changes(view: &RunView, known: &mut BTreeMap<String, (String, usize)>, 
         let path = if step.critical { "◆" } else { " " };
         let once = if step.idempotent { "" } else { "  (must not happen twice)" };
         let token = attempt.map_or(0, |attempt| attempt.token);
+        let start = format!("{path} {:<18} {region:<6}", step.step);
+        let took = attempt.map_or(0, |attempt| attempt.elapsed_ms);
         match step.status.as_str() {
-            "running" => {
-                progress.event(&format!(
-                    "{path} {:<18} {region:<6} {agent} begins, token {token}{once}",
-                    step.step
-                ));
-            }
-            "succeeded" => {
-                let took = attempt.map_or(0, |attempt| attempt.elapsed_ms);
-                progress
-                    .event(&format!("{path} {:<18} {region:<6} {agent} is done after {took} ms", step.step));
-            }
-            other => {
-                let reason = step.reason.as_deref().unwrap_or_default();
-                progress.bad(&format!("{path} {:<18} {region:<6} {other} {reason}", step.step));
-            }
+            "running" => progress.event(&format!("{start} {agent} begins, token {token}{once}")),
+            "succeeded" => progress.event(&format!("{start} {agent} is done after {took} ms")),
+            other => progress.bad(&format!("{start} {other} {}", step.reason.as_deref().unwrap_or_default())),
         }
         known.insert(step.step.clone(), now);
     }
@@ -195,13 +175,11 @@ async fn restart_coordinator(
     client: &Client,
     id: u64,
     progress: &Progress,
-) -> anyhow::Result<()> {
+) -> Result<()> {
     let at = Instant::now();
     let process = cluster.server(id).with_context(|| format!("there is no coordinator {id}"))?;
-    anyhow::ensure!(
-        process.ended().is_some_and(|status| status.signal() == Some(9)),
-        "coordinator {id} was not killed"
-    );
+    let was_killed = process.ended().is_some_and(|status| status.signal() == Some(9));
+    anyhow::ensure!(was_killed, "coordinator {id} was not killed");
     process.restart()?;
     loop {
         let status = client.cluster_status().await?;

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use baton_client::NoQuorum;
-
 use super::*;
 
 fn no_quorum(may_be_written: bool) -> Error {

@@ -6,7 +6,7 @@ use baton_client::view::{RunView, StepView};
 use owo_colors::OwoColorize;
 
 use crate::render::{
-    MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, approval_progress, glyph, is_notable, printable,
+    MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, approval_progress, glyph, is_notable, printable, reason_suffix,
     remaining_effects, run_badge, span, style,
 };
 
@@ -41,20 +41,20 @@ pub(crate) fn changes(known: Option<&RunView>, next: &RunView) -> Vec<String> {
     }
     let status = known.map(|known| known.status.as_str());
     if status != Some(&next.status) && (known.is_some() || next.status != "running") {
-        let reason =
-            next.reason.as_ref().map(|reason| format!(": {}", printable(reason))).unwrap_or_default();
+        let reason = reason_suffix(next.reason.as_deref());
         let (glyph, look) = run_badge(next);
         let word = format!("{glyph} {}", next.status);
         lines.push(format!("{}{reason}", word.style(look.bold())));
-        lines.extend(
-            remaining_effects(next)
-                .filter(|_| next.has_ended())
-                .map(|remains| format!("what stays: {remains}")),
-        );
+        let remains = remaining_effects(next).filter(|_| next.has_ended());
+        lines.extend(remains.map(|remains| format!("what stays: {remains}")));
     } else if let Some(reason) = next.reason.as_ref().filter(|_| has_new_reason(known, next)) {
         lines.push(format!("{}", printable(reason).yellow()));
     }
     lines.into_iter().map(|line| format!("{} {line}", clock(next))).collect()
+}
+
+pub(super) fn lost_notice(why: &str) -> String {
+    format!("lost the connection to the coordinator ({why}); looking for the next leader")
 }
 
 /// The run's elapsed time, as the prefix of each line.
@@ -102,8 +102,5 @@ fn line(step: &StepView) -> String {
         return format!("{line}: {}{people}", printable(&approval.message));
     }
     let reason = step.reason.as_deref().or_else(|| last.and_then(|attempt| attempt.reason.as_deref()));
-    match reason {
-        Some(reason) => format!("{line}: {}", printable(reason)),
-        None => line,
-    }
+    line + &reason_suffix(reason)
 }

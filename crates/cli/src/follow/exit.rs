@@ -3,7 +3,7 @@
 use baton_client::view::RunView;
 
 use crate::failure::{Exit, Failure};
-use crate::render::{advice, printable, remaining_effects};
+use crate::render::{advice, reason_suffix, remaining_effects};
 
 /// The exit code, if the run has ended or needs a person.
 pub(crate) fn exit_for(run: &RunView, stay: bool) -> Option<Exit> {
@@ -18,7 +18,7 @@ pub(crate) fn exit_for(run: &RunView, stay: bool) -> Option<Exit> {
 
 /// Converts an exit code other than success into an error message.
 pub(crate) fn outcome(run: &RunView, exit: Exit) -> Result<Exit, Failure> {
-    let reason = run.reason.as_ref().map(|reason| format!(": {}", printable(reason))).unwrap_or_default();
+    let reason = reason_suffix(run.reason.as_deref());
     let stays = remaining_effects(run).map(|remains| format!("; what stays: {remains}")).unwrap_or_default();
     let message = format!("run {} is {}{reason}{stays}", run.run, run.status);
     match exit {

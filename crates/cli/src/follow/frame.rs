@@ -3,6 +3,7 @@
 use baton_client::view::{RunView, StepView};
 use owo_colors::{OwoColorize, Style};
 
+use super::changes::lost_notice;
 use crate::render::{Branch, glyph, objective_warning, printable, span, status_details, style, tree};
 
 /// The size of the terminal.
@@ -20,11 +21,7 @@ pub(crate) fn frame(run: &RunView, since_ms: u64, lost: Option<&str>, size: Size
     let branches = tree(run);
     let mut lines = vec![header(run, &branches, since_ms, size)];
     if let Some(why) = lost {
-        let text = truncate(
-            &format!("  lost the connection to the coordinator ({why}); looking for the next leader"),
-            size.columns,
-        );
-        lines.push(text.yellow().to_string());
+        lines.push(truncate(&format!("  {}", lost_notice(why)), size.columns).yellow().to_string());
     }
     let widths = Widths::of(&branches);
     for line in rows(&branches, size.rows.saturating_sub(NON_STEP_LINES).max(3)) {

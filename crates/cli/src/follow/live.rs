@@ -7,6 +7,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::Screen;
 use super::frame::{Size, frame};
+use crate::connection::variable;
 use crate::failure::Failure;
 use crate::terminal;
 
@@ -41,7 +42,7 @@ impl Live {
             None => "looking for the leader …".to_owned(),
         };
         // The progress bar does not write through anstream, so `NO_COLOR` is applied here.
-        let coloured = std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
+        let coloured = variable("NO_COLOR").is_none();
         let text = terminal::safe(&text).into_owned();
         let text = if coloured { text } else { anstream::adapter::strip_str(&text).to_string() };
         self.bar.set_message(text);

@@ -32,10 +32,12 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(120);
 /// Shows a run while it is followed.
 pub(crate) trait Screen {
     /// Shows the run after a change.
-    fn changed(&mut self, run: &RunView) -> Result<(), Failure>;
+    fn changed(&mut self, _run: &RunView) -> Result<(), Failure> {
+        Ok(())
+    }
 
     /// Reports that the connection to the coordinator was lost.
-    fn lost(&mut self, why: &str);
+    fn lost(&mut self, _why: &str) {}
 
     /// Shows how long the run will still take.
     fn show_remaining(&mut self, _run: &RunView) -> Result<(), Failure> {
@@ -115,11 +117,9 @@ async fn watch(
 
 fn timed_out(run: &str, last: Option<&RunView>) -> Failure {
     let status = last.map_or("not known yet", |view| view.status.as_str());
-    Failure::new(
-        Exit::WaitTimedOut,
-        format!("timed out waiting for run {run}, which continues (status: {status})"),
-    )
-    .hint(format!("follow it again with: baton run watch {}", quoted(run)))
+    let message = format!("timed out waiting for run {run}, which continues (status: {status})");
+    let hint = format!("follow it again with: baton run watch {}", quoted(run));
+    Failure::new(Exit::WaitTimedOut, message).hint(hint)
 }
 
 /// The error if the watch itself fails. The run may continue.
@@ -134,11 +134,8 @@ fn watch_failure(run: &str, error: Error) -> Failure {
 }
 
 fn interrupted(run: &str) -> Failure {
-    let message = format!(
-        "no longer watching; run {run} continues. Follow it again with: baton run watch {}",
-        quoted(run)
-    );
-    Failure::new(Exit::Interrupted, message)
+    let again = format!("Follow it again with: baton run watch {}", quoted(run));
+    Failure::new(Exit::Interrupted, format!("no longer watching; run {run} continues. {again}"))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use baton_client::view::{ObjectiveStatus, RunView};
 
 use super::Screen;
-use super::changes::{changes, clock};
+use super::changes::{changes, clock, lost_notice};
 use crate::failure::Failure;
 use crate::render::remaining_time;
 use crate::{output, stderr};
@@ -23,9 +23,7 @@ impl Plain {
     pub(crate) fn new(to_stdout: bool) -> Self {
         Self { known: None, to_stdout, objective_status: None, lost: false }
     }
-}
 
-impl Plain {
     fn print_line(&self, line: String) -> Result<(), Failure> {
         if self.to_stdout {
             return output::write(&format!("{line}\n"));
@@ -58,9 +56,7 @@ impl Screen for Plain {
 
     fn lost(&mut self, why: &str) {
         if !std::mem::replace(&mut self.lost, true) {
-            stderr::print_line(format!(
-                "lost the connection to the coordinator ({why}); looking for the next leader"
-            ));
+            stderr::print_line(lost_notice(why));
         }
     }
 }
@@ -69,10 +65,4 @@ impl Screen for Plain {
 #[derive(Debug)]
 pub(crate) struct Silent;
 
-impl Screen for Silent {
-    fn changed(&mut self, _: &RunView) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn lost(&mut self, _: &str) {}
-}
+impl Screen for Silent {}

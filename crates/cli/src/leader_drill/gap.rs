@@ -59,9 +59,12 @@ mod tests {
         }
     }
 
+    fn granted(at_ms: i64) -> Event {
+        event("step_granted", at_ms, 0)
+    }
+
     #[test]
     fn only_a_pause_with_a_takeover_in_it_counts() {
-        let granted = |at_ms| event("step_granted", at_ms, 0);
         let events =
             [granted(100), granted(900), event("run_taken_over", 1300, 2), granted(1350), granted(9000)];
         assert_eq!(longest(&events, 1, &BTreeMap::new()), Some(Gap { to: 2, ms: 450 }));
@@ -70,11 +73,7 @@ mod tests {
 
     #[test]
     fn clocks_that_differ_do_not_change_it() {
-        let events = [
-            event("step_granted", 1000, 0),
-            event("run_taken_over", 6400, 3),
-            event("step_granted", 6450, 0),
-        ];
+        let events = [granted(1000), event("run_taken_over", 6400, 3), granted(6450)];
         assert_eq!(longest(&events, 1, &[(1, 0), (3, 5000)].into()), Some(Gap { to: 3, ms: 450 }));
     }
 }

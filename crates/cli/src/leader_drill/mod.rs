@@ -15,7 +15,7 @@ use baton_client::view::{ClusterStatus, RunView};
 use baton_client::{Choice, Client, Decision, Error, Origin, Resolution, Start, WatchEvent};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::failure::{Exit, Failure};
+use crate::failure::Failure;
 use crate::stderr;
 use effects::EffectCounts;
 pub(crate) use report::Report;
@@ -66,31 +66,25 @@ impl Drill {
     /// Checks that the drill is allowed, and plays its rounds.
     ///
     /// # Errors
-    /// [`Exit::Refused`] with every blocker, before anything has happened.
+    /// A refusal with every blocker, before anything has happened.
     pub(crate) async fn run_rounds(&mut self) -> Result<(), Failure> {
         let hindrances = self.fetch_blockers().await?;
         if !hindrances.is_empty() {
-            return Err(Failure::new(Exit::Refused, hindrances.join("\n")));
+            return Err(Failure::refused(hindrances.join("\n")));
         }
         let status = self.client.cluster_status().await?;
         let live = status.agents.iter().filter(|agent| agent.status == "live");
         let regions: BTreeSet<_> = live.clone().map(|agent| agent.region.as_str()).collect();
         self.agents = live.map(|agent| agent.name.clone()).collect();
         if regions.is_empty() {
-            return Err(Failure::new(
-                Exit::Refused,
-                "no agent is live, so no step could run during the drill",
-            )
-            .hint("start one in each region: baton agent --help"));
+            return Err(Failure::refused("no agent is live, so no step could run during the drill")
+                .hint("start one in each region: baton agent --help"));
         }
         let silent = self.client.drill_marks(&[], false).await?.silent;
         if !silent.is_empty() {
-            let silent = silent.join(", ");
-            return Err(Failure::new(
-                Exit::Refused,
-                format!("these agents cannot count the effects of steps: {silent}"),
-            )
-            .hint("upgrade them to this release, as `baton cluster upgrade status` shows, or stop them"));
+            let message = format!("these agents cannot count the effects of steps: {}", silent.join(", "));
+            let hint = "upgrade them to this release, as `baton cluster upgrade status` shows, or stop them";
+            return Err(Failure::refused(message).hint(hint));
         }
         self.client.register_plan(&canary::plan(&regions), &self.origin()).await?;
         let mut repeated = 0;
@@ -122,22 +116,20 @@ impl Drill {
         let run = self.client.start_run(&start, &self.origin()).await?.run;
         self.runs.push(run.clone());
         let ready = |view: &RunView| canary::regions_at_work(view) == regions;
-        if !self.wait_for_run(&run, ready).await? {
+        if !self.wait_for_run(&run, &ready).await? {
             self.finish_run(&run).await?;
             let why = format!("the agents of a region were busy for {} s", RUN_TIMEOUT.as_secs());
             return Ok(Err(why));
         }
         let taken = self.client.depose_leader(from, self.options.how, self.options.despite_runs).await;
-        self.wait_for_run(&run, RunView::has_ended).await?;
+        self.wait_for_run(&run, &RunView::has_ended).await?;
         let view = self.finish_run(&run).await?;
         let events = self.client.get_events(&run, 0, MAX_EVENTS, false).await?.events;
         self.finished_runs.push(view);
-        if let Err(error) = taken {
-            return match error {
-                Error::Refused(why) => Ok(Err(why)),
-                error => Err(error.into()),
-            };
-        }
+        match taken {
+            Err(Error::Refused(why)) => return Ok(Err(why)),
+            taken => taken?,
+        };
         let Some(gap) = gap::longest(&events, from, &clocks) else {
             return Ok(Err("the leader changed before it was taken away".into()));
         };
@@ -148,10 +140,10 @@ impl Drill {
     }
 
     fn report_round(&mut self, round: Round) {
-        self.rounds.push(round);
-        if let (true, Some(round)) = (self.options.print_rounds, self.rounds.last()) {
-            stderr::print_line(format!("{} of {}: {round}", self.rounds.len(), self.options.times));
+        if self.options.print_rounds {
+            stderr::print_line(format!("{} of {}: {round}", self.rounds.len() + 1, self.options.times));
         }
+        self.rounds.push(round);
     }
 
     /// Waits until the leader can be taken away (again): coordinators return, recoveries end. `None` if that takes too long.
@@ -183,7 +175,7 @@ impl Drill {
     }
 
     /// Follows a run until the condition holds. Returns false if the run ends first or the wait times out.
-    async fn wait_for_run(&self, run: &str, holds: impl Fn(&RunView) -> bool) -> Result<bool, Failure> {
+    async fn wait_for_run(&self, run: &str, holds: &dyn Fn(&RunView) -> bool) -> Result<bool, Failure> {
         let mut watch = self.client.watch(run);
         let until = async {
             while let Some(news) = watch.next().await? {
@@ -226,11 +218,9 @@ impl Drill {
         let (found, absent) = loop {
             let found = self.client.drill_marks(&self.runs, false).await?;
             let status = self.client.cluster_status().await?;
-            let live = status
-                .agents
-                .iter()
-                .filter(|agent| agent.status == "live" && !found.silent.contains(&agent.name));
-            let live: BTreeSet<_> = live.map(|agent| agent.name.clone()).collect();
+            let live =
+                status.agents.into_iter().filter(|agent| agent.status == "live").map(|agent| agent.name);
+            let live: BTreeSet<_> = live.filter(|name| !found.silent.contains(name)).collect();
             let absent: Vec<_> = self.agents.difference(&live).cloned().collect();
             if absent.is_empty() || Instant::now() > deadline {
                 break (found, absent);
@@ -239,10 +229,8 @@ impl Drill {
         };
         self.client.drill_marks(&self.runs, true).await?;
         if !absent.is_empty() {
-            self.notes.push(format!(
-                "the effects at these agents are not counted, since they do not answer: {}",
-                absent.join(", ")
-            ));
+            let note = "the effects at these agents are not counted, since they do not answer";
+            self.notes.push(format!("{note}: {}", absent.join(", ")));
         }
         let counts = EffectCounts::count(&self.finished_runs, &found.marks, &absent);
         Ok(Report::new(self.rounds, counts, self.notes, (self.options.times, self.options.max_gap)))

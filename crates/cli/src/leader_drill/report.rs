@@ -71,13 +71,12 @@ impl Report {
             (!steps.is_empty()).then(|| format!("{what}: {}", steps.join(", ")))
         };
         let too_long = gap_ms.max.filter(|max| u128::from(*max) > max_gap.as_millis());
+        let allowed = max_gap.as_millis();
         let faults = [
             named("took effect more than once", &seen.repeated),
             named("never took effect", &seen.lost),
             named("in doubt, and would have needed a person", &seen.in_doubt),
-            too_long.map(|max| {
-                format!("the longest gap was {max} ms, and {} ms are allowed", max_gap.as_millis())
-            }),
+            too_long.map(|max| format!("the longest gap was {max} ms, and {allowed} ms are allowed")),
         ];
         let faults: Vec<_> = faults.into_iter().flatten().collect();
         let verdict = match () {
@@ -107,16 +106,13 @@ impl Data for Report {
     fn table(&self) -> String {
         let mut page = String::new();
         if !self.rounds.is_empty() {
-            let mut table = Table::new(&["ROUND", "HOW", "FROM", "TO", "GAP"]);
-            for (number, round) in (1..).zip(&self.rounds) {
-                table.row([
-                    Cell::from(number.to_string()),
-                    Cell::from(round.how),
-                    Cell::from(round.from.to_string()),
-                    Cell::from(round.to.to_string()),
-                    Cell::from(format!("{} ms", round.gap_ms)),
-                ]);
-            }
+            let numbered: Vec<(usize, _)> = (1..).zip(&self.rounds).collect();
+            let table = Table::of(&numbered)
+                .column("ROUND", |(number, _)| number)
+                .column("HOW", |(_, round)| round.how)
+                .column("FROM", |(_, round)| &round.from)
+                .column("TO", |(_, round)| &round.to)
+                .column("GAP", |(_, round)| format!("{} ms", round.gap_ms));
             page = table.text() + "\n";
         }
         if let Gaps { median: Some(median), max: Some(max) } = self.gap_ms {

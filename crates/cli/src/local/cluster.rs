@@ -42,8 +42,7 @@ impl Cluster {
     /// and the previous ports if they are free.
     pub(crate) async fn start(layout: Layout) -> Result<Self, Failure> {
         let lock = lock(&layout.dir)?;
-        let last_time = Manifest::read(&layout.dir).or_else(|| Manifest::read_stopped(&layout.dir));
-        let last_time = last_time.map(|manifest| manifest.addresses()).unwrap_or_default();
+        let last_time = Manifest::read(&layout.dir).map(|manifest| manifest.addresses()).unwrap_or_default();
         let is_new = !layout.dir.join("servers").exists();
         for left in (0..MAX_STARTS).rev() {
             let lock = lock.try_clone().map_err(io("the lock"))?;
@@ -155,7 +154,7 @@ impl Cluster {
         Manifest::remove(&self.layout.dir);
     }
 
-    async fn end(&mut self, which: impl Fn(&Role) -> bool) {
+    async fn end(&mut self, which: fn(&Role) -> bool) {
         let mut ending: Vec<_> =
             self.processes.iter_mut().filter(|process| which(&process.member().role)).collect();
         for process in &mut ending {

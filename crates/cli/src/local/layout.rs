@@ -39,9 +39,14 @@ pub(crate) struct Member {
 impl Role {
     /// `server 1` or `agent east-1`.
     pub(crate) fn title(&self) -> String {
+        let (kind, name) = self.kind_and_name();
+        format!("{kind} {name}")
+    }
+
+    fn kind_and_name(&self) -> (&'static str, String) {
         match self {
-            Self::Server { id, .. } => format!("server {id}"),
-            Self::Agent { name } => format!("agent {name}"),
+            Self::Server { id, .. } => ("server", id.to_string()),
+            Self::Agent { name } => ("agent", name.clone()),
         }
     }
 }
@@ -57,16 +62,15 @@ impl Layout {
     pub(crate) fn members(&self, baton: &Path, addresses: &[String]) -> Vec<Member> {
         let servers = addresses.iter().zip(&self.regions).zip(1..);
         let peers: Vec<_> = servers.clone().map(|((address, _), id)| format!("{id}={address}")).collect();
+        let peers = peers.join(",");
         let servers = servers.map(|((address, region), id)| {
             let role = Role::Server { id, address: address.clone() };
-            let own = ["--id".into(), id.to_string(), "--listen".into(), address.clone()];
-            let peers = ["--peers".into(), peers.join(",")];
-            self.member(baton, role, region, "server", &id.to_string(), own.into_iter().chain(peers))
+            let flags = ["--id", &id.to_string(), "--listen", address, "--peers", &peers];
+            self.member(baton, role, region, &flags)
         });
         let agents = self.agents().map(|(region, name)| {
             let role = Role::Agent { name: name.clone() };
-            let own = ["--name".into(), name.clone(), "--servers".into(), addresses.join(",")];
-            self.member(baton, role, region, "agent", &name, own.into_iter())
+            self.member(baton, role, region, &["--name", &name, "--servers", &addresses.join(",")])
         });
         servers.chain(agents).collect()
     }
@@ -79,7 +83,7 @@ impl Layout {
     /// Makes the certificates that are not there yet.
     pub(crate) fn create_missing_certs(&self, addresses: &[String]) -> Result<(), baton_identity::Error> {
         let Some(dir) = self.certs() else { return Ok(()) };
-        let certs = Certs { dir: &dir, cluster: "dev", servers: &addresses.join(",") };
+        let certs = Certs { dir: &dir, cluster: "dev".to_owned(), servers: addresses.join(",") };
         if !is_valid(&Folder::at(dir.join("admin"))) {
             certs.create_all(&(1..).zip(addresses.iter().cloned()).collect(), "admin")?;
         }
@@ -94,26 +98,17 @@ impl Layout {
         self.regions.iter().flat_map(names)
     }
 
-    fn member(
-        &self,
-        baton: &Path,
-        role: Role,
-        region: &str,
-        command: &str,
-        name: &str,
-        own: impl Iterator<Item = String>,
-    ) -> Member {
-        let data_dir = self.dir.join(format!("{command}s")).join(name);
-        let start = [baton.display().to_string(), command.to_owned()];
-        let place =
-            ["--region".into(), region.to_owned(), "--data-dir".into(), data_dir.display().to_string()];
-        let certs = self.certs().map(|certs| ["--certs".into(), certs.join(name).display().to_string()]);
-        Member {
-            role,
-            region: region.to_owned(),
-            log: self.dir.join("logs").join(format!("{command}-{name}.log")),
-            command: start.into_iter().chain(own).chain(place).chain(certs.into_iter().flatten()).collect(),
-            data_dir,
+    fn member(&self, baton: &Path, role: Role, region: &str, own_flags: &[&str]) -> Member {
+        let (kind, name) = role.kind_and_name();
+        let data_dir = self.dir.join(format!("{kind}s")).join(&name);
+        let (program, data) = (baton.display().to_string(), data_dir.display().to_string());
+        let words =
+            [&[program.as_str(), kind], own_flags, &["--region", region, "--data-dir", &data]].concat();
+        let mut command: Vec<_> = words.into_iter().map(str::to_owned).collect();
+        if let Some(certs) = self.certs() {
+            command.extend(["--certs".to_owned(), certs.join(&name).display().to_string()]);
         }
+        let log = self.dir.join("logs").join(format!("{kind}-{name}.log"));
+        Member { role, region: region.to_owned(), data_dir, log, command }
     }
 }

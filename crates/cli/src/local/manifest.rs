@@ -10,7 +10,7 @@ use super::layout::Role;
 use super::process::Process;
 
 /// The content of the file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Manifest {
     /// The value for `--servers` and `BATON_SERVERS`.
     pub(crate) servers: String,
@@ -19,7 +19,7 @@ pub(crate) struct Manifest {
 }
 
 /// One process.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 struct Entry {
     role: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -36,6 +36,7 @@ struct Entry {
 }
 
 const FILE: &str = "cluster.json";
+const STOPPED_FILE: &str = "cluster.json.stopped";
 
 impl Manifest {
     pub(crate) fn of(servers: &[String], console: Option<String>, processes: &[Process]) -> Self {
@@ -50,9 +51,10 @@ impl Manifest {
         fs::rename(fresh, dir.join(FILE))
     }
 
-    /// Reads the file, if it exists and is valid.
+    /// Reads the file of a cluster that runs or was stopped, if it exists and is valid.
     pub(crate) fn read(dir: &Path) -> Option<Self> {
-        serde_json::from_slice(&fs::read(dir.join(FILE)).ok()?).ok()
+        let read = |file: &str| serde_json::from_slice(&fs::read(dir.join(file)).ok()?).ok();
+        read(FILE).or_else(|| read(STOPPED_FILE))
     }
 
     /// The servers' addresses, in the order of their IDs.
@@ -62,13 +64,7 @@ impl Manifest {
 
     /// Renames the file when the cluster has stopped, so that nobody takes its processes for running.
     pub(crate) fn remove(dir: &Path) {
-        let stopped = dir.join(format!("{FILE}.stopped"));
-        let _ = fs::rename(dir.join(FILE), stopped);
-    }
-
-    /// [`Manifest::read`] for a cluster that was stopped.
-    pub(crate) fn read_stopped(dir: &Path) -> Option<Self> {
-        serde_json::from_slice(&fs::read(dir.join(format!("{FILE}.stopped"))).ok()?).ok()
+        let _ = fs::rename(dir.join(FILE), dir.join(STOPPED_FILE));
     }
 }
 

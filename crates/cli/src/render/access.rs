@@ -88,13 +88,14 @@ impl Data for Invited {
 
 impl Data for Audit {
     fn table(&self) -> String {
-        let mut table = Table::new(&["NUMBER", "WHEN", "WHO", "DID", "TO", "WHY"]);
-        for record in &self.records {
-            let (number, at) = (record.sequence.to_string(), record.at.to_string());
-            let deed = [&record.who, &record.what, &record.about, &record.reason];
-            table.row([&number, &at].into_iter().chain(deed).map(Cell::from));
-        }
-        table.text()
+        Table::of(&self.records)
+            .column("NUMBER", |record| record.sequence)
+            .column("WHEN", |record| record.at)
+            .column("WHO", |record| &record.who)
+            .column("DID", |record| &record.what)
+            .column("TO", |record| &record.about)
+            .column("WHY", |record| &record.reason)
+            .text()
     }
 
     fn names(&self) -> Vec<String> {

@@ -5,7 +5,7 @@ use owo_colors::OwoColorize;
 use serde::Serialize;
 
 use super::reason::approval_count;
-use super::{printable, style};
+use super::{printable, reason_suffix, style};
 use crate::output::Data;
 
 impl Data for StartedRun {
@@ -20,8 +20,7 @@ impl Data for StartedRun {
 
 impl Data for DecisionResult {
     fn table(&self) -> String {
-        let reason =
-            self.reason.as_ref().map(|reason| format!(": {}", printable(reason))).unwrap_or_default();
+        let reason = reason_suffix(self.reason.as_deref());
         let run = format!("{} is {}{reason}", printable(&self.run), self.status.style(style(&self.status)));
         match step(self) {
             Some(step) => format!("{step}; {run}\n"),

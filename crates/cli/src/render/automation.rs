@@ -6,8 +6,7 @@ use baton_client::view::{
 use owo_colors::Style;
 use serde::Serialize;
 
-use super::columns::{Cell, Table};
-use super::status::printable;
+use super::{Cell, Table, or_dash, printable, reason_suffix};
 use crate::output::Data;
 
 /// Whether automation is on.
@@ -36,7 +35,7 @@ impl AutomationSwitch {
 /// Who disabled something, when and why.
 fn describe_author(word: &DisabledBy) -> String {
     let since = word.at.map(|at| format!(" since {at}")).unwrap_or_default();
-    let reason = word.reason.as_deref().map(|reason| format!(": {}", printable(reason))).unwrap_or_default();
+    let reason = reason_suffix(word.reason.as_deref());
     format!("{since} by {}{reason}", printable(&word.operator))
 }
 
@@ -61,11 +60,8 @@ impl Data for AutomationSwitch {
 impl Data for AutomationList {
     fn table(&self) -> String {
         if self.automations.is_empty() {
-            let kind = &self.kind;
-            return format!(
-                "{}there is no {kind}; `baton {kind} register FILE` adds one\n",
-                off(self.off.as_ref())
-            );
+            let (kind, off) = (&self.kind, off(self.off.as_ref()));
+            return format!("{off}there is no {kind}; `baton {kind} register FILE` adds one\n");
         }
         let is_trigger = self.kind == "trigger";
         let header: &[&str] = match is_trigger {
@@ -76,16 +72,9 @@ impl Data for AutomationList {
         for one in &self.automations {
             let status = if one.disabled.is_some() { "disabled" } else { "enabled" };
             let style = if one.disabled.is_some() { Style::new().dimmed() } else { Style::new() };
-            let mut row = vec![
-                Cell::new(&one.name, style),
-                Cell::new(status, style),
-                Cell::new(&one.when, style),
-                Cell::new(&one.then, style),
-            ];
-            if is_trigger {
-                row.push(Cell::new(one.firings.first().map_or("-".to_owned(), line), style));
-            }
-            table.row(row);
+            let last = is_trigger.then(|| or_dash(one.firings.first().map(line)));
+            let cells = [one.name.as_str(), status, &one.when, &one.then].into_iter().chain(last.as_deref());
+            table.row(cells.map(|text| Cell::new(text, style)));
         }
         off(self.off.as_ref()) + &table.text()
     }
@@ -159,12 +148,10 @@ impl Data for SignalSent {
         if self.effects.is_empty() {
             return format!("signal {} was recorded; no trigger matches it\n", printable(&self.signal));
         }
-        let mut table = Table::new(&["TRIGGER", "RESULT"]);
-        for effect in &self.effects {
-            let firing = Firing { at: None, ..effect.firing.clone() };
-            table.row([Cell::from(&effect.trigger), Cell::from(line(&firing))]);
-        }
-        table.text()
+        Table::of(&self.effects)
+            .column("TRIGGER", |effect| &effect.trigger)
+            .column("RESULT", |effect| line(&Firing { at: None, ..effect.firing.clone() }))
+            .text()
     }
 
     fn names(&self) -> Vec<String> {
@@ -179,18 +166,13 @@ impl Data for TriggerTest {
         if self.firings.is_empty() {
             return format!("{looked}the trigger would not have fired\n");
         }
-        let mut table = Table::new(&["AT", "CAUSE", "RESULT"]);
-        for firing in &self.firings {
-            let result = match &firing.reason {
+        let table = Table::of(&self.firings)
+            .column("AT", |firing| or_dash(firing.at))
+            .column("CAUSE", |firing| &firing.cause)
+            .column("RESULT", |firing| match &firing.reason {
                 None => "would have fired".to_owned(),
                 Some(reason) => format!("held: {}", printable(reason)),
-            };
-            table.row([
-                Cell::from(firing.at.map_or("-".to_owned(), |at| at.to_string())),
-                Cell::from(printable(&firing.cause).to_string()),
-                Cell::from(result),
-            ]);
-        }
+            });
         looked + &table.text()
     }
 

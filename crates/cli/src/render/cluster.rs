@@ -6,19 +6,15 @@ use baton_client::view::{Agent, ClusterStatus};
 use owo_colors::{OwoColorize, Style};
 use serde::Serialize;
 
-use super::{Cell, Table, printable, style};
+use super::{Cell, Table, or_dash, printable, style};
 use crate::output::Data;
 
 impl Data for ClusterStatus {
     fn table(&self) -> String {
+        let Self { term, answered_by, .. } = self;
         let mut page = match self.leader {
-            Some(leader) => format!("{} leads, in term {}\n", format!("server {leader}").bold(), self.term),
-            None => format!(
-                "{} (term {}, says server {})\n",
-                "nobody leads".red().bold(),
-                self.term,
-                self.answered_by
-            ),
+            Some(leader) => format!("{} leads, in term {term}\n", format!("server {leader}").bold()),
+            None => format!("{} (term {term}, says server {answered_by})\n", "nobody leads".red().bold()),
         };
         if let Some(region) = &self.preferred_region {
             let _ = writeln!(page, "the leader should be in {}", printable(region));
@@ -26,7 +22,7 @@ impl Data for ClusterStatus {
         for member in &self.members {
             if let Some(index) = member.differs_at {
                 let warning =
-                    format!("THE STATE OF SERVER {} IS NOT THAT OF SERVER {}", member.id, self.answered_by);
+                    format!("THE STATE OF SERVER {} IS NOT THAT OF SERVER {answered_by}", member.id);
                 let _ = writeln!(
                     page,
                     "{}, since log entry {index} or before: take a backup, compare them with `baton run events`, and replace the wrong one",
@@ -51,49 +47,39 @@ impl Data for ClusterStatus {
 }
 
 fn members(status: &ClusterStatus) -> String {
-    let mut table =
-        Table::new(&["SERVER", "REGION", "ADDRESS", "ROLE", "REACHABLE", "LOG", "APPLIED", "WRITES"]);
-    for member in &status.members {
-        let reachable = if member.reachable { ("yes", Style::new()) } else { ("no", Style::new().red()) };
-        let writes = match (member.reachable, &member.cannot_write) {
-            (true, None) => ("yes", Style::new()),
-            (true, Some(_)) => ("no", Style::new().red()),
-            (false, _) => ("-", Style::new()),
-        };
-        table.row([
-            Cell::from(member.id.to_string()),
-            Cell::from(&member.region),
-            Cell::from(&member.address),
-            Cell::new(&member.role, style(&member.role)),
-            Cell::new(reachable.0, reachable.1),
-            Cell::from(format_index(member.last_log)),
-            Cell::from(format_index(member.applied)),
-            Cell::new(writes.0, writes.1),
-        ]);
-    }
-    table.text()
+    Table::of(&status.members)
+        .column("SERVER", |member| member.id)
+        .column("REGION", |member| &member.region)
+        .column("ADDRESS", |member| &member.address)
+        .styled("ROLE", |member| Cell::new(&member.role, style(&member.role)))
+        .styled("REACHABLE", |member| yes_or_no(member.reachable))
+        .column("LOG", |member| or_dash(member.last_log))
+        .column("APPLIED", |member| or_dash(member.applied))
+        .styled("WRITES", |member| match member.reachable {
+            true => yes_or_no(member.cannot_write.is_none()),
+            false => Cell::from("-"),
+        })
+        .text()
 }
 
-/// A log index, or `-` for a member that does not answer.
-fn format_index(index: Option<u64>) -> String {
-    index.map_or_else(|| "-".to_owned(), |index| index.to_string())
+fn yes_or_no(is_well: bool) -> Cell {
+    if is_well { Cell::from("yes") } else { Cell::new("no", Style::new().red()) }
 }
 
 fn agents(agents: &[Agent]) -> String {
-    let mut table = Table::new(&["AGENT", "REGION", "STATUS", "RUNNING", "SLOTS", "LABELS"]);
-    for agent in agents {
-        let labels: Vec<_> = agent.labels.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let status = if agent.drained { "drained" } else { &agent.status };
-        table.row([
-            Cell::from(&agent.name),
-            Cell::from(&agent.region),
-            Cell::new(status, style(status)),
-            Cell::from(agent.running.to_string()),
-            Cell::from(agent.slots.to_string()),
-            Cell::from(labels.join(",")),
-        ]);
-    }
-    table.text()
+    Table::of(agents)
+        .column("AGENT", |agent| &agent.name)
+        .column("REGION", |agent| &agent.region)
+        .styled("STATUS", |agent| {
+            let status = if agent.drained { "drained" } else { &agent.status };
+            Cell::new(status, style(status))
+        })
+        .column("RUNNING", |agent| agent.running)
+        .column("SLOTS", |agent| agent.slots)
+        .column("LABELS", |agent| {
+            agent.labels.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(",")
+        })
+        .text()
 }
 
 /// What was done with an agent.

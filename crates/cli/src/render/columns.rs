@@ -1,6 +1,8 @@
 //! Tables without borders. In a terminal, long cells are wrapped, and columns that do not fit move below their row.
 //! Nothing is cut, and no word is split, so names can be copied.
 
+use std::fmt::Display;
+
 use owo_colors::{OwoColorize, Style};
 
 use super::status::printable;
@@ -32,13 +34,56 @@ impl<T: AsRef<str>> From<T> for Cell {
     }
 }
 
+/// The value, or a dash if there is none.
+pub(crate) fn or_dash(value: Option<impl Display>) -> String {
+    value.map_or_else(|| "-".to_owned(), |value| value.to_string())
+}
+
+/// The joined texts, or a dash if there are none.
+pub(crate) fn join_or_dash(texts: &[String], separator: &str) -> String {
+    if texts.is_empty() { "-".to_owned() } else { texts.join(separator) }
+}
+
 /// Rows below a heading.
 #[derive(Debug)]
 pub(crate) struct Table {
     rows: Vec<Vec<Cell>>,
 }
 
+/// A table that is built column by column, with one row for each item.
+pub(crate) struct Columns<'a, T> {
+    items: &'a [T],
+    table: Table,
+}
+
+impl<'a, T> Columns<'a, T> {
+    pub(crate) fn column<D: Display>(self, heading: &str, value: fn(&'a T) -> D) -> Self {
+        self.add(heading, &|item| Cell::from(value(item).to_string()))
+    }
+
+    pub(crate) fn styled(self, heading: &str, cell: fn(&'a T) -> Cell) -> Self {
+        self.add(heading, &cell)
+    }
+
+    fn add(mut self, heading: &str, cell: &dyn Fn(&'a T) -> Cell) -> Self {
+        self.table.rows[0].push(Cell::new(heading, Style::new().dimmed()));
+        for (row, item) in self.table.rows[1..].iter_mut().zip(self.items) {
+            row.push(cell(item));
+        }
+        self
+    }
+
+    pub(crate) fn text(&self) -> String {
+        self.table.text()
+    }
+}
+
 impl Table {
+    /// A table without columns yet.
+    pub(crate) fn of<T>(items: &[T]) -> Columns<'_, T> {
+        Columns { items, table: Table { rows: vec![Vec::new(); items.len() + 1] } }
+    }
+
     pub(crate) fn new(headings: &[&str]) -> Self {
         let heading = Style::new().dimmed();
         Self { rows: vec![headings.iter().map(|text| Cell::new(text, heading)).collect()] }

@@ -7,8 +7,12 @@ use baton_plan::duration::format;
 use owo_colors::Style;
 use serde::Serialize;
 
-use super::{Cell, Table, printable, span};
+use super::{Cell, Table, or_dash, printable, span};
 use crate::output::Data;
+
+/// The headings of [`row`].
+const HEADINGS: [&str; 9] =
+    ["DATA", "HOME", "COPY", "BY", "BEHIND", "WORST (24H)", "OBJECTIVE", "WOULD LOSE", "MEASURED"];
 
 /// One dataset in full.
 #[derive(Debug, Serialize)]
@@ -56,17 +60,7 @@ impl Data for DatasetDetails {
 
 /// A row for each copy, and the problems below the table.
 fn render_copies(datasets: &[Dataset]) -> String {
-    let mut table = Table::new(&[
-        "DATA",
-        "HOME",
-        "COPY",
-        "BY",
-        "BEHIND",
-        "WORST (24H)",
-        "OBJECTIVE",
-        "WOULD LOSE",
-        "MEASURED",
-    ]);
+    let mut table = Table::new(&HEADINGS);
     let mut notes = String::new();
     for dataset in datasets {
         if let Some(at) = dataset.home_lost_at {
@@ -94,7 +88,6 @@ fn render_copies(datasets: &[Dataset]) -> String {
 }
 
 fn row(dataset: &Dataset, copy: &DataCopy) -> [String; 9] {
-    let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let measured = copy.age_ms.map(|ms| format!("{} ago{}", span(ms), if copy.old { " (old)" } else { "" }));
     [
         dataset.name.clone(),
@@ -126,11 +119,8 @@ pub(crate) fn format_promotion(promotion: &Promotion) -> String {
         Some(ms) => format!("lost up to {}", span(ms)),
     };
     let verdict = loss_ms.zip(*objective_ms).map(|(loss_ms, objective_ms)| {
-        format!(
-            " (objective {}: {})",
-            format(objective_ms),
-            if loss_ms <= objective_ms { "kept" } else { "missed" }
-        )
+        let verdict = if loss_ms <= objective_ms { "kept" } else { "missed" };
+        format!(" (objective {}: {verdict})", format(objective_ms))
     });
     format!("{data} moved from {from} to {to}, {loss}{}", verdict.unwrap_or_default())
 }

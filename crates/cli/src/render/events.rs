@@ -3,23 +3,19 @@
 use baton_client::view::EventList;
 use owo_colors::Style;
 
-use super::{Cell, Table, span};
+use super::{Cell, Table, or_dash, span};
 use crate::output::Data;
 
 impl Data for EventList {
     fn table(&self) -> String {
-        let mut table = Table::new(&["#", "AT", "AFTER", "EVENT", "STEP", "WHAT HAPPENED"]);
-        for event in &self.events {
-            table.row([
-                Cell::from(event.sequence.to_string()),
-                Cell::from(event.at.map_or("-".to_owned(), |time| time.to_string())),
-                Cell::from(span(event.elapsed_ms)),
-                Cell::new(&event.kind, Style::new().dimmed()),
-                Cell::from(event.step.as_deref().unwrap_or("-")),
-                Cell::from(&event.text),
-            ]);
-        }
-        table.text()
+        Table::of(&self.events)
+            .column("#", |event| event.sequence)
+            .column("AT", |event| or_dash(event.at))
+            .column("AFTER", |event| span(event.elapsed_ms))
+            .styled("EVENT", |event| Cell::new(&event.kind, Style::new().dimmed()))
+            .column("STEP", |event| or_dash(event.step.as_ref()))
+            .column("WHAT HAPPENED", |event| &event.text)
+            .text()
     }
 
     fn names(&self) -> Vec<String> {

@@ -23,15 +23,12 @@ pub(crate) fn cells(footprint: &Footprint, elapsed_ms: u64) -> [String; 6] {
 }
 
 fn format_waits(footprint: &Footprint) -> String {
-    let waits = [
-        ("CPU", footprint.cpu_wait_ms),
-        ("memory", footprint.memory_wait_ms),
-        ("disk", footprint.disk_wait_ms),
-    ];
+    let Footprint { cpu_wait_ms, memory_wait_ms, disk_wait_ms, .. } = *footprint;
+    let waits = [("CPU", cpu_wait_ms), ("memory", memory_wait_ms), ("disk", disk_wait_ms)];
     let waits =
         waits.into_iter().filter_map(|(name, ms)| Some(format!("{name} {}", span(ms.filter(|ms| *ms > 0)?))));
     match waits.collect::<Vec<_>>().join(", ") {
-        _ if footprint.cpu_wait_ms.is_none() => "not measured".to_owned(),
+        _ if cpu_wait_ms.is_none() => "not measured".to_owned(),
         waits if waits.is_empty() => "nothing".to_owned(),
         waits => waits,
     }

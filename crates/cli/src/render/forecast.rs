@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use baton_forecast::Forecast;
 use serde::Serialize;
 
-use super::{Cell, Table, span};
+use super::{Table, join_or_dash, or_dash, percent, span};
 use crate::history::DiskLimit;
 use crate::output::Data;
 
@@ -36,37 +36,27 @@ impl Data for Simulated {
                 "the disk is the limit, not the plan: {step} waited for it {waited_percent} % of its time in earlier runs"
             );
         }
-        let mut steps = Table::new(&[
-            "STEP",
-            "CLASS",
-            "DECIDES",
-            "TAKES",
-            "ONE OF TEN OVER",
-            "HALVED, SAVES",
-            "KNOWN FROM",
-        ]);
-        for step in &prediction.steps {
-            let saved =
-                if step.saved_if_halved_ms == 0 { "-".to_owned() } else { span(step.saved_if_halved_ms) };
-            let from = if step.samples > 0 { format!("{} runs", step.samples) } else { step.from.to_owned() };
-            steps.row([
-                Cell::from(&step.step),
-                Cell::from(format!("{}{}", step.class, if step.waits_for_person { ", person" } else { "" })),
-                Cell::from(percent(step.on_path)),
-                Cell::from(span(step.takes.p50_ms)),
-                Cell::from(span(step.takes.p90_ms)),
-                Cell::from(saved),
-                Cell::from(from),
-            ]);
-        }
+        let steps = Table::of(&prediction.steps)
+            .column("STEP", |step| &step.step)
+            .column("CLASS", |step| {
+                format!("{}{}", step.class, if step.waits_for_person { ", person" } else { "" })
+            })
+            .column("DECIDES", |step| percent(step.on_path))
+            .column("TAKES", |step| span(step.takes.p50_ms))
+            .column("ONE OF TEN OVER", |step| span(step.takes.p90_ms))
+            .column("HALVED, SAVES", |step| {
+                or_dash(Some(step.saved_if_halved_ms).filter(|ms| *ms > 0).map(span))
+            })
+            .column("KNOWN FROM", |step| match step.samples {
+                0 => step.from.to_owned(),
+                samples => format!("{samples} runs"),
+            });
         let _ = write!(page, "\n{}", steps.text());
         for barrier in &prediction.barriers {
-            let (wait, saved) = (span(barrier.wait_ms), span(barrier.saved_if_removed_ms));
-            let _ = write!(
-                page,
-                "\nthe first step before {} waits {wait}; without it, the run saves {saved}\n",
-                barrier.step
-            );
+            let (step, wait, saved) =
+                (&barrier.step, span(barrier.wait_ms), span(barrier.saved_if_removed_ms));
+            page +=
+                &format!("\nthe first step before {step} waits {wait}; without it, the run saves {saved}\n");
         }
         page + &sweep(prediction) + &failures(prediction)
     }
@@ -91,32 +81,23 @@ fn sweep(prediction: &Forecast) -> String {
     if prediction.sweep.is_empty() {
         return String::new();
     }
-    let mut table = Table::new(&["STEPS AT ONCE", "TAKES", "ONE OF TEN OVER", "MOST AT ONCE"]);
-    for point in &prediction.sweep {
-        let times = [span(point.takes.p50_ms), span(point.takes.p90_ms)];
-        let row = [vec![point.value.to_string()], times.to_vec(), vec![point.peak.to_string()]].concat();
-        table.row(row.into_iter().map(Cell::from));
-    }
-    let knee = prediction
-        .knee
-        .map(|knee| format!("more than {knee} parallel steps save little time\n"))
-        .unwrap_or_default();
-    format!("\n{}{knee}", table.text())
+    let table = Table::of(&prediction.sweep)
+        .column("STEPS AT ONCE", |point| point.value)
+        .column("TAKES", |point| span(point.takes.p50_ms))
+        .column("ONE OF TEN OVER", |point| span(point.takes.p90_ms))
+        .column("MOST AT ONCE", |point| point.peak);
+    let knee = prediction.knee.map(|knee| format!("more than {knee} parallel steps save little time\n"));
+    format!("\n{}{}", table.text(), knee.unwrap_or_default())
 }
 
 fn failures(prediction: &Forecast) -> String {
     if prediction.failures.is_empty() {
         return String::new();
     }
-    let mut table = Table::new(&["IF IT FAILS", "THE RUN ENDS AS", "AFTER", "TAKEN BACK"]);
-    for failing in &prediction.failures {
-        let undone = if failing.undone.is_empty() { "-".to_owned() } else { failing.undone.join(", ") };
-        let row = [failing.step.clone(), failing.status.to_owned(), span(failing.takes.p50_ms), undone];
-        table.row(row.map(Cell::from));
-    }
+    let table = Table::of(&prediction.failures)
+        .column("IF IT FAILS", |failing| &failing.step)
+        .column("THE RUN ENDS AS", |failing| failing.status)
+        .column("AFTER", |failing| span(failing.takes.p50_ms))
+        .column("TAKEN BACK", |failing| join_or_dash(&failing.undone, ", "));
     format!("\n{}", table.text())
-}
-
-fn percent(share: f64) -> String {
-    format!("{:.0} %", share * 100.0)
 }

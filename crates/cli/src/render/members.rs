@@ -128,10 +128,8 @@ pub(crate) struct BackedUp {
 
 impl Data for BackedUp {
     fn table(&self) -> String {
-        format!(
-            "{} holds the state at revision {}: {} runs, {} of them under way\n",
-            self.file, self.revision, self.runs, self.active
-        )
+        let Self { file, revision, runs, active, .. } = self;
+        format!("{file} holds the state at revision {revision}: {runs} runs, {active} of them under way\n")
     }
 
     fn names(&self) -> Vec<String> {
@@ -164,19 +162,13 @@ impl Data for Restored {
             [] => "no agent".to_owned(),
             names => names.join(", "),
         };
+        let Self { data_dir, member, revision, epoch, active, .. } = self;
+        let [region, address, folder] = [&self.region, &self.address, data_dir].map(|word| quoted(word));
         format!(
-            "{0} is the data folder of server {1}, the first of a new cluster, at revision {2} of the old one; epoch {3}\n\
-             {4} runs were under way; steps that must not happen twice wait until these agents have reported what they did since: {agents}\n\
-             now start it: baton server --id {1} --region {5} --listen {6} --data-dir {7}\n\
-             if the old cluster had certificates, add --certs: without it, every caller has full access\n",
-            self.data_dir,
-            self.member,
-            self.revision,
-            self.epoch,
-            self.active,
-            quoted(&self.region),
-            quoted(&self.address),
-            quoted(&self.data_dir)
+            "{data_dir} is the data folder of server {member}, the first of a new cluster, at revision {revision} of the old one; epoch {epoch}\n\
+             {active} runs were under way; steps that must not happen twice wait until these agents have reported what they did since: {agents}\n\
+             now start it: baton server --id {member} --region {region} --listen {address} --data-dir {folder}\n\
+             if the old cluster had certificates, add --certs: without it, every caller has full access\n"
         )
     }
 

@@ -30,7 +30,7 @@ pub(crate) use advice::advice;
 pub(crate) use answers::{CapacitySet, DecidedRuns, RegionSettled};
 pub(crate) use automation::{AutomationDetails, AutomationSwitch};
 pub(crate) use cluster::{AgentChange, AgentChanged, AgentList};
-pub(crate) use columns::{Cell, Table};
+pub(crate) use columns::{Cell, Table, join_or_dash, or_dash};
 pub(crate) use datasets::{DatasetDetails, format_promotion};
 pub(crate) use forecast::Simulated;
 pub(crate) use members::{
@@ -40,9 +40,9 @@ pub(crate) use reason::{approval_progress, status_details};
 pub(crate) use remaining_effects::{
     has_undone_effects, join_names, remaining_effects, run_badge, without_undo,
 };
-pub(crate) use remaining_time::{forecast, objective_warning, remaining_time};
-pub(crate) use span::span;
-pub(crate) use status::{glyph, printable, style};
+pub(crate) use remaining_time::{forecast, objective_warning, percentiles, remaining_time};
+pub(crate) use span::{percent, span};
+pub(crate) use status::{glyph, printable, reason_suffix, style};
 pub(crate) use tree::{Branch, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, is_notable, status_label, tree};
 
 #[cfg(test)]

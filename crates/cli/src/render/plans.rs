@@ -3,7 +3,7 @@
 use baton_client::view::{Plan, PlanList, Registration, Template, TemplateList};
 use owo_colors::OwoColorize;
 
-use super::{Cell, Table, printable};
+use super::{Table, or_dash, printable};
 use crate::output::Data;
 
 impl Data for PlanList {
@@ -11,20 +11,15 @@ impl Data for PlanList {
         if self.plans.is_empty() {
             return "no plans; register one with: baton plan register FILE\n".into();
         }
-        let mut table =
-            Table::new(&["PLAN", "VERSION", "STEPS", "RUNS", "OWNER", "REGISTERED", "DESCRIPTION"]);
-        for plan in &self.plans {
-            table.row([
-                Cell::from(&plan.plan),
-                Cell::from(plan.plan_version.to_string()),
-                Cell::from(plan.steps.to_string()),
-                Cell::from(plan.runs.to_string()),
-                Cell::from(plan.owner.as_deref().unwrap_or("-")),
-                Cell::from(plan.registered_at.map_or("-".to_owned(), |time| time.to_string())),
-                Cell::from(plan.description.as_deref().unwrap_or_default()),
-            ]);
-        }
-        table.text()
+        Table::of(&self.plans)
+            .column("PLAN", |plan| &plan.plan)
+            .column("VERSION", |plan| plan.plan_version)
+            .column("STEPS", |plan| plan.steps)
+            .column("RUNS", |plan| plan.runs)
+            .column("OWNER", |plan| or_dash(plan.owner.as_ref()))
+            .column("REGISTERED", |plan| or_dash(plan.registered_at))
+            .column("DESCRIPTION", |plan| plan.description.as_deref().unwrap_or_default())
+            .text()
     }
 
     fn names(&self) -> Vec<String> {
@@ -48,22 +43,17 @@ impl Data for TemplateList {
         if self.templates.is_empty() {
             return "no step templates; register one with: baton plan register FILE\n".into();
         }
-        let mut table = Table::new(&["TEMPLATE", "VERSION", "WITH", "OWNER", "REGISTERED", "DESCRIPTION"]);
-        for template in &self.templates {
-            let version = match template.template_version {
+        Table::of(&self.templates)
+            .column("TEMPLATE", |template| &template.template)
+            .column("VERSION", |template| match template.template_version {
                 0 => "built in".to_owned(),
                 version => version.to_string(),
-            };
-            table.row([
-                Cell::from(&template.template),
-                Cell::from(version),
-                Cell::from(template.params.join(", ")),
-                Cell::from(template.owner.as_deref().unwrap_or("-")),
-                Cell::from(template.registered_at.map_or("-".to_owned(), |time| time.to_string())),
-                Cell::from(template.description.as_deref().unwrap_or_default()),
-            ]);
-        }
-        table.text()
+            })
+            .column("WITH", |template| template.params.join(", "))
+            .column("OWNER", |template| or_dash(template.owner.as_ref()))
+            .column("REGISTERED", |template| or_dash(template.registered_at))
+            .column("DESCRIPTION", |template| template.description.as_deref().unwrap_or_default())
+            .text()
     }
 
     fn names(&self) -> Vec<String> {

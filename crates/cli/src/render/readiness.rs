@@ -29,12 +29,8 @@ impl Data for ReadinessList {
             for (problem, is_warning) in findings.iter().take(limit) {
                 details += &finding(&format!("{}: ", plan.plan), problem, *is_warning);
             }
-            if findings.len() > limit {
-                let _ = writeln!(
-                    details,
-                    "  and {} more, which are shown if you name the plan",
-                    findings.len() - limit
-                );
+            if let more @ 1.. = findings.len().saturating_sub(limit) {
+                let _ = writeln!(details, "  and {more} more, which are shown if you name the plan");
             }
         }
         details.extend(self.warnings.iter().map(|warning| finding("", warning, true)));

@@ -8,10 +8,8 @@ use super::span;
 /// What was expected when the run began.
 pub(crate) fn forecast(run: &RunView) -> Option<String> {
     let forecast = run.forecast?;
-    let met = forecast
-        .chance_met
-        .map(|chance| format!("; {} % chance of meeting the objective", (chance.0 + 5) / 10))
-        .unwrap_or_default();
+    let met = forecast.chance_met.map(|chance| (chance.0 + 5) / 10);
+    let met = met.map(|percent| format!("; {percent} % chance of meeting the objective")).unwrap_or_default();
     let from = match forecast.runs {
         0 => "by the plan's estimates".to_owned(),
         1 => "by one earlier run".to_owned(),
@@ -41,7 +39,7 @@ pub(crate) fn objective_warning(run: &RunView) -> Option<String> {
     }
 }
 
-fn percentiles(p50_ms: u64, p90_ms: u64) -> String {
+pub(crate) fn percentiles(p50_ms: u64, p90_ms: u64) -> String {
     format!("median {}, 90 % within {}", span(p50_ms), span(p90_ms))
 }
 

@@ -3,13 +3,14 @@
 use std::fmt::Write;
 
 use baton_client::view::{AttemptView, RunView, StepView};
+use baton_plan::duration;
 use owo_colors::{OwoColorize, Style};
 
 use super::reason::{describe_lock, status_details};
 use super::tree::{Line, fold};
 use super::{
-    Branch, Cell, Table, advice, footprint, forecast, format_promotion, glyph, printable, remaining_effects,
-    remaining_time, run_badge, span, style, tree,
+    Branch, Cell, Table, advice, footprint, forecast, format_promotion, glyph, printable, reason_suffix,
+    remaining_effects, remaining_time, run_badge, span, style, tree,
 };
 use crate::output::Data;
 
@@ -54,7 +55,7 @@ fn header(run: &RunView) -> String {
     let mut line = |name: &str, value: String| {
         let _ = writeln!(header, "{} {value}", format!("{name:<10}").dimmed());
     };
-    let reason = run.reason.as_ref().map(|reason| format!(": {}", printable(reason))).unwrap_or_default();
+    let reason = reason_suffix(run.reason.as_deref());
     let (glyph, look) = run_badge(run);
     let status = format!("{glyph} {}", run.status);
     line("run", printable(&run.run).bold().to_string());
@@ -94,10 +95,8 @@ fn header(run: &RunView) -> String {
         line("takeovers", format!("{} (changes of leader during the run)", run.takeovers));
     }
     if run.exceptions > 0 {
-        line(
-            "exceptions",
-            format!("{} (optional steps that failed, undos that were skipped)", run.exceptions),
-        );
+        let count = run.exceptions;
+        line("exceptions", format!("{count} (optional steps that failed, undos that were skipped)"));
     }
     header
 }
@@ -120,12 +119,9 @@ fn lock_and_child_rows(run: &RunView) -> Vec<(&'static str, String)> {
         _ => {}
     }
     if !run.children.is_empty() {
-        let children: Vec<_> = run
-            .children
-            .iter()
-            .map(|(plan, version)| format!("{}, version {version}", printable(plan)))
-            .collect();
-        lines.push(("children", children.join("; ")));
+        let children =
+            run.children.iter().map(|(plan, version)| format!("{}, version {version}", printable(plan)));
+        lines.push(("children", children.collect::<Vec<_>>().join("; ")));
     }
     lines
 }
@@ -156,13 +152,9 @@ fn objectives(run: &RunView) -> Option<String> {
         let stop = recovery.stop.as_ref();
         let until =
             stop.map(|stop| format!(": {} to the end of {}", span(recovery.elapsed_ms), printable(stop)));
-        format!(
-            "recovery time {} ({held}{})",
-            baton_plan::duration::format(rto_ms),
-            until.unwrap_or_default()
-        )
+        format!("recovery time {} ({held}{})", duration::format(rto_ms), until.unwrap_or_default())
     });
-    let rpo = run.objectives.rpo_ms.map(|ms| format!("recovery point {}", baton_plan::duration::format(ms)));
+    let rpo = run.objectives.rpo_ms.map(|ms| format!("recovery point {}", duration::format(ms)));
     let both: Vec<_> = rto.into_iter().chain(rpo).collect();
     (!both.is_empty()).then(|| both.join(", "))
 }

@@ -3,38 +3,34 @@
 use baton_client::view::{LockList, Region, RegionList, ResourceList};
 use owo_colors::Style;
 
-use super::{Cell, Table, printable, span};
+use super::{Cell, Table, join_or_dash, or_dash, printable, span};
 use crate::output::Data;
 
 impl Data for RegionList {
     fn table(&self) -> String {
-        let mut table =
-            Table::new(&["REGION", "STATUS", "SERVERS", "LEADS", "AGENTS LIVE", "RUNNING", "SLOTS", "SINCE"]);
-        for region in &self.regions {
-            let servers: Vec<_> = region.members.iter().map(u64::to_string).collect();
-            let is_well = region.lost.is_none() && region.silent_since.is_none();
-            let style = if is_well { Style::new() } else { Style::new().red() };
-            table.row([
-                Cell::new(&region.region, style),
-                Cell::new(&region.status, style),
-                Cell::from(if servers.is_empty() { "-".to_owned() } else { servers.join(",") }),
-                Cell::from(if region.leads { "yes" } else { "" }),
-                Cell::from(format!(
-                    "{} of {}",
-                    region.agents_live,
-                    region.agents_live + region.agents_silent
-                )),
-                Cell::from(region.running.to_string()),
-                Cell::from(region.slots.to_string()),
-                Cell::new(since(region), style),
-            ]);
-        }
-        table.text()
+        Table::of(&self.regions)
+            .styled("REGION", |region| Cell::new(&region.region, style(region)))
+            .styled("STATUS", |region| Cell::new(&region.status, style(region)))
+            .column("SERVERS", |region| {
+                join_or_dash(&region.members.iter().map(u64::to_string).collect::<Vec<_>>(), ",")
+            })
+            .column("LEADS", |region| if region.leads { "yes" } else { "" })
+            .column("AGENTS LIVE", |region| {
+                format!("{} of {}", region.agents_live, region.agents_live + region.agents_silent)
+            })
+            .column("RUNNING", |region| region.running)
+            .column("SLOTS", |region| region.slots)
+            .styled("SINCE", |region| Cell::new(since(region), style(region)))
+            .text()
     }
 
     fn names(&self) -> Vec<String> {
         self.regions.iter().map(|region| region.region.clone()).collect()
     }
+}
+
+fn style(region: &Region) -> Style {
+    if region.lost.is_none() && region.silent_since.is_none() { Style::new() } else { Style::new().red() }
 }
 
 /// Since when the region is silent or lost, and who reported that.
@@ -56,20 +52,15 @@ impl Data for LockList {
         if self.locks.is_empty() {
             return "no lock is held\n".into();
         }
-        let mut table = Table::new(&["LOCK", "RUN", "STEP", "HELD FOR", "SINCE", "STARTED BY", "WAITING"]);
-        for lock in &self.locks {
-            let waiting = if lock.waiting.is_empty() { "-".to_owned() } else { lock.waiting.join(", ") };
-            table.row([
-                Cell::from(&lock.lock),
-                Cell::from(&lock.run),
-                Cell::from(lock.step.as_deref().unwrap_or("-")),
-                Cell::from(span(lock.held_ms)),
-                Cell::from(lock.since.map_or("-".to_owned(), |since| since.to_string())),
-                Cell::from(&lock.operator),
-                Cell::from(waiting),
-            ]);
-        }
-        table.text()
+        Table::of(&self.locks)
+            .column("LOCK", |lock| &lock.lock)
+            .column("RUN", |lock| &lock.run)
+            .column("STEP", |lock| or_dash(lock.step.as_ref()))
+            .column("HELD FOR", |lock| span(lock.held_ms))
+            .column("SINCE", |lock| or_dash(lock.since))
+            .column("STARTED BY", |lock| &lock.operator)
+            .column("WAITING", |lock| join_or_dash(&lock.waiting, ", "))
+            .text()
     }
 
     fn names(&self) -> Vec<String> {
@@ -82,25 +73,18 @@ impl Data for ResourceList {
         if self.resources.is_empty() {
             return "no resources: no plan declares one, and no operator set a capacity\n".into();
         }
-        let mut table = Table::new(&["RESOURCE", "CAPACITY", "SET BY", "DRAWN", "HOLDERS", "PLANS"]);
-        for resource in &self.resources {
-            let holders = resource.holders.iter();
-            let holders = holders.map(|holder| format!("{} {}: {}", holder.run, holder.step, holder.units));
-            let holders: Vec<_> = holders.collect();
-            table.row([
-                Cell::from(&resource.resource),
-                Cell::from(resource.capacity.to_string()),
-                Cell::from(if resource.set_by_operator { "an operator" } else { "the plans" }),
-                Cell::from(resource.drawn.to_string()),
-                Cell::from(if holders.is_empty() { "-".to_owned() } else { holders.join(", ") }),
-                Cell::from(if resource.plans.is_empty() {
-                    "-".to_owned()
-                } else {
-                    resource.plans.join(", ")
-                }),
-            ]);
-        }
-        table.text()
+        Table::of(&self.resources)
+            .column("RESOURCE", |resource| &resource.resource)
+            .column("CAPACITY", |resource| resource.capacity)
+            .column("SET BY", |resource| if resource.set_by_operator { "an operator" } else { "the plans" })
+            .column("DRAWN", |resource| resource.drawn)
+            .column("HOLDERS", |resource| {
+                let holders =
+                    resource.holders.iter().map(|one| format!("{} {}: {}", one.run, one.step, one.units));
+                join_or_dash(&holders.collect::<Vec<_>>(), ", ")
+            })
+            .column("PLANS", |resource| join_or_dash(&resource.plans, ", "))
+            .text()
     }
 
     fn names(&self) -> Vec<String> {

@@ -1,4 +1,4 @@
-//! Formats durations for people.
+//! Formats durations and shares for people.
 
 /// Milliseconds at the precision that matters: `350ms`, `4.2s`, `1m03s`, `2h05m`.
 pub(crate) fn span(ms: u64) -> String {
@@ -9,6 +9,11 @@ pub(crate) fn span(ms: u64) -> String {
         60_000..3_600_000 => format!("{}m{:02}s", seconds / 60, seconds % 60),
         _ => format!("{}h{:02}m", seconds / 3600, seconds % 3600 / 60),
     }
+}
+
+/// A share between 0 and 1, as in `75 %`.
+pub(crate) fn percent(share: f64) -> String {
+    format!("{:.0} %", share * 100.0)
 }
 
 #[cfg(test)]

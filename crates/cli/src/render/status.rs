@@ -35,3 +35,8 @@ pub(crate) fn style(status: &str) -> Style {
 pub(crate) fn printable(text: &str) -> String {
     text.trim_end().chars().map(|letter| if is_terminal_control(letter) { '·' } else { letter }).collect()
 }
+
+/// The text that follows a status: a colon and the reason, or nothing.
+pub(crate) fn reason_suffix(reason: Option<&str>) -> String {
+    reason.map(|reason| format!(": {}", printable(reason))).unwrap_or_default()
+}

@@ -18,34 +18,38 @@ fn shown(data: &impl Data, format: Format) -> String {
     anstream::adapter::strip_str(&text(data, format).unwrap()).to_string()
 }
 
+fn table(data: &impl Data) -> String {
+    shown(data, Format::Table)
+}
+
 #[test]
 fn a_run_while_it_goes_on() {
-    insta::assert_snapshot!(shown(&samples::running(), Format::Table));
+    insta::assert_snapshot!(table(&samples::running()));
 }
 
 #[test]
 fn a_run_that_waits_for_a_person_says_what_to_do() {
-    insta::assert_snapshot!(shown(&samples::in_doubt(), Format::Table));
+    insta::assert_snapshot!(table(&samples::in_doubt()));
 }
 
 #[test]
 fn people_locks_items_and_children_are_shown_where_they_belong() {
-    insta::assert_snapshot!(shown(&samples::asking(), Format::Table));
+    insta::assert_snapshot!(table(&samples::asking()));
 }
 
 #[test]
 fn a_run_that_is_stuck_in_its_undo() {
-    insta::assert_snapshot!(shown(&samples::stuck(), Format::Table));
+    insta::assert_snapshot!(table(&samples::stuck()));
 }
 
 #[test]
 fn a_run_that_waits_for_its_locks_names_the_holder() {
-    insta::assert_snapshot!(shown(&samples::queued(), Format::Table));
+    insta::assert_snapshot!(table(&samples::queued()));
 }
 
 #[test]
 fn a_run_that_failed_shows_what_was_complained_about() {
-    insta::assert_snapshot!(shown(&samples::failed(), Format::Table));
+    insta::assert_snapshot!(table(&samples::failed()));
 }
 
 #[test]
@@ -62,18 +66,18 @@ fn a_run_as_yaml_says_the_same_as_json() {
 #[test]
 fn lists() {
     let tables = [
-        shown(&samples::runs(), Format::Table),
-        shown(&samples::plans(), Format::Table),
-        shown(&samples::events(), Format::Table),
-        shown(&samples::templates(), Format::Table),
-        shown(&samples::regions(), Format::Table),
-        shown(&samples::locks(), Format::Table),
-        shown(&samples::resources(), Format::Table),
-        shown(&RunList { runs: vec![], more: false, revision: 0 }, Format::Table),
-        shown(&TemplateList { templates: vec![], revision: 0 }, Format::Table),
-        shown(&LockList { locks: vec![], revision: 0 }, Format::Table),
-        shown(&ResourceList { resources: vec![], revision: 0 }, Format::Table),
-        shown(&PlanList { plans: vec![], last_backup_at: None, revision: 0 }, Format::Table),
+        table(&samples::runs()),
+        table(&samples::plans()),
+        table(&samples::events()),
+        table(&samples::templates()),
+        table(&samples::regions()),
+        table(&samples::locks()),
+        table(&samples::resources()),
+        table(&RunList { runs: vec![], more: false, revision: 0 }),
+        table(&TemplateList { templates: vec![], revision: 0 }),
+        table(&LockList { locks: vec![], revision: 0 }),
+        table(&ResourceList { resources: vec![], revision: 0 }),
+        table(&PlanList { plans: vec![], last_backup_at: None, revision: 0 }),
     ];
     insta::assert_snapshot!(tables.join("\n"));
 }
@@ -81,31 +85,22 @@ fn lists() {
 #[test]
 fn the_cluster() {
     let nobody = ClusterStatus { leader: None, agents: vec![], ..samples::status() };
-    let tables = [
-        shown(&samples::status(), Format::Table),
-        shown(&nobody, Format::Table),
-        shown(&AgentList::from(samples::status()), Format::Table),
-    ];
+    let tables = [table(&samples::status()), table(&nobody), table(&AgentList::from(samples::status()))];
     insta::assert_snapshot!(tables.join("\n"));
 }
 
 #[test]
 fn short_answers() {
-    let registered = Registration {
-        kind: "Plan".into(),
-        plan: "p".into(),
-        plan_version: 2,
-        unchanged: false,
-        revision: 1,
-    };
+    let (kind, plan) = ("Plan".into(), "p".into());
+    let registered = Registration { kind, plan, plan_version: 2, unchanged: false, revision: 1 };
     let again = Registration { unchanged: true, ..registered.clone() };
     let started = StartedRun { run: "p-1".into(), revision: 1, warnings: Vec::new() };
-    assert_eq!(shown(&registered, Format::Table), "p is registered as version 2\n");
-    assert_eq!(shown(&again, Format::Table), "p is registered already, as version 2\n");
-    assert_eq!(shown(&started, Format::Table), "p-1 started; follow it with: baton run watch p-1\n");
+    assert_eq!(table(&registered), "p is registered as version 2\n");
+    assert_eq!(table(&again), "p is registered already, as version 2\n");
+    assert_eq!(table(&started), "p-1 started; follow it with: baton run watch p-1\n");
     assert_eq!(shown(&started, Format::Json), "{\n  \"run\": \"p-1\"\n}\n");
     let template = Registration { kind: "StepTemplate".into(), ..registered };
-    assert_eq!(shown(&template, Format::Table), "step template p is registered as version 2\n");
+    assert_eq!(table(&template), "step template p is registered as version 2\n");
 }
 
 #[test]
@@ -121,9 +116,9 @@ fn after_a_decision_it_is_said_what_became_of_it() {
         revision: 1,
     };
     let paused = DecisionResult { reason: Some("ada asked for it".into()), ..about(None, None, "paused") };
-    assert_eq!(shown(&paused, Format::Table), "p-1 is paused: ada asked for it\n");
+    assert_eq!(table(&paused), "p-1 is paused: ada asked for it\n");
     let skipped = about(Some("cache"), Some("skipped"), "running");
-    assert_eq!(shown(&skipped, Format::Table), "cache is skipped; p-1 is running\n");
+    assert_eq!(table(&skipped), "cache is skipped; p-1 is running\n");
     let approval = Approval {
         message: "Shift?".into(),
         approvers: 2,
@@ -137,10 +132,10 @@ fn after_a_decision_it_is_said_what_became_of_it() {
         ..about(Some("go-ahead"), Some(status), "running")
     };
     assert_eq!(
-        shown(&approved("awaiting_approval"), Format::Table),
+        table(&approved("awaiting_approval")),
         "go-ahead has 1 of 2 approvals (ada); p-1 is running\n"
     );
-    assert_eq!(shown(&approved("succeeded"), Format::Table), "go-ahead is succeeded; p-1 is running\n");
+    assert_eq!(table(&approved("succeeded")), "go-ahead is succeeded; p-1 is running\n");
     insta::assert_snapshot!(shown(&approved("awaiting_approval"), Format::Json));
 }
 
@@ -148,12 +143,8 @@ fn after_a_decision_it_is_said_what_became_of_it() {
 fn what_is_settled_for_everyone_is_said() {
     let region = |lost| RegionSettled { region: "east".into(), lost, revision: 1 };
     let capacity = |capacity| CapacitySet { resource: "restore-io".into(), capacity, revision: 1 };
-    let said = [
-        shown(&region(true), Format::Table),
-        shown(&region(false), Format::Table),
-        shown(&capacity(Some(3)), Format::Table),
-        shown(&capacity(None), Format::Table),
-    ];
+    let said =
+        [table(&region(true)), table(&region(false)), table(&capacity(Some(3))), table(&capacity(None))];
     insta::assert_snapshot!(said.concat());
 }
 
@@ -181,14 +172,13 @@ fn what_became_of_the_cluster_is_said() {
         waits_for: vec!["east-1".into(), "west-1".into()],
         still_there: Vec::new(),
     };
-    let mut said: Vec<_> =
-        ["learner", "voter", "removed"].map(|role| shown(&member(role), Format::Table)).into();
-    said.push(shown(&LeaderTransferred { from: 1, leader: 4 }, Format::Table));
+    let mut said: Vec<_> = ["learner", "voter", "removed"].map(|role| table(&member(role))).into();
+    said.push(table(&LeaderTransferred { from: 1, leader: 4 }));
     for preferred_region in [Some("east".to_owned()), None] {
-        said.push(shown(&LeaderPreferred { preferred_region, revision: 42 }, Format::Table));
+        said.push(table(&LeaderPreferred { preferred_region, revision: 42 }));
     }
-    said.push(shown(&backed_up, Format::Table));
-    said.push(shown(&restored, Format::Table));
+    said.push(table(&backed_up));
+    said.push(table(&restored));
     said.push(shown(&backed_up, Format::Json));
     said.push(shown(&restored, Format::Json));
     insta::assert_snapshot!(said.concat());
@@ -249,5 +239,5 @@ fn a_large_fan_out_is_folded_around_what_failed() {
     let whole = samples::step("restore", "failed", "east", vec![]);
     let steps = std::iter::once(whole).chain((0..150).map(item)).collect();
     let params = BTreeMap::from([("shards".to_owned(), "0,".repeat(500))]);
-    insta::assert_snapshot!(shown(&RunView { steps, params, ..samples::failed() }, Format::Table));
+    insta::assert_snapshot!(table(&RunView { steps, params, ..samples::failed() }));
 }

@@ -28,11 +28,8 @@ impl DataLoss {
         let mut accepted_by: Vec<_> = operators.collect();
         accepted_by.dedup();
         let objective_ms = run.promotions.iter().filter_map(|promotion| promotion.objective_ms).min();
-        Some(DataLoss {
-            objective_ms: objective_ms.or(plan.rpo_ms)?,
-            measured_ms: loss_ms(plan, run),
-            accepted_by,
-        })
+        let objective_ms = objective_ms.or(plan.rpo_ms)?;
+        Some(DataLoss { objective_ms, measured_ms: loss_ms(plan, run), accepted_by })
     }
 }
 
@@ -67,10 +64,8 @@ pub(crate) fn measures_loss(plan: &Plan) -> bool {
 /// The largest loss that a run has measured, milliseconds.
 pub(crate) fn loss_ms(plan: &Plan, run: &RunView) -> Option<u64> {
     if !run.promotions.is_empty() {
-        return run
-            .promotions
-            .iter()
-            .try_fold(0, |worst_ms, promotion| Some(promotion.loss_ms?.max(worst_ms)));
+        let mut losses = run.promotions.iter().map(|promotion| promotion.loss_ms);
+        return losses.try_fold(0, |worst_ms, loss_ms| Some(loss_ms?.max(worst_ms)));
     }
     let (step, key) = measure(plan)?;
     let seconds: f64 = run.step(step)?.outputs.get(key)?.trim().parse().ok()?;

@@ -4,18 +4,17 @@ use baton_client::view::Forecast;
 
 use super::Report;
 use super::data_loss::DataLoss;
-use crate::render::{format_promotion, span};
+use crate::render::{format_promotion, or_dash, percentiles, span};
 
 /// The names of the facts and their values, in the order people read them.
 pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
     let reason = report.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
-    let started = report.started_at.map_or("-".into(), |at| at.to_string());
     let mut facts = vec![
         ("plan", format!("{}, version {}", report.plan, report.plan_version)),
         ("result", format!("{}{reason}", report.status)),
         ("mode", format!("{}{}", report.mode, if report.drill { ", a drill" } else { "" })),
-        ("started", format!("{started} by {}", report.operator)),
-        ("ended", report.ended_at.map_or("-".into(), |at| at.to_string())),
+        ("started", format!("{} by {}", or_dash(report.started_at), report.operator)),
+        ("ended", or_dash(report.ended_at)),
         ("recovery took", objective(report)),
     ];
     if let Some(since_outage_ms) = report.since_outage_ms.filter(|_| report.recovered) {
@@ -29,8 +28,7 @@ pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
             (true, false) => "",
             (false, _) => "; it took longer",
         };
-        let text = format!("median {}, 90 % within {}{kept}", span(p50_ms), span(p90_ms));
-        facts.push(("forecast at the start", text));
+        facts.push(("forecast at the start", percentiles(p50_ms, p90_ms) + kept));
     } else if let Some(predicted_ms) = report.predicted_ms {
         facts.push(("estimated", span(predicted_ms)));
     }

@@ -6,8 +6,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::facts::facts;
-use super::{Line, QUESTIONS, Report, ReportEvent};
-use crate::render::span;
+use super::{Line, QUESTIONS, Report};
+use crate::render::{or_dash, span};
 
 const STYLE: &str = "
 :root { color-scheme: light dark; --line: #8884; --bar: #3a7bd5; --late: #c0392b; }
@@ -40,11 +40,8 @@ pub(crate) fn page(report: &Report, graph: &str) -> String {
     for (name, value) in facts(report) {
         let _ = writeln!(page, "<tr><th scope=\"row\">{name}<td>{}", escape_html(&value));
     }
-    let _ = writeln!(
-        page,
-        "<tr><th scope=\"row\">critical path<td>{}",
-        escape_html(&report.critical_path.join(" → "))
-    );
+    let path = escape_html(&report.critical_path.join(" → "));
+    let _ = writeln!(page, "<tr><th scope=\"row\">critical path<td>{path}");
     // The graph is embedded as an image, so that its styles and ids cannot affect the page.
     let _ = writeln!(
         page,
@@ -63,7 +60,7 @@ pub(crate) fn page(report: &Report, graph: &str) -> String {
             escape_html(step),
             escape_html(status),
             span(*took_ms),
-            estimate_ms.map_or_else(|| "-".to_owned(), span)
+            or_dash(estimate_ms.map(span))
         );
     }
     page += "</table>\n<p>A frame marks the steps on the critical path.\n";
@@ -75,43 +72,18 @@ pub(crate) fn page(report: &Report, graph: &str) -> String {
         }
         page += "</table>\n";
     }
-    page += &list("Decisions", &report.decisions);
-    page += &list("Delays and problems", &report.troubles);
-    if !report.alarms.is_empty() {
-        page += &list("Steps that took effect after the run continued without them", &report.alarms);
+    for (title, events) in report.event_lists() {
+        let _ = writeln!(page, "<h2>{title}</h2>\n<ul>");
+        page.extend(events.iter().map(|event| format!("<li>{}\n", escape_html(event))));
+        page += if events.is_empty() { "<li>None.\n</ul>\n" } else { "</ul>\n" };
     }
     page += "<h2>Review</h2>\n<p>This review is about the system, not about people.\n";
-    for question in QUESTIONS {
-        let _ = writeln!(
-            page,
-            "<h3>{}</h3>\n<div class=\"answer\" contenteditable></div>",
-            escape_html(question)
-        );
+    for question in QUESTIONS.map(escape_html) {
+        let _ = writeln!(page, "<h3>{question}</h3>\n<div class=\"answer\" contenteditable></div>");
     }
     page + "<h2>Actions</h2>\n<table>\n<tr><th>what<th>owner<th>until<th>done\n\
             <tr><td contenteditable>&nbsp;<td contenteditable><td contenteditable><td contenteditable>\n\
             <tr><td contenteditable>&nbsp;<td contenteditable><td contenteditable><td contenteditable>\n</table>\n</html>\n"
-}
-
-fn list(title: &str, events: &[ReportEvent]) -> String {
-    let mut text = format!("<h2>{title}</h2>\n<ul>\n");
-    for ReportEvent { after_ms, text: what, reason } in events {
-        let reason = reason
-            .as_ref()
-            .filter(|reason| !what.contains(*reason))
-            .map(|reason| format!(" ({})", escape_html(reason)));
-        let _ = writeln!(
-            text,
-            "<li>after {}: {}{}",
-            span(*after_ms),
-            escape_html(what),
-            reason.unwrap_or_default()
-        );
-    }
-    if events.is_empty() {
-        text += "<li>None.\n";
-    }
-    text + "</ul>\n"
 }
 
 /// Escapes text from plans and people for HTML.

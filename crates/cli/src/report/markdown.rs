@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use super::facts::facts;
-use super::{Line, QUESTIONS, Report, ReportEvent};
-use crate::render::span;
+use super::{Line, QUESTIONS, Report};
+use crate::render::{or_dash, span};
 
 /// Renders the report.
 pub(crate) fn text(report: &Report) -> String {
@@ -16,13 +16,10 @@ pub(crate) fn text(report: &Report) -> String {
     let _ = write!(page, "\n## Critical path\n\n{}\n", path.join(" → "));
     page += "\n## Steps\n\n| step | status | began after | took | estimate | attempts | where |\n|---|---|---|---|---|---|---|\n";
     for Line { step, status, began_ms, took_ms, estimate_ms, attempts, region, .. } in &report.steps {
-        let estimate = estimate_ms.map_or_else(|| "-".to_owned(), span);
-        let (began, took, region) = (span(*began_ms), span(*took_ms), region.as_deref().unwrap_or("-"));
-        let _ = writeln!(
-            page,
-            "| {} | {status} | {began} | {took} | {estimate} | {attempts} | {region} |",
-            escape_markdown(step)
-        );
+        let (step, began, took) = (escape_markdown(step), span(*began_ms), span(*took_ms));
+        let (estimate, region) = (or_dash(estimate_ms.map(span)), or_dash(region.as_ref()));
+        let _ =
+            writeln!(page, "| {step} | {status} | {began} | {took} | {estimate} | {attempts} | {region} |");
     }
     let footprints = report.footprints();
     if !footprints.is_empty() {
@@ -31,37 +28,16 @@ pub(crate) fn text(report: &Report) -> String {
             let _ = writeln!(page, "| {} | {} |", escape_markdown(step), cells.join(" | "));
         }
     }
-    page += &list("Decisions", &report.decisions);
-    page += &list("Delays and problems", &report.troubles);
-    if !report.alarms.is_empty() {
-        page += &list("Steps that took effect after the run continued without them", &report.alarms);
+    for (title, events) in report.event_lists() {
+        let _ = write!(page, "\n## {title}\n\n");
+        page.extend(events.iter().map(|event| format!("- {}\n", escape_markdown(event))));
+        page += if events.is_empty() { "None.\n" } else { "" };
     }
     page += "\n## Review\n\nThis review is about the system, not about people.\n";
     for question in QUESTIONS {
         let _ = write!(page, "\n**{question}**\n\n\n");
     }
     page + "\n## Actions\n\n| what | owner | until | done |\n|---|---|---|---|\n| | | | |\n| | | | |\n"
-}
-
-fn list(title: &str, events: &[ReportEvent]) -> String {
-    let mut text = format!("\n## {title}\n\n");
-    for ReportEvent { after_ms, text: what, reason } in events {
-        let reason = reason
-            .as_ref()
-            .filter(|reason| !what.contains(*reason))
-            .map(|reason| format!(" ({})", escape_markdown(reason)));
-        let _ = writeln!(
-            text,
-            "- after {}: {}{}",
-            span(*after_ms),
-            escape_markdown(what),
-            reason.unwrap_or_default()
-        );
-    }
-    if events.is_empty() {
-        text += "None.\n";
-    }
-    text
 }
 
 /// Escapes text from plans and people for one line of Markdown.

@@ -23,6 +23,7 @@ use baton_client::view::{Event, Footprint, Forecast, RunView, StepView, Time};
 use baton_plan::Plan;
 use serde::Serialize;
 
+use crate::render::{footprint, span};
 use data_loss::DataLoss;
 
 /// The facts about one run.
@@ -94,6 +95,14 @@ pub(crate) struct ReportEvent {
     pub(crate) reason: Option<String>,
 }
 
+impl ReportEvent {
+    fn render(&self) -> String {
+        let reason = self.reason.as_ref().filter(|reason| !self.text.contains(*reason));
+        let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
+        format!("after {}: {}{reason}", span(self.after_ms), self.text)
+    }
+}
+
 /// The kinds of events that a report lists as delays and problems.
 const TROUBLES: [&str; 17] = [
     "run_taken_over",
@@ -118,9 +127,19 @@ const TROUBLES: [&str; 17] = [
 impl Report {
     /// The steps that have a footprint, each with its cells.
     fn footprints(&self) -> Vec<(&str, [String; 6])> {
-        let cells =
-            |line: &Line| Some(crate::render::footprint::cells(&line.footprint?, line.last_attempt_ms));
+        let cells = |line: &Line| Some(footprint::cells(&line.footprint?, line.last_attempt_ms));
         self.steps.iter().filter_map(|line| Some((line.step.as_str(), cells(line)?))).collect()
+    }
+
+    /// The lists of events, each with its heading. Each event is one sentence.
+    fn event_lists(&self) -> Vec<(&'static str, Vec<String>)> {
+        let render = |events: &[ReportEvent]| events.iter().map(ReportEvent::render).collect();
+        let mut lists =
+            vec![("Decisions", render(&self.decisions)), ("Delays and problems", render(&self.troubles))];
+        if !self.alarms.is_empty() {
+            lists.push(("Steps that took effect after the run continued without them", render(&self.alarms)));
+        }
+        lists
     }
 
     /// The facts, from the run and its timeline.
@@ -132,6 +151,8 @@ impl Report {
             text: event.text.clone(),
             reason: event.fields.get("reason").filter(|reason| !reason.is_empty()).cloned(),
         };
+        let matching =
+            |is_meant: &dyn Fn(&&Event) -> bool| events.iter().filter(is_meant).map(said).collect();
         let line = |step: &StepView| {
             let began_ms = step.started_at?.as_ms().saturating_sub(started_ms);
             let last = step.attempts.iter().rfind(|attempt| attempt.direction == "do");
@@ -173,17 +194,9 @@ impl Report {
             takeovers: run.takeovers,
             critical_path: critical_path(run, events),
             steps: run.steps.iter().filter_map(line).collect(),
-            decisions: events
-                .iter()
-                .filter(|event| event.fields.contains_key("operator"))
-                .map(said)
-                .collect(),
-            troubles: events
-                .iter()
-                .filter(|event| TROUBLES.contains(&event.kind.as_str()))
-                .map(said)
-                .collect(),
-            alarms: events.iter().filter(|event| run.alarms.contains(&event.text)).map(said).collect(),
+            decisions: matching(&|event| event.fields.contains_key("operator")),
+            troubles: matching(&|event| TROUBLES.contains(&event.kind.as_str())),
+            alarms: matching(&|event| run.alarms.contains(&event.text)),
             timeline: Vec::new(),
         }
     }

@@ -10,7 +10,7 @@ use super::trend::growth;
 const DAY_MS: f64 = 86_400_000.0;
 
 /// The statistics of a plan.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub(crate) struct Practice {
     pub(crate) objective_ms: Option<u64>,
     /// The median and the longest recovery time of the runs and drills that succeeded.
@@ -61,15 +61,6 @@ impl Practice {
         let mut took: Vec<_> = succeeded.iter().map(|run| run.recovery.elapsed_ms).collect();
         took.sort_unstable();
         let objective_ms = plan.recovery.rto_ms();
-        let has_failed = |run: &RunView| {
-            let mut attempts = run
-                .steps
-                .iter()
-                .filter_map(|step| step.attempts.iter().rfind(|attempt| attempt.direction == "do"));
-            run.status == "failed"
-                || run.steps.iter().any(|step| step.status == "failed")
-                || attempts.any(|attempt| attempt.outcome.as_deref() == Some("failed"))
-        };
         // A run that a person undid without a failure does not count.
         let judged: Vec<_> = runs.iter().filter(|run| run.recovery.over || has_failed(run)).collect();
         let meets = |run: &RunView| {
@@ -81,10 +72,8 @@ impl Practice {
         let last = |drill| succeeded.iter().find(|run| run.drill == drill).and_then(|run| run.ended_at);
         let foreseen = succeeded.iter().filter_map(|run| Some((run.forecast?, run.recovery.elapsed_ms)));
         let median_ms = took.get(took.len() / 2).copied();
-        let whole: Vec<_> = succeeded
-            .iter()
-            .filter_map(|run| Some((run.ended_at?.as_ms(), run.recovery.elapsed_ms)))
-            .collect();
+        let point = |run: &&RunView| Some((run.ended_at?.as_ms(), run.recovery.elapsed_ms));
+        let whole: Vec<_> = succeeded.iter().filter_map(point).collect();
         Practice {
             objective_ms,
             median_ms,
@@ -116,6 +105,15 @@ impl Practice {
     pub(crate) fn unexercised_steps(&self) -> impl Iterator<Item = &StepHistory> {
         self.steps.iter().filter(|step| step.last_run.is_none() && step.last_drill.is_none())
     }
+}
+
+/// Whether the run, a step, or the last attempt of a step before its undo has failed.
+fn has_failed(run: &RunView) -> bool {
+    let has_step_failed = |step: &StepView| {
+        let last = step.attempts.iter().rfind(|attempt| attempt.direction == "do");
+        step.status == "failed" || last.is_some_and(|last| last.outcome.as_deref() == Some("failed"))
+    };
+    run.status == "failed" || run.steps.iter().any(has_step_failed)
 }
 
 /// The share of approvals and manual steps in the total time of all steps.

@@ -81,13 +81,12 @@ impl Review {
                 format!("`{until}` is not a date, so `{what}` can never count as late; write a date such as 2027-01-15")
             })
             .collect();
-        let has_list = lines
-            .iter()
-            .any(|line| ["- ", "* ", "1. "].iter().any(|mark| line.trim_start().starts_with(mark)));
-        if has_list || !rows.is_empty() && (columns[0].is_none() || columns[2].is_none()) {
-            problems.push(
-                "its actions cannot be read; write them as a table `| what | owner | until | done |`".into(),
-            );
+        let is_item =
+            |line: &&str| ["- ", "* ", "1. "].iter().any(|mark| line.trim_start().starts_with(mark));
+        if lines.iter().any(is_item) || !rows.is_empty() && (columns[0].is_none() || columns[2].is_none()) {
+            let problem =
+                "its actions cannot be read; write them as a table `| what | owner | until | done |`";
+            problems.push(problem.into());
         }
         Some(Review { run: unescaped(run), answered, questions: QUESTIONS.len(), actions, problems })
     }
@@ -117,11 +116,8 @@ fn is_answered(text: &str, question: &str) -> bool {
 fn cells(line: &str) -> Vec<String> {
     if !line.contains('|') {
         // A table that was pasted from a spreadsheet.
-        return line
-            .split('\t')
-            .filter(|_| line.trim().contains('\t'))
-            .map(|cell| cell.trim().to_owned())
-            .collect();
+        let cells = line.split('\t').filter(|_| line.trim().contains('\t'));
+        return cells.map(|cell| cell.trim().to_owned()).collect();
     }
     let row = line.trim().strip_prefix('|').unwrap_or(line.trim());
     let (mut cells, mut cell, mut letters) = (Vec::new(), String::new(), row.chars());

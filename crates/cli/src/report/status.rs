@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use baton_client::view::Time;
 
 use super::{Practice, escape_html, html_head};
-use crate::render::span;
+use crate::render::{or_dash, span};
 
 /// The page, with the name and the record of each plan.
 pub(crate) fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice)>, now: Time) -> String {
@@ -18,7 +18,7 @@ pub(crate) fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice
         day(Some(now))
     );
     for (name, practice) in plans {
-        let time = |ms: Option<u64>| ms.map_or_else(|| "-".to_owned(), span);
+        let time = |ms: Option<u64>| or_dash(ms.map(span));
         let proven = practice.last_run.max(practice.last_drill);
         let _ = writeln!(
             page,
@@ -63,19 +63,11 @@ mod tests {
     fn a_plan_is_never_called_better_than_it_is() {
         let practice = |runs_met, runs, misses_from| Practice {
             objective_ms: Some(60_000),
-            median_ms: None,
-            worst_ms: None,
-            met: None,
             runs_met,
             runs,
-            latest_met: false,
-            mean_since_outage_ms: None,
-            last_run: None,
             last_drill: Some(Time::from_ms(0)),
-            forecasts: Default::default(),
-            manual: None,
             misses_from,
-            steps: Vec::new(),
+            ..Practice::default()
         };
         assert_eq!(state(&practice(0, 0, None)), "never proven");
         assert_eq!(state(&practice(0, 1, None)), "met in 0 of 1");

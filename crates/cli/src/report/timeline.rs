@@ -9,7 +9,7 @@ use baton_engine::stamp::Moment;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Report, ReportEvent, TROUBLES};
+use super::{ReportEvent, TROUBLES};
 
 /// A timeline without a gap, and the digest of its last record.
 #[derive(Debug)]
@@ -83,16 +83,13 @@ impl Timeline {
         });
         if !report["ended_at"].is_null() && report["status"].as_str() != ends {
             let ends = ends.map_or_else(|| "has no end".to_owned(), |ends| format!("ends as {ends}"));
-            return Err(format!(
-                "the report says that the run ended as {}, and the timeline {ends}",
-                report["status"]
-            ));
+            let status = &report["status"];
+            return Err(format!("the report says that the run ended as {status}, and the timeline {ends}"));
         }
         for (name, value) in self.facts(!report["ended_at"].is_null()) {
-            if report.get(name).is_some_and(|said| *said != value) {
+            if let Some(said) = report.get(name).filter(|said| **said != value) {
                 return Err(format!(
-                    "the report says that `{name}` is {}, and the timeline says {value}",
-                    report[name]
+                    "the report says that `{name}` is {said}, and the timeline says {value}"
                 ));
             }
         }
@@ -144,21 +141,16 @@ impl Timeline {
             }
         }
         let Some(lines) = report["steps"].as_array() else { return Ok(()) };
-        let said: BTreeMap<_, _> = lines
-            .iter()
-            .filter_map(|line| Some((line["step"].as_str()?, line["status"].as_str()?)))
-            .collect();
+        let said = lines.iter().filter_map(|line| line["step"].as_str().zip(line["status"].as_str()));
+        let said: BTreeMap<_, _> = said.collect();
         for (step, end) in ends {
-            match (said.get(step), end) {
-                (None, _) => {
-                    return Err(format!("step {step} is not in the report, and the timeline has it"));
-                }
-                (Some(said @ &("succeeded" | "failed")), Some(end)) if *said != end => {
-                    return Err(format!(
-                        "the report says that step {step} {said}, and the timeline that it {end}"
-                    ));
-                }
-                _ => {}
+            let missing = || format!("step {step} is not in the report, and the timeline has it");
+            if let (said @ ("succeeded" | "failed"), Some(end)) = (*said.get(step).ok_or_else(missing)?, end)
+                && said != end
+            {
+                return Err(format!(
+                    "the report says that step {step} {said}, and the timeline that it {end}"
+                ));
             }
         }
         Ok(())
@@ -189,22 +181,10 @@ fn is_trouble(event: &Event) -> bool {
 /// # Errors
 /// Why it is no report.
 pub(crate) fn lines(report: &Value) -> Result<Vec<String>, String> {
-    let lines = report["timeline"]
-        .as_array()
-        .ok_or("it has no timeline; write it with `baton run report RUN --format json`")?;
-    let text = |line: &Value| line.as_str().map(str::to_owned);
-    lines
-        .iter()
-        .map(text)
-        .collect::<Option<_>>()
-        .ok_or_else(|| "its timeline is not a list of strings".into())
-}
-
-impl Report {
-    /// Adds the records of the timeline.
-    pub(crate) fn with_timeline(self, timeline: Vec<String>) -> Report {
-        Report { timeline, ..self }
-    }
+    let missing = "it has no timeline; write it with `baton run report RUN --format json`";
+    let lines = report["timeline"].as_array().ok_or(missing)?;
+    let texts: Option<_> = lines.iter().map(|line| line.as_str().map(str::to_owned)).collect();
+    texts.ok_or_else(|| "its timeline is not a list of strings".into())
 }
 
 #[cfg(test)]
@@ -251,18 +231,14 @@ mod tests {
     #[test]
     fn a_changed_or_missing_event_is_named() {
         for whole in [lines(), linked_lines()] {
-            finds_changes(&whole);
+            assert_eq!(Timeline::read(&whole).expect("it is whole").summary().0, 3);
+            let mut changed = whole.clone();
+            changed[1] = changed[1].replace("lunch", "a fire");
+            assert!(Timeline::read(&changed).unwrap_err().starts_with("event 2 was changed"));
+            let shorter = [whole[0].clone(), whole[2].clone()];
+            assert!(Timeline::read(&shorter).unwrap_err().starts_with("event 2 is missing"));
+            assert!(Timeline::read(&whole[1..]).is_err() && Timeline::read(&[]).is_err());
         }
-    }
-
-    fn finds_changes(whole: &[String]) {
-        assert_eq!(Timeline::read(whole).expect("it is whole").summary().0, 3);
-        let mut changed = whole.to_vec();
-        changed[1] = changed[1].replace("lunch", "a fire");
-        assert!(Timeline::read(&changed).unwrap_err().starts_with("event 2 was changed"));
-        let shorter = [whole[0].clone(), whole[2].clone()];
-        assert!(Timeline::read(&shorter).unwrap_err().starts_with("event 2 is missing"));
-        assert!(Timeline::read(&whole[1..]).is_err() && Timeline::read(&[]).is_err());
     }
 
     #[test]

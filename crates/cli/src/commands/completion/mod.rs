@@ -9,7 +9,7 @@ use crate::output;
 
 /// Flags of `baton completion`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct CompletionArgs {
     /// The shell, as in: source <(baton completion bash)
     #[arg(value_enum)]
     shell: Shell,
@@ -18,9 +18,9 @@ pub(crate) struct Arguments {
     line: Option<String>,
 }
 
-pub(crate) async fn run(arguments: Arguments, mut baton: clap::Command) -> Result<Exit, Failure> {
+pub(crate) async fn run(arguments: CompletionArgs, mut baton: clap::Command) -> Result<Exit, Failure> {
     let text = match arguments.line {
-        Some(line) => names::complete(baton, &line).await.into_iter().map(|name| name + "\n").collect(),
+        Some(line) => output::lines(names::complete(baton, &line).await),
         None => {
             let mut script = Vec::new();
             clap_complete::generate(arguments.shell, &mut baton, "baton", &mut script);
@@ -33,6 +33,5 @@ pub(crate) async fn run(arguments: Arguments, mut baton: clap::Command) -> Resul
             String::from_utf8_lossy(&script).into_owned() + names
         }
     };
-    output::write(&text)?;
-    Ok(Exit::Done)
+    output::print_text(&text)
 }

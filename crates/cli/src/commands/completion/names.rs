@@ -75,10 +75,8 @@ impl<'a> Context<'a> {
         Some(match (self.group, self.command, id) {
             ("plan", "explain", _) => {
                 let codes = baton_plan::codes().iter().map(|code| code.code.to_owned());
-                baton_plan::key_paths(prefix)
-                    .into_iter()
-                    .chain(codes.filter(|_| !prefix.is_empty()))
-                    .collect()
+                let codes = codes.filter(|_| !prefix.is_empty());
+                baton_plan::key_paths(prefix).into_iter().chain(codes).collect()
             }
             ("plan", "new", "pattern") => PATTERNS.iter().map(|pattern| pattern.name.to_owned()).collect(),
             ("plan", "template", "name") => builtin().names(),
@@ -87,28 +85,17 @@ impl<'a> Context<'a> {
             }
             (.., "run" | "runs") => {
                 let filter = Filter { limit: MAX_RUNS, ..Filter::default() };
-                self.client()?
-                    .list_runs(&filter, true)
-                    .await
-                    .ok()?
-                    .runs
-                    .into_iter()
-                    .map(|run| run.run)
-                    .collect()
+                let runs = self.client()?.list_runs(&filter, true).await.ok()?.runs;
+                runs.into_iter().map(|run| run.run).collect()
             }
             (.., "plan" | "plans") | ("plan", "get" | "diff", _) => {
                 self.client()?.list_plans(true).await.ok()?.plans.into_iter().map(|plan| plan.plan).collect()
             }
             (.., "step") => match self.values("run").next() {
-                Some(run) => self
-                    .client()?
-                    .get_run(run, true)
-                    .await
-                    .ok()?
-                    .steps
-                    .into_iter()
-                    .map(|step| step.step)
-                    .collect(),
+                Some(run) => {
+                    let steps = self.client()?.get_run(run, true).await.ok()?.steps;
+                    steps.into_iter().map(|step| step.step).collect()
+                }
                 None => self.plan().await?.steps.into_iter().map(|step| step.name).collect(),
             },
             _ => return None,

@@ -4,16 +4,17 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
+use crate::commands::flags::QueryArgs;
 use crate::commands::shutdown_signal;
-use crate::connection::{Connection, duration};
+use crate::connection::duration;
 use crate::failure::{Exit, Failure};
 use crate::leader_drill::{Drill, DrillOptions};
 use crate::operator::Person;
-use crate::output::{self, Format, Output};
+use crate::output::{self, Format};
 
 /// Flags of `baton drill leader`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Leader {
+pub(crate) struct LeaderArgs {
     /// How to take the leader away
     #[arg(long, value_enum, default_value_t = How::Transfer)]
     how: How,
@@ -29,9 +30,7 @@ pub(crate) struct Leader {
     #[command(flatten)]
     person: Person,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    query: QueryArgs,
 }
 
 /// Values of `--how`.
@@ -45,28 +44,25 @@ enum How {
     Kill,
 }
 
-pub(super) async fn run(arguments: Leader) -> Result<Exit, Failure> {
-    let Leader { how, times, max_gap, despite_runs, person, connection, output } = arguments;
+pub(super) async fn run(arguments: LeaderArgs) -> Result<Exit, Failure> {
+    let LeaderArgs { how, times, max_gap, despite_runs, person, query } = arguments;
     let how = match how {
         How::Transfer => "transfer",
         How::Freeze => "freeze",
         How::Kill => "kill",
     };
-    let print_rounds = output.format == Format::Table;
+    let print_rounds = query.output.format == Format::Table;
     let terms = DrillOptions { how, times, max_gap, despite_runs, operator: person.name()?, print_rounds };
-    let mut drill = Drill::new(connection.client()?, terms);
+    let mut drill = Drill::new(query.connection.client()?, terms);
     let played = tokio::select! {
         played = drill.run_rounds() => played,
-        () = shutdown_signal() => {
-            drill.clean().await;
-            return Err(Failure::new(Exit::Interrupted, "the drill was interrupted; its run is canceled"));
-        }
+        () = shutdown_signal() => Err(Failure::new(Exit::Interrupted, "the drill was interrupted; its run is canceled")),
     };
     if let Err(failure) = played {
         drill.clean().await;
         return Err(failure);
     }
     let report = drill.into_report().await?;
-    output::print(&report, output)?;
+    output::print(&report, query.output)?;
     Ok(report.exit())
 }

@@ -6,8 +6,8 @@ mod verdict;
 
 use clap::Subcommand;
 
-use crate::commands::automation::{self, NameArgs, Register};
-use crate::commands::list::List;
+use crate::commands::automation::{self, NameArgs, RegisterArgs};
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
 
 const KIND: &str = "drill";
@@ -26,22 +26,22 @@ pub(crate) enum Command {
     ///
     /// Exit codes: 0 passed; 8 a step was repeated, lost or in doubt, or a gap was too long; 7 not allowed, or aborted
     /// before the last round.
-    Leader(leader::Leader),
+    Leader(leader::LeaderArgs),
     /// Run a plan as a drill, and report whether it passed
     ///
     /// DRILL is a registered drill, a registered plan or a plan file. Steps follow their `inMode.drill`. Steps without
     /// it act as in a real run; the command lists them first.
     ///
     /// Exit codes: 0 passed; 8 failed; 7 refused, stopped, or nothing was checked; 6 the run needs a person.
-    Run(plan::Run),
+    Run(plan::RunArgs),
     /// List registered drills with their next start and last result
-    List(List),
+    List(ReadArgs),
     /// Show the result of a drill, compared with its objectives
-    Report(plan::Report),
+    Report(plan::ReportArgs),
     /// Stop a drill that is in progress, and undo what it did
-    Stop(plan::Stop),
+    Stop(plan::StopArgs),
     /// Register a drill, or replace the one with the same name
-    Register(Register),
+    Register(RegisterArgs),
     /// Stop a drill from starting automatically, without deleting it
     Disable(NameArgs),
     /// Let a drill start automatically again

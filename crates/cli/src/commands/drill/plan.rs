@@ -1,31 +1,27 @@
 //! `baton drill run`, `list`, `report` and `stop`: drills of plans.
 
-use baton_client::view::{RunView, Verdict};
 use baton_client::{Client, Decision, Error, Filter, Start};
 use baton_plan::Automation;
 use baton_plan::plan::Setting;
 
 use super::KIND;
 use super::verdict::{DrillList, DrillReport, Row};
-use crate::commands::list::List;
-use crate::commands::region;
+use crate::commands::flags::{ChangeArgs, QueryArgs, ReadArgs};
 use crate::commands::run::start::{
     collect_params, parse_key_value, print_warnings, resolve_or_register_plan,
 };
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
 use crate::follow::{Plain, Silent, WaitArgs, follow};
-use crate::operator::Request;
-use crate::output::{self, Format, Output};
+use crate::output::{self, Format};
 use crate::plan_file::load_plan;
-use crate::stderr;
+use crate::prompt;
 
 /// The prefix of the names of plans that execute registered drills.
 const DRILL_PLAN_PREFIX: &str = "drill:";
 
 /// Flags of `baton drill run`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Run {
+pub(crate) struct RunArgs {
     /// A registered drill, a registered plan, or a plan file
     #[arg(value_name = "DRILL")]
     drill: String,
@@ -41,39 +37,30 @@ pub(crate) struct Run {
     #[command(flatten)]
     patience: WaitArgs,
     #[command(flatten)]
-    request: Request,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    change: ChangeArgs,
 }
 
 /// Flags of `baton drill report`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Report {
+pub(crate) struct ReportArgs {
     /// A registered drill (its last run is shown), or a run's id
     drill: String,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    query: QueryArgs,
 }
 
 /// Flags of `baton drill stop`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Stop {
+pub(crate) struct StopArgs {
     /// A registered drill, or a run's id
     drill: String,
     #[command(flatten)]
-    request: Request,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    change: ChangeArgs,
 }
 
-pub(super) async fn run(arguments: Run) -> Result<Exit, Failure> {
-    let Run { drill, params: given, ungraceful, yes, patience, request, connection, output } = arguments;
+pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
+    let RunArgs { drill, params: given, ungraceful, yes, patience, change } = arguments;
+    let ChangeArgs { request, connection, output } = change;
     let (client, origin) = (connection.client()?, request.origin()?);
     let registered = match client.list_automations(KIND, Some(&drill), false).await {
         Ok(list) => list.automations.into_iter().next(),
@@ -87,19 +74,19 @@ pub(super) async fn run(arguments: Run) -> Result<Exit, Failure> {
         Some(_) => (format!("{DRILL_PLAN_PREFIX}{drill}"), None),
         None => resolve_or_register_plan((&drill, None), &client, &origin, output.format).await?,
     };
-    if registered.is_none() && !yes && region::is_at_terminal() {
+    let mode = if ungraceful { Setting::Ungraceful } else { Setting::Graceful };
+    if registered.is_none() && !yes && prompt::is_at_terminal() {
         let (target, _) = load_plan(&plan, version, &connection, output.format).await?;
-        let mode = if ungraceful { Setting::Ungraceful } else { Setting::Graceful };
         let real: Vec<_> = target.real_steps_in_drill(mode).map(|step| step.name.as_str()).collect();
         if !real.is_empty() {
-            stderr::print_line(format!(
+            let question = format!(
                 "BEWARE: this drill does these steps as in a real run: {}\nType the plan's name to continue:",
                 real.join(", ")
-            ));
-            region::confirm(&plan, "the drill was not started")?;
+            );
+            prompt::confirm(&question, &plan, "the drill was not started")?;
         }
     }
-    let mode = if ungraceful { "ungraceful" } else { "graceful" }.to_owned();
+    let mode = mode.word().to_owned();
     let start = Start { plan, version, params: collect_params(&given)?, mode, drill: true, queue: false };
     let started = client.start_run_in_known_regions(&start, &origin).await?;
     print_warnings(&started, output.format);
@@ -109,7 +96,10 @@ pub(super) async fn run(arguments: Run) -> Result<Exit, Failure> {
     };
     match view {
         (view, exit @ (Exit::NeedsOperator | Exit::WaitTimedOut)) => crate::follow::outcome(&view, exit),
-        (view, _) => print_report(&view, output),
+        (view, _) => {
+            let report = DrillReport::of(&view);
+            output::print(&report, output).map(|_| report.exit())
+        }
     }
 }
 
@@ -121,15 +111,7 @@ fn are_drill_params(given: &[(String, String)], source: &str) -> bool {
     given.iter().all(|(name, _)| drill.plan.params.iter().any(|param| param.name == *name))
 }
 
-/// Prints the report, and returns the exit code for its verdict.
-fn print_report(view: &RunView, output: Output) -> Result<Exit, Failure> {
-    let report = DrillReport::of(view);
-    output::print(&report, output)?;
-    Ok(report.exit())
-}
-
-pub(super) async fn list(arguments: List) -> Result<Exit, Failure> {
-    let List { stale, connection, output } = arguments;
+pub(super) async fn list(ReadArgs { stale, connection, output }: ReadArgs) -> Result<Exit, Failure> {
     let client = connection.client()?;
     let drills = client.list_automations(KIND, None, stale).await?;
     let mut rows = Vec::new();
@@ -144,23 +126,21 @@ pub(super) async fn list(arguments: List) -> Result<Exit, Failure> {
     output::print(&DrillList { drills: rows, revision: drills.revision }, output)
 }
 
-pub(super) async fn report(arguments: Report) -> Result<Exit, Failure> {
-    let client = arguments.connection.client()?;
-    let run = resolve_run(&client, &arguments.drill).await?;
-    output::print(&DrillReport::of(&client.get_run(&run, false).await?), arguments.output)
+pub(super) async fn report(ReportArgs { drill, query }: ReportArgs) -> Result<Exit, Failure> {
+    let client = query.connection.client()?;
+    let run = resolve_run(&client, &drill).await?;
+    output::print(&DrillReport::of(&client.get_run(&run, false).await?), query.output)
 }
 
-pub(super) async fn stop(arguments: Stop) -> Result<Exit, Failure> {
-    let (client, origin) = (arguments.connection.client()?, arguments.request.origin()?);
-    let run = resolve_run(&client, &arguments.drill).await?;
-    let view = client.get_run(&run, false).await?;
-    if !view.drill {
-        return Err(Failure::new(Exit::Refused, format!("run {run} is not a drill"))
-            .hint(format!("baton run cancel {run} ends it")));
+pub(super) async fn stop(StopArgs { drill, change }: StopArgs) -> Result<Exit, Failure> {
+    let (client, origin) = (change.connection.client()?, change.request.origin()?);
+    let run = resolve_run(&client, &drill).await?;
+    if !client.get_run(&run, false).await?.drill {
+        let hint = format!("baton run cancel {run} ends it");
+        return Err(Failure::refused(format!("run {run} is not a drill")).hint(hint));
     }
-    let cancel = Decision::Cancel { undo: true };
-    client.decide(&cancel, &run, "the drill is stopped", &origin).await?;
-    output::print(&DrillReport::of(&client.get_run(&run, false).await?), arguments.output)
+    client.decide(&Decision::Cancel { undo: true }, &run, "the drill is stopped", &origin).await?;
+    output::print(&DrillReport::of(&client.get_run(&run, false).await?), change.output)
 }
 
 /// The newest run of the drill. If there is none, the argument is taken as a run's id.
@@ -175,16 +155,5 @@ async fn find_newest_run(client: &Client, drill: &str) -> Result<Option<String>,
         Ok(list) => Ok(list.runs.into_iter().next().map(|run| run.run)),
         Err(Error::NotFound(_)) => Ok(None),
         Err(error) => Err(error.into()),
-    }
-}
-
-impl DrillReport {
-    /// The exit code is 0 only if the drill checked something and passed.
-    fn exit(&self) -> Exit {
-        match self.verdict {
-            Verdict::Passed => Exit::Done,
-            Verdict::Failed => Exit::RunFailed,
-            Verdict::Inconclusive | Verdict::Stopped | Verdict::Running => Exit::Refused,
-        }
     }
 }

@@ -3,13 +3,14 @@
 use baton_client::view::{Firing, RunView, Time, Verdict};
 use serde::Serialize;
 
+use crate::failure::Exit;
 use crate::output::Data;
-use crate::render::{Cell, Table, printable, span};
+use crate::render::{Table, or_dash, printable, span};
 
 /// The result of one drill.
 #[derive(Debug, Serialize)]
 pub(super) struct DrillReport {
-    pub(super) verdict: Verdict,
+    verdict: Verdict,
     reason: String,
     run: String,
     plan: String,
@@ -50,6 +51,15 @@ impl DrillReport {
             steps: steps.map(step).collect(),
         }
     }
+
+    /// The exit code is 0 only if the drill checked something and passed.
+    pub(super) fn exit(&self) -> Exit {
+        match self.verdict {
+            Verdict::Passed => Exit::Done,
+            Verdict::Failed => Exit::RunFailed,
+            Verdict::Inconclusive | Verdict::Stopped | Verdict::Running => Exit::Refused,
+        }
+    }
 }
 
 impl Data for DrillReport {
@@ -57,22 +67,13 @@ impl Data for DrillReport {
         let because =
             if self.reason.is_empty() { String::new() } else { format!(": {}", printable(&self.reason)) };
         let objective = self.objective_ms.map(|ms| format!(", objective {}", span(ms))).unwrap_or_default();
-        let mut table = Table::new(&["STEP", "STATUS", "ATTEMPTS", "REASON"]);
-        for step in &self.steps {
-            table.row([
-                Cell::from(&step.step),
-                Cell::from(&step.status),
-                Cell::from(step.attempts.to_string()),
-                Cell::from(step.reason.clone().unwrap_or_default()),
-            ]);
-        }
-        format!(
-            "drill {} {}{because}\nrecovery {}{objective}\n\n{}",
-            self.run,
-            self.verdict.word(),
-            span(self.recovery_ms),
-            table.text()
-        )
+        let table = Table::of(&self.steps)
+            .column("STEP", |step| &step.step)
+            .column("STATUS", |step| &step.status)
+            .column("ATTEMPTS", |step| step.attempts)
+            .column("REASON", |step| step.reason.as_deref().unwrap_or_default());
+        let (verdict, took) = (self.verdict.word(), span(self.recovery_ms));
+        format!("drill {} {verdict}{because}\nrecovery {took}{objective}\n\n{}", self.run, table.text())
     }
 
     fn names(&self) -> Vec<String> {
@@ -103,24 +104,16 @@ impl Data for DrillList {
         if self.drills.is_empty() {
             return "no drills; register one with: baton drill register FILE\n".into();
         }
-        let mut table = Table::new(&["DRILL", "WHEN", "PLAN", "LAST", "VERDICT"]);
-        for row in &self.drills {
-            let last = row.last.as_ref();
-            let skipped = row.skipped.as_ref().and_then(|firing| firing.reason.as_deref());
-            let verdict = match (skipped, last) {
-                (Some(why), _) => format!("skipped: {}", printable(why)),
-                (None, Some(last)) => last.verdict.word().to_owned(),
-                (None, None) => "-".to_owned(),
-            };
-            table.row([
-                Cell::from(&row.drill),
-                Cell::from(&row.when),
-                Cell::from(&row.then),
-                Cell::from(last.map_or("-".to_owned(), |last| last.run.clone())),
-                Cell::from(verdict),
-            ]);
-        }
-        table.text()
+        Table::of(&self.drills)
+            .column("DRILL", |row| &row.drill)
+            .column("WHEN", |row| &row.when)
+            .column("PLAN", |row| &row.then)
+            .column("LAST", |row| or_dash(row.last.as_ref().map(|last| &last.run)))
+            .column("VERDICT", |row| match row.skipped.as_ref().and_then(|firing| firing.reason.as_deref()) {
+                Some(why) => format!("skipped: {}", printable(why)),
+                None => or_dash(row.last.as_ref().map(|last| last.verdict.word())),
+            })
+            .text()
     }
 
     fn names(&self) -> Vec<String> {

@@ -11,17 +11,17 @@ use baton_plan::{
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
-use crate::connection::Connection;
+use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::file_name;
-use crate::output::{self, Data, Format, Output};
+use crate::output::{self, Data, Format};
 use crate::plan_file::{self, warnings};
 use crate::stderr;
 use crate::templates::Templates;
 
 /// Flags of `baton plan check`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct CheckArgs {
     /// Files with plans and step templates; - is stdin
     #[arg(required = true, value_name = "FILE", value_parser = file_name::parser())]
     files: Vec<String>,
@@ -29,9 +29,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     strict: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 /// What was found in all files.
@@ -39,6 +37,9 @@ pub(crate) struct Arguments {
 struct Report {
     #[serde(flatten)]
     checked: CheckReport,
+    /// Whether findings are shown, and fail the check.
+    #[serde(skip)]
+    strict: bool,
     /// The problems and findings as text for people.
     #[serde(skip)]
     page: String,
@@ -47,8 +48,8 @@ struct Report {
     hint: Option<&'static str>,
 }
 
-pub(crate) async fn run(arguments: &Arguments) -> Result<Exit, Failure> {
-    let (strict, output) = (arguments.strict, arguments.output);
+pub(crate) async fn run(arguments: &CheckArgs) -> Result<Exit, Failure> {
+    let output = arguments.query.output;
     let mut texts = Vec::new();
     for file in &arguments.files {
         texts.push((file.as_str(), plan_file::read(file)?));
@@ -59,20 +60,20 @@ pub(crate) async fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             templates.put(&template);
         }
     }
-    let cluster = arguments.connection.client_if_named()?;
+    let cluster = arguments.query.connection.client_if_named()?;
     let mut datasets = Vec::new();
     for (_, text) in texts.iter().filter(|(_, text)| is_automation(&String::from_utf8_lossy(text))) {
         if let Ok(Automation::Dataset(dataset)) = templates.check_automation(text, cluster.as_ref()).await? {
             datasets.push(dataset);
         }
     }
-    let mut report = Report::default();
+    let mut report = Report { strict: arguments.strict, ..Report::default() };
     for (file, text) in &texts {
         let source = String::from_utf8_lossy(text);
         if is_automation(&source) {
             let checked = templates.check_automation(text, cluster.as_ref()).await?;
             report.hint = report.hint.or(templates.hint());
-            report.add_automation(file, &source, checked, strict);
+            report.add_automation(file, &source, checked);
             continue;
         }
         let mut described = templates.check(text, cluster.as_ref()).await?;
@@ -86,13 +87,13 @@ pub(crate) async fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             }
             checked.findings.splice(..0, review_promotions(&checked.plan, &datasets, &source));
         }
-        report.add(file, &source, described, strict);
+        report.add(file, &source, described);
     }
     if output.format != Format::Json {
-        report.print_details(strict);
+        report.print_details();
     }
     output::print(&report, output)?;
-    match (report.verdict(strict), output.format) {
+    match (report.verdict(), output.format) {
         (Some(failure), Format::Json) => Err(failure),
         (Some(failure), _) => Ok(failure.exit),
         (None, _) => Ok(Exit::Done),
@@ -119,75 +120,60 @@ async fn fetch_dataset(
 }
 
 impl Report {
-    fn add(
-        &mut self,
-        file: &str,
-        source: &str,
-        checked: Result<CheckedDocument, Vec<Problem>>,
-        strict: bool,
-    ) {
+    fn add(&mut self, file: &str, source: &str, checked: Result<CheckedDocument, Vec<Problem>>) {
         self.page += &match &checked {
-            Ok(document) => document_page(file, source, document, strict),
+            Ok(document) => document_page(file, source, document, self.strict),
             Err(problems) => render(source, file, problems),
         };
         self.checked.add_document(file, checked);
     }
 
-    fn add_automation(
-        &mut self,
-        file: &str,
-        source: &str,
-        checked: Result<Automation, Vec<Problem>>,
-        strict: bool,
-    ) {
+    fn add_automation(&mut self, file: &str, source: &str, checked: Result<Automation, Vec<Problem>>) {
         let findings = match &checked {
             Ok(Automation::Dataset(dataset)) => review_dataset(dataset, source),
             _ => Vec::new(),
         };
         match &checked {
             Err(problems) => self.page += &render(source, file, problems),
-            Ok(_) if strict => self.page += &findings_page(file, &findings),
+            Ok(_) if self.strict => self.page += &findings_page(file, &findings),
             Ok(_) => {}
         }
         self.checked.add_automation(file, checked, findings);
     }
 
-    fn print_details(&self, strict: bool) {
+    fn print_details(&self) {
         if !self.page.is_empty() {
             stderr::print_line(self.page.trim_end());
         }
         if let Some(hint) = self.hint {
             stderr::print_line(format!("{} {hint}", "hint:".bold()));
         }
-        if !strict && !self.checked.findings.is_empty() {
-            let harmful =
-                self.checked.findings.iter().filter(|finding| finding.item.risk == Risk::Damage).count();
-            let harmful = match harmful {
+        let findings = &self.checked.findings;
+        if !self.strict && !findings.is_empty() {
+            let harmful = match findings.iter().filter(|finding| finding.item.risk == Risk::Damage).count() {
                 0 => String::new(),
                 some => format!(", {some} of which can lose data, repeat a step or leave it half done"),
             };
-            stderr::print_line(format!(
-                "{}{harmful}; see them with --strict",
-                format_count(self.checked.findings.len(), "finding")
-            ));
+            let count = format_count(findings.len(), "finding");
+            stderr::print_line(format!("{count}{harmful}; see them with --strict"));
         }
     }
 
     /// The error that the command exits with, if any.
-    fn verdict(&self, strict: bool) -> Option<Failure> {
-        let invalid = self.checked.files.iter().filter(|file| !file.valid).count();
-        if invalid > 0 {
-            let message = format!("{invalid} of {} invalid", format_count(self.checked.files.len(), "file"));
-            return Some(
-                Failure::new(Exit::InvalidPlan, message)
-                    .hint(self.hint.unwrap_or("stdout has every problem")),
-            );
-        }
-        (strict && !self.checked.findings.is_empty()).then(|| {
-            let message = format!("{} with --strict", format_count(self.checked.findings.len(), "finding"));
-            Failure::new(Exit::InvalidPlan, message)
-                .hint("stdout has every finding, and what to write instead")
-        })
+    fn verdict(&self) -> Option<Failure> {
+        let CheckReport { files, findings, .. } = &self.checked;
+        let (message, hint) = match files.iter().filter(|file| !file.valid).count() {
+            0 if !self.strict || findings.is_empty() => return None,
+            0 => (
+                format!("{} with --strict", format_count(findings.len(), "finding")),
+                "stdout has every finding, and what to write instead",
+            ),
+            invalid => (
+                format!("{invalid} of {} invalid", format_count(files.len(), "file")),
+                self.hint.unwrap_or("stdout has every problem"),
+            ),
+        };
+        Some(Failure::new(Exit::InvalidPlan, message).hint(hint))
     }
 }
 
@@ -201,11 +187,9 @@ fn document_page(file: &str, source: &str, document: &CheckedDocument, strict: b
         CheckedDocument::Plan(checked) => (&checked.findings, region_needs(&checked.plan)),
         CheckedDocument::StepTemplate { findings, .. } => (findings, Vec::new()),
     };
-    warnings.retain(|warning| {
-        !findings
-            .iter()
-            .any(|finding| warning.code == Some(finding.code) && warning.message == finding.message)
-    });
+    for finding in findings {
+        warnings.retain(|warning| warning.code != Some(finding.code) || warning.message != finding.message);
+    }
     render_warnings(source, file, &warnings) + &findings_page(file, findings) + &regions_page(file, &regions)
 }
 

@@ -1,18 +1,19 @@
 //! `baton plan compare`: compares plans by recovery time, data loss and cost.
 
 use baton_client::{Client, Filter, Search};
-use baton_forecast::Tasks;
+use baton_forecast::{Setup, Tasks};
 use baton_plan::Plan;
 use serde::Serialize;
 
 use super::progress::forecast;
-use super::simulate::{Case, setup};
+use super::simulate::{default_setup, fetch_earlier_samples};
+use crate::commands::flags::QueryArgs;
 use crate::commands::run::start::{collect_params, parse_key_value};
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Data, Output};
+use crate::history::summarize;
+use crate::output::{self, Data};
 use crate::plan_file::load_plan;
-use crate::render::{Cell, Table, span};
+use crate::render::{Table, or_dash, percent, span};
 use crate::report::{loss_ms, measures_loss};
 
 const DRAWS: u32 = 500;
@@ -22,7 +23,7 @@ const MONTHS: f64 = 12.0;
 
 /// Flags of `baton plan compare`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct CompareArgs {
     /// Names of registered plans, or files
     #[arg(required = true, num_args = 2.., value_name = "PLAN")]
     plans: Vec<String>,
@@ -39,9 +40,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "PLAN=AMOUNT", value_parser = parse_running_cost)]
     running_cost: Vec<(String, f64)>,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 #[derive(Debug, Serialize)]
@@ -67,29 +66,30 @@ struct Line {
     cost_a_year: Option<f64>,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { outage_cost, outages, running_cost, connection, output, .. } = arguments;
-    let cluster = connection.client_if_named()?;
+pub(crate) async fn run(arguments: CompareArgs) -> Result<Exit, Failure> {
+    let CompareArgs { outage_cost, outages, running_cost, query, .. } = arguments;
+    let cluster = query.connection.client_if_named()?;
     let given = collect_params(&arguments.params)?;
     let mut plans = Vec::new();
     for name in &arguments.plans {
-        let (plan, _) = load_plan(name, None, &connection, output.format).await?;
+        let (plan, _) = load_plan(name, None, &query.connection, query.output.format).await?;
         let known = given.iter().filter(|(key, _)| plan.params.iter().any(|param| param.name == **key));
         let params = known.map(|(key, value)| (key.clone(), value.clone())).collect();
         let data_loss_ms = match &cluster {
             Some(client) => data_loss_ms(client, &plan).await,
             None => None,
         };
-        let case = Case { params, ..Case::default() };
+        let history = summarize(&fetch_earlier_samples(&plan, false, cluster.as_ref()).await);
+        let setup = Setup { params, history, ..default_setup(plan.clone(), cluster.as_ref()).await? };
         let only_times = Tasks { only_times: true, ..Tasks::default() };
-        let prediction =
-            forecast(&setup(plan.clone(), case, cluster.as_ref()).await?, Some(DRAWS), SEED, &only_times);
+        let prediction = forecast(&setup, Some(DRAWS), SEED, &only_times);
         let prediction = prediction.map_err(|why| Failure::usage(format!("{}: {why}", plan.name)))?;
         let is_this = |named: &str| named == *name || named == plan.name;
         let monthly = running_cost.iter().find(|(named, _)| is_this(named)).map(|(_, amount)| amount);
         #[expect(clippy::cast_precision_loss, reason = "milliseconds of days")]
         let cost_an_outage = outage_cost.map(|an_hour| an_hour * prediction.takes.p50_ms as f64 / HOUR_MS);
         let running_cost_a_year = monthly.map(|monthly| monthly * MONTHS);
+        let costs = cost_an_outage.zip(running_cost_a_year);
         plans.push(Line {
             plan: plan.name.clone(),
             p50_ms: prediction.takes.p50_ms,
@@ -100,20 +100,16 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
             data_loss_ms,
             cost_an_outage,
             running_cost_a_year,
-            cost_a_year: cost_an_outage
-                .zip(running_cost_a_year)
-                .map(|(outage, running)| outage * outages + running),
+            cost_a_year: costs.map(|(outage, running)| outage * outages + running),
         });
     }
-    if let Some((named, _)) = running_cost
-        .iter()
-        .find(|(named, _)| !plans.iter().any(|line| line.plan == *named) && !arguments.plans.contains(named))
-    {
-        return Err(Failure::usage(format!(
-            "--running-cost names {named}, which is not one of the compared plans"
-        )));
+    for (named, _) in &running_cost {
+        if !plans.iter().any(|line| line.plan == *named) && !arguments.plans.contains(named) {
+            let message = format!("--running-cost names {named}, which is not one of the compared plans");
+            return Err(Failure::usage(message));
+        }
     }
-    output::print(&Comparison { outages_a_year: outages, plans }, output)
+    output::print(&Comparison { outages_a_year: outages, plans }, query.output)
 }
 
 /// The largest loss of data that the newest runs of a plan have measured. A plan from a file may have none.
@@ -122,12 +118,8 @@ async fn data_loss_ms(client: &Client, plan: &Plan) -> Option<u64> {
         return None;
     }
     let mut search = Search::default();
-    search.filter = Filter {
-        limit: 10,
-        plan: Some(plan.name.clone()),
-        status: Some("succeeded".into()),
-        ..Filter::default()
-    };
+    search.filter = Filter { limit: 10, plan: Some(plan.name.clone()), ..Filter::default() };
+    search.filter.status = Some("succeeded".into());
     let mut worst_ms = None;
     for run in client.find_runs(&search, false).await.ok()?.runs {
         worst_ms = worst_ms.max(loss_ms(plan, &client.get_run(&run.run, false).await.ok()?));
@@ -156,39 +148,24 @@ fn parse_running_cost(text: &str) -> Result<(String, f64), String> {
     Ok((plan.to_owned(), parse_amount(cost)?))
 }
 
+fn format_cost(amount: Option<f64>) -> String {
+    or_dash(amount.map(|amount| format!("{amount:.0}")))
+}
+
 impl Data for Comparison {
     fn table(&self) -> String {
-        let mut table = Table::new(&[
-            "PLAN",
-            "RECOVERS IN",
-            "ONE OF TEN OVER",
-            "OBJECTIVE",
-            "MET",
-            "DATA LOSS",
-            "ALLOWED",
-            "AN OUTAGE COSTS",
-            "RUNNING A YEAR",
-            "ALL A YEAR",
-        ]);
-        let time = |ms: Option<u64>| ms.map_or("-".to_owned(), span);
-        let cost = |amount: Option<f64>| amount.map_or("-".to_owned(), |amount| format!("{amount:.0}"));
-        for line in &self.plans {
-            let met = line.chance_met.map_or("-".to_owned(), |chance| format!("{:.0} %", chance * 100.0));
-            let row = [
-                line.plan.clone(),
-                span(line.p50_ms),
-                span(line.p90_ms),
-                time(line.objective_ms),
-                met,
-                time(line.data_loss_ms),
-                time(line.rpo_ms),
-                cost(line.cost_an_outage),
-                cost(line.running_cost_a_year),
-                cost(line.cost_a_year),
-            ];
-            table.row(row.map(Cell::from));
-        }
-        table.text()
+        Table::of(&self.plans)
+            .column("PLAN", |line| &line.plan)
+            .column("RECOVERS IN", |line| span(line.p50_ms))
+            .column("ONE OF TEN OVER", |line| span(line.p90_ms))
+            .column("OBJECTIVE", |line| or_dash(line.objective_ms.map(span)))
+            .column("MET", |line| or_dash(line.chance_met.map(percent)))
+            .column("DATA LOSS", |line| or_dash(line.data_loss_ms.map(span)))
+            .column("ALLOWED", |line| or_dash(line.rpo_ms.map(span)))
+            .column("AN OUTAGE COSTS", |line| format_cost(line.cost_an_outage))
+            .column("RUNNING A YEAR", |line| format_cost(line.running_cost_a_year))
+            .column("ALL A YEAR", |line| format_cost(line.cost_a_year))
+            .text()
     }
 
     fn names(&self) -> Vec<String> {

@@ -4,15 +4,15 @@ use baton_client::Client;
 use baton_plan::{Change, Plan};
 use serde::Serialize;
 
-use crate::connection::Connection;
+use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::file_name;
-use crate::output::{self, Data, Output};
+use crate::output::{self, Data};
 use crate::plan_file::{PlanArgument, executable_plan, load_checked_plan, parse_plan_argument};
 
 /// Flags of `baton plan diff`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct DiffArgs {
     /// The old plan: a file, a registered name, or NAME@VERSION. If NEW is omitted, this must be a file, and it is
     /// compared as the new plan with the newest registered version of the same name
     #[arg(value_name = "OLD|FILE", value_parser = file_name::parser())]
@@ -24,9 +24,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     exit_code: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 /// Two plans, and what changes from the one to the other.
@@ -51,45 +49,39 @@ struct Side {
     plan: Plan,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { old, new, exit_code, connection, output } = arguments;
+pub(crate) async fn run(arguments: DiffArgs) -> Result<Exit, Failure> {
+    let DiffArgs { old, new, exit_code, query } = arguments;
     let (old, new) = match new {
-        Some(new) => {
-            (load_side(&old, &connection, output).await?, load_side(&new, &connection, output).await?)
-        }
-        None => load_registered_and_file(&old, &connection, output).await?,
+        Some(new) => (load_side(&old, &query).await?, load_side(&new, &query).await?),
+        None => load_registered_and_file(&old, &query).await?,
     };
     let changes = baton_plan::diff(&old.plan, &new.plan).into_iter();
     let changes = changes.map(|change| Line { text: change.to_string(), change }).collect();
     let diff = Diff { old: old.title, new: new.title, changes };
-    output::print(&diff, output)?;
+    output::print(&diff, query.output)?;
     let differ = exit_code && !diff.changes.is_empty();
     Ok(if differ { Exit::Error } else { Exit::Done })
 }
 
 /// Returns the newest registered version of a file's plan, and the plan in the file.
-async fn load_registered_and_file(
-    file: &str,
-    connection: &Connection,
-    output: Output,
-) -> Result<(Side, Side), Failure> {
+async fn load_registered_and_file(file: &str, query: &QueryArgs) -> Result<(Side, Side), Failure> {
     if let PlanArgument::Registered { name, .. } = parse_plan_argument(file) {
         let failure = Failure::usage(format!("{name} is not a file, and no other plan is named"));
         return Err(failure.hint("name two plans, or one file"));
     }
-    let new = load_side(file, connection, output).await?;
-    Ok((fetch_version(&connection.client()?, &new.plan.name, None).await?, new))
+    let new = load_side(file, query).await?;
+    Ok((fetch_version(&query.connection.client()?, &new.plan.name, None).await?, new))
 }
 
-async fn load_side(plan: &str, connection: &Connection, output: Output) -> Result<Side, Failure> {
+async fn load_side(plan: &str, query: &QueryArgs) -> Result<Side, Failure> {
     match parse_plan_argument(plan) {
         PlanArgument::File(file) => {
-            let cluster = connection.client_if_named()?;
-            let (_, checked) = load_checked_plan(&file, cluster.as_ref(), output.format).await?;
+            let cluster = query.connection.client_if_named()?;
+            let (_, checked) = load_checked_plan(&file, cluster.as_ref(), query.output.format).await?;
             Ok(Side { title: file, plan: checked.plan })
         }
         PlanArgument::Registered { name, version } => {
-            fetch_version(&connection.client()?, &name, version).await
+            fetch_version(&query.connection.client()?, &name, version).await
         }
     }
 }

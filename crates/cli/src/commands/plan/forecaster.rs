@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use baton_client::Client;
 use baton_console::{Forecaster, PlanForecast, StepOutlook};
-use baton_engine::command::Mode;
 use baton_forecast::{Effort, Forecast, Setup, StepForecast, Tasks};
 
-use super::simulate::{changes, fetch_child_plans, parse_what_if};
+use super::simulate::{changes, default_setup, parse_what_if};
 use crate::failure::Failure;
-use crate::history::fetch_history;
+use crate::history::{comparable_samples, summarize};
 use crate::plan_file::executable_plan;
 
 /// The number of simulated runs. The seed is fixed, so the same request gets the same forecast.
@@ -17,8 +16,6 @@ const DRAWS: u32 = 500;
 /// The limit on log entries of all simulated runs together. A plan with many steps gets fewer runs.
 const MAX_LOG_ENTRIES: u64 = 200_000;
 const SEED: u64 = 1;
-/// The number of steps that the agents of each region run at the same time.
-const SLOTS: u32 = 32;
 
 /// Creates the console's forecaster for the plans of this cluster. Each forecast uses `threads` threads.
 pub(crate) fn console_forecaster(client: &Client, threads: usize) -> Forecaster {
@@ -39,16 +36,9 @@ async fn forecast(
 ) -> Result<PlanForecast, Failure> {
     let plan = executable_plan(&client.get_plan(plan, None, true).await?)?;
     let assumed: Result<Vec<_>, _> = assumed.iter().map(|one| parse_what_if(one)).collect();
-    let setup = Setup {
-        changes: changes(&plan, assumed.map_err(Failure::usage)?)?,
-        children: fetch_child_plans(&plan, Some(client)).await?,
-        history: fetch_history(client, &plan, false).await?,
-        plan,
-        params: Default::default(),
-        mode: Mode::Ungraceful,
-        drill: false,
-        slots: SLOTS,
-    };
+    let changes = changes(&plan, assumed.map_err(Failure::usage)?)?;
+    let mut setup = Setup { changes, ..default_setup(plan, Some(client)).await? };
+    setup.history = summarize(&comparable_samples(client, &setup.plan, false).await?);
     // If the visitor leaves the page, this future is dropped together with `reader`, which stops the simulation.
     let reader = Arc::new(());
     let waiting = Arc::downgrade(&reader);
@@ -61,10 +51,8 @@ async fn forecast(
     };
     let drawn = tokio::task::spawn_blocking(work).await;
     drop(reader);
-    drawn
-        .map_err(|_| Failure::internal("the forecast has stopped"))?
-        .map(to_plan_forecast)
-        .map_err(Failure::usage)
+    let forecast = drawn.map_err(|_| Failure::internal("the forecast has stopped"))?;
+    forecast.map(to_plan_forecast).map_err(Failure::usage)
 }
 
 fn to_plan_forecast(forecast: Forecast) -> PlanForecast {
@@ -82,11 +70,7 @@ fn to_step_outlook(step: &StepForecast) -> StepOutlook {
     StepOutlook { name: step.step.clone(), p50_ms: step.takes.p50_ms, decides: to_percent(step.on_path) }
 }
 
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "expected a number between 0 and 1"
-)]
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is between 0 and 1")]
 fn to_percent(share: f64) -> u32 {
     (share * 100.0).round() as u32
 }

@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::connection::Connection;
+use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::history::{Sample, samples};
-use crate::output::{self, Data, Output};
+use crate::output::{self, Data};
 use crate::point_in_time::parse_time_ago;
-use crate::render::{Cell, Table, footprint, span};
+use crate::render::{Cell, Table, footprint, or_dash, span};
 
 /// Flags of `baton plan history`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct HistoryArgs {
     /// A registered plan's name
     plan: String,
     /// Only this step
@@ -26,9 +26,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     csv: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 #[derive(Debug, Serialize)]
@@ -37,15 +35,15 @@ struct History {
     samples: Vec<Sample>,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { plan, step, since, csv, connection, output } = arguments;
-    let mut samples = samples(&connection.client()?, &plan, since).await?;
+pub(crate) async fn run(arguments: HistoryArgs) -> Result<Exit, Failure> {
+    let HistoryArgs { plan, step, since, csv, query } = arguments;
+    let mut samples = samples(&query.connection.client()?, &plan, since).await?;
     samples.retain(|sample| !sample.is_undo);
     samples.retain(|sample| step.as_ref().is_none_or(|step| *step == sample.step));
     let history = History { plan, samples };
     match csv {
-        true => output::write(&history.csv()).map(|()| Exit::Done),
-        false => output::print(&history, output),
+        true => output::print_text(&history.csv()),
+        false => output::print(&history, query.output),
     }
 }
 
@@ -69,25 +67,17 @@ impl History {
             "step,run,plan_version,drill,region,status,attempts,took_ms,ended_at,waited_ms,cpu_ms,peak_memory_bytes,\
              read_bytes,written_bytes,cpu_wait_ms,memory_wait_ms,disk_wait_ms\r\n".to_owned();
         for sample in &self.samples {
-            let Sample {
-                step, run, plan_version, drill, region, status, attempts, took_ms, ended_at, ..
-            } = sample;
-            let ended_at = ended_at.map(|at| at.to_string()).unwrap_or_default();
-            let (plan_version, drill) = (plan_version.to_string(), drill.to_string());
-            let (attempts, took_ms) = (attempts.to_string(), took_ms.to_string());
-            let region = region.as_deref().unwrap_or_default();
-            let waited_ms = sample.waited_ms.to_string();
             let fields = [
-                step,
-                run,
-                &plan_version,
-                &drill,
-                region,
-                status,
-                &attempts,
-                &took_ms,
-                &ended_at,
-                &waited_ms,
+                sample.step.clone(),
+                sample.run.clone(),
+                sample.plan_version.to_string(),
+                sample.drill.to_string(),
+                sample.region.clone().unwrap_or_default(),
+                sample.status.clone(),
+                sample.attempts.to_string(),
+                sample.took_ms.to_string(),
+                sample.ended_at.map(|at| at.to_string()).unwrap_or_default(),
+                sample.waited_ms.to_string(),
             ];
             let used = sample.footprint.map_or([None; 7], |used| {
                 let [cpu, memory, read, written] =
@@ -95,7 +85,7 @@ impl History {
                 [cpu, memory, read, written, used.cpu_wait_ms, used.memory_wait_ms, used.disk_wait_ms]
             });
             let used = used.map(|number| number.map(|number| number.to_string()).unwrap_or_default());
-            text += &format!("{},{}\r\n", fields.map(quoted).join(","), used.join(","));
+            text += &format!("{},{}\r\n", fields.map(|field| quoted(&field)).join(","), used.join(","));
         }
         text
     }
@@ -113,23 +103,16 @@ fn quoted(field: &str) -> String {
 
 impl Data for History {
     fn table(&self) -> String {
-        let mut table = Table::new(&[
-            "STEP", "TOOK", "WAITED", "STATUS", "ATTEMPTS", "REGION", "RUN", "VERSION", "ENDED",
-        ]);
-        for sample in &self.samples {
-            let run = if sample.drill { format!("{} (drill)", sample.run) } else { sample.run.clone() };
-            table.row([
-                Cell::from(&sample.step),
-                Cell::from(span(sample.took_ms)),
-                Cell::from(if sample.waited_ms == 0 { "-".to_owned() } else { span(sample.waited_ms) }),
-                Cell::from(&sample.status),
-                Cell::from(sample.attempts.to_string()),
-                Cell::from(sample.region.as_deref().unwrap_or("-")),
-                Cell::from(run),
-                Cell::from(sample.plan_version.to_string()),
-                Cell::from(sample.ended_at.map_or("-".to_owned(), |at| at.to_string())),
-            ]);
-        }
+        let table = Table::of(&self.samples)
+            .column("STEP", |sample| &sample.step)
+            .column("TOOK", |sample| span(sample.took_ms))
+            .column("WAITED", |sample| or_dash((sample.waited_ms > 0).then(|| span(sample.waited_ms))))
+            .column("STATUS", |sample| &sample.status)
+            .column("ATTEMPTS", |sample| sample.attempts)
+            .column("REGION", |sample| or_dash(sample.region.as_ref()))
+            .column("RUN", |sample| sample.run.clone() + if sample.drill { " (drill)" } else { "" })
+            .column("VERSION", |sample| sample.plan_version)
+            .column("ENDED", |sample| or_dash(sample.ended_at));
         table.text() + &self.footprints()
     }
 
@@ -144,9 +127,7 @@ mod tests {
 
     #[test]
     fn a_field_is_text_in_every_spreadsheet() {
-        assert_eq!(
-            ["a", "a,b", "say \"x\"", "=1+1"].map(quoted),
-            ["a", "\"a,b\"", "\"say \"\"x\"\"\"", "'=1+1"]
-        );
+        let fields = ["a", "a,b", "say \"x\"", "=1+1"].map(quoted);
+        assert_eq!(fields, ["a", "\"a,b\"", "\"say \"\"x\"\"\"", "'=1+1"]);
     }
 }

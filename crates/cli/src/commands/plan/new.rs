@@ -10,12 +10,12 @@ use serde::Serialize;
 use crate::commands::run::start::{collect_params, parse_key_value};
 use crate::failure::{Exit, Failure, io};
 use crate::output::{self, Data, Output};
-use crate::render::{Cell, Table, printable};
+use crate::render::{Table, printable};
 use crate::{file_name, stderr};
 
 /// Flags of `baton plan new`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct NewArgs {
     /// The file to create; - is stdout
     #[arg(value_parser = file_name::parser())]
     file: Option<String>,
@@ -60,8 +60,8 @@ struct NewParam {
     description: Option<String>,
 }
 
-pub(crate) fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { file, pattern, params: given, force, output } = arguments;
+pub(crate) fn run(arguments: NewArgs) -> Result<Exit, Failure> {
+    let NewArgs { file, pattern, params: given, force, output } = arguments;
     let (Some(pattern), Some(file)) = (pattern, &file) else {
         output::print(&list()?, output)?;
         let file = quoted(file.as_deref().unwrap_or("FILE"));
@@ -71,10 +71,8 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit, Failure> {
     };
     let pattern = PlanPattern::find(&pattern).map_err(|message| Failure::new(Exit::NotFound, message))?;
     if file.to_ascii_lowercase().ends_with(".json") {
-        return Err(Failure::usage(format!(
-            "cannot create {file}: a pattern is YAML with comments, not JSON"
-        ))
-        .hint("choose a name that ends with .yaml"));
+        let message = format!("cannot create {file}: a pattern is YAML with comments, not JSON");
+        return Err(Failure::usage(message).hint("choose a name that ends with .yaml"));
     }
     let mut values = collect_params(&given)?;
     values.entry("name".to_owned()).or_insert_with(|| plan_name(file).unwrap_or_else(|| pattern.name.into()));
@@ -85,7 +83,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit, Failure> {
     }
     let (text, checked) = pattern.fill(&values).map_err(|problems| Failure::usage(problems.join("\n")))?;
     if file == "-" {
-        return output::write(&text).map(|()| Exit::Done);
+        return output::print_text(&text);
     }
     create(file, &text, force)?;
     if !values.contains_key("owner") {
@@ -97,10 +95,8 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit, Failure> {
         default: param.default,
         description: param.description,
     });
-    output::print(
-        &NewPlan { file: file.clone(), plan: name, pattern: pattern.name, params: params.collect() },
-        output,
-    )
+    let params = params.collect();
+    output::print(&NewPlan { file: file.clone(), plan: name, pattern: pattern.name, params }, output)
 }
 
 fn list() -> Result<PatternList, Failure> {
@@ -123,7 +119,7 @@ fn create(file: &str, text: &str, force: bool) -> Result<(), Failure> {
     let path = file_name::path(file);
     let created = if force { File::create(path) } else { File::create_new(path) };
     created.and_then(|mut created| created.write_all(text.as_bytes())).map_err(|error| match error.kind() {
-        ErrorKind::AlreadyExists => Failure::new(Exit::Refused, format!("{file} exists already"))
+        ErrorKind::AlreadyExists => Failure::refused(format!("{file} exists already"))
             .hint("choose another name, or replace the file with --force"),
         _ => io(format!("cannot write {file}"))(error),
     })
@@ -131,11 +127,10 @@ fn create(file: &str, text: &str, force: bool) -> Result<(), Failure> {
 
 impl Data for PatternList {
     fn table(&self) -> String {
-        let mut table = Table::new(&["PATTERN", "DESCRIPTION"]);
-        for PatternSummary { pattern, description, .. } in &self.patterns {
-            table.row([*pattern, description.as_deref().unwrap_or_default()].map(Cell::from));
-        }
-        table.text()
+        Table::of(&self.patterns)
+            .column("PATTERN", |summary| summary.pattern)
+            .column("DESCRIPTION", |summary| summary.description.as_deref().unwrap_or_default())
+            .text()
     }
 
     fn names(&self) -> Vec<String> {
@@ -145,15 +140,14 @@ impl Data for PatternList {
 
 impl Data for NewPlan {
     fn table(&self) -> String {
-        let mut table = Table::new(&["PARAMETER", "DEFAULT", "DESCRIPTION"]);
-        for NewParam { name, default, description } in &self.params {
-            let default = match default.as_deref() {
+        let table = Table::of(&self.params)
+            .column("PARAMETER", |param| &param.name)
+            .column("DEFAULT", |param| match param.default.as_deref() {
                 None => "(required)",
                 Some("") => "-",
                 Some(default) => default,
-            };
-            table.row([name, default, description.as_deref().unwrap_or_default()].map(Cell::from));
-        }
+            })
+            .column("DESCRIPTION", |param| param.description.as_deref().unwrap_or_default());
         let required = match self.params.iter().any(|param| param.default.is_none()) {
             true => {
                 "Give each required parameter a `default` in the file, or pass it to each run with --param.\n"

@@ -6,10 +6,10 @@ use baton_plan::plan::{Action, Plan, Step, Work};
 use serde::Serialize;
 
 use super::runbook::{Runbook, ScenarioArgs, text};
-use crate::connection::Connection;
+use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::file_name;
-use crate::output::{self, Data, Output};
+use crate::output::{self, Data};
 use crate::plan_file::load_plan;
 use crate::render::{Cell, Table};
 
@@ -18,7 +18,7 @@ const UNLIMITED_MS: u64 = 366 * 24 * 3600 * 1000;
 
 /// Flags of `baton plan show`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct ShowArgs {
     /// A registered plan's name, or NAME@VERSION, or a file
     #[arg(value_parser = file_name::parser())]
     plan: String,
@@ -28,9 +28,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     scenario: ScenarioArgs,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 /// A plan with every default filled in.
@@ -43,11 +41,11 @@ struct PlanDetails {
     runbook: Runbook,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { plan, plan_version, scenario, connection, output } = arguments;
-    let (plan, plan_version) = load_plan(&plan, plan_version, &connection, output.format).await?;
+pub(crate) async fn run(arguments: ShowArgs) -> Result<Exit, Failure> {
+    let ShowArgs { plan, plan_version, scenario, query } = arguments;
+    let (plan, plan_version) = load_plan(&plan, plan_version, &query.connection, query.output.format).await?;
     let runbook = scenario.runbook(&plan, plan_version)?;
-    output::print(&PlanDetails { plan_version, plan, runbook }, output)
+    output::print(&PlanDetails { plan_version, plan, runbook }, query.output)
 }
 
 impl Data for PlanDetails {
@@ -66,12 +64,10 @@ impl Data for PlanDetails {
         line("rto", plan.recovery.rto_ms().map(written));
         line("clock stops", plan.recovery.stop().map(|stop| plan.steps[stop].name.clone()));
         line("rpo", plan.rpo_ms.map(written));
-        let params: Vec<_> = plan.params.iter().map(|param| param.name.clone()).collect();
-        line("params", join_names(&params));
-        let locks: Vec<_> = plan.locks.iter().map(ToString::to_string).collect();
-        line("locks", join_names(&locks));
+        line("params", join_names(plan.params.iter().map(|param| param.name.clone())));
+        line("locks", join_names(plan.locks.iter().map(ToString::to_string)));
         let resources = plan.resources.iter().map(|one| format!("{} {}", one.name, one.capacity));
-        line("resources", join_names(&resources.collect::<Vec<_>>()));
+        line("resources", join_names(resources));
         format!("{page}\n\n{}{}", steps(plan), text::procedures(&self.runbook))
     }
 
@@ -80,7 +76,8 @@ impl Data for PlanDetails {
     }
 }
 
-fn join_names(names: &[String]) -> Option<String> {
+fn join_names(names: impl Iterator<Item = String>) -> Option<String> {
+    let names: Vec<_> = names.collect();
     (!names.is_empty()).then(|| names.join(", "))
 }
 

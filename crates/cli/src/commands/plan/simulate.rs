@@ -8,12 +8,12 @@ use baton_forecast::{Changes, Setup, Tasks};
 use baton_plan::plan::{Action, Plan};
 
 use super::progress::forecast;
+use crate::commands::flags::QueryArgs;
 use crate::commands::run::start::{Mode, collect_params, parse_key_value};
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
 use crate::file_name;
 use crate::history::{Sample, comparable_samples, disk_limits, summarize};
-use crate::output::{self, Output};
+use crate::output;
 use crate::plan_file::{executable_plan, load_plan};
 use crate::render::Simulated;
 
@@ -24,7 +24,7 @@ const DEFAULT_SLOTS: u32 = 32;
 
 /// Flags of `baton plan simulate`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct SimulateArgs {
     /// A registered plan's name, or NAME@VERSION, or a file
     #[arg(value_parser = file_name::parser())]
     plan: String,
@@ -59,9 +59,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     strict: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 /// The values of `limits.parallel` that `--sweep` compares.
@@ -76,19 +74,18 @@ pub(super) enum WhatIf {
     Lost(String),
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { draws, seed, strict, output, .. } = arguments;
-    let cluster = arguments.connection.client_if_named()?;
-    let (plan, version) = load_plan(&arguments.plan, None, &arguments.connection, output.format).await?;
+pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
+    let SimulateArgs { drill, draws, seed, slots, strict, query, .. } = arguments;
+    let cluster = query.connection.client_if_named()?;
+    let (plan, version) = load_plan(&arguments.plan, None, &query.connection, query.output.format).await?;
     let mode = match arguments.mode {
         Mode::Graceful => EngineMode::Graceful,
         Mode::Ungraceful => EngineMode::Ungraceful,
     };
-    let (drill, slots) = (arguments.drill, arguments.slots);
-    let changes = changes(&plan, arguments.what_if)?;
-    let case = Case { params: collect_params(&arguments.params)?, mode, drill, slots, changes };
-    let samples = fetch_earlier_samples(&plan, case.drill, cluster.as_ref()).await;
-    let setup = setup_from(plan, case, cluster.as_ref(), &samples).await?;
+    let (changes, params) = (changes(&plan, arguments.what_if)?, collect_params(&arguments.params)?);
+    let samples = fetch_earlier_samples(&plan, drill, cluster.as_ref()).await;
+    let setup = default_setup(plan, cluster.as_ref()).await?;
+    let setup = Setup { params, mode, drill, slots, history: summarize(&samples), changes, ..setup };
     let tasks = Tasks {
         fail_each: arguments.fail_each,
         parallel: arguments.sweep.map(|limits| limits.0).unwrap_or_default(),
@@ -99,47 +96,28 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
     let mut limited_by_disk = disk_limits(&samples);
     limited_by_disk
         .retain(|limit| forecast.steps.iter().any(|step| step.step == limit.step && step.on_path >= 0.5));
-    output::print(&Simulated { version, forecast, limited_by_disk }, output)?;
+    output::print(&Simulated { version, forecast, limited_by_disk }, query.output)?;
     match strict && misses {
         true => Err(Failure::new(Exit::InvalidPlan, "more than 10 % of the runs would miss the objective")),
         false => Ok(Exit::Done),
     }
 }
 
-/// The conditions under which a plan is simulated.
-pub(super) struct Case {
-    pub(super) params: BTreeMap<String, String>,
-    pub(super) mode: EngineMode,
-    pub(super) drill: bool,
-    pub(super) slots: u32,
-    pub(super) changes: Changes,
+/// The plan with its child plans, as an ungraceful run without parameters, changes or earlier runs.
+pub(super) async fn default_setup(plan: Plan, cluster: Option<&Client>) -> Result<Setup, Failure> {
+    Ok(Setup {
+        children: fetch_child_plans(&plan, cluster).await?,
+        plan,
+        params: BTreeMap::new(),
+        mode: EngineMode::Ungraceful,
+        drill: false,
+        slots: DEFAULT_SLOTS,
+        history: summarize(&[]),
+        changes: Changes::default(),
+    })
 }
 
-impl Default for Case {
-    fn default() -> Self {
-        let (params, changes) = (BTreeMap::new(), Changes::default());
-        Self { params, mode: EngineMode::Ungraceful, drill: false, slots: DEFAULT_SLOTS, changes }
-    }
-}
-
-/// The plan with its child plans, and with what the cluster knows of earlier runs.
-pub(super) async fn setup(plan: Plan, case: Case, cluster: Option<&Client>) -> Result<Setup, Failure> {
-    let samples = fetch_earlier_samples(&plan, case.drill, cluster).await;
-    setup_from(plan, case, cluster, &samples).await
-}
-
-async fn setup_from(
-    plan: Plan,
-    case: Case,
-    cluster: Option<&Client>,
-    samples: &[Sample],
-) -> Result<Setup, Failure> {
-    let Case { params, mode, drill, slots, changes } = case;
-    let children = fetch_child_plans(&plan, cluster).await?;
-    Ok(Setup { plan, children, params, mode, drill, slots, history: summarize(samples), changes })
-}
-
-async fn fetch_earlier_samples(plan: &Plan, drill: bool, cluster: Option<&Client>) -> Vec<Sample> {
+pub(super) async fn fetch_earlier_samples(plan: &Plan, drill: bool, cluster: Option<&Client>) -> Vec<Sample> {
     match cluster {
         // A plan from a file may not be registered yet.
         Some(client) => comparable_samples(client, plan, drill).await.unwrap_or_default(),
@@ -148,7 +126,7 @@ async fn fetch_earlier_samples(plan: &Plan, drill: bool, cluster: Option<&Client
 }
 
 /// Fetches the child plans of a plan, recursively.
-pub(super) async fn fetch_child_plans(plan: &Plan, cluster: Option<&Client>) -> Result<Vec<Plan>, Failure> {
+async fn fetch_child_plans(plan: &Plan, cluster: Option<&Client>) -> Result<Vec<Plan>, Failure> {
     let mut found: Vec<Plan> = Vec::new();
     let mut wanted = child_plan_names(plan);
     while let Some(name) = wanted.pop() {
@@ -208,11 +186,8 @@ pub(super) fn parse_what_if(text: &str) -> Result<WhatIf, String> {
 }
 
 fn parse_sweep(text: &str) -> Result<Limits, String> {
-    let wrong = || {
-        format!(
-            "`{text}` is not a range; write limits.parallel=1..16, with {MAX_SWEEP_VALUES} values at most"
-        )
-    };
+    let hint = format!("write limits.parallel=1..16, with {MAX_SWEEP_VALUES} values at most");
+    let wrong = || format!("`{text}` is not a range; {hint}");
     let (first, last) =
         text.strip_prefix("limits.parallel=").and_then(|range| range.split_once("..")).ok_or_else(wrong)?;
     let (first, last) = first.parse::<u32>().ok().zip(last.parse::<u32>().ok()).ok_or_else(wrong)?;

@@ -4,29 +4,23 @@
 use baton_client::view::{Template, TemplateList, TemplateSummary};
 use baton_plan::{builtin, builtin_source};
 
-use crate::commands::list::List;
-use crate::connection::Connection;
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Output};
+use crate::output;
 
 /// Flags of `baton plan template`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Get {
+pub(crate) struct GetArgs {
     /// The step template's name
     name: String,
     /// The template's version; 0 is the built-in one [default: the newest]
     #[arg(long, value_name = "N")]
     template_version: Option<u32>,
-    /// Allow stale data from any coordinator, even without a leader
-    #[arg(long)]
-    stale: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    read: ReadArgs,
 }
 
-pub(crate) async fn list(arguments: List) -> Result<Exit, Failure> {
+pub(crate) async fn list(arguments: ReadArgs) -> Result<Exit, Failure> {
     let templates = match arguments.connection.client_if_named()? {
         Some(client) => client.list_templates(arguments.stale).await?,
         None => {
@@ -37,17 +31,17 @@ pub(crate) async fn list(arguments: List) -> Result<Exit, Failure> {
     output::print(&templates, arguments.output)
 }
 
-pub(crate) async fn get(arguments: Get) -> Result<Exit, Failure> {
-    let Get { name, template_version, stale, connection, output } = arguments;
+pub(crate) async fn get(arguments: GetArgs) -> Result<Exit, Failure> {
+    let GetArgs { name, template_version, read: ReadArgs { stale, connection, output } } = arguments;
     let template = match connection.client_if_named()? {
         Some(client) => client.get_template(&name, template_version, stale).await?,
         None => find_builtin(&name, template_version).ok_or_else(|| {
             let version =
                 template_version.map(|version| format!(" in version {version}")).unwrap_or_default();
+            let hint =
+                "`baton plan templates` lists them; for registered ones, name the cluster with --servers";
             Failure::new(Exit::NotFound, format!("there is no built-in step template `{name}`{version}"))
-                .hint(
-                    "`baton plan templates` lists them; for registered ones, name the cluster with --servers",
-                )
+                .hint(hint)
         })?,
     };
     output::print(&template, output)

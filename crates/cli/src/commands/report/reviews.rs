@@ -11,10 +11,11 @@ use baton_client::{Client, Filter, Search};
 use jiff::Zoned;
 use serde::Serialize;
 
-use crate::connection::{Connection, duration};
+use crate::commands::flags::QueryArgs;
+use crate::connection::duration;
 use crate::failure::{Exit, Failure};
 use crate::file_name;
-use crate::output::{self, Data, Output};
+use crate::output::{self, Data};
 use crate::plan_file::read_text;
 use crate::point_in_time::parse_time_ago;
 use crate::render::{Cell, Table};
@@ -26,7 +27,7 @@ const MAX_RUNS: u32 = 500;
 
 /// Flags of `baton report reviews`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Reviews {
+pub(crate) struct ReviewsArgs {
     /// Filled-in Markdown reports, or directories that contain them
     #[arg(value_name = "FILE|DIR", required = true, value_parser = file_name::parser())]
     paths: Vec<String>,
@@ -41,9 +42,7 @@ pub(crate) struct Reviews {
     #[arg(long)]
     strict: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    output: Output,
+    query: QueryArgs,
 }
 
 #[derive(Debug, Serialize)]
@@ -62,51 +61,41 @@ struct Unreviewed {
     overdue: bool,
 }
 
-pub(super) async fn run(arguments: Reviews) -> Result<Exit, Failure> {
-    let Reviews { paths, since, within, strict, connection, output } = arguments;
+pub(super) async fn run(arguments: ReviewsArgs) -> Result<Exit, Failure> {
+    let ReviewsArgs { paths, since, within, strict, query } = arguments;
     let now = Zoned::now();
     let mut reviews = Vec::new();
     for path in &paths {
         for file in files(path)? {
-            let text = read_text(&file)?;
-            match Review::read(&text, now.date()) {
-                Some(review) => {
-                    for problem in &review.problems {
-                        stderr::print_line(format!("warning: {file}: {problem}"));
-                    }
-                    reviews.push(review);
+            // A folder may hold other pages, too.
+            if let Some(review) = Review::read(&read_text(&file)?, now.date()) {
+                for problem in &review.problems {
+                    stderr::print_line(format!("warning: {file}: {problem}"));
                 }
-                None if file == *path => {
-                    return Err(Failure::usage(format!(
-                        "{file} is not a report; `baton run report RUN > FILE` writes one"
-                    )));
-                }
-                // A folder may hold other pages, too.
-                None => {}
+                reviews.push(review);
+            } else if file == *path {
+                let message = format!("{file} is not a report; `baton run report RUN > FILE` writes one");
+                return Err(Failure::usage(message));
             }
         }
     }
     let unreviewed = match since {
         Some(since) => {
             let known = reviews.iter().filter(|review| !review.is_empty()).map(|review| review.run.as_str());
-            find_unreviewed(&connection.client()?, since, within, &known.collect(), &now).await?
+            find_unreviewed(&query.connection.client()?, since, within, &known.collect(), &now).await?
         }
         None => Vec::new(),
     };
     let is_late = reviews.iter().flat_map(|review| &review.actions).any(|action| action.status == "late");
     let is_overdue = unreviewed.iter().any(|run| run.overdue);
     let is_unreadable = reviews.iter().any(|review| !review.problems.is_empty());
-    output::print(&ReviewSummary { reviews, unreviewed }, output)?;
-    if strict && is_unreadable {
-        return Err(Failure::new(
-            Exit::InvalidPlan,
-            "an action may be late; the warnings say what cannot be read",
-        ));
-    }
-    match strict && (is_late || is_overdue) {
-        true => Err(Failure::new(Exit::InvalidPlan, "an action is late, or a review is overdue")),
-        false => Ok(Exit::Done),
-    }
+    output::print(&ReviewSummary { reviews, unreviewed }, query.output)?;
+    let message = match strict {
+        true if is_unreadable => "an action may be late; the warnings say what cannot be read",
+        true if is_late || is_overdue => "an action is late, or a review is overdue",
+        _ => return Ok(Exit::Done),
+    };
+    Err(Failure::new(Exit::InvalidPlan, message))
 }
 
 /// The file itself, or all Markdown files below a folder.
@@ -181,8 +170,7 @@ impl Data for ReviewSummary {
             let nothing = Action { what: "-".into(), owner: "-".into(), until: "-".into(), status: "-" };
             let actions = if review.actions.is_empty() { slice::from_ref(&nothing) } else { &review.actions };
             for Action { what, owner, until, status } in actions {
-                let row = [&review.run, &answered, what, owner, until, &(*status).to_owned()];
-                table.row(row.map(|text| Cell::from(text.clone())));
+                table.row([review.run.as_str(), &answered, what, owner, until, status].map(Cell::from));
             }
         }
         let mut text = if self.reviews.is_empty() { "No reviews.\n".to_owned() } else { table.text() };

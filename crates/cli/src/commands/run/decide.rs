@@ -4,25 +4,13 @@ use baton_client::view::{Danger, DecisionResult as Answer, RunView};
 use baton_client::{Client, DecisionKind, Error, Origin};
 use clap::ValueEnum;
 
-use crate::commands::region;
+use crate::commands::flags::{DecisionArgs, parse_non_blank};
 use crate::commands::run::selection::RunSelection;
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::operator::Decider;
+use crate::operator::derived_origin;
 use crate::output::{self, Format, Output};
 use crate::render::{DecidedRuns, advice, has_undone_effects, join_names, without_undo};
-use crate::stderr;
-
-/// The flags of every decision.
-#[derive(Debug, clap::Args)]
-pub(crate) struct DecisionArgs {
-    #[command(flatten)]
-    decider: Decider,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
-}
+use crate::{prompt, stderr};
 
 /// The step that a decision is about.
 #[derive(Debug, clap::Args)]
@@ -45,22 +33,22 @@ pub(crate) struct RunDecisionArgs {
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
     #[command(flatten)]
-    pub(super) terms: DecisionArgs,
+    terms: DecisionArgs,
 }
 
 /// Flags of `baton run cancel`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Cancel {
+pub(crate) struct CancelArgs {
     /// Also undo the completed steps, in reverse order of their dependencies
     #[arg(long)]
     undo: bool,
     #[command(flatten)]
-    pub(super) of_run: RunDecisionArgs,
+    of_run: RunDecisionArgs,
 }
 
 /// Flags of `baton run escalate`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Escalate {
+pub(crate) struct EscalateArgs {
     /// The run's id
     run: String,
     /// Escalate only this step [default: the whole run]
@@ -72,12 +60,12 @@ pub(crate) struct Escalate {
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
-    pub(super) terms: DecisionArgs,
+    terms: DecisionArgs,
 }
 
 /// Flags of `baton run retry`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Retry {
+pub(crate) struct RetryArgs {
     #[command(flatten)]
     which: RunSelection,
     /// The step's name, as `baton run show` prints it; if omitted, everything that failed in an ended run is retried
@@ -96,7 +84,7 @@ pub(crate) struct Retry {
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
     #[command(flatten)]
-    pub(super) terms: DecisionArgs,
+    terms: DecisionArgs,
 }
 
 /// Flags of a decision about one step.
@@ -108,7 +96,7 @@ pub(crate) struct StepDecisionArgs {
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
     #[command(flatten)]
-    pub(super) terms: DecisionArgs,
+    terms: DecisionArgs,
 }
 
 /// Flags of a decision about one step that overrules the plan.
@@ -123,24 +111,24 @@ pub(crate) struct OverrideArgs {
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
-    pub(super) terms: DecisionArgs,
+    terms: DecisionArgs,
 }
 
 /// Flags of `baton run done`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Done {
+pub(crate) struct DoneArgs {
     #[command(flatten)]
     which: StepArgs,
     /// Evidence that the work is done, such as a ticket or a measurement; recorded in the timeline
     #[arg(long, value_name = "TEXT", value_parser = parse_non_blank)]
     evidence: String,
     #[command(flatten)]
-    pub(super) terms: DecisionArgs,
+    terms: DecisionArgs,
 }
 
 /// Flags of `baton run resolve`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Resolve {
+pub(crate) struct ResolveArgs {
     #[command(flatten)]
     which: StepArgs,
     /// The step's outcome; use `retry` only if you know that it did not happen
@@ -153,7 +141,7 @@ pub(crate) struct Resolve {
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
-    pub(super) terms: DecisionArgs,
+    terms: DecisionArgs,
 }
 
 /// What became of a step.
@@ -162,15 +150,6 @@ enum Verdict {
     Succeeded,
     Failed,
     Retry,
-}
-
-/// Rejects an empty text, and the dots that stand for a text in suggested commands.
-pub(crate) fn parse_non_blank(text: &str) -> Result<String, &'static str> {
-    match text.trim() {
-        "" => Err("the text must not be empty, because it is recorded"),
-        "…" | "..." => Err("replace the dots with your own words, because the text is recorded"),
-        _ => Ok(text.to_owned()),
-    }
 }
 
 /// A decision with its runs, its reason and the shared flags.
@@ -202,54 +181,44 @@ impl Runs {
     }
 }
 
-impl RunDecisionArgs {
-    pub(super) fn into_request(self, decision: DecisionKind) -> DecisionRequest {
-        let (runs, reason) = (Runs::of(self.which), self.reason.unwrap_or_default());
-        DecisionRequest { runs, decision, step: None, question: None, reason, yes: false, terms: self.terms }
+impl DecisionRequest {
+    /// A decision about whole runs.
+    fn new(runs: Runs, decision: DecisionKind, reason: Option<String>, terms: DecisionArgs) -> Self {
+        let reason = reason.unwrap_or_default();
+        Self { runs, decision, step: None, question: None, reason, yes: false, terms }
     }
 }
 
-impl Cancel {
+impl RunDecisionArgs {
+    pub(super) fn into_request(self, decision: DecisionKind) -> DecisionRequest {
+        DecisionRequest::new(Runs::of(self.which), decision, self.reason, self.terms)
+    }
+}
+
+impl CancelArgs {
     pub(super) fn into_request(self) -> DecisionRequest {
         self.of_run.into_request(if self.undo { DecisionKind::CancelUndo } else { DecisionKind::Cancel })
     }
 }
 
-impl Escalate {
+impl EscalateArgs {
     pub(super) fn into_request(self) -> DecisionRequest {
-        let (runs, decision, reason) =
-            (Runs::One(self.run), DecisionKind::Escalate, self.reason.unwrap_or_default());
-        DecisionRequest {
-            runs,
-            decision,
-            step: self.step,
-            question: None,
-            reason,
-            yes: self.yes,
-            terms: self.terms,
-        }
+        let Self { run, step, reason, yes, terms } = self;
+        let whole = DecisionRequest::new(Runs::One(run), DecisionKind::Escalate, reason, terms);
+        DecisionRequest { step, yes, ..whole }
     }
 }
 
-impl Retry {
+impl RetryArgs {
     pub(super) fn into_request(self) -> DecisionRequest {
         let decision = match (self.from_start, self.despite_effects) {
             (false, _) => DecisionKind::Retry,
             (true, false) => DecisionKind::Repeat,
             (true, true) => DecisionKind::RepeatDespiteEffects,
         };
+        let whole = DecisionRequest::new(Runs::of(self.which), decision, self.reason, self.terms);
         // The JSON of a retried run has an empty step, not `null`.
-        let step = Some(self.step.unwrap_or_default());
-        let (runs, reason) = (Runs::of(self.which), self.reason.unwrap_or_default());
-        DecisionRequest {
-            runs,
-            decision,
-            step,
-            question: self.question,
-            reason,
-            yes: false,
-            terms: self.terms,
-        }
+        DecisionRequest { step: Some(self.step.unwrap_or_default()), question: self.question, ..whole }
     }
 }
 
@@ -267,14 +236,14 @@ impl OverrideArgs {
     }
 }
 
-impl Done {
+impl DoneArgs {
     pub(super) fn into_request(self) -> DecisionRequest {
         let Self { which, evidence, terms } = self;
         StepDecisionArgs { which, reason: Some(evidence), terms }.into_request(DecisionKind::Finish)
     }
 }
 
-impl Resolve {
+impl ResolveArgs {
     pub(super) fn into_request(self) -> DecisionRequest {
         let Self { which, verdict, reason, yes, terms } = self;
         OverrideArgs { which, reason, yes, terms }.into_request(match verdict {
@@ -300,9 +269,8 @@ pub(super) async fn run(decided: DecisionRequest) -> Result<Exit, Failure> {
     };
     for Danger { region, text } in client.find_decision_dangers(decision, &run, step, &origin).await {
         stderr::print_line(format!("BEWARE: {text}"));
-        if !yes && region::is_at_terminal() {
-            stderr::print_line("Type the region's name to continue:");
-            region::confirm(&region, "nothing was decided")?;
+        if !yes && prompt::is_at_terminal() {
+            prompt::confirm("Type the region's name to continue:", &region, "nothing was decided")?;
         }
     }
     let answer = client.send_decision(decision, &run, step, question, &reason, &origin).await?;
@@ -342,9 +310,7 @@ async fn decide_all(
 ) -> Result<Exit, Failure> {
     let (mut answers, mut refused) = (Vec::new(), Vec::new());
     for run in runs {
-        // Each decision has an id of its own, so that the whole command can be repeated.
-        let origin = Origin { request_id: format!("{}.{run}", origin.request_id), ..origin.clone() };
-        match client.send_decision(decision, run, step, None, reason, &origin).await {
+        match client.send_decision(decision, run, step, None, reason, &derived_origin(origin, run)).await {
             Ok(answer) => answers.push(answer),
             Err(Error::Refused(why)) => refused.push(format!("{run}: {why}")),
             Err(error) => return Err(error.into()),
@@ -353,7 +319,7 @@ async fn decide_all(
     output::print(&DecidedRuns { runs: answers }, output)?;
     match refused.is_empty() {
         true => Ok(Exit::Done),
-        false => Err(Failure::new(Exit::Refused, refused.join("\n"))),
+        false => Err(Failure::refused(refused.join("\n"))),
     }
 }
 
@@ -376,7 +342,7 @@ fn nothing_to_undo_failure(run: &RunView) -> Option<Failure> {
     (!stay.is_empty() && !has_undone_effects(run)).then(|| {
         let message = format!("nothing that run {} did is undone: none of its steps has an `undo`", run.run);
         let hint = format!("these steps keep their effects, so revert them by hand: {}", join_names(&stay));
-        Failure::new(Exit::Refused, message).hint(hint)
+        Failure::refused(message).hint(hint)
     })
 }
 
@@ -384,10 +350,8 @@ fn nothing_to_undo_failure(run: &RunView) -> Option<Failure> {
 fn warn_of_remaining_effects(run: &RunView, format: Format) {
     let stay = without_undo(run);
     if !stay.is_empty() {
-        stderr::notice(
-            &format!("these have no `undo` and keep their effects: {}", join_names(&stay)),
-            format,
-        );
+        let text = format!("these have no `undo` and keep their effects: {}", join_names(&stay));
+        stderr::notice(&text, format);
     }
 }
 

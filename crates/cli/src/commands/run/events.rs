@@ -3,9 +3,9 @@
 use baton_client::Client;
 use baton_client::view::EventList;
 
-use crate::connection::Connection;
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Output};
+use crate::output;
 
 /// The number of events per request. Nearly every run fits into one page, because a coordinator reads an ended run
 /// again for each page.
@@ -13,7 +13,7 @@ const PAGE_SIZE: u32 = 100_000;
 
 /// Flags of `baton run events`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct EventsArgs {
     /// The run's id
     run: String,
     /// Only events after the one with this number
@@ -22,29 +22,33 @@ pub(crate) struct Arguments {
     /// Maximum number of events [default: all]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     limit: Option<u32>,
-    /// Allow stale data from any coordinator, even without a leader
-    #[arg(long)]
+    #[command(flatten)]
+    read: ReadArgs,
+}
+
+pub(crate) async fn run(arguments: EventsArgs) -> Result<Exit, Failure> {
+    let EventsArgs { run, after, limit, read } = arguments;
+    let client = read.connection.client()?;
+    let events = match limit {
+        Some(limit) => client.get_events(&run, after, limit, read.stale).await?,
+        None => fetch_events(&client, &run, after, read.stale).await?,
+    };
+    output::print(&events, read.output)
+}
+
+/// Fetches all events of a run after the one with this number.
+pub(super) async fn fetch_events(
+    client: &Client,
+    run: &str,
+    after: u64,
     stale: bool,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
-}
-
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let client = arguments.connection.client()?;
-    let page = arguments.limit.unwrap_or(PAGE_SIZE);
-    let mut events = client.get_events(&arguments.run, arguments.after, page, arguments.stale).await?;
-    if arguments.limit.is_none() {
-        fetch_remaining_pages(&client, &arguments.run, &mut events, arguments.stale).await?;
+) -> Result<EventList, Failure> {
+    let mut events = client.get_events(run, after, PAGE_SIZE, stale).await?;
+    while let Some(last) = events.events.last().filter(|_| events.more) {
+        let next = client.get_events(run, last.sequence, PAGE_SIZE, stale).await?;
+        events.events.extend(next.events);
+        (events.more, events.revision) = (next.more, next.revision);
     }
-    output::print(&events, arguments.output)
-}
-
-/// Fetches the whole timeline of a run.
-pub(super) async fn fetch_all_events(client: &Client, run: &str) -> Result<EventList, Failure> {
-    let mut events = client.get_events(run, 0, PAGE_SIZE, false).await?;
-    fetch_remaining_pages(client, run, &mut events, false).await?;
     Ok(events)
 }
 
@@ -60,19 +64,4 @@ pub(super) async fn fetch_records(client: &Client, run: &str) -> Result<Vec<Stri
             return Ok(records);
         }
     }
-}
-
-async fn fetch_remaining_pages(
-    client: &Client,
-    run: &str,
-    events: &mut EventList,
-    stale: bool,
-) -> Result<(), Failure> {
-    while events.more {
-        let Some(last) = events.events.last().map(|event| event.sequence) else { break };
-        let next = client.get_events(run, last, PAGE_SIZE, stale).await?;
-        events.events.extend(next.events);
-        (events.more, events.revision) = (next.more, next.revision);
-    }
-    Ok(())
 }

@@ -7,7 +7,7 @@ use crate::{output, render};
 
 /// Flags of `baton run graph`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct GraphArgs {
     /// The run's id
     run: String,
     /// Format of the graph
@@ -20,7 +20,7 @@ pub(crate) struct Arguments {
     connection: Connection,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
+pub(crate) async fn run(arguments: GraphArgs) -> Result<Exit, Failure> {
     let client = arguments.connection.client()?;
     let run = client.get_run(&arguments.run, arguments.stale).await?;
     let registered = client.get_plan(&run.plan, Some(run.plan_version), arguments.stale).await?;
@@ -28,6 +28,5 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
     let status = |step: &str| run.step(step).map(|step| render::status_label(&run, step));
     let actual_path = run.has_ended().then_some(&run.critical_path[..]);
     let drawing = baton_plan::draw_run(&plan, arguments.format.into(), &status, actual_path);
-    output::write(&format!("{}\n", drawing.trim_end()))?;
-    Ok(Exit::Done)
+    output::print_text(&format!("{}\n", drawing.trim_end()))
 }

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use baton_client::{Filter, Search};
 
-use crate::connection::Connection;
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Output};
+use crate::output;
 use crate::point_in_time::parse_time_ago;
 
 /// Flags of `baton run list`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct ListArgs {
     /// Only runs of this plan
     #[arg(long, value_name = "NAME")]
     plan: Option<String>,
@@ -33,18 +33,12 @@ pub(crate) struct Arguments {
     /// Only runs older than this one, to get the next page
     #[arg(long, value_name = "RUN")]
     after: Option<String>,
-    /// Allow stale data from any coordinator, even without a leader
-    #[arg(long)]
-    stale: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    read: ReadArgs,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { plan, status, needs_person, since, until, limit, after, stale, connection, output } =
-        arguments;
+pub(crate) async fn run(arguments: ListArgs) -> Result<Exit, Failure> {
+    let ListArgs { plan, status, needs_person, since, until, limit, after, read } = arguments;
     let mut search = Search::default();
     // An older coordinator knows only one status.
     let (one, several) = match status.as_slice() {
@@ -54,6 +48,6 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
     search.filter = Filter { limit, after, plan, status: one };
     (search.statuses, search.needs_person, search.since) = (several, needs_person, since);
     search.until = until;
-    let runs = connection.client()?.find_runs(&search, stale).await?;
-    output::print(&runs, output)
+    let runs = read.connection.client()?.find_runs(&search, read.stale).await?;
+    output::print(&runs, read.output)
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use baton_client::Client;
 use baton_client::view::{OutputLine, OutputPiece};
 
-use crate::connection::Connection;
+use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Format, Output};
+use crate::output::{self, Format};
 use crate::render::printable;
 use crate::stderr;
 
@@ -17,7 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Flags of `baton run logs`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct LogsArgs {
     /// The run's id
     run: String,
     /// The step's name, as `baton run show` prints it
@@ -29,14 +29,12 @@ pub(crate) struct Arguments {
     #[arg(long, short = 'f')]
     follow: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    query: QueryArgs,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { run, step, attempt, follow, connection, output } = arguments;
-    let (client, is_table) = (connection.client()?, output.format == Format::Table);
+pub(crate) async fn run(arguments: LogsArgs) -> Result<Exit, Failure> {
+    let LogsArgs { run, step, attempt, follow, query } = arguments;
+    let (client, is_table) = (query.connection.client()?, query.output.format == Format::Table);
     let mut whole: Option<OutputPiece> = None;
     let (mut number, mut offset, mut told) = (attempt, 0, String::new());
     loop {
@@ -48,7 +46,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
             answer => answer?,
         };
         if let Some(left_out) = truncation_notice(&piece, offset) {
-            stderr::notice(&left_out, output.format);
+            stderr::notice(&left_out, query.output.format);
         }
         // A retry must not mix its lines into those of the attempt that is shown.
         (number, offset) = (Some(piece.attempt), piece.next);
@@ -57,7 +55,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
         }
         let missing = piece.missing.clone().unwrap_or_default();
         if !missing.is_empty() && missing != told {
-            stderr::notice(&missing, output.format);
+            stderr::notice(&missing, query.output.format);
             told = missing;
         }
         let (more, ended) = (piece.more, piece.ended);
@@ -75,13 +73,13 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
             (false, false) => break,
         }
     }
-    whole.map_or(Ok(Exit::Done), |whole| output::print(&whole, output))
+    whole.map_or(Ok(Exit::Done), |whole| output::print(&whole, query.output))
 }
 
 /// Whether the step has not begun yet, and still can.
 async fn is_step_pending(client: &Client, run: &str, step: &str) -> Result<bool, Failure> {
     let run = client.get_run(run, false).await?;
-    let known = run.steps.iter().find(|known| known.step == step);
+    let known = run.step(step);
     Ok(!run.has_ended() && known.is_some_and(|step| step.attempts.is_empty() && step.status == "waiting"))
 }
 
@@ -101,14 +99,12 @@ fn truncation_notice(piece: &OutputPiece, offset: u64) -> Option<String> {
 
 /// Prints a line to the stream that the step wrote it to.
 fn print(line: &OutputLine) -> Result<(), Failure> {
-    match line.stderr {
-        true => {
-            // A closed stderr is not an error.
-            let _ = writeln!(anstream::stderr().lock(), "{}", printable(&line.text));
-            Ok(())
-        }
-        false => output::write(&format!("{}\n", printable(&line.text))),
+    if !line.stderr {
+        return output::write(&format!("{}\n", printable(&line.text)));
     }
+    // A closed stderr is not an error.
+    let _ = writeln!(anstream::stderr().lock(), "{}", printable(&line.text));
+    Ok(())
 }
 
 #[cfg(test)]

@@ -12,7 +12,6 @@ pub(crate) mod start;
 mod trace;
 mod verify;
 mod wait;
-mod watch;
 
 use baton_client::DecisionKind;
 use clap::Subcommand;
@@ -29,49 +28,49 @@ pub(crate) enum Command {
     ///
     /// The run takes the plan's locks when it starts. If another run holds one of them, the command names that run and
     /// exits with 7. With --queue, the run waits for the locks instead.
-    Start(start::Arguments),
+    Start(start::StartArgs),
     /// List runs, newest first
-    List(list::Arguments),
+    List(list::ListArgs),
     /// Show a run and its steps
     ///
     /// The steps of a fan-out or a child plan are indented below their group. If the run needs a person, the output
     /// shows what is known, the commands that you can use to decide, and the effect of each.
-    Show(show::Arguments),
+    Show(show::ShowArgs),
     /// Draw a run's plan, with the status of each step
-    Graph(graph::Arguments),
+    Graph(graph::GraphArgs),
     /// Follow a run and exit with its result
     ///
     /// Exits with 0 if the run succeeded, 8 if it failed, and 9 if it was undone or canceled. Exits with 6 if the run
     /// cannot continue until a person decides; --stay keeps watching instead.
-    Watch(watch::Arguments),
+    Watch(wait::FollowArgs),
     /// Wait for a run to end and exit with its result
     ///
     /// Like `watch`, but progress goes to stderr and only the final state to stdout.
-    Wait(wait::Arguments),
+    Wait(wait::FollowArgs),
     /// List the events of a run's timeline, in order
-    Events(events::Arguments),
+    Events(events::EventsArgs),
     /// Write a report about an ended run, with a review to fill in
     ///
     /// The report compares the recovery time with the objective. It shows the critical path, what people decided and
     /// why, and what delayed the run.
-    Report(report::Arguments),
+    Report(report::ReportArgs),
     /// Print a run as an OpenTelemetry trace (OTLP/JSON)
     ///
     /// Send it with `curl -H 'Content-Type: application/json' --data-binary @- http://COLLECTOR:4318/v1/traces`. The
     /// processes of a step receive their attempt's span in TRACEPARENT, so their own spans appear below it.
-    Trace(trace::Arguments),
+    Trace(trace::TraceArgs),
     /// Check that nothing in a run's timeline was changed or removed
     ///
     /// With --file, the command checks a report from `run report --format json` instead: its timeline, and whether the
     /// rest of the report agrees with it. That needs no cluster. The digests reveal accidental or careless changes.
     /// They do not stop someone who forges the whole timeline.
-    Verify(verify::Arguments),
+    Verify(verify::VerifyArgs),
     /// Print the log of a running or ended step
     ///
     /// The log is read from the agent that ran the step. The step's stdout goes to stdout, and everything else to
     /// stderr. Secrets are masked. An agent keeps at least the newest 4 MiB of an attempt, and 256 MiB in total. The
     /// last lines are also stored with the run.
-    Logs(logs::Arguments),
+    Logs(logs::LogsArgs),
     /// Approve a step, or confirm that manual work is done
     ///
     /// An approval can require several different people, one of certain roles (--role), or someone other than the
@@ -83,7 +82,7 @@ pub(crate) enum Command {
     /// The step fails, and the plan's `onFailure` applies.
     Decline(decide::StepDecisionArgs),
     /// Confirm that manual work is done, with evidence
-    Done(decide::Done),
+    Done(decide::DoneArgs),
     /// Override a gate whose condition is false
     ///
     /// The run continues although the condition stays false. The timeline records who overrode the gate and why.
@@ -101,7 +100,7 @@ pub(crate) enum Command {
     /// --from-start also repeats the steps that only this step depends on, from the first step of its branch; for a
     /// child plan, it repeats all of its steps. Steps with `idempotent: false` are undone first. If such a step has no
     /// undo, the command names it and exits with 7. If you know that it may happen twice, add --despite-effects.
-    Retry(decide::Retry),
+    Retry(decide::RetryArgs),
     /// Record the outcome of a step that is in doubt
     ///
     /// A step that must not happen twice is in doubt if it was started, its outcome is unknown,
@@ -119,7 +118,7 @@ pub(crate) enum Command {
     ///
     /// You can also resolve the undo of a step, and a failed step whose real outcome you know.
     #[command(verbatim_doc_comment)]
-    Resolve(decide::Resolve),
+    Resolve(decide::ResolveArgs),
     /// Start no new steps until the run is resumed
     ///
     /// Running steps continue until they end.
@@ -131,7 +130,7 @@ pub(crate) enum Command {
     /// No new steps start. Running steps with `idempotent: false` are allowed to finish, because their outcome would
     /// otherwise be unknown. Other running steps are stopped. Without --undo, completed steps stay done and the run
     /// ends as canceled. With --undo, they are undone in reverse order and the run ends as undone.
-    Cancel(decide::Cancel),
+    Cancel(decide::CancelArgs),
     /// Undo a run's steps, in reverse order of their dependencies
     ///
     /// This works even after the run has ended. Steps without an `undo` are listed and left as they are. The run ends
@@ -145,7 +144,7 @@ pub(crate) enum Command {
     /// From now on, the run and its child plans treat the old side as unreachable. Steps that have not started run in
     /// `ungraceful` mode. Running idempotent steps are stopped and run again in that mode. Other running steps are
     /// allowed to finish. If you name a step, only that step and the steps inside it are affected.
-    Escalate(decide::Escalate),
+    Escalate(decide::EscalateArgs),
 }
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
@@ -154,7 +153,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::List(arguments) => return list::run(arguments).await,
         Command::Show(arguments) => return show::run(arguments).await,
         Command::Graph(arguments) => return graph::run(arguments).await,
-        Command::Watch(arguments) => return watch::run(arguments).await,
+        Command::Watch(arguments) => return wait::watch(arguments).await,
         Command::Wait(arguments) => return wait::run(arguments).await,
         Command::Events(arguments) => return events::run(arguments).await,
         Command::Verify(arguments) => return verify::run(arguments).await,

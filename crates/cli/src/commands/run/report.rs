@@ -7,7 +7,7 @@ use baton_client::view::RunView;
 use baton_console::{Reporter, graph_of};
 use clap::ValueEnum;
 
-use super::events::{fetch_all_events, fetch_records};
+use super::events::{fetch_events, fetch_records};
 use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
 use crate::output;
@@ -16,7 +16,7 @@ use crate::report::{Report, page, text};
 
 /// Flags of `baton run report`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct ReportArgs {
     /// The run's id
     run: String,
     /// md for wikis and tickets, html for a single printable file, json for programs
@@ -50,25 +50,21 @@ pub(crate) fn reporter(client: &Client) -> Reporter {
 async fn fetch_report(client: &Client, run: &str) -> Result<(RunView, Report), Failure> {
     let seen = client.get_run(run, false).await?;
     let plan = executable_plan(&client.get_plan(&seen.plan, Some(seen.plan_version), false).await?)?;
-    let report = Report::of(&plan, &seen, &fetch_all_events(client, run).await?.events);
+    let report = Report::of(&plan, &seen, &fetch_events(client, run, 0, false).await?.events);
     Ok((seen, report))
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { run, format, connection } = arguments;
+pub(crate) async fn run(arguments: ReportArgs) -> Result<Exit, Failure> {
+    let ReportArgs { run, format, connection } = arguments;
     let client = connection.client()?;
     let (seen, mut report) = fetch_report(&client, &run).await?;
-    if format == Format::Json {
-        report = report.with_timeline(fetch_records(&client, &run).await?);
-    }
-    let text = match format {
+    output::print_text(&match format {
         Format::Md => text(&report),
         Format::Html => page(&report, &graph_of(&seen)),
         Format::Json => {
+            report.timeline = fetch_records(&client, &run).await?;
             serde_json::to_string_pretty(&report).map_err(|error| Failure::internal(error.to_string()))?
                 + "\n"
         }
-    };
-    output::write(&text)?;
-    Ok(Exit::Done)
+    })
 }

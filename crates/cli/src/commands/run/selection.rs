@@ -1,13 +1,12 @@
 //! Which runs a decision is about: one by its id, or all that a filter finds.
 
-use std::io::{BufRead as _, IsTerminal as _};
 use std::time::Duration;
 
 use baton_client::{Client, Filter, Search};
 
-use crate::failure::{Exit, Failure, io};
+use crate::failure::{Exit, Failure};
 use crate::point_in_time::parse_time_ago;
-use crate::stderr;
+use crate::{prompt, stderr};
 
 /// The maximum number of runs for one command. Users can repeat the command for more.
 const MAX_RUNS: u32 = 1000;
@@ -62,7 +61,7 @@ impl RunSelection {
         if found.more {
             stderr::print_line(format!("more than {MAX_RUNS} runs match; these are the newest"));
         }
-        if !self.yes && std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
+        if !self.yes && prompt::is_at_terminal() {
             confirm(&runs)?;
         }
         Ok(runs.into_iter().map(|(run, _)| run).collect())
@@ -74,11 +73,9 @@ fn confirm(runs: &[(String, String)]) -> Result<(), Failure> {
     if runs.len() > 20 {
         stderr::print_line(format!("and {} more", runs.len() - 20));
     }
-    stderr::print_line(format!("Type {} to decide about all of them:", runs.len()));
-    let mut typed = String::new();
-    std::io::stdin().lock().read_line(&mut typed).map_err(io("cannot read the answer"))?;
-    match typed.trim() == runs.len().to_string() {
+    let count = runs.len().to_string();
+    match prompt::ask(&format!("Type {count} to decide about all of them:"))? == count {
         true => Ok(()),
-        false => Err(Failure::new(Exit::Refused, "nothing was decided: the number was not typed")),
+        false => Err(Failure::refused("nothing was decided: the number was not typed")),
     }
 }

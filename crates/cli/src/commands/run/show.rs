@@ -5,10 +5,11 @@ use std::time::Duration;
 use baton_client::Client;
 use baton_client::view::RunView;
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
-use crate::connection::Connection;
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Output};
+use crate::output;
 
 /// How many running attempts are measured.
 const MAX_MEASURED: usize = 10;
@@ -17,40 +18,33 @@ const MEASURE_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Flags of `baton run show`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct ShowArgs {
     /// The run's id
     run: String,
-    /// Allow stale data from any coordinator, even without a leader
-    #[arg(long)]
-    stale: bool,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    read: ReadArgs,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let client = arguments.connection.client()?;
-    let mut run = client.get_run(&arguments.run, arguments.stale).await?;
-    if !arguments.stale {
+pub(crate) async fn run(ShowArgs { run, read }: ShowArgs) -> Result<Exit, Failure> {
+    let client = read.connection.client()?;
+    let mut run = client.get_run(&run, read.stale).await?;
+    if !read.stale {
         measure_running(&client, &mut run).await;
     }
-    output::print(&run, arguments.output)
+    output::print(&run, read.output)
 }
 
 /// Adds what the running attempts have used so far. Only their agents know that.
 async fn measure_running(client: &Client, run: &mut RunView) {
-    let attempts =
-        run.steps.iter().enumerate().filter_map(|(index, step)| Some((index, step, step.last_attempt()?)));
+    let running = run.steps.iter().enumerate().filter_map(|(index, step)| {
+        let attempt = step.last_attempt().filter(|attempt| attempt.outcome.is_none())?;
+        Some((index, step.step.clone(), attempt.attempt))
+    });
     let mut measurements = JoinSet::new();
-    for (index, step, attempt) in
-        attempts.filter(|(.., attempt)| attempt.outcome.is_none()).take(MAX_MEASURED)
-    {
-        let (client, run, step, attempt) =
-            (client.clone(), run.run.clone(), step.step.clone(), attempt.attempt);
+    for (index, step, attempt) in running.take(MAX_MEASURED) {
+        let (client, run) = (client.clone(), run.run.clone());
         measurements.spawn(async move {
-            let answer =
-                tokio::time::timeout(MEASURE_TIMEOUT, client.get_footprint(&run, &step, attempt)).await;
+            let answer = timeout(MEASURE_TIMEOUT, client.get_footprint(&run, &step, attempt)).await;
             (index, answer.ok().and_then(Result::ok).flatten())
         });
     }

@@ -9,19 +9,17 @@ use jiff::Zoned;
 use jiff::tz::TimeZone;
 
 use super::wait::{wait, warn_about_timeout_flag};
-use crate::commands::region;
-use crate::connection::Connection;
+use crate::commands::flags::DecisionArgs;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
 use crate::follow::WaitArgs;
-use crate::operator::Decider;
-use crate::output::{self, Format, Output};
+use crate::operator::derived_origin;
+use crate::output::{self, Format};
 use crate::plan_file::{PlanArgument, load_checked_plan, parse_plan_argument};
-use crate::{point_in_time, stderr};
+use crate::{file_name, point_in_time, prompt, stderr};
 
 /// Flags of `baton run start`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct StartArgs {
     /// A registered plan's name, or a file (contains a / or ends in .yaml, .yml or .json), which is checked and
     /// registered first. With certificates, registering requires the role `author`, and starting requires `operator`
     #[arg(value_parser = file_name::parser())]
@@ -60,11 +58,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     patience: WaitArgs,
     #[command(flatten)]
-    decider: Decider,
-    #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    terms: DecisionArgs,
 }
 
 /// Whether the old side is shut down or treated as unreachable.
@@ -75,7 +69,7 @@ pub(crate) enum Mode {
 }
 
 impl Mode {
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Graceful => "graceful",
             Self::Ungraceful => "ungraceful",
@@ -83,45 +77,48 @@ impl Mode {
     }
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let client = arguments.connection.client()?;
-    let origin = arguments.decider.origin()?;
+pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
+    let DecisionArgs { decider, connection, output } = arguments.terms;
+    let (client, origin) = (connection.client()?, decider.origin()?);
     let named = (arguments.plan.as_str(), arguments.plan_version);
-    let (plan, version) = resolve_or_register_plan(named, &client, &origin, arguments.output.format).await?;
+    let (plan, version) = resolve_or_register_plan(named, &client, &origin, output.format).await?;
     let start = Start {
         plan,
         version,
         params: collect_params(&arguments.params)?,
-        mode: arguments.mode.word().to_owned(),
+        mode: arguments.mode.as_str().to_owned(),
         drill: arguments.drill,
         queue: arguments.queue,
     };
     let mut terms = StartOptions::default();
     (terms.known_regions, terms.profile) = (!arguments.new_regions, arguments.profile);
     terms.not_before = arguments.at.as_ref().map(|at| at.timestamp().into());
-    if region::is_at_terminal() && !arguments.yes {
+    if prompt::is_at_terminal() && !arguments.yes {
         for danger in client.find_start_dangers(&start, &terms, &origin).await {
-            stderr::print_line(format!(
+            let question = format!(
                 "BEWARE: {}. `--mode graceful` asks the region itself.\nType the region's name to continue:",
                 danger.text
-            ));
-            region::confirm(&danger.region, "the run was not started")?;
+            );
+            prompt::confirm(&question, &danger.region, "the run was not started")?;
         }
     }
     let started = client.start_run_with(&start, &terms, &origin).await?;
-    print_warnings(&started, arguments.output.format);
+    print_warnings(&started, output.format);
     if let Some(at) = &arguments.at {
         let (shown, utc) = (at.strftime("%F %H:%M %Z").to_string(), at.with_time_zone(TimeZone::UTC));
         let utc = utc.strftime("%F %H:%M UTC").to_string();
         let also = if shown == utc { String::new() } else { format!(", which is {utc}") };
-        stderr::notice(&format!("it begins at {shown}{also}"), arguments.output.format);
+        stderr::notice(&format!("it begins at {shown}{also}"), output.format);
     }
     if !arguments.wait {
-        return output::print(&started, arguments.output);
+        return output::print(&started, output);
     }
-    announce(&started, arguments.output.format);
-    warn_about_timeout_flag(&arguments.connection, arguments.patience, arguments.output.format);
-    wait(&client, &started.run, arguments.patience, arguments.output).await
+    if output.format == Format::Table {
+        // The id comes before the wait, so that the user can find the run again.
+        stderr::print_line(format!("run {} started", started.run));
+    }
+    warn_about_timeout_flag(&connection, arguments.patience, output.format);
+    wait(&client, &started.run, arguments.patience, output).await
 }
 
 /// Returns the plan's name and version. A file is registered first, with a request id derived from the run's, so that
@@ -143,38 +140,24 @@ pub(crate) async fn resolve_or_register_plan(
         PlanArgument::File(file) => file,
     };
     let (source, checked) = load_checked_plan(&file, Some(client), format).await?;
-    let request_id = format!("{}.plan", origin.request_id);
-    let registered = client.register_plan(&source, &Origin { request_id, ..origin.clone() }).await;
-    match registered {
-        Ok(registered) => Ok((registered.plan, Some(registered.plan_version))),
-        Err(error) => {
-            let known = match error {
-                Error::Refused(_) => client.get_plan(&checked.plan.name, None, true).await.ok(),
-                _ => None,
-            };
-            let failure = Failure::from(error).with_outer_request_id(&origin.request_id);
-            Err(match known {
-                Some(known) => failure.hint(format!(
-                    "version {version} of the plan is registered: `baton run start {name}` starts that one",
-                    version = known.summary.plan_version,
-                    name = known.summary.plan
-                )),
-                None => failure,
-            })
-        }
+    let error = match client.register_plan(&source, &derived_origin(origin, "plan")).await {
+        Ok(registered) => return Ok((registered.plan, Some(registered.plan_version))),
+        Err(error) => error,
+    };
+    let is_refused = matches!(error, Error::Refused(_));
+    let failure = Failure::from(error).with_outer_request_id(&origin.request_id);
+    if is_refused && let Ok(known) = client.get_plan(&checked.plan.name, None, true).await {
+        let (name, version) = (known.summary.plan, known.summary.plan_version);
+        let hint =
+            format!("version {version} of the plan is registered: `baton run start {name}` starts that one");
+        return Err(failure.hint(hint));
     }
+    Err(failure)
 }
 
 /// Prints the cluster's warnings about a run that has started.
 pub(crate) fn print_warnings(started: &StartedRun, format: Format) {
     started.warnings.iter().for_each(|warning| stderr::notice(&format!("warning: {warning}"), format));
-}
-
-/// Prints the run's id before the wait begins, so that the user can find the run again.
-fn announce(started: &StartedRun, format: Format) {
-    if format == Format::Table {
-        stderr::print_line(format!("run {} started", started.run));
-    }
 }
 
 /// Reads `--at`.

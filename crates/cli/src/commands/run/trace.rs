@@ -11,18 +11,18 @@ use crate::output;
 
 /// Flags of `baton run trace`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct TraceArgs {
     /// The run's id
     run: String,
     #[command(flatten)]
     connection: Connection,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
+pub(crate) async fn run(arguments: TraceArgs) -> Result<Exit, Failure> {
     let run = arguments.connection.client()?.get_run(&arguments.run, false).await?;
     let Some(trace) = run.trace_id.clone() else {
         let why = format!("{} has no trace: it was started before the cluster supported traces", run.run);
-        return Err(Failure::new(Exit::Refused, why));
+        return Err(Failure::refused(why));
     };
     output::write_json(&Traces::of(&run, &trace))?;
     Ok(Exit::Done)
@@ -67,16 +67,14 @@ impl Serialize for Spans<'_> {
     }
 }
 
+/// When something started, and when it ended.
+type Times = (Option<Time>, Option<Time>);
+
 /// A span for the run, one for each step below it, and one for each attempt below its step.
 fn spans<'a>(run: &'a RunView, trace: &'a str) -> impl Iterator<Item = Value> {
     let whole = span_id(trace, "run");
     let now = Time::from_ms(run.started_at.map_or(0, Time::as_ms).saturating_add_unsigned(run.elapsed_ms));
-    let span = move |id: &str,
-                     parent: &str,
-                     name: &str,
-                     times: (Option<Time>, Option<Time>),
-                     state: &str,
-                     more: Value| {
+    let span = move |id: &str, parent: &str, name: &str, times: Times, state: &str, more: Value| {
         let nanos = |time: Time| format!("{}000000", time.as_ms());
         let code = match state {
             "succeeded" | "skipped" | "undone" => 1,
@@ -92,14 +90,8 @@ fn spans<'a>(run: &'a RunView, trace: &'a str) -> impl Iterator<Item = Value> {
             "attributes": attributes, "status": {"code": code},
         })
     };
-    let first = span(
-        &whole,
-        "",
-        &run.plan,
-        (run.started_at, run.ended_at),
-        &run.status,
-        json!({"run": run.run, "mode": run.mode, "drill": run.drill, "takeovers": run.takeovers, "reason": run.reason}),
-    );
+    let about = json!({"run": run.run, "mode": run.mode, "drill": run.drill, "takeovers": run.takeovers, "reason": run.reason});
+    let first = span(&whole, "", &run.plan, (run.started_at, run.ended_at), &run.status, about);
     let begun = run.steps.iter().filter(|step| step.started_at.is_some());
     let of_step = move |step: &StepView| {
         let id = span_id(trace, &step.step);

@@ -4,16 +4,16 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::events::fetch_records;
-use crate::connection::Connection;
+use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::file_name;
-use crate::output::{self, Data, Output};
+use crate::output::{self, Data};
 use crate::plan_file::read_text;
 use crate::report::{Timeline, lines};
 
 /// Flags of `baton run verify`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct VerifyArgs {
     /// The run's id
     #[arg(required_unless_present = "file", conflicts_with = "file")]
     run: Option<String>,
@@ -21,9 +21,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "REPORT.json", value_parser = file_name::parser())]
     file: Option<String>,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    query: QueryArgs,
 }
 
 /// A timeline that is whole.
@@ -35,19 +33,19 @@ struct Verified {
     digest: String,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let Arguments { run, file, connection, output } = arguments;
+pub(crate) async fn run(arguments: VerifyArgs) -> Result<Exit, Failure> {
+    let VerifyArgs { run, file, query } = arguments;
     let (run, timeline) = match (run, file) {
         (_, Some(file)) => verify_report_file(&file)?,
         (Some(run), None) => {
-            let timeline = Timeline::read(&fetch_records(&connection.client()?, &run).await?);
+            let timeline = Timeline::read(&fetch_records(&query.connection.client()?, &run).await?);
             let timeline = timeline.map_err(|what| broken_timeline_failure(&run, &what))?;
             (run, timeline)
         }
         (None, None) => return Err(Failure::usage("name a run, or a report with --file")),
     };
     let (events, digest) = timeline.summary();
-    output::print(&Verified { run, events, digest }, output)
+    output::print(&Verified { run, events, digest }, query.output)
 }
 
 fn verify_report_file(file: &str) -> Result<(String, Timeline), Failure> {

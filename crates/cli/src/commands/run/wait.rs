@@ -1,32 +1,50 @@
-//! `baton run wait`: waits for the end of a run. The final state goes to stdout, and the progress to stderr.
+//! `baton run wait` waits for the end of a run: the final state goes to stdout, and the progress to stderr. `baton run
+//! watch` prints every change to stdout.
 
 use std::io::IsTerminal;
 
 use baton_client::Client;
 
+use crate::commands::flags::QueryArgs;
 use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::follow::{Live, Plain, Screen, Silent, WaitArgs, follow, outcome};
+use crate::follow::{Live, Plain, Screen, Silent, Stream, WaitArgs, follow, outcome};
 use crate::output::{self, Format, Output};
 use crate::stderr;
 
-/// Flags of `baton run wait`.
+/// Flags of `baton run wait` and `baton run watch`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct FollowArgs {
     /// The run's id
     run: String,
     #[command(flatten)]
     patience: WaitArgs,
     #[command(flatten)]
-    connection: Connection,
-    #[command(flatten)]
-    pub(super) output: Output,
+    query: QueryArgs,
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
-    let client = arguments.connection.client()?;
-    warn_about_timeout_flag(&arguments.connection, arguments.patience, arguments.output.format);
-    wait(&client, &arguments.run, arguments.patience, arguments.output).await
+pub(crate) async fn run(FollowArgs { run, patience, query }: FollowArgs) -> Result<Exit, Failure> {
+    let client = query.connection.client()?;
+    warn_about_timeout_flag(&query.connection, patience, query.output.format);
+    wait(&client, &run, patience, query.output).await
+}
+
+pub(crate) async fn watch(FollowArgs { run, patience, query }: FollowArgs) -> Result<Exit, Failure> {
+    let client = query.connection.client()?;
+    let format = query.output.format;
+    warn_about_timeout_flag(&query.connection, patience, format);
+    let drawn = format == Format::Table && std::io::stdout().is_terminal() && std::io::stderr().is_terminal();
+    let mut screen: Box<dyn Screen> = match format {
+        Format::Table if drawn => Box::new(Live::new()),
+        Format::Table => Box::new(Plain::new(true)),
+        format => Box::new(Stream(format)),
+    };
+    let (view, exit) = follow(&client, &run, patience, screen.as_mut()).await?;
+    if drawn {
+        output::print(&view, query.output)?;
+        return Ok(exit);
+    }
+    outcome(&view, exit)
 }
 
 /// Warns people who pass `--timeout` without `--wait-timeout`, because they may have confused the two. Programs get no

@@ -28,7 +28,7 @@ pub(in crate::commands::plan) struct Runbook {
 pub(super) struct Procedure {
     pub(super) title: String,
     /// What to do before the first step.
-    pub(super) preparation: Vec<Line>,
+    pub(super) preparation: Option<Line>,
     /// In an order in which they can be done.
     pub(super) steps: Vec<Instruction>,
     pub(super) finally: Vec<Instruction>,
@@ -87,14 +87,9 @@ fn procedure(scenario: Scenario<'_>) -> Procedure {
     let finally = plan.finally.0.as_deref().map(|finally| instructions(scenario, finally, steps.len() + 1));
     let finally = finally.unwrap_or_default();
     let when = if mode == Setting::Graceful { "both sides still answer" } else { "the old side may be gone" };
-    Procedure {
-        title: format!("Steps{} in {} mode: {when}", if drill { " of a drill" } else { "" }, mode.word()),
-        preparation: preparation(scenario, &steps.iter().chain(&finally).collect::<Vec<_>>())
-            .into_iter()
-            .collect(),
-        steps,
-        finally,
-    }
+    let title = format!("Steps{} in {} mode: {when}", if drill { " of a drill" } else { "" }, mode.word());
+    let preparation = preparation(scenario, &steps.iter().chain(&finally).collect::<Vec<_>>());
+    Procedure { title, preparation, steps, finally }
 }
 
 /// The variables that are the same for all steps, as far as a step can read them.

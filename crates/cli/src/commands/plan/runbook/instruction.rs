@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
+use std::time::Duration;
 
 use baton_plan::duration;
 use baton_plan::expression::{Description, Expression};
@@ -142,10 +143,8 @@ impl Writer<'_> {
         let setup = self.setup(&instruction);
         // An undo needs an idempotency key of its own, or its target takes it for a repetition of the step. The key is
         // the last variable.
-        let exports = setup
-            .iter()
-            .filter_map(|line| line.code.as_deref())
-            .find(|code| code.contains("BATON_REQUEST_ID="));
+        let mut scripts = setup.iter().filter_map(|line| line.code.as_deref());
+        let exports = scripts.find(|code| code.contains("BATON_REQUEST_ID="));
         let undo = instruction.lines.iter().position(|line| line.label == "To undo");
         if let (Some(exports), Some(undo)) = (exports, undo) {
             instruction.lines.insert(undo, code("Before the undo", "", format!("{exports}/undo")));
@@ -161,17 +160,15 @@ impl Writer<'_> {
     fn location(&self) -> Option<String> {
         let fill = |text: &Template| prose(&self.scenario.fill(text));
         let region = fill(self.step.region.as_ref()?);
-        Some(match self.step.agents.0.as_deref() {
-            None => format!("In region {region}, on the host of an agent"),
-            Some(AgentChoice::Name(name)) => {
-                format!("In region {region}, on the host of agent {}", fill(name))
-            }
+        let agent = match self.step.agents.0.as_deref() {
+            None => "an agent".to_owned(),
+            Some(AgentChoice::Name(name)) => format!("agent {}", fill(name)),
             Some(AgentChoice::Labels(labels)) => {
-                let labels: Vec<_> =
-                    labels.iter().map(|(name, value)| format!("{name}={}", fill(value))).collect();
-                format!("In region {region}, on the host of an agent with {}", labels.join(" and "))
+                let labels = labels.iter().map(|(name, value)| format!("{name}={}", fill(value)));
+                format!("an agent with {}", labels.collect::<Vec<_>>().join(" and "))
             }
-        })
+        };
+        Some(format!("In region {region}, on the host of {agent}"))
     }
 
     fn repetition(&self, for_each: &ForEach) -> Vec<Line> {
@@ -193,16 +190,13 @@ impl Writer<'_> {
     /// The variables that Baton would set for this step: those that are known, and those that the person must supply.
     fn setup(&self, instruction: &Instruction) -> Vec<Line> {
         let (step, scenario) = (self.step, self.scenario);
-        let mut known = vec![
-            ("BATON_STEP".to_owned(), step.name.clone()),
-            (
-                "BATON_REGION".to_owned(),
-                step.region.as_ref().map(|region| scenario.fill(region)).unwrap_or_default(),
-            ),
-        ];
         let item =
             step.for_each.as_ref().map(|_| format!("[{}]", variable("BATON_ITEM"))).unwrap_or_default();
-        known.push(("BATON_REQUEST_ID".to_owned(), format!("{}/{}{item}", variable("BATON_RUN"), step.name)));
+        let known = [
+            ("BATON_STEP", step.name.clone()),
+            ("BATON_REGION", step.region.as_ref().map(|region| scenario.fill(region)).unwrap_or_default()),
+            ("BATON_REQUEST_ID", format!("{}/{}{item}", variable("BATON_RUN"), step.name)),
+        ];
         let known = known.iter().filter(|(name, _)| instruction.reads(name));
         let known: Vec<_> = known.map(|(name, value)| format!("{name}={}", word(value))).collect();
         let unknown = instruction.variables().into_iter();
@@ -257,13 +251,11 @@ impl Writer<'_> {
                 if label == SUCCESS { scenario.fill_in(self.step, &value) } else { scenario.fill(&value) };
             values.push(format!("params.{name} is {}", prose(&value)));
         }
-        for (name, ms) in
-            scenario.plan.objectives().iter().filter(|(name, _)| names.objectives.contains(*name))
-        {
-            values.push(format!(
-                "objectives.{name} is {} seconds",
-                std::time::Duration::from_millis(*ms).as_secs_f64()
-            ));
+        for (name, ms) in scenario.plan.objectives() {
+            if names.objectives.contains(&name) {
+                let seconds = Duration::from_millis(ms).as_secs_f64();
+                values.push(format!("objectives.{name} is {seconds} seconds"));
+            }
         }
         let explanations = [
             ("run.mode", format!("run.mode is {}", scenario.mode.word())),
@@ -287,16 +279,11 @@ impl Writer<'_> {
             lines.push(code(check, format!("it took effect. It did if {expected}:"), script));
         }
         if !work.idempotent && matches!(work.action, Action::Command(_)) {
-            lines.push(match work.probe {
-                Some(_) => line(
-                    caution,
-                    "It must not happen twice. Repeat it only if it has ended and the check says no.",
-                ),
-                None => line(
-                    caution,
-                    "It must not happen twice. Repeat it only if you know that it had no effect.",
-                ),
-            });
+            let condition = match work.probe {
+                Some(_) => "it has ended and the check says no",
+                None => "you know that it had no effect",
+            };
+            lines.push(line(caution, format!("It must not happen twice. Repeat it only if {condition}.")));
         }
         lines
     }
@@ -328,49 +315,39 @@ impl Writer<'_> {
                 wait(probe, format!(", for {} without a break", time(*stable_ms)))
             }
             Action::Approval(approval) => {
-                let people = if approval.approvers == 1 {
-                    "1 person".to_owned()
-                } else {
-                    format!("{} people", approval.approvers)
+                let people = match approval.approvers {
+                    1 => "1 person".to_owned(),
+                    count => format!("{count} people"),
                 };
                 let others = if approval.two_person { ", other than you" } else { "" };
-                let question = fill(&approval.message);
-                line(
-                    label,
-                    format!("Get the approval of {people}{}{others}: {question}", roles(&approval.roles)),
-                )
+                let (roles, question) = (roles(&approval.roles), fill(&approval.message));
+                line(label, format!("Get the approval of {people}{roles}{others}: {question}"))
             }
             Action::Manual(manual) if manual.roles.is_empty() => line(label, fill(&manual.instructions)),
             Action::Manual(manual) => {
                 line(label, format!("For a person{}: {}", roles(&manual.roles), fill(&manual.instructions)))
             }
-            Action::Gate(gate) => match self.scenario.describe(&gate.expression) {
-                Description::Decided(true) => {
-                    line(label, "Nothing. With these parameters, the gate is open.")
-                }
-                Description::Decided(false) => line(
-                    label,
-                    "With these parameters, the gate is closed. Continue only if someone accepts the risk.",
-                ),
-                _ => self.condition(
-                    label,
-                    ["Continue if ", " Otherwise someone must accept the risk first."],
-                    &gate.expression,
-                ),
-            },
+            Action::Gate(gate) => self.gate(label, &gate.expression),
             Action::Barrier(barrier) => {
                 let count = self.plan.number(barrier.at_least, self.step.needs.len(), self.scenario.params);
-                let needs: Vec<_> =
-                    self.step.needs.iter().map(|need| self.plan.steps[*need].name.as_str()).collect();
-                line(
-                    label,
-                    format!("Wait until {count} of these steps are done or skipped: {}.", needs.join(", ")),
-                )
+                let needs = self.step.needs.iter().map(|need| self.plan.steps[*need].name.as_str());
+                let needs = needs.collect::<Vec<_>>().join(", ");
+                line(label, format!("Wait until {count} of these steps are done or skipped: {needs}."))
             }
             Action::Child(child) => {
                 let text = format!("Follow the runbook of plan {}. Print it in advance with:", child.plan);
                 code(label, text, self.child_runbook(child))
             }
+        }
+    }
+
+    fn gate(&self, label: &'static str, condition: &Expression) -> Line {
+        let closed = "With these parameters, the gate is closed. Continue only if someone accepts the risk.";
+        let otherwise = " Otherwise someone must accept the risk first.";
+        match self.scenario.describe(condition) {
+            Description::Decided(true) => line(label, "Nothing. With these parameters, the gate is open."),
+            Description::Decided(false) => line(label, closed),
+            _ => self.condition(label, ["Continue if ", otherwise], condition),
         }
     }
 
@@ -389,21 +366,15 @@ impl Writer<'_> {
         let (mut command, mut variables, mut folder, mut prefix) = (command, Vec::new(), None, String::new());
         // The parameters of a step template hide those of the plan, so they must not stay in the shell.
         for binding in self.step.with.iter().filter(|_| !self.is_builtin()) {
-            variables.push(format!(
-                "{}={} ",
-                param_variable(&binding.name),
-                word(&self.scenario.fill(&binding.value))
-            ));
+            let value = word(&self.scenario.fill(&binding.value));
+            variables.push(format!("{}={value} ", param_variable(&binding.name)));
         }
         let program = loop {
             match command {
                 Command::Native(native) => {
                     let Ok(fields) = native.render(|text| Ok::<_, Infallible>(fill(text)));
-                    return translate(
-                        native.kind,
-                        &serde_json::from_str(&fields).unwrap_or_default(),
-                        is_question,
-                    );
+                    let fields = serde_json::from_str(&fields).unwrap_or_default();
+                    return translate(native.kind, &fields, is_question);
                 }
                 // A shell of its own keeps `exit` and `set -e` away from the person's shell.
                 Command::Shell(script) => break words(&["sh", "-c", script.trim()]),
@@ -423,12 +394,11 @@ impl Writer<'_> {
                 }
             }
         };
-        let script = format!("{}{prefix}{program}", variables.concat());
-        Translation {
-            script: folder
-                .map_or_else(|| script.clone(), |folder| format!("(cd {} && {script})", word(&folder))),
-            expected: if is_question { "the exit code is 0 (1 means no)" } else { "the exit code is 0" }
-                .to_owned(),
+        let mut script = format!("{}{prefix}{program}", variables.concat());
+        if let Some(folder) = folder {
+            script = format!("(cd {} && {script})", word(&folder));
         }
+        let expected = if is_question { "the exit code is 0 (1 means no)" } else { "the exit code is 0" };
+        Translation { script, expected: expected.to_owned() }
     }
 }

@@ -50,9 +50,6 @@ fn line(Line { label, text, code }: &Line) -> String {
         let fence = "`".repeat(longest.max(2) + 1);
         format!("\n{fence}\n{}\n{fence}\n", terminal::sanitize(code))
     });
-    format!(
-        "\n{}\n{}",
-        format!("**{label}** {}", escape_markdown(text)).trim_end(),
-        block.unwrap_or_default()
-    )
+    let text = format!("**{label}** {}", escape_markdown(text));
+    format!("\n{}\n{}", text.trim_end(), block.unwrap_or_default())
 }

@@ -26,7 +26,7 @@ use crate::plan_file::load_plan;
 
 /// Flags of `baton plan runbook`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct RunbookArgs {
     /// A registered plan's name, or NAME@VERSION, or a file
     #[arg(value_parser = file_name::parser())]
     plan: String,
@@ -73,14 +73,13 @@ impl ScenarioArgs {
     }
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
+pub(crate) async fn run(arguments: RunbookArgs) -> Result<Exit, Failure> {
     let (plan, version) = load_plan(&arguments.plan, None, &arguments.connection, Output::Table).await?;
     let runbook = arguments.scenario.runbook(&plan, version)?;
-    output::write(&match arguments.format {
+    output::print_text(&match arguments.format {
         Format::Md => markdown::page(&runbook),
         Format::Html => html::page(&runbook),
-    })?;
-    Ok(Exit::Done)
+    })
 }
 
 #[cfg(test)]

@@ -201,19 +201,15 @@ fn dns_update(fields: &Value) -> (String, String) {
     for new in texts(&fields["to"]) {
         line(format!("update add {name} {} {kind} {}", fields["ttl"].as_u64().unwrap_or(60), data(new)));
     }
-    (
-        format!("printf '%s\\n' \\\n  {} \\\n  send | nsupdate -v", lines.join(" \\\n  ")),
-        "it reports no error".to_owned(),
-    )
+    let script = format!("printf '%s\\n' \\\n  {} \\\n  send | nsupdate -v", lines.join(" \\\n  "));
+    (script, "it reports no error".to_owned())
 }
 
 fn dns_query(fields: &Value) -> (String, String) {
     let ((host, port), (name, kind)) = (name_server(fields), records(fields));
     let expected = Some(texts(&fields["to"]).join(" and ")).filter(|records| !records.is_empty());
-    (
-        format!("dig +short +norecurse @{host} -p {port} {}", words(&[name, kind])),
-        format!("it prints {}", expected.as_deref().unwrap_or("nothing")),
-    )
+    let script = format!("dig +short +norecurse @{host} -p {port} {}", words(&[name, kind]));
+    (script, format!("it prints {}", expected.as_deref().unwrap_or("nothing")))
 }
 
 /// The command that passes its input to HAProxy.
@@ -238,10 +234,8 @@ fn haproxy_query(fields: &Value) -> (String, String) {
         "ready" => "neither DRAIN nor MAINT".to_owned(),
         state => state.to_uppercase(),
     };
-    (
-        format!("echo 'show stat' | {} | cut -d, -f1,2,18", socat(fields)),
-        format!("the status of {} is {status}", texts(&fields["servers"]).join(" and ")),
-    )
+    let script = format!("echo 'show stat' | {} | cut -d, -f1,2,18", socat(fields));
+    (script, format!("the status of {} is {status}", texts(&fields["servers"]).join(" and ")))
 }
 
 #[cfg(test)]

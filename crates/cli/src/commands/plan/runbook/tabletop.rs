@@ -13,13 +13,13 @@ use crate::failure::{Exit, Failure, io};
 use crate::file_name;
 use crate::output::{self, Format};
 use crate::plan_file::load_plan;
-use crate::render::span;
+use crate::render::{join_or_dash, or_dash, span};
 use crate::report::escape_markdown;
 use crate::stderr;
 
 /// Flags of `baton plan tabletop`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+pub(crate) struct TabletopArgs {
     /// A registered plan's name, or NAME@VERSION, or a file
     #[arg(value_parser = file_name::parser())]
     plan: String,
@@ -56,7 +56,7 @@ fn parse_input(line: &str) -> Input<'_> {
     }
 }
 
-pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
+pub(crate) async fn run(arguments: TabletopArgs) -> Result<Exit, Failure> {
     let (plan, version) = load_plan(&arguments.plan, None, &arguments.connection, Format::Table).await?;
     // Without --mode, the first is the one that a run has by default.
     let procedure = arguments.scenario.runbook(&plan, version)?.procedures.swap_remove(0);
@@ -81,8 +81,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<Exit, Failure> {
         }
         discussions.push(Discussion { took: began.elapsed(), open });
     }
-    output::write(&report(&plan.name, &steps, &discussions))?;
-    Ok(Exit::Done)
+    output::print_text(&report(&plan.name, &steps, &discussions))
 }
 
 fn report(plan: &str, steps: &[&Instruction], discussions: &[Discussion]) -> String {
@@ -94,18 +93,9 @@ fn report(plan: &str, steps: &[&Instruction], discussions: &[Discussion]) -> Str
          | step | talked for | should take | open |\n|---|---|---|---|\n"
     );
     for (step, discussion) in steps.iter().zip(discussions) {
-        let open = if discussion.open.is_empty() {
-            "-".to_owned()
-        } else {
-            escape_markdown(&discussion.open.join("; "))
-        };
-        let estimate = step.estimate_ms.map_or("-".to_owned(), span);
-        let _ = writeln!(
-            page,
-            "| {} | {} | {estimate} | {open} |",
-            escape_markdown(&step.name),
-            span(ms(discussion.took))
-        );
+        let open = escape_markdown(&join_or_dash(&discussion.open, "; "));
+        let (name, took) = (escape_markdown(&step.name), span(ms(discussion.took)));
+        let _ = writeln!(page, "| {name} | {took} | {} | {open} |", or_dash(step.estimate_ms.map(span)));
     }
     for step in steps.iter().skip(done) {
         let _ = writeln!(page, "| {} | not reached | | |", escape_markdown(&step.name));
@@ -119,10 +109,7 @@ mod tests {
 
     #[test]
     fn the_report_has_what_was_open_and_what_was_not_reached() {
-        assert_eq!(
-            [parse_input(" "), parse_input("Stop"), parse_input("who?")],
-            [Input::Next, Input::Stop, Input::Open("who?")]
-        );
+        assert_eq!([" ", "Stop", "who?"].map(parse_input), [Input::Next, Input::Stop, Input::Open("who?")]);
         let plan = "{apiVersion: baton/v1, kind: Plan, metadata: {name: shop}, spec: {steps: [{name: a, manual: Call.}, {name: b, needs: [a], wait: 1s}]}}";
         let scenario = ScenarioArgs { params: Vec::new(), mode: None, drill: false };
         let runbook = scenario.runbook(&baton_plan::check(plan).unwrap().plan, None).unwrap();

@@ -1,0 +1,26 @@
+//! Asks the person at the terminal.
+
+use std::io::{IsTerminal, stderr, stdin};
+
+use crate::failure::{Failure, io};
+
+/// Whether a person can be asked.
+pub(crate) fn is_at_terminal() -> bool {
+    stdin().is_terminal() && stderr().is_terminal()
+}
+
+/// Prints the question, and reads one line. Returns it in lower case, without blanks around it.
+pub(crate) fn ask(question: &str) -> Result<String, Failure> {
+    crate::stderr::print_line(question);
+    let mut typed = String::new();
+    stdin().read_line(&mut typed).map_err(io("cannot read the answer"))?;
+    Ok(typed.trim().to_lowercase())
+}
+
+/// Asks for a name, which shows that the question was read. Any other answer fails with `refusal`.
+pub(crate) fn confirm(question: &str, name: &str, refusal: &str) -> Result<(), Failure> {
+    match ask(question)? == name {
+        true => Ok(()),
+        false => Err(Failure::refused(format!("{refusal}: the name was not typed"))),
+    }
+}
