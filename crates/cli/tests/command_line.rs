@@ -34,6 +34,13 @@ fn error(output: &Output) -> Value {
     value["error"].clone()
 }
 
+/// The command must have ended with this exit code, and with this text on stderr.
+#[track_caller]
+fn assert_says(output: &Output, exit_code: i32, text: &str) {
+    assert_eq!(code(output), exit_code, "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains(text), "`{text}` is missing in {output:?}");
+}
+
 fn plan(text: &str) -> tempfile::NamedTempFile {
     let file = tempfile::Builder::new().suffix(".yaml").tempfile().expect("a file");
     std::fs::write(file.path(), text).expect("the plan");
@@ -80,10 +87,8 @@ fn a_wrong_plan_ends_with_3_before_anyone_is_asked() {
     let sound = plan(SOUND);
     let reply = run(&["plan", "check", sound.path().to_str().expect("UTF-8"), path, "-o", "json"]);
     let found: Value = serde_json::from_slice(&reply.stdout).expect("JSON");
-    assert_eq!(
-        (code(&reply), &found["files"][0]["valid"], &found["files"][1]["valid"]),
-        (3, &true.into(), &false.into())
-    );
+    assert_eq!(code(&reply), 3);
+    assert_eq!([&found["files"][0]["valid"], &found["files"][1]["valid"]], [true, false]);
     assert_eq!((&found["problems"][0]["file"], &found["problems"][0]["line"]), (&path.into(), &4.into()));
     let told: Value = serde_json::from_slice(&reply.stderr).expect("JSON on stderr as well");
     assert_eq!(told["error"]["code"], "invalid_plan");
@@ -93,9 +98,7 @@ fn a_wrong_plan_ends_with_3_before_anyone_is_asked() {
 fn findings_end_with_3_only_where_they_are_asked_for() {
     let sound = plan(SOUND);
     let path = sound.path().to_str().expect("UTF-8");
-    let reply = run(&["plan", "check", path]);
-    assert_eq!(code(&reply), 0, "{reply:?}");
-    assert!(String::from_utf8_lossy(&reply.stderr).contains("see them with --strict"), "{reply:?}");
+    assert_says(&run(&["plan", "check", path]), 0, "see them with --strict");
     let reply = run(&["plan", "check", "--strict", path]);
     assert_eq!(code(&reply), 3, "{reply:?}");
     let reply = run(&["plan", "check", "--strict", path, "-o", "json"]);
@@ -119,9 +122,7 @@ fn a_step_template_beside_the_plan_is_found() {
          greet, with: {whom: ada}}\n",
     );
     let (template, user) = (template.path().to_str().expect("UTF-8"), user.path().to_str().expect("UTF-8"));
-    let alone = run(&["plan", "check", user]);
-    assert_eq!(code(&alone), 3, "{alone:?}");
-    assert!(String::from_utf8_lossy(&alone.stderr).contains("pass --servers"), "{alone:?}");
+    assert_says(&run(&["plan", "check", user]), 3, "pass --servers");
     let together = run(&["plan", "check", user, template, "-o", "json"]);
     let found: Value = serde_json::from_slice(&together.stdout).expect("JSON");
     assert_eq!((code(&together), &found["files"][1]["kind"]), (0, &"StepTemplate".into()), "{together:?}");
@@ -177,11 +178,8 @@ fn stdout(output: &Output) -> String {
 /// Runs in a folder, as a user who has never logged in.
 fn run_in(folder: &tempfile::TempDir, line: &str) -> Output {
     let mut command = baton(&line.split(' ').collect::<Vec<_>>());
-    command
-        .current_dir(folder)
-        .env("XDG_CONFIG_HOME", folder.path())
-        .env_remove("BATON_CERTS")
-        .env("USER", "ada");
+    command.current_dir(folder).env("XDG_CONFIG_HOME", folder.path());
+    command.env_remove("BATON_CERTS").env("USER", "ada");
     command.output().expect("baton runs")
 }
 
@@ -294,9 +292,7 @@ fn what_can_never_work_is_refused_at_the_start() {
         |arguments: &[&str]| run(&[&["agent", "--name", "a", "--data-dir", data][..], arguments].concat());
     let address = nobody();
     for servers in ["127.0.0.1", "http://127.0.0.1:7001", "a:1;b:2", "127.0.0.1:99999"] {
-        let reply = agent(&["--region", "east", "--servers", servers]);
-        assert_eq!(code(&reply), 2, "{reply:?}");
-        assert!(String::from_utf8_lossy(&reply.stderr).contains("HOST:PORT is expected"), "{reply:?}");
+        assert_says(&agent(&["--region", "east", "--servers", servers]), 2, "HOST:PORT is expected");
     }
     let config = folder.path().join("agent.toml");
     std::fs::write(&config, "slots = 5000").expect("the configuration");
@@ -309,8 +305,7 @@ fn what_can_never_work_is_refused_at_the_start() {
         (run(&[&server[..], &["East"]].concat()), "write `east`?"),
         (run(&[&server[..], &["east", "--join", "http://a:1"]].concat()), "HOST:PORT is expected"),
     ] {
-        assert_eq!(code(&reply), 2, "{reply:?}");
-        assert!(String::from_utf8_lossy(&reply.stderr).contains(why), "{reply:?}");
+        assert_says(&reply, 2, why);
     }
     assert!(!std::path::Path::new(data).exists(), "nothing was begun");
 }

@@ -1,14 +1,12 @@
 //! Branches that are repeated, runs that begin later, and decisions about several runs at once.
 
-use crate::support::Cluster;
-use crate::support::marks::{statuses, text};
-
-const REGIONS: [(&str, &str); 3] = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
+use crate::support::marks::statuses;
+use crate::support::{Cluster, REGIONS};
 
 #[test]
 fn a_branch_is_repeated_under_another_leader_and_nothing_in_it_takes_effect_twice() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let (good, undo) = (cluster.path("good"), cluster.mark("dropped") + "; " + &cluster.held_by("dropping"));
+    let (good, undo) = (cluster.file("good"), cluster.mark("dropped") + "; " + &cluster.held_by("dropping"));
     let spec = format!(
         r#"  onFailure: pause
   steps:
@@ -18,11 +16,10 @@ fn a_branch_is_repeated_under_another_leader_and_nothing_in_it_takes_effect_twic
 "#,
         other = cluster.mark("other"),
         copy = cluster.mark("copied"),
-        good = good.display(),
     );
-    let run = cluster.run(&cluster.plan("shop", &spec));
+    let run = cluster.run_plan("shop", &spec);
     cluster.until_run(&run, "paused");
-    std::fs::write(&good, "").expect("a file");
+    cluster.let_go("good");
     cluster.baton(&["run", "retry", &run, "check", "--from-start", "--reason", "a bad copy"]).success();
     cluster.until("the undo to begin", || !cluster.witness("dropped").is_empty());
     cluster.replace_leader();
@@ -39,17 +36,8 @@ fn a_run_begins_when_its_time_has_come() {
     let later = cluster.baton(&["run", "start", &plan, "--at", "2099-01-02 03:04 Europe/Berlin"]).success();
     assert!(later.stderr.contains("2099-01-02 02:04 UTC"), "{later:?}");
     let waits = cluster.show("shop-1");
-    assert_eq!(
-        (text(&waits, "status"), text(&waits, "reason")),
-        ("running", "it begins at 2099-01-02 02:04 UTC")
-    );
-    assert!(
-        cluster
-            .baton(&["run", "start", &plan, "--at", "2001-01-02 03:04 UTC"])
-            .with_code(2)
-            .stderr
-            .contains("over")
-    );
+    assert_eq!([&waits["status"], &waits["reason"]], ["running", "it begins at 2099-01-02 02:04 UTC"]);
+    cluster.baton(&["run", "start", &plan, "--at", "2001-01-02 03:04 UTC"]).fails_with(2, "over");
     // It holds no locks meanwhile.
     cluster.baton(&["run", "start", "shop", "--wait"]).success();
     cluster.baton(&["run", "cancel", "shop-1"]).success();
@@ -79,19 +67,13 @@ fn one_decision_is_about_all_runs_that_a_filter_finds() {
 #[test]
 fn runs_that_failed_together_are_retried_together_and_found_by_their_time() {
     let cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan(
-        "frail",
-        &format!(
-            "  steps: [{{name: a, region: west, idempotent: true, command: {{run: [test, -e, '{}']}}}}]\n",
-            cluster.path("mended").display()
-        ),
-    );
+    let fields = format!("idempotent: true, command: {{run: [test, -e, '{}']}}", cluster.file("mended"));
+    let plan = cluster.plan("frail", &format!("  steps: [{{name: a, region: west, {fields}}}]\n"));
     let runs = [&plan, &plan].map(|plan| cluster.run(plan));
     runs.iter().for_each(|run| drop(cluster.until_run(run, "failed")));
     cluster.let_go("mended");
-    let retried = cluster
-        .baton(&["run", "retry", "--all-of", "frail", "--reason", "the disk is back", "-o", "name"])
-        .success();
+    let retry = ["run", "retry", "--all-of", "frail", "--reason", "the disk is back", "-o", "name"];
+    let retried = cluster.baton(&retry).success();
     assert_eq!(retried.stdout, format!("{}\n{}\n", runs[0], runs[1]));
     runs.iter().for_each(|run| drop(cluster.until_run(run, "succeeded")));
     cluster.baton(&["run", "retry", "--all-of", "frail"]).with_code(4);

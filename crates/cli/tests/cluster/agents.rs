@@ -1,40 +1,34 @@
 //! Part 4 of the main job: agents remember, and their steps outlive them.
 
-use crate::support::{Cluster, end_everything_of};
-use crate::takeover::{REGIONS, SHORT_LEASES};
+use crate::support::marks::{attempts, text};
+use crate::support::{Cluster, REGIONS, SHORT_LEASES, end_everything_of};
 
-/// A step that waits for a file, so that a test decides when it ends.
-fn until_released(cluster: &Cluster, attributes: &str) -> String {
-    let witness = cluster.path("witness").display().to_string();
-    format!(
-        "  steps:\n    - name: a\n      region: west\n      {attributes}\n      command: |\n        \
+/// A run whose only step acts, must not be repeated, and fails when the test lets `witness.go` go.
+fn acting(settings: &str) -> (Cluster, String) {
+    let cluster = Cluster::start(&REGIONS, settings);
+    let witness = cluster.file("witness");
+    let spec = format!(
+        "  steps:\n    - name: a\n      region: west\n      idempotent: false\n      command: |\n        \
          echo $BATON_TOKEN >> {witness}\n        while ! test -e {witness}.go; do sleep 0.05; done\n        \
          echo said so; echo complained >&2; echo key=value >> \"$BATON_OUTPUT\"; exit 3\n"
-    )
-}
-
-fn release(cluster: &Cluster) {
-    std::fs::write(cluster.path("witness.go"), "").expect("a file");
+    );
+    let run = cluster.run_plan("one", &spec);
+    cluster.until_acting("witness");
+    (cluster, run)
 }
 
 #[test]
 fn a_killed_agent_resumes_its_step_and_reports_its_true_outcome() {
-    let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
-    let plan = cluster.plan("one", &until_released(&cluster, "idempotent: false"));
-    let run = cluster.run(&plan);
-    cluster.until_acting("witness");
-    cluster.kill_agent("west-1");
-    cluster.start_agent("west-1");
+    let (mut cluster, run) = acting(SHORT_LEASES);
+    cluster.restart_agent("west-1", &[]);
     cluster.until_ready();
-    release(&cluster);
+    cluster.let_go("witness.go");
     cluster.until_run(&run, "failed");
     let step = cluster.step(&run, "a");
     let attempts = step["attempts"].as_array().expect("attempts");
     assert_eq!(attempts.len(), 1, "{step}");
-    assert_eq!(
-        (attempts[0]["outcome"].as_str(), attempts[0]["exit_code"].as_i64()),
-        (Some("failed"), Some(3))
-    );
+    assert_eq!(attempts[0]["outcome"], "failed");
+    assert_eq!(attempts[0]["exit_code"], 3);
     assert_eq!(attempts[0]["stdout"], "said so\n");
     assert_eq!(attempts[0]["stderr"], "complained\n");
     assert_eq!(cluster.witness("witness").len(), 1);
@@ -42,31 +36,25 @@ fn a_killed_agent_resumes_its_step_and_reports_its_true_outcome() {
 
 #[test]
 fn an_agent_that_is_away_longer_than_its_lease_settles_its_own_doubt() {
-    let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
-    let plan = cluster.plan("one", &until_released(&cluster, "idempotent: false"));
-    let run = cluster.run(&plan);
-    cluster.until_acting("witness");
+    let (mut cluster, run) = acting(SHORT_LEASES);
     cluster.kill_agent("west-1");
     cluster.until_step(&run, "a", "in_doubt");
-    release(&cluster);
+    cluster.let_go("witness.go");
     cluster.start_agent("west-1");
     cluster.until_run(&run, "failed");
     let step = cluster.step(&run, "a");
-    assert_eq!(step["attempts"].as_array().map(Vec::len), Some(1), "{step}");
+    assert_eq!(attempts(&step), 1, "{step}");
     assert_eq!(cluster.witness("witness").len(), 1);
 }
 
 #[test]
 fn a_step_whose_supervisor_is_killed_is_in_doubt_and_nothing_of_it_is_left() {
-    let cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan("one", &until_released(&cluster, "idempotent: false"));
-    let run = cluster.run(&plan);
-    cluster.until_acting("witness");
+    let (cluster, run) = acting("");
     end_everything_of(&cluster.data_dir("west-1"));
     let step = cluster.until_step(&run, "a", "in_doubt");
     assert_eq!(step["attempts"][0]["outcome"], "unknown", "{step}");
-    release(&cluster);
-    cluster.baton(&["run", "resolve", &run, "a", "--as", "retry", "--reason", "it was killed"]).success();
+    cluster.let_go("witness.go");
+    cluster.resolve(&run, "a", "retry", "it was killed");
     cluster.until_run(&run, "failed");
     assert_eq!(cluster.witness("witness").len(), 2);
 }
@@ -76,7 +64,7 @@ fn a_step_whose_supervisor_is_killed_is_in_doubt_and_nothing_of_it_is_left() {
 fn a_supervisor_has_less_than_a_megabyte_of_its_own() {
     let cluster = Cluster::start(&REGIONS, "");
     let steps = "  steps:\n    - {name: a, region: west, idempotent: true, command: 'grep ^RssAnon /proc/$PPID/status'}\n";
-    let run = cluster.run(&cluster.plan("one", steps));
+    let run = cluster.run_plan("one", steps);
     cluster.until_run(&run, "succeeded");
     let step = cluster.step(&run, "a");
     let line = step["attempts"][0]["stdout"].as_str().unwrap();
@@ -86,15 +74,12 @@ fn a_supervisor_has_less_than_a_megabyte_of_its_own() {
 
 #[test]
 fn a_lost_journal_leaves_a_doubt_and_a_swept_host() {
-    let mut cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan("one", &until_released(&cluster, "idempotent: false"));
-    let run = cluster.run(&plan);
-    cluster.until_acting("witness");
+    let (mut cluster, run) = acting("");
     cluster.kill_agent("west-1");
-    std::fs::remove_dir_all(cluster.data_dir("west-1")).expect("its data is gone");
+    cluster.wipe("west-1");
     cluster.start_agent("west-1");
     let step = cluster.until_step(&run, "a", "in_doubt");
-    assert!(step["reason"].as_str().is_some_and(|reason| reason.contains("journal")), "{step}");
+    assert!(text(&step, "reason").contains("journal"), "{step}");
 }
 
 #[test]
@@ -107,7 +92,7 @@ fn outputs_reach_the_steps_that_need_them() {
         "    - {name: three, needs: [one], region: north, idempotent: true, command: 'echo \"$BATON_OUTPUT_ONE_WORD $BATON_ATTEMPT $BATON_REGION\"'}\n",
     );
     let plan = cluster.plan("talk", spec);
-    let shown = cluster.baton(&["run", "start", &plan, "--wait", "-o", "json"]).success().json();
+    let shown = cluster.run_to_end(&plan, 0);
     let stdout = |step: usize| shown["steps"][step]["attempts"][0]["stdout"].clone();
     assert_eq!(shown["steps"][0]["outputs"]["word"], "hello");
     assert_eq!((stdout(1), stdout(2)), ("said hello\n".into(), "hello 1 north\n".into()));
@@ -118,7 +103,7 @@ fn an_agent_runs_no_more_than_its_slots() {
     let mut cluster = Cluster::start(&[], "");
     cluster.add_agent("west-1", "west", 2);
     cluster.until_ready();
-    let busy = cluster.path("busy").display().to_string();
+    let busy = cluster.file("busy");
     let mut spec = String::from("  steps:\n");
     for step in 0..6 {
         // Each marks itself, counts the marks, and takes its mark away.
@@ -141,10 +126,9 @@ fn a_timeout_ends_the_whole_tree_and_leaves_a_doubt() {
         "  steps:\n    - {{name: a, region: west, idempotent: false, timeout: 4s, command: 'sleep 600 & echo $! > {}; wait'}}\n",
         pid.display()
     );
-    let plan = cluster.plan("slow", &spec);
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("slow", &spec);
     let step = cluster.until_step(&run, "a", "in_doubt");
-    assert!(step["reason"].as_str().is_some_and(|reason| reason.contains("timed out")), "{step}");
+    assert!(text(&step, "reason").contains("timed out"), "{step}");
     let grandchild = cluster.witness("pid")[0].clone();
     let state = std::fs::read_to_string(format!("/proc/{grandchild}/stat")).unwrap_or_default();
     assert!(state.is_empty() || state.contains(") Z "), "the grandchild lives: {state}");

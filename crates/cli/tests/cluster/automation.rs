@@ -5,20 +5,14 @@ use std::net::TcpStream;
 
 use serde_json::Value;
 
-use crate::support::Cluster;
-use crate::support::marks::text;
-
-const REGIONS: [(&str, &str); 3] = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
+use crate::support::marks::{assert_contains, text};
+use crate::support::{Cluster, REGIONS};
 
 /// Registers a trigger or a notification from its `spec`.
 fn register(cluster: &Cluster, kind: &str, name: &str, spec: &str) {
-    let path = cluster.path(&format!("{name}.yaml"));
     let title = if kind == "trigger" { "Trigger" } else { "Notification" };
-    let source = format!(
-        "apiVersion: baton/v1\nkind: {title}\nmetadata: {{name: {name}, owner: sre}}\nspec: {spec}\n"
-    );
-    std::fs::write(&path, source).expect("the file");
-    cluster.baton(&[kind, "register", path.to_str().expect("UTF-8")]).success();
+    let head = format!("apiVersion: baton/v1\nkind: {title}\nmetadata: {{name: {name}, owner: sre}}");
+    cluster.register(kind, name, &format!("{head}\nspec: {spec}\n"));
 }
 
 /// A plan with one step that leaves a mark in `moved`.
@@ -59,7 +53,7 @@ fn post(cluster: &Cluster, address: &str, path: &str, body: &str) -> String {
 }
 
 fn firings(cluster: &Cluster, trigger: &str) -> Vec<Value> {
-    let shown = cluster.baton(&["trigger", "show", trigger, "-o", "json"]).success().json();
+    let shown = cluster.json(&["trigger", "show", trigger]);
     shown["firings"].as_array().expect("firings").clone()
 }
 
@@ -77,11 +71,8 @@ fn an_alert_starts_a_plan_once_despite_several_senders_and_repeats() {
     assert!(answer.starts_with("HTTP/1.1 403"), "{answer}");
     // Two Alertmanagers send it to different coordinators, of which one leads at most.
     for id in [1, 2, 3, 1] {
-        assert_eq!(
-            post(&cluster, cluster.address(id), "/signals/alertmanager", alert),
-            "200",
-            "coordinator {id}"
-        );
+        let status = post(&cluster, cluster.address(id), "/signals/alertmanager", alert);
+        assert_eq!(status, "200", "coordinator {id}");
     }
     cluster.until_run("shop-1", "succeeded");
     assert_eq!(cluster.witness("moved").len(), 1);
@@ -97,8 +88,8 @@ fn an_alert_starts_a_plan_once_despite_several_senders_and_repeats() {
     let told = cluster.baton(&send).success();
     assert!(told.stdout.contains("we move house"), "{told:?}");
     cluster.baton(&["automation", "on"]).success();
-    let file = cluster.path("down.yaml").display().to_string();
-    let test = cluster.baton(&["trigger", "test", &file, "-o", "json"]).success().json();
+    let file = cluster.file("down.yaml");
+    let test = cluster.json(&["trigger", "test", &file]);
     assert_eq!(test["firings"].as_array().map(Vec::len), Some(2), "{test:#}");
     assert_eq!(cluster.witness("moved").len(), 1, "a test starts nothing");
 }
@@ -127,25 +118,18 @@ fn a_signal_is_accepted_with_extra_data_and_in_every_format() {
 
     let two = [alert(500, r#""alertname": 7"#), alert(501, r#""alertname": "EastDown", "region": "north""#)];
     let answer = ask(&cluster, follower, "POST", path, "", &group(&two));
-    assert!(
-        answer.contains("400") && answer.contains("signal 1 of 2 is refused, and the others are recorded"),
-        "{answer}"
-    );
+    assert_contains(&answer, &["400", "signal 1 of 2 is refused, and the others are recorded"]);
     cluster.until("the good alert to be heard", || firings(&cluster, "down").len() == 2);
 
     let path = "/signals/cloudevents";
     let may = ask(&cluster, follower, "OPTIONS", path, "WebHook-Request-Origin: events.example\r\n", "");
-    assert!(
-        may.starts_with("HTTP/1.1 200") && may.contains("webhook-allowed-origin: events.example\r\n"),
-        "{may}"
-    );
+    assert!(may.starts_with("HTTP/1.1 200"), "{may}");
+    assert!(may.contains("webhook-allowed-origin: events.example\r\n"), "{may}");
     register(&cluster, "trigger", "event", &spec.replace("alertname: EastDown", "site: east one"));
     let event = "ce-specversion: 1.0\r\nce-id: 1\r\nce-source: /x\r\nce-type: down\r\nce-site: east%20one\r\nce-region: east\r\n";
     let answer = ask(&cluster, follower, "POST", path, event, "");
-    assert!(
-        answer.starts_with("HTTP/1.1 200") && answer.ends_with("\r\n\r\n"),
-        "nothing that is no event: {answer}"
-    );
+    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    assert!(answer.ends_with("\r\n\r\n"), "nothing that is no event: {answer}");
     assert_eq!(firings(&cluster, "event").len(), 1);
 }
 
@@ -156,7 +140,7 @@ fn a_lost_region_starts_the_recovery_though_the_leader_was_in_it() {
     shop(&cluster);
     let spec = "{when: {region: east, silent: 1s}, then: {plan: shop, params: {from: east}, start: run}}";
     register(&cluster, "trigger", "east-lost", spec);
-    let told = cluster.path("told").display().to_string();
+    let told = cluster.file("told");
     let spec = format!(
         "{{on: [region_silent, succeeded], command: 'echo \"$BATON_PARAM_EVENT $BATON_PARAM_RUN $BATON_PARAM_REGION\" >> {told}'}}"
     );

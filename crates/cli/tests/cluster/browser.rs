@@ -13,7 +13,7 @@ fn two_people_approve_in_a_role_and_the_page_updates() {
     let mut cluster = Cluster::start(&[("w1", "west")], PATIENT);
     let console = cluster.console_of(1);
     let steps = "  steps:\n    - {name: ok, approval: {message: Go on?, approvers: 2, roles: [sre, lead]}}\n    - {name: a, needs: [ok], region: west, idempotent: true, command: 'true'}\n";
-    let run = cluster.run(&cluster.plan("shop", steps));
+    let run = cluster.run_plan("shop", steps);
     browser.navigate(&format!("http://{console}/"));
     // The question is on the overview, and its link leads to the form.
     browser.until_text("1 open question");
@@ -44,7 +44,7 @@ fn a_doubt_is_resolved_with_the_keyboard_alone() {
     let mut cluster = Cluster::start(&[("w1", "west")], PATIENT);
     let console = cluster.console_of(1);
     let steps = "  steps:\n    - {name: once, region: west, idempotent: false, command: kill -9 $$}\n    - {name: after, needs: [once], region: west, idempotent: true, command: 'true'}\n";
-    let run = cluster.run(&cluster.plan("shop", steps));
+    let run = cluster.run_plan("shop", steps);
     browser.navigate(&format!("http://{console}/runs/{run}"));
     browser.until_text("Did once happen?");
     browser.press("!");
@@ -74,24 +74,23 @@ fn the_page_survives_takeovers_and_shows_when_there_is_no_leader() {
     let served_by = 1 + leader % 3;
     let console = cluster.console_of(served_by);
     let leader = cluster.leader();
-    let wait = cluster.path("go-on");
+    let wait = cluster.file("go-on");
     let steps = format!(
-        "  steps:\n    - {{name: a, region: west, idempotent: true, command: 'until test -e {}; do sleep 0.05; done'}}\n    - {{name: b, needs: [a], region: west, idempotent: true, command: 'true'}}\n",
-        wait.display()
+        "  steps:\n    - {{name: a, region: west, idempotent: true, command: 'until test -e {wait}; do sleep 0.05; done'}}\n    - {{name: b, needs: [a], region: west, idempotent: true, command: 'true'}}\n"
     );
-    let run = cluster.run(&cluster.plan("shop", &steps));
+    let run = cluster.run_plan("shop", &steps);
     browser.navigate(&format!("http://{console}/runs/{run}"));
     browser.until("document.getElementById('s-a')?.textContent.includes('running')");
 
     let others: Vec<_> = (1..=3).filter(|id| *id != served_by).collect();
     let first = if others.contains(&leader) { leader } else { others[0] };
     cluster.kill_server(first);
-    std::fs::write(&wait, "").expect("the step goes on");
+    cluster.let_go("go-on");
     browser.until("document.querySelector('h1 + .state').textContent === 'succeeded'");
 
     // Without a majority, the page keeps the last state and disables its forms.
     let asks = "  steps:\n    - {name: ok, approval: {message: Go on?}}\n";
-    let run = cluster.run(&cluster.plan("ask", asks));
+    let run = cluster.run_plan("ask", asks);
     browser.navigate(&format!("http://{console}/runs/{run}"));
     browser.until_text("Go on?");
     let second = others.into_iter().find(|id| *id != first).expect("another one");
@@ -118,12 +117,9 @@ fn a_thousand_steps_are_one_page_that_is_readable() {
         let needed = if at < 200 || at == 699 { "ok".to_owned() } else { format!("s{}", at - 199) };
         plan += &format!("    - {{name: s{at}, needs: [{needed}], wait: 1s}}\n");
     }
-    let file = cluster.path("large.yaml");
-    std::fs::write(&file, plan).expect("the plan");
+    let file = cluster.write("large.yaml", &plan);
     // On a busy machine, a debug build may check the plan for longer than the client waits.
-    cluster.until("the plan to be registered", || {
-        cluster.baton(&["plan", "register", file.to_str().expect("UTF-8")]).code == 0
-    });
+    cluster.until("the plan to be registered", || cluster.baton(&["plan", "register", &file]).code == 0);
     let run = cluster.run("large");
     browser.navigate(&format!("http://{console}/runs/{run}"));
     // A failed step is shown in the timeline and in the graph.
@@ -149,7 +145,7 @@ fn a_refused_answer_keeps_its_input_while_other_questions_change() {
     let mut cluster = Cluster::start(&[], PATIENT);
     let console = cluster.console_of(1);
     let steps = "  steps:\n    - {name: later, approval: {message: Later?, twoPerson: true, timeout: 2h}}\n    - {name: soon, approval: {message: Soon?, timeout: 1h}}\n";
-    let run = cluster.run(&cluster.plan("shop", steps));
+    let run = cluster.run_plan("shop", steps);
     browser.navigate(&format!("http://{console}/runs/{run}"));
     browser.until("[...document.querySelectorAll('.question h2')].map((h2) => h2.textContent).join() === 'Soon?,Later?'");
 
@@ -182,9 +178,9 @@ fn every_page_is_readable_with_long_names_on_all_screens_and_on_paper() {
     let steps = format!(
         "  objectives: {{rto: 10m}}\n  onFailure: pause\n  steps:\n    - {{name: ok, approval: {{message: Go on?, roles: [sre]}}}}\n    - {{name: {long}, region: west, optional: true, idempotent: true, estimate: 5m, command: echo out; exit 1}}\n    - {{name: {unbroken}, region: west, idempotent: true, forEach: {{items: [a, b]}}, command: 'test $BATON_ITEM = a'}}\n"
     );
-    let run = cluster.run(&cluster.plan(long, &steps));
+    let run = cluster.run_plan(long, &steps);
     cluster.until_run(&run, "paused");
-    let ended = cluster.run(&cluster.plan(&unbroken, "  steps:\n    - {name: a, wait: 1ms}\n"));
+    let ended = cluster.run_plan(&unbroken, "  steps:\n    - {name: a, wait: 1ms}\n");
     cluster.until_run(&ended, "succeeded");
 
     // The failed item and its fan-out are one question.

@@ -63,7 +63,7 @@ const ASKS: &str = "  steps:\n    - {name: ok, approval: {message: \"Go <on>?\"}
 fn a_question_is_found_and_answered_without_script() {
     let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.console_of(1);
-    let run = cluster.run(&cluster.plan("shop", ASKS));
+    let run = cluster.run_plan("shop", ASKS);
     cluster.until_step(&run, "ok", "awaiting_approval");
     cluster.until("the first page to ask", || {
         request(&console, "GET", "/", "", "").is_some_and(|page| page.text.contains("Go &lt;on&gt;?"))
@@ -101,15 +101,11 @@ fn a_question_is_found_and_answered_without_script() {
 
 #[test]
 fn the_console_of_a_person_has_a_key_and_the_persons_role() {
-    let mut cluster = Cluster::start(&[], "");
-    cluster.make_certificates();
-    (1..=3).for_each(|id| cluster.secure_server(id, &[]));
-    cluster.act_as("admin");
-    cluster.until_ready();
-    let run = cluster.run(&cluster.plan("shop", ASKS));
+    let cluster = Cluster::start_secured("", &[]);
+    let run = cluster.run_plan("shop", ASKS);
     cluster.invite("ana", &["--person", "ana", "--role", "viewer"]).success();
     let mut console = Command::new(env!("CARGO_BIN_EXE_baton"));
-    console.arg("console").env("BATON_CERTS", cluster.path("certs").join("ana")).stdout(Stdio::piped());
+    console.arg("console").env("BATON_CERTS", cluster.certs_of("ana")).stdout(Stdio::piped());
     let mut console = console.spawn().expect("the console");
     let mut line = String::new();
     BufReader::new(console.stdout.take().expect("its output")).read_line(&mut line).expect("its address");
@@ -161,15 +157,14 @@ fn plans_regions_and_automation_have_pages_with_their_decisions() {
 fn past_runs_are_listed_found_and_started_again() {
     let mut cluster = Cluster::start(&[], PATIENT);
     let console = cluster.console_of(1);
-    cluster.plan(
-        "shop",
-        "  params: {ticket: {type: string, default: none}}\n  steps:\n    - {name: settle, wait: 1ms}\n",
-    );
+    let steps =
+        "  params: {ticket: {type: string, default: none}}\n  steps:\n    - {name: settle, wait: 1ms}\n";
+    cluster.plan("shop", steps);
     post(&console, "/plans/shop", "choice=ungraceful&param.ticket=INC+%3C7%3E&operator=ana");
     // A drill is refused while a real run of its plan is under way.
     cluster.until_run("shop-1", "succeeded");
     post(&console, "/plans/shop", "choice=drill&operator=ana");
-    let waiting = cluster.run(&cluster.plan("mail", ASKS));
+    let waiting = cluster.run_plan("mail", ASKS);
     cluster.until_run("shop-2", "succeeded");
     cluster.until_step(&waiting, "ok", "awaiting_approval");
 
@@ -212,10 +207,7 @@ fn isolating_a_region_that_answers_needs_its_name() {
     - {name: ok, approval: {message: Go?}}
     - {name: off, needs: [ok], region: west, modes: [ungraceful], isolates: east, idempotent: true, command: 'true', probe: {command: 'true'}}
 ";
-    let plan = cluster.plan("shop", steps);
-    let started =
-        cluster.baton(&["run", "start", &plan, "--mode", "graceful", "-o", "json"]).success().json();
-    let run = started["run"].as_str().expect("a run");
+    let run = &cluster.run_with(&cluster.plan("shop", steps), &["--mode", "graceful"]);
     cluster.until_step(run, "ok", "awaiting_approval");
     let path = format!("/runs/{run}");
     let escalate = "form=course-form&choice=escalate&operator=ana";
@@ -227,10 +219,8 @@ fn isolating_a_region_that_answers_needs_its_name() {
     assert_eq!(post(&console, &path, &format!("{escalate}&confirm.east=east")).status, 303);
     assert_eq!(cluster.show(run)["mode"], "ungraceful");
 
-    assert_eq!(
-        post(&console, &path, "form=q-ok&step=ok&question=abc&choice=approve&operator=ana").status,
-        422
-    );
+    let garbled = post(&console, &path, "form=q-ok&step=ok&question=abc&choice=approve&operator=ana");
+    assert_eq!(garbled.status, 422);
     let outdated = post(&console, &path, "form=q-ok&step=ok&question=1&choice=approve&operator=ana");
     assert!(outdated.text.contains("question 1 is out of date"), "{}", outdated.text);
     let shown = cluster.show(run);

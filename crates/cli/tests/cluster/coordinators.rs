@@ -1,7 +1,8 @@
 //! Part 3 of the main job: what was acknowledged stays, and a minority decides nothing.
 
-use crate::support::Cluster;
-use crate::takeover::REGIONS;
+use serde_json::Value;
+
+use crate::support::{Cluster, REGIONS};
 
 const NOOPS: &str =
     "  steps:\n    - {name: a, noop: {}}\n    - {name: b, needs: [a], region: west, noop: {}}\n";
@@ -11,14 +12,10 @@ fn what_was_acknowledged_survives_the_death_of_all() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let plan = cluster.plan("kept", NOOPS);
     let runs: Vec<_> = (0..10).map(|_| cluster.run(&plan)).collect();
-    for id in 1..=3 {
-        cluster.kill_server(id);
-    }
-    for id in 1..=3 {
-        cluster.start_server(id);
-    }
+    (1..=3).for_each(|id| cluster.kill_server(id));
+    (1..=3).for_each(|id| cluster.start_server(id));
     cluster.until_ready();
-    let listed = cluster.baton(&["run", "list", "-o", "json"]).success().json();
+    let listed = cluster.json(&["run", "list"]);
     let listed: Vec<_> =
         listed["runs"].as_array().expect("runs").iter().rev().map(|run| run["run"].clone()).collect();
     assert_eq!(listed, runs);
@@ -39,8 +36,7 @@ fn a_minority_refuses_writes_with_an_error() {
     cluster.kill_server(1);
     cluster.kill_server(3);
     let output = cluster.baton(&["run", "start", &plan, "--timeout", "3s", "-o", "json"]).with_code(5);
-    let error: serde_json::Value =
-        serde_json::from_str(&output.stderr).unwrap_or_else(|_| panic!("{output:?}"));
+    let error: Value = serde_json::from_str(&output.stderr).unwrap_or_else(|_| panic!("{output:?}"));
     assert!(error["error"]["message"].is_string() && error["error"]["code"].is_string(), "{error}");
     cluster.baton(&["run", "show", &run, "--timeout", "3s"]).with_code(5);
     cluster.until("the last one to say that nobody leads", || {
@@ -53,12 +49,10 @@ fn a_minority_refuses_writes_with_an_error() {
     // What this one knows, it tells to those who ask for no more.
     cluster.baton(&["run", "show", &run, "--stale"]).success();
     cluster.kill_server(2);
-    for id in 1..=3 {
-        cluster.start_server(id);
-    }
+    (1..=3).for_each(|id| cluster.start_server(id));
     cluster.until_ready();
     cluster.until_run(&run, "succeeded");
-    let listed = cluster.baton(&["run", "list", "-o", "json"]).success().json();
+    let listed = cluster.json(&["run", "list"]);
     let listed = listed["runs"].as_array().expect("runs").len();
     assert!(listed <= 2, "at most the one whose outcome was unknown has been added");
 }
@@ -75,7 +69,7 @@ fn a_request_repeated_at_any_coordinator_takes_effect_once() {
     assert_eq!(runs, ["once-1", "once-1", "once-1"]);
     let other = cluster.plan("other", NOOPS);
     start(cluster.address(1), &other).with_code(7);
-    let listed = cluster.baton(&["run", "list", "-o", "json"]).success().json();
+    let listed = cluster.json(&["run", "list"]);
     assert_eq!(listed["runs"].as_array().map(Vec::len), Some(1));
 }
 
@@ -119,7 +113,7 @@ fn a_wiped_member_is_not_let_in_under_its_old_id() {
     let mut cluster = Cluster::start(&REGIONS, "");
     cluster.plan("kept", NOOPS);
     cluster.kill_server(2);
-    std::fs::remove_dir_all(cluster.data_dir("2")).expect("its data is gone");
+    cluster.wipe("2");
     cluster.start_server(2);
     let code = cluster.until_server_ends(2);
     assert_eq!(code, 1);
@@ -132,19 +126,9 @@ fn a_wiped_member_is_not_let_in_under_its_old_id() {
 fn a_second_process_on_the_same_data_is_refused() {
     let cluster = Cluster::start(&REGIONS, "");
     let data = cluster.data_dir("1").display().to_string();
-    let output = cluster.baton(&[
-        "server",
-        "--id",
-        "1",
-        "--region",
-        "east",
-        "--listen",
-        "127.0.0.1:0",
-        "--data-dir",
-        &data,
-        "--peers",
-        "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3",
-    ]);
+    let server = ["server", "--id", "1", "--region", "east", "--listen", "127.0.0.1:0", "--data-dir", &data];
+    let peers = ["--peers", "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3"];
+    let output = cluster.baton(&[&server[..], &peers].concat());
     assert_eq!(output.code, 1, "{output:?}");
     assert!(output.stderr.contains("in use") || output.stderr.contains("lock"), "{output:?}");
 }
@@ -152,7 +136,7 @@ fn a_second_process_on_the_same_data_is_refused() {
 #[test]
 fn the_status_names_members_and_agents() {
     let cluster = Cluster::start(&REGIONS, "");
-    let status = cluster.baton(&["cluster", "status", "-o", "json"]).success().json();
+    let status = cluster.json(&["cluster", "status"]);
     let leader = status["leader"].as_u64().expect("a leader");
     let members = status["members"].as_array().expect("members");
     let roles: Vec<_> =
@@ -162,7 +146,6 @@ fn the_status_names_members_and_agents() {
         assert!(roles.contains(&(Some(id), Some(role))), "{status}");
     }
     let agents = status["agents"].as_array().expect("agents");
-    assert!(
-        agents.iter().all(|agent| agent["status"] == "live" && agent["slots"] == 4 && agent["running"] == 0)
-    );
+    let idle = |agent: &Value| agent["status"] == "live" && agent["slots"] == 4 && agent["running"] == 0;
+    assert!(agents.iter().all(idle));
 }

@@ -2,24 +2,18 @@
 
 use std::net::TcpStream;
 
-use serde_json::Value;
-
 use crate::membership::take_in;
-use crate::support::Cluster;
-use crate::takeover::{REGIONS, SHORT_LEASES};
+use crate::support::marks::once;
+use crate::support::{Cluster, REGIONS, SHORT_LEASES};
 
-/// A step that must not be repeated: it leaves a line, and ends when it may.
-fn step(cluster: &Cluster, name: &str, needs: &str, region: &str) -> String {
-    let (witness, gate) = (cluster.path(name).display().to_string(), cluster.path(&format!("go-{name}")));
-    format!(
-        "    - {{name: {name}, needs: [{needs}], region: {region}, idempotent: false, command: 'echo \"$BATON_RUN $BATON_TOKEN\" >> \
-         {witness}; until [ -e {} ]; do sleep 0.05; done'}}\n",
-        gate.display()
-    )
-}
-
-fn let_go(cluster: &Cluster, name: &str) {
-    std::fs::write(cluster.path(&format!("go-{name}")), "").expect("a file");
+/// Steps (name, needs, region) that must not be repeated. Each leaves a line, and ends when the test lets `go-NAME` go.
+fn chain(cluster: &Cluster, steps: [(&str, &str, &str); 4]) -> String {
+    let steps = steps.map(|(name, needs, region)| {
+        let (witness, gate) = (cluster.file(name), cluster.file(&format!("go-{name}")));
+        let wait = format!("until [ -e {gate} ]; do sleep 0.05; done");
+        once(name, needs, region, &format!("echo \"$BATON_RUN $BATON_TOKEN\" >> {witness}; {wait}"))
+    });
+    cluster.plan("chain", &format!("  steps:\n{}", steps.concat()))
 }
 
 fn each_once(cluster: &Cluster, run: &str, names: &[&str]) {
@@ -36,25 +30,21 @@ fn what_was_done_after_the_backup_is_not_done_again() {
     let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
     let steps =
         [("held", "", "east"), ("told", "", "west"), ("after", "told", "north"), ("last", "after", "west")];
-    let spec: String =
-        steps.iter().map(|(name, needs, region)| step(&cluster, name, needs, region)).collect();
-    let plan = cluster.plan("chain", &format!("  steps:\n{spec}"));
+    let plan = chain(&cluster, steps);
     let run = cluster.run(&plan);
     cluster.until_acting("held");
     cluster.until_acting("told");
-    let backup = cluster.path("backup").display().to_string();
-    let written = cluster.baton(&["cluster", "backup", &backup, "-o", "json"]).success().json();
+    let backup = cluster.file("backup");
+    let written = cluster.json(&["cluster", "backup", &backup]);
     assert!(written["revision"].as_u64().is_some_and(|at| at > 0) && written["active"] == 1, "{written}");
 
     // All of this is lost: one step ends, the next is done, the last is under way; and another run has begun.
-    let_go(&cluster, "told");
+    cluster.let_go("go-told");
     cluster.until_acting("after");
-    let_go(&cluster, "after");
+    cluster.let_go("go-after");
     cluster.until_acting("last");
     let lost = cluster.run(&plan);
-    for id in 1..=3 {
-        cluster.kill_server(id);
-    }
+    (1..=3).for_each(|id| cluster.kill_server(id));
 
     let (folder, address) = (cluster.path("restored"), cluster.address(1).to_owned());
     let folder_text = folder.display().to_string();
@@ -70,15 +60,13 @@ fn what_was_done_after_the_backup_is_not_done_again() {
     // How `told` and `after` ended, only the lost cluster knew: a person looks. The rest, the agents tell.
     let resolve = |name: &str| {
         cluster.until_step(&run, name, "in_doubt");
-        cluster
-            .baton(&["run", "resolve", &run, name, "--as", "succeeded", "--reason", "its line is there"])
-            .success();
+        cluster.resolve(&run, name, "succeeded", "its line is there");
     };
     resolve("told");
     resolve("after");
     cluster.until_step(&run, "last", "running");
-    let_go(&cluster, "last");
-    let_go(&cluster, "held");
+    cluster.let_go("go-last");
+    cluster.let_go("go-held");
     cluster.until_run(&run, "succeeded");
     each_once(&cluster, &run, &["held", "told", "after", "last"]);
     let events = cluster.baton(&["run", "events", &run]).success().stdout;
@@ -88,11 +76,7 @@ fn what_was_done_after_the_backup_is_not_done_again() {
     let next = cluster.run(&plan);
     assert_ne!(next, lost);
     cluster.until_run(&next, "succeeded");
-    let tokens: Vec<u64> = cluster
-        .witness("held")
-        .iter()
-        .map(|line| line.rsplit(' ').next().and_then(|token| token.parse().ok()).expect("a token"))
-        .collect();
+    let tokens = cluster.tokens("held");
     assert!(tokens.is_sorted(), "{tokens:?}");
 
     // The others come back as new members.
@@ -106,9 +90,7 @@ fn a_new_cluster_is_forced_from_what_a_minority_has() {
     let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
     let steps =
         [("here", "", "east"), ("there", "", "west"), ("gone", "", "north"), ("next", "here", "east")];
-    let spec: String =
-        steps.iter().map(|(name, needs, region)| step(&cluster, name, needs, region)).collect();
-    let plan = cluster.plan("chain", &format!("  steps:\n{spec}"));
+    let plan = chain(&cluster, steps);
     let run = cluster.run(&plan);
     let other = cluster.plan("other", "  steps: [{name: a, noop: {}}]\n");
     ["here", "there", "gone"].iter().for_each(|name| cluster.until_acting(name));
@@ -120,34 +102,18 @@ fn a_new_cluster_is_forced_from_what_a_minority_has() {
     cluster.lose_host("north-1");
     // Whether this one is in the log of the survivor, nobody knows, and so it may come to be.
     cluster.baton(&["run", "start", &other, "--timeout", "3s"]).with_code(5);
-    let_go(&cluster, "there");
+    cluster.let_go("go-there");
 
     let (old, new, address) = (cluster.data_dir("1"), cluster.path("forced"), cluster.address(1).to_owned());
     let [old, new_text] = [&old, &new].map(|folder| folder.display().to_string());
-    let force = [
-        "cluster",
-        "restore",
-        "--from-data-dir",
-        &old,
-        "--data-dir",
-        &new_text,
-        "--id",
-        "1",
-        "--region",
-        "east",
-        "--address",
-        &address,
-        "-o",
-        "json",
-    ];
-    let running = cluster.baton(&force).with_code(7);
-    assert!(running.stderr.contains("in use"), "{running:?}");
+    let from = ["cluster", "restore", "--from-data-dir", &old, "--data-dir", &new_text];
+    let force = [&from[..], &["--id", "1", "--region", "east", "--address", &address, "-o", "json"]].concat();
+    cluster.baton(&force).fails_with(7, "in use");
     cluster.stop_server(1);
     // While another can be reached, it is not gone.
     cluster.start_server(2);
     cluster.until("the other to listen", || TcpStream::connect(cluster.address(2)).is_ok());
-    let reached = cluster.baton(&force).with_code(7);
-    assert!(reached.stderr.contains("can still be reached"), "{reached:?}");
+    cluster.baton(&force).fails_with(7, "can still be reached");
     cluster.kill_server(2);
     let made = cluster.baton(&force).success().json();
     assert!(made["epoch"].as_u64().is_some_and(|epoch| epoch > 0), "{made}");
@@ -158,7 +124,7 @@ fn a_new_cluster_is_forced_from_what_a_minority_has() {
     cluster.until_step(&run, "here", "running");
     cluster.until_step(&run, "gone", "in_doubt");
     // What may have been done by the one that is gone waits for a person's word; the rest is not held up by it then.
-    let_go(&cluster, "here");
+    cluster.let_go("go-here");
     cluster.until_step(&run, "here", "succeeded");
     cluster.until("it to say whom it waits for", || {
         let waits = cluster.step(&run, "next");
@@ -167,11 +133,11 @@ fn a_new_cluster_is_forced_from_what_a_minority_has() {
     });
     cluster.baton(&["region", "declare-lost", "north", "--reason", "it burned"]).success();
     cluster.until_acting("next");
-    let_go(&cluster, "next");
+    cluster.let_go("go-next");
     cluster.until_step(&run, "next", "succeeded");
-    let shown: Value = cluster.show(&run);
+    let shown = cluster.show(&run);
     assert_ne!(shown["status"], "succeeded", "{shown}");
-    cluster.baton(&["run", "resolve", &run, "gone", "--as", "succeeded", "--reason", "seen"]).success();
+    cluster.resolve(&run, "gone", "succeeded", "seen");
     cluster.until_run(&run, "succeeded");
     each_once(&cluster, &run, &["here", "there", "gone", "next"]);
 }

@@ -2,19 +2,24 @@
 
 use rustix::process::Signal;
 
-use crate::support::Cluster;
-use crate::takeover::SHORT_LEASES;
+use crate::support::marks::text;
+use crate::support::{Cluster, SHORT_LEASES};
 
 const AGENTS: [(&str, &str); 2] = [("west-1", "west"), ("west-2", "west")];
 
-/// Two steps that must not be repeated. The first one ends when the test says so.
-fn two_steps(cluster: &Cluster) -> String {
-    let witness = cluster.path("witness").display().to_string();
-    format!(
+/// Starts two steps that must not be repeated, and returns the run and the agent of the first step. That step acts until
+/// the test lets `witness.go` go.
+fn two_steps(cluster: &Cluster) -> (String, String) {
+    let witness = cluster.file("witness");
+    let spec = format!(
         "  steps:\n    - name: first\n      region: west\n      idempotent: false\n      command: |\n        \
          echo ran >> {witness}; while ! test -e {witness}.go; do sleep 0.05; done\n    \
          - {{name: second, needs: [first], region: west, idempotent: false, command: 'true'}}\n"
-    )
+    );
+    let run = cluster.run_plan("two", &spec);
+    cluster.until_acting("witness");
+    let agent = agent_of(cluster, &run, "first");
+    (run, agent)
 }
 
 fn agent_of(cluster: &Cluster, run: &str, step: &str) -> String {
@@ -22,7 +27,7 @@ fn agent_of(cluster: &Cluster, run: &str, step: &str) -> String {
 }
 
 fn is_drained(cluster: &Cluster, agent: &str) -> bool {
-    let list = cluster.baton(&["agent", "list", "-o", "json"]).success().json();
+    let list = cluster.json(&["agent", "list"]);
     let agents = list["agents"].as_array().expect("agents");
     agents.iter().any(|one| one["name"] == agent && one["drained"] == true)
 }
@@ -30,20 +35,15 @@ fn is_drained(cluster: &Cluster, agent: &str) -> bool {
 #[test]
 fn a_drained_agent_ends_its_step_and_gets_no_other_until_it_is_started_again() {
     let mut cluster = Cluster::start(&AGENTS, SHORT_LEASES);
-    let plan = cluster.plan("two", &two_steps(&cluster));
-    let run = cluster.run(&plan);
-    cluster.until_acting("witness");
-    let first = agent_of(&cluster, &run, "first");
+    let (run, first) = two_steps(&cluster);
     cluster.baton(&["agent", "drain", &first, "--reason", "a new kernel"]).success();
-    let early = cluster.baton(&["agent", "drain", &first, "--wait", "--wait-timeout", "100ms"]);
-    assert_eq!(early.code, 10, "{}", early.stderr);
-    std::fs::write(cluster.path("witness.go"), "").expect("a file");
+    cluster.baton(&["agent", "drain", &first, "--wait", "--wait-timeout", "100ms"]).with_code(10);
+    cluster.let_go("witness.go");
     cluster.baton(&["agent", "drain", &first, "--wait"]).success();
     cluster.until_run(&run, "succeeded");
     assert_ne!(agent_of(&cluster, &run, "second"), first);
     assert!(is_drained(&cluster, &first));
-    cluster.kill_agent(&first);
-    cluster.start_agent(&first);
+    cluster.restart_agent(&first, &[]);
     cluster.until("the drain to end", || !is_drained(&cluster, &first));
 }
 
@@ -52,20 +52,14 @@ fn a_drained_agent_ends_its_step_and_gets_no_other_until_it_is_started_again() {
 fn an_agent_that_is_asked_to_end_waits_for_its_steps() {
     let mut cluster = Cluster::start(&AGENTS, SHORT_LEASES);
     for (name, _) in AGENTS {
-        cluster.kill_agent(name);
-        cluster.add_agent_options(name, &["--drain", "10m"]);
-        cluster.start_agent(name);
+        cluster.restart_agent(name, &["--drain", "10m"]);
     }
     cluster.until_ready();
-    let plan = cluster.plan("two", &two_steps(&cluster));
-    let run = cluster.run(&plan);
-    cluster.until_acting("witness");
-    let first = agent_of(&cluster, &run, "first");
+    let (run, first) = two_steps(&cluster);
     cluster.signal_agent(&first, Signal::TERM);
     cluster.until("the agent to leave", || is_drained(&cluster, &first));
-    let leader = cluster.leader();
-    cluster.kill_server(leader);
-    std::fs::write(cluster.path("witness.go"), "").expect("a file");
+    cluster.kill_server(cluster.leader());
+    cluster.let_go("witness.go");
     cluster.until_agent_ends(&first);
     cluster.until_run(&run, "succeeded");
     assert_eq!(cluster.witness("witness").len(), 1);
@@ -75,18 +69,13 @@ fn an_agent_that_is_asked_to_end_waits_for_its_steps() {
 #[test]
 fn a_removed_agent_is_forgotten_with_what_it_was_doing() {
     let mut cluster = Cluster::start(&AGENTS, SHORT_LEASES);
-    let plan = cluster.plan("two", &two_steps(&cluster));
-    let run = cluster.run(&plan);
-    cluster.until_acting("witness");
-    let first = agent_of(&cluster, &run, "first");
-    let refused = cluster.baton(&["agent", "remove", &first]);
-    assert!(refused.code == 7 && refused.stderr.contains("is live"), "{}", refused.stderr);
+    let (run, first) = two_steps(&cluster);
+    cluster.baton(&["agent", "remove", &first]).fails_with(7, "is live");
     cluster.lose_host(&first);
     cluster.until_step(&run, "first", "in_doubt");
-    let refused = cluster.baton(&["agent", "remove", &first]);
-    assert!(refused.code == 7 && refused.stderr.contains(&format!("{run}/first")), "{}", refused.stderr);
+    cluster.baton(&["agent", "remove", &first]).fails_with(7, &format!("{run}/first"));
     cluster.baton(&["agent", "remove", &first, "--reason", "its disk is broken"]).success();
     assert!(!cluster.baton(&["agent", "list", "-o", "name"]).success().stdout.contains(&first));
     let step = cluster.until_step(&run, "first", "in_doubt");
-    assert!(step["reason"].as_str().is_some_and(|reason| reason.contains("was removed")), "{step}");
+    assert!(text(&step, "reason").contains("was removed"), "{step}");
 }

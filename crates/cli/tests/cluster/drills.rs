@@ -6,8 +6,8 @@ use std::process::{Command, Stdio};
 use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput, run_baton, send};
-use crate::takeover::REGIONS;
+use crate::support::marks::assert_contains;
+use crate::support::{Cluster, CommandOutput, REGIONS, run_baton, send};
 
 const ALLOWED: &str = "drills = true\n";
 
@@ -45,7 +45,7 @@ fn a_leader_that_hands_over_repeats_nothing() {
     let report = drill(&cluster.servers(), &["--times", "3"]).success().json();
     assert_passed(&report, 3);
     assert_others_lead(&report);
-    let runs = cluster.baton(&["run", "list", "-o", "json"]).success().json();
+    let runs = cluster.json(&["run", "list"]);
     let runs = runs["runs"].as_array().expect("runs");
     assert!(runs.iter().all(|run| run["plan"] == "drill-leader" && run["status"] == "succeeded"), "{runs:?}");
     assert!(REGIONS.iter().all(|(agent, _)| !marks(&cluster, agent).exists()), "marks are left");
@@ -73,7 +73,7 @@ fn a_frozen_leader_resumes_automatically_and_repeats_nothing() {
     let report = drill(&cluster.servers(), &["--how", "freeze", "--times", "2"]).success().json();
     assert_passed(&report, 2);
     assert_others_lead(&report);
-    let status = cluster.baton(&["cluster", "status", "-o", "json"]).success().json();
+    let status = cluster.json(&["cluster", "status"]);
     let members = status["members"].as_array().expect("members");
     assert!(members.iter().all(|member| member["reachable"] == true), "{status}");
 }
@@ -82,8 +82,7 @@ fn a_frozen_leader_resumes_automatically_and_repeats_nothing() {
 fn no_leader_is_killed_or_frozen_unless_the_configuration_allows_it() {
     let cluster = Cluster::start(&REGIONS, "");
     for how in ["kill", "freeze"] {
-        let refused = drill(&cluster.servers(), &["--how", how]).with_code(7);
-        assert!(refused.stderr.contains("drills = true"), "{refused:?}");
+        drill(&cluster.servers(), &["--how", how]).fails_with(7, "drills = true");
     }
     assert!((1..=3).all(|id| !cluster.server_has_died(id)));
 }
@@ -94,8 +93,7 @@ fn the_leader_stays_while_another_coordinator_is_missing() {
     let leader = cluster.leader();
     let other = (1..=3).find(|id| *id != leader).expect("another");
     cluster.kill_server(other);
-    let refused = drill(&cluster.servers(), &["--how", "kill"]).with_code(7);
-    assert!(refused.stderr.contains(&format!("coordinator {other} in")), "{refused:?}");
+    drill(&cluster.servers(), &["--how", "kill"]).fails_with(7, &format!("coordinator {other} in"));
     assert_eq!(cluster.leader(), leader);
 }
 
@@ -107,10 +105,7 @@ fn a_second_effect_fails_the_drill() {
     std::fs::write(marks(&cluster, "west-1").join("drill-leader-1"), "west-1\n").expect("a mark");
     let report = drill(&cluster.servers(), &["--times", "1"]).with_code(8).json();
     assert_eq!((&report["verdict"], &report["repeated"]), (&"failed".into(), &1.into()), "{report}");
-    assert!(
-        report["notes"][0].as_str().is_some_and(|note| note.contains("drill-leader-1/west-1")),
-        "{report}"
-    );
+    assert_contains(report["notes"][0].as_str().expect("a note"), &["drill-leader-1/west-1"]);
 }
 
 #[test]
@@ -126,7 +121,7 @@ fn an_interrupted_drill_cleans_up() {
     cluster.until("a mark", || Path::exists(&marks(&cluster, "east-1")));
     send(drill.id(), Signal::INT);
     assert_eq!(drill.wait().expect("its end").code(), Some(130));
-    let running = cluster.baton(&["run", "list", "--status", "running", "-o", "json"]).success().json();
+    let running = cluster.json(&["run", "list", "--status", "running"]);
     assert_eq!(running["runs"].as_array().map(Vec::len), Some(0), "{running}");
     assert!(!marks(&cluster, "east-1").exists());
 }

@@ -3,9 +3,8 @@
 
 use std::process::Command;
 
-use crate::support::Cluster;
-use crate::support::marks::text;
-use crate::takeover::REGIONS;
+use crate::support::marks::once;
+use crate::support::{Cluster, REGIONS};
 
 /// Each is counted alone, thread by thread. Of those that come by the dozen every third is the last, as the log's own tests
 /// walk through all that it does.
@@ -27,11 +26,8 @@ fn chain(cluster: &Cluster) -> String {
     for link in 0..LINKS {
         let needs = if link == 0 { String::new() } else { format!("s{}", link - 1) };
         let region = ["west", "east", "north"][link % 3];
-        let seen = cluster.path("seen").display().to_string();
-        let command = format!("echo \"$BATON_RUN $BATON_STEP\" >> {seen}");
-        spec += &format!(
-            "    - {{name: s{link}, needs: [{needs}], region: {region}, idempotent: false, command: '{command}'}}\n"
-        );
+        let command = format!("echo \"$BATON_RUN $BATON_STEP\" >> {}", cluster.file("seen"));
+        spec += &once(&format!("s{link}"), &needs, region, &command);
     }
     cluster.plan("chain", &spec)
 }
@@ -49,11 +45,7 @@ fn dies(cluster: &mut Cluster, plan: &str, call: &str, nth: usize) -> (String, b
     cluster.until("it to lead or to die", || {
         cluster.server_has_died(VICTIM) || cluster.baton(&transfer).code == 0
     });
-    let id = format!("{call}-{nth}");
-    let started = cluster
-        .baton(&["run", "start", plan, "--request-id", &id, "--timeout", "20s", "-o", "json"])
-        .success();
-    let run = text(&started.json(), "run").to_owned();
+    let run = cluster.run_with(plan, &["--request-id", &format!("{call}-{nth}"), "--timeout", "20s"]);
     cluster.until_run(&run, "succeeded");
     let died = cluster.server_has_died(VICTIM);
     cluster.kill_server(VICTIM);

@@ -3,6 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
+use crate::support::marks::assert_contains;
 use crate::support::{Cluster, run_baton};
 
 #[test]
@@ -12,16 +13,11 @@ fn a_forecast_uses_what_steps_took_in_earlier_runs() {
         "shop",
         "  objectives: {rto: 10m}\n  steps:\n    - {name: a, region: west, idempotent: true, estimate: 1h, timeout: 9h, command: 'true'}\n    - {name: b, region: west, estimate: 1h, timeout: 9h, wait: {until: {command: 'true'}, every: 50ms}}\n",
     );
-    let forecast = |flags: &[&str]| {
-        let asked = [&["plan", "simulate", "shop", "--draws", "50", "-o", "json"], flags].concat();
-        cluster.baton(&asked)
-    };
+    let simulate = ["plan", "simulate", "shop", "--draws", "50", "-o", "json"];
+    let forecast = |flags: &[&str]| cluster.baton(&[&simulate, flags].concat());
     let before = forecast(&[]).success().json();
-    assert_eq!(
-        (&before["steps"][0]["from"], &before["chance_met"]),
-        (&"estimate".into(), &0.0.into()),
-        "{before}"
-    );
+    assert_eq!(before["steps"][0]["from"], "estimate", "{before}");
+    assert_eq!(before["chance_met"], 0.0, "{before}");
     forecast(&["--strict"]).with_code(3);
     for _ in 0..8 {
         cluster.run_to_end(&plan, 0);
@@ -36,14 +32,12 @@ fn a_forecast_uses_what_steps_took_in_earlier_runs() {
     let history = cluster.baton(&["plan", "history", "shop", "--csv"]).success().stdout;
     assert_eq!(history.lines().filter(|line| line.starts_with("a,shop-")).count(), 8, "{history}");
     cluster.plan("never", "  steps: [{name: a, wait: 1s}]\n");
-    let objectives = cluster.baton(&["report", "objectives", "-o", "json"]).success().json();
-    assert_eq!(
-        (&objectives["plans"][0]["plan"], &objectives["plans"][0]["last_run"]),
-        (&"never".into(), &().into())
-    );
+    let objectives = cluster.json(&["report", "objectives"]);
+    assert_eq!(objectives["plans"][0]["plan"], "never");
+    assert_eq!(objectives["plans"][0]["last_run"], serde_json::Value::Null);
     assert_eq!(objectives["plans"][1]["met"], 1.0, "{objectives}");
     // Without a cluster, a file has its estimates.
-    let file = cluster.path("shop.yaml").display().to_string();
+    let file = cluster.file("shop.yaml");
     let alone = run_baton(&["plan", "simulate", &file, "--draws", "20"], &[]).success();
     assert!(alone.stdout.contains("0 % of the runs meet the objective of 10m00s"), "{alone:?}");
 }
@@ -51,11 +45,11 @@ fn a_forecast_uses_what_steps_took_in_earlier_runs() {
 #[test]
 fn a_run_knows_how_long_it_takes_and_that_its_objective_is_missed() {
     let cluster = Cluster::start(&[("w1", "west")], "");
-    let go = cluster.path("go").display().to_string();
+    let go = cluster.file("go");
     let spec = format!(
         "  objectives: {{rto: 2s}}\n  steps:\n    - {{name: a, region: west, idempotent: true, estimate: 1h, timeout: 9h, command: 'until test -e {go}; do sleep 0.05; done'}}\n"
     );
-    let run = cluster.run(&cluster.plan("slow", &spec));
+    let run = cluster.run_plan("slow", &spec);
     let forecast = cluster.until_some("a forecast", || {
         Some(cluster.show(&run)["forecast"].clone()).filter(|forecast| !forecast.is_null())
     });
@@ -63,12 +57,8 @@ fn a_run_knows_how_long_it_takes_and_that_its_objective_is_missed() {
     assert!(forecast["p50_ms"].as_u64() > Some(1_800_000), "{forecast}");
     let shown = cluster.baton(&["run", "show", &run]).success().stdout;
     assert!(shown.matches("90 % within").count() == 1 && shown.contains("objective of 2s"), "{shown}");
-    cluster.until("the objective is missed", || {
-        let events = cluster.baton(&["run", "events", &run, "-o", "json"]).success().json();
-        let events = events["events"].as_array().cloned().unwrap_or_default();
-        events.iter().any(|event| event["kind"] == "objective_missed")
-    });
-    std::fs::write(&go, "").expect("the step may end");
+    cluster.until("the objective is missed", || cluster.kinds(&run).contains(&"objective_missed".into()));
+    cluster.let_go("go");
     let ended = cluster.until_run(&run, "succeeded");
     assert_eq!((&ended["forecast"], &ended["remaining"]), (&forecast, &().into()), "it never changes");
     is_reviewed(&cluster, &run);
@@ -77,50 +67,38 @@ fn a_run_knows_how_long_it_takes_and_that_its_objective_is_missed() {
 #[test]
 fn people_are_notified_before_an_objective_is_missed() {
     let cluster = Cluster::start(&[("w1", "west")], "");
-    let (go, told) = (cluster.path("go").display().to_string(), cluster.path("told"));
-    let notification = cluster.path("oncall.yaml");
+    let (go, told) = (cluster.file("go"), cluster.path("told"));
     let text = format!(
         "apiVersion: baton/v1\nkind: Notification\nmetadata: {{name: oncall}}\nspec:\n  on: [objective_at_risk]\n  command: [sh, -c, 'echo \"$1\" >> {}', sh, \"${{params.reason}}\"]\n",
         told.display()
     );
-    std::fs::write(&notification, text).expect("a notification");
-    cluster.baton(&["notification", "register", &notification.display().to_string()]).success();
+    cluster.register("notification", "oncall", &text);
     let spec = format!(
         "  objectives: {{rto: 10m}}\n  steps:\n    - {{name: a, region: west, idempotent: true, estimate: 1h, timeout: 9h, command: 'until test -e {go}; do sleep 0.05; done'}}\n"
     );
-    let run = cluster.run(&cluster.plan("slow", &spec));
+    let run = cluster.run_plan("slow", &spec);
     let reason = cluster
         .until_some("a message", || std::fs::read_to_string(&told).ok().filter(|text| text.ends_with('\n')));
     assert!(reason.contains("will probably take") && reason.contains("its objective is 10m"), "{reason}");
-    std::fs::write(&go, "").expect("the step may end");
+    cluster.let_go("go");
     cluster.until_run(&run, "succeeded");
-    let events = cluster.baton(&["run", "events", &run, "-o", "json"]).success().json();
-    let events = events["events"].as_array().cloned().unwrap_or_default();
-    let of_objective = events
-        .iter()
-        .filter(|event| event["kind"].as_str().is_some_and(|kind| kind.starts_with("objective")));
-    assert_eq!(of_objective.count(), 1, "it was kept in the end: {events:?}");
+    let kinds = cluster.kinds(&run);
+    let of_objective = kinds.iter().filter(|kind| kind.starts_with("objective"));
+    assert_eq!(of_objective.count(), 1, "it was kept in the end: {kinds:?}");
 }
 
 /// A run that missed its objective needs a review, whose actions are followed to their end.
 fn is_reviewed(cluster: &Cluster, run: &str) {
-    let folder = cluster.path("reviews");
+    let folder = cluster.file("reviews");
     std::fs::create_dir(&folder).expect("a folder");
-    let asked = ["report", "reviews", &folder.display().to_string(), "--since", "1h", "-o", "json"]
-        .map(str::to_owned);
-    let ask = |flags: &[&str]| {
-        let asked: Vec<_> = asked.iter().map(String::as_str).chain(flags.iter().copied()).collect();
-        cluster.baton(&asked)
-    };
+    let reviews = ["report", "reviews", &folder, "--since", "1h", "-o", "json"];
+    let ask = |flags: &[&str]| cluster.baton(&[&reviews, flags].concat());
     let found = ask(&["--strict"]).success().json();
     let open = &found["unreviewed"][0];
     assert_eq!((&open["run"], &open["why"]), (&run.into(), &"it missed its objective".into()), "{found}");
     ask(&["--strict", "--within", "0s"]).with_code(3);
     let report = cluster.baton(&["run", "report", run]).success().stdout;
-    let write = |action: &str| {
-        let filled = report.replacen("| | | | |", action, 1);
-        std::fs::write(folder.join("slow.md"), filled).expect("it is written");
-    };
+    let write = |action: &str| cluster.write("reviews/slow.md", &report.replacen("| | | | |", action, 1));
     write("| look at the step | ana | 2026-01-31 | |");
     let found = ask(&[]).success().json();
     assert_eq!(found["reviews"][0]["actions"][0]["status"], "late", "{found}");
@@ -157,20 +135,15 @@ fn a_report_has_the_facts_and_keeps_text_text() {
     assert!(json.contains("\"objective_met\": true"));
 
     // Anybody can check it later, also without the cluster.
-    let verified = cluster.baton(&["run", "verify", &run, "-o", "json"]).success().json();
-    let file = cluster.path("report.json");
+    let verified = cluster.json(&["run", "verify", &run]);
     let verify = |text: &str| {
-        std::fs::write(&file, text).expect("the report is kept");
-        run_baton(&["run", "verify", "--file", &file.display().to_string(), "-o", "json"], &[])
+        run_baton(&["run", "verify", "--file", &cluster.write("report.json", text), "-o", "json"], &[])
     };
     assert_eq!(verify(&json).success().json(), verified);
     assert!(verified["events"].as_u64() > Some(5), "{verified}");
-    let changed = verify(&json.replace("| sure", "| never")).with_code(1);
-    assert!(changed.stderr.contains("was changed"), "{changed:?}");
-    verify(
-        &json.replace("\"status\": \"succeeded\",\n  \"reason\"", "\"status\": \"failed\",\n  \"reason\""),
-    )
-    .with_code(1);
+    verify(&json.replace("| sure", "| never")).fails_with(1, "was changed");
+    let status = |status: &str| format!("\"status\": \"{status}\",\n  \"reason\"");
+    verify(&json.replace(&status("succeeded"), &status("failed"))).with_code(1);
     verify("no report").with_code(2);
 }
 
@@ -197,9 +170,7 @@ fn plans_are_compared_by_costs_and_steps_without_practice_are_named() {
     assert!(quick["cost_a_year"].as_f64() >= Some(120.0), "{told}");
     cluster.baton(&["plan", "compare", "quick", "slow", "--running-cost", "other=1"]).with_code(2);
 
-    let inventory = cluster.path("services.txt");
-    std::fs::write(&inventory, "# ours\r\nQuick\r\nbilling,ana\r\n").expect("an inventory");
-    let inventory = inventory.display().to_string();
+    let inventory = cluster.write("services.txt", "# ours\r\nQuick\r\nbilling,ana\r\n");
     let report = cluster.baton(&["report", "objectives", "--inventory", &inventory]).success().stdout;
     assert!(report.contains("slow: never exercised: odd\n"), "{report}");
     assert!(report.contains("no plan covers: billing\n"), "{report}");
@@ -218,10 +189,8 @@ fn the_report_of_an_automatic_run_has_its_real_path_its_outage_and_the_accepted_
     - {name: promote, needs: [slow-by-estimate, loss], region: west, idempotent: true, command: 'true'}
 ";
     cluster.plan("shop", spec);
-    let trigger = cluster.path("down.yaml");
     let text = "{apiVersion: baton/v1, kind: Trigger, metadata: {name: down}, spec: {when: {signal: {alertname: Down}}, then: {plan: shop, start: run}}}";
-    std::fs::write(&trigger, text).expect("a trigger");
-    cluster.baton(&["trigger", "register", &trigger.display().to_string()]).success();
+    cluster.register("trigger", "down", text);
     cluster.baton(&["report", "objectives", "--strict"]).with_code(3);
     cluster.baton(&["signal", "send", "Down"]).success();
     cluster.until_step("shop-1", "slow-by-estimate", "succeeded");
@@ -237,19 +206,15 @@ fn the_report_of_an_automatic_run_has_its_real_path_its_outage_and_the_accepted_
         cluster.until("the name is completed in time", || complete(line).success().stdout == name);
     }
 
-    cluster
-        .baton(&["run", "override", "shop-1", "loss", "--reason", "east is gone", "--operator", "ada"])
-        .success();
+    let accept = ["run", "override", "shop-1", "loss", "--reason", "east is gone", "--operator", "ada"];
+    cluster.baton(&accept).success();
     let ended = cluster.until_run("shop-1", "succeeded");
     assert_eq!(ended["critical_path"], serde_json::json!(["lag", "loss", "promote"]));
     assert_eq!(ended["steps"][0]["critical"], false);
     let report = cluster.baton(&["run", "report", "shop-1"]).success().stdout;
-    for expected in
-        ["lag → loss → promote", "since the outage began", "above the objective of 2.0s; accepted by ada"]
-    {
-        assert!(report.contains(expected), "{expected} is missing in {report}");
-    }
-    let objectives = cluster.baton(&["report", "objectives", "--strict", "-o", "json"]).success().json();
+    assert_contains(&report, &["lag → loss → promote", "since the outage began"]);
+    assert_contains(&report, &["above the objective of 2.0s; accepted by ada"]);
+    let objectives = cluster.json(&["report", "objectives", "--strict"]);
     assert_eq!(objectives["plans"][0]["mean_since_outage_ms"], ended["recovery"]["since_outage_ms"]);
     let triggers = cluster.baton(&["trigger", "list"]).success().stdout;
     assert!(triggers.contains("started shop-1: succeeded"), "{triggers}");

@@ -1,7 +1,6 @@
 //! The HTTP interface, as curl sees it on the ports of coordinators and consoles.
 
 use std::io::{BufRead, BufReader};
-use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
@@ -43,7 +42,7 @@ impl Curl {
 
     /// To a coordinator, with the certificate of `name`, or without one if it is empty.
     fn secured(cluster: &Cluster, id: u64, name: &str) -> Curl {
-        let file = |name: &str, file: &str| certs(cluster, name).join(file).display().to_string();
+        let file = |name: &str, file: &str| format!("{}/{file}", cluster.certs_of(name));
         let curl = Curl { url: format!("https://{}", cluster.address(id)), flags: Vec::new() };
         let curl = curl.with(&["--cacert", &file("admin", "ca.pem")]);
         match name {
@@ -86,9 +85,8 @@ impl Server {
         let mut server =
             Server(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the server starts"));
         let mut line = String::new();
-        BufReader::new(server.0.stdout.take().expect("its output"))
-            .read_line(&mut line)
-            .expect("its address");
+        let mut output = BufReader::new(server.0.stdout.take().expect("its output"));
+        output.read_line(&mut line).expect("its address");
         (server, line.trim().to_owned())
     }
 }
@@ -105,21 +103,13 @@ fn are_installed(programs: &[&str]) -> bool {
     missing.inspect(|program| println!("skipped: {program} is not installed")).is_none()
 }
 
-fn certs(cluster: &Cluster, name: &str) -> PathBuf {
-    cluster.path("certs").join(name)
-}
-
 fn follower(cluster: &Cluster) -> u64 {
     cluster.leader() % 3 + 1
 }
 
 /// A cluster with the plan `shop`, the viewer ana, the approver dan and the operator ci.
 fn secured(flags: &[&str]) -> Cluster {
-    let mut cluster = Cluster::start(&[], PATIENT);
-    cluster.make_certificates();
-    (1..=3).for_each(|id| cluster.secure_server(id, flags));
-    cluster.act_as("admin");
-    cluster.until_ready();
+    let cluster = Cluster::start_secured(PATIENT, flags);
     cluster.plan("shop", ASKS);
     cluster.invite("ana", &["--person", "ana", "--role", "viewer"]).success();
     cluster.invite("dan", &["--person", "dan", "--role", "dba"]).success();
@@ -207,21 +197,17 @@ fn a_check_knows_the_templates_of_the_cluster_and_reports_as_the_command() {
     }
     let cluster = Cluster::start(&[], PATIENT);
     let template = "apiVersion: baton/v1\nkind: StepTemplate\nmetadata: {name: greet}\nspec:\n  idempotent: true\n  command: 'true'\n";
-    let file = cluster.path("greet.yaml").display().to_string();
-    std::fs::write(&file, template).expect("the template");
-    cluster.baton(&["plan", "register", &file]).success();
+    cluster.register("plan", "greet", template);
     cluster.plan("shop", "  steps:\n    - {name: a, region: west, uses: greet}\n");
-    let file = cluster.path("shop.yaml").display().to_string();
+    let file = cluster.file("shop.yaml");
     let printed = || {
         let printed = cluster.baton(&["plan", "check", &file, "-o", "json"]).stdout;
         serde_json::from_str::<Value>(&printed.replace(&file, "shop")).expect("JSON")
     };
     let port = Curl::plain(cluster.address(1));
     let registered = port.post("/plans/shop/check", &json!({})).expect(200);
-    assert!(
-        registered["files"][0]["valid"] == true && registered["files"][0]["findings"] != 0,
-        "{registered}"
-    );
+    let checked = &registered["files"][0];
+    assert!(checked["valid"] == true && checked["findings"] != 0, "{registered}");
     assert_eq!(registered, printed());
 
     let source = std::fs::read_to_string(&file).expect("the plan").replace("greet", "gret");
@@ -263,7 +249,7 @@ fn certificates_decide_about_roles_and_a_follower_redirects() {
     as_("ci").post("/runs/shop-1/decisions", &approval).expect(403);
     // The console of a person acts as that person, and only for whoever has its key.
     let mut console = Command::new(env!("CARGO_BIN_EXE_baton"));
-    let (_console, url) = Server::start(console.arg("console").env("BATON_CERTS", certs(&cluster, "dan")));
+    let (_console, url) = Server::start(console.arg("console").env("BATON_CERTS", cluster.certs_of("dan")));
     let (address, key) = url.trim_start_matches("http://").split_once("/?key=").expect("a key");
     let bearer =
         |key: &str| Curl::plain(address).with(&["--header", &format!("Authorization: Bearer {key}")]);
@@ -307,7 +293,7 @@ fn the_examples_start_a_run_from_ci_and_approve_it_from_a_chat() {
     };
     let job = |body: &str| {
         let mut job = example("bash", "start-run.sh");
-        job.args(["job-7", body]).env("BATON_URL", &url).env("BATON_CERTS", certs(&cluster, "ci"));
+        job.args(["job-7", body]).env("BATON_URL", &url).env("BATON_CERTS", cluster.certs_of("ci"));
         job.output().expect("the job runs")
     };
     let refused = job(r#"{"plan": "shoop"}"#);

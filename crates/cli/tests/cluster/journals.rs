@@ -1,12 +1,8 @@
 //! Agents whose journals went back in time, or belong elsewhere: the matrix's rows A11 and A12.
 
-use std::fs;
-
 use crate::support::marks::text;
-use crate::support::{Cluster, copy_folder};
-use crate::takeover::SHORT_LEASES;
+use crate::support::{Cluster, SHORT_LEASES, WEST, copy_folder};
 
-const WEST: [(&str, &str); 1] = [("west-1", "west")];
 const DOUBTFUL: [&str; 4] = ["succeeded", "succeeded", "succeeded", "in_doubt"];
 
 /// On a machine that has much to do, members may be too slow for a cluster to begin with its newest version.
@@ -26,9 +22,8 @@ fn copied() -> Cluster {
 
 /// The agent's folder is as it was when it was copied, and the agent starts in it.
 fn put_back(cluster: &mut Cluster) {
-    let folder = cluster.data_dir("west-1");
-    fs::remove_dir_all(&folder).expect("its data is gone");
-    copy_folder(&cluster.path("copy"), &folder);
+    cluster.wipe("west-1");
+    copy_folder(&cluster.path("copy"), &cluster.data_dir("west-1"));
     cluster.start_agent("west-1");
 }
 
@@ -36,7 +31,7 @@ fn put_back(cluster: &mut Cluster) {
 fn is_decided(cluster: &Cluster, run: &str) {
     let shown = cluster.until_classes(run, DOUBTFUL);
     assert!(text(&shown["steps"][3], "reason").contains("came back with an older journal"), "{shown}");
-    cluster.baton(&["run", "resolve", run, "n", "--as", "succeeded", "--reason", "I looked"]).success();
+    cluster.resolve(run, "n", "succeeded", "I looked");
     cluster.classes_succeeded(run);
 }
 
@@ -64,7 +59,7 @@ fn a11_what_still_runs_when_the_data_is_put_back_is_ended_before_it_is_judged() 
 /// A run of a step in the region of an agent that is not let in says so.
 fn says_why(cluster: &Cluster, why: &str) -> String {
     let step = "  steps: [{name: a, region: west, idempotent: false, command: 'true'}]\n";
-    let run = cluster.run(&cluster.plan("wait", step));
+    let run = cluster.run_plan("wait", step);
     cluster.until(why, || text(&cluster.show(&run), "reason").contains(why));
     run
 }
@@ -75,14 +70,10 @@ fn a12_another_cluster_refuses_an_agent_and_its_steps_continue() {
     finalize(&own);
     finalize(&other);
     let run = own.classes_under_way();
-    own.kill_agent("west-1");
-    own.tell_agent("west-1", "--servers", &other.servers());
-    own.start_agent("west-1");
+    own.restart_agent_with("west-1", "--servers", &other.servers());
     says_why(&other, "west-1 came and was turned away: its journal belongs to the cluster");
     own.let_go("go");
-    own.kill_agent("west-1");
-    own.tell_agent("west-1", "--servers", &own.servers());
-    own.start_agent("west-1");
+    own.restart_agent_with("west-1", "--servers", &own.servers());
     own.classes_succeeded(&run);
     assert_eq!(own.class_attempts(&run)[1..], [1; 3]);
 }
@@ -91,19 +82,18 @@ fn a12_another_cluster_refuses_an_agent_and_its_steps_continue() {
 fn a12_agents_explain_what_to_do_when_coordinators_start_with_empty_data() {
     let mut cluster = Cluster::start(&WEST, "");
     finalize(&cluster);
-    let plan =
-        cluster.plan("one", "  steps: [{name: a, region: west, idempotent: false, command: 'true'}]\n");
-    let run = cluster.run(&plan);
+    let run =
+        cluster.run_plan("one", "  steps: [{name: a, region: west, idempotent: false, command: 'true'}]\n");
     cluster.until_run(&run, "succeeded");
     for id in 1..=3 {
         cluster.kill_server(id);
-        fs::remove_dir_all(cluster.data_dir(&id.to_string())).expect("its data is gone");
+        cluster.wipe(&id.to_string());
     }
     (1..=3).for_each(|id| cluster.start_server(id));
     finalize(&cluster);
     let run = says_why(&cluster, "or with an empty --data-dir to make it an agent of this one");
     cluster.kill_agent("west-1");
-    fs::remove_dir_all(cluster.data_dir("west-1")).expect("its data is gone");
+    cluster.wipe("west-1");
     cluster.start_agent("west-1");
     cluster.until_run(&run, "succeeded");
 }
@@ -112,16 +102,12 @@ fn a12_agents_explain_what_to_do_when_coordinators_start_with_empty_data() {
 fn a12_a_renamed_agent_is_refused_and_its_steps_continue() {
     let mut cluster = Cluster::start(&WEST, SHORT_LEASES);
     let run = cluster.classes_under_way();
-    cluster.kill_agent("west-1");
-    cluster.tell_agent("west-1", "--name", "west-9");
-    cluster.start_agent("west-1");
+    cluster.restart_agent_with("west-1", "--name", "west-9");
     cluster.until("it to be turned away", || {
         cluster.log("agent-west-1").contains("belongs to the agent `west-1`, and it was started as `west-9`")
     });
     cluster.let_go("go");
-    cluster.kill_agent("west-1");
-    cluster.tell_agent("west-1", "--name", "west-1");
-    cluster.start_agent("west-1");
+    cluster.restart_agent_with("west-1", "--name", "west-1");
     cluster.classes_succeeded(&run);
     assert_eq!(cluster.class_attempts(&run)[1..], [1; 3]);
 }

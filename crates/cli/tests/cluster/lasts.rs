@@ -4,23 +4,18 @@ use std::fs;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::support::Cluster;
 use crate::support::marks::{step, text};
-
-const AGENTS: [(&str, &str); 1] = [("west-1", "west")];
+use crate::support::{Cluster, WEST};
 
 /// A step `tunnel` that writes the pids of its supervisor and of its own child into the witness `pids`, and a step `copy`
 /// that needs it and ends when the test lets `go` go.
 fn tunnel_and_copy(cluster: &Cluster) -> String {
-    let pids = cluster.path("pids").display().to_string();
+    let pids = cluster.file("pids");
     let tunnel = format!(
         "sleep 600 & (echo $PPID; echo $!) > {pids}; (echo port=4000; echo ready=true) >> $BATON_OUTPUT; wait"
     );
-    let copy = format!(
-        "echo $BATON_OUTPUT_TUNNEL_PORT >> {}; {}",
-        cluster.path("copy").display(),
-        cluster.held_by("go")
-    );
+    let copy =
+        format!("echo $BATON_OUTPUT_TUNNEL_PORT >> {}; {}", cluster.file("copy"), cluster.held_by("go"));
     let steps = step("tunnel", &format!("lasts: 10m, command: '{tunnel}'"))
         + &step("copy", &format!("needs: [tunnel], idempotent: false, command: '{copy}'"));
     cluster.plan("shop", &format!("  steps:\n{steps}"))
@@ -32,7 +27,7 @@ fn is_running(pid: &str) -> bool {
 
 #[test]
 fn a_process_runs_as_long_as_it_is_needed_and_dies_with_its_supervisor() {
-    let mut cluster = Cluster::start(&AGENTS, "");
+    let mut cluster = Cluster::start(&WEST, "");
     let plan = tunnel_and_copy(&cluster);
     let run = cluster.run(&plan);
     cluster.until_acting("copy");
@@ -43,12 +38,9 @@ fn a_process_runs_as_long_as_it_is_needed_and_dies_with_its_supervisor() {
     cluster.until_run(&run, "succeeded");
     assert!(!is_running(&child));
     let attempt = &cluster.step(&run, "tunnel")["attempts"][0];
-    assert!(
-        attempt["ready_ms"].as_u64().is_some_and(|ms| Some(ms) <= attempt["elapsed_ms"].as_u64()),
-        "{attempt}"
-    );
-    let history =
-        cluster.baton(&["plan", "history", &plan, "--step", "tunnel", "-o", "json"]).success().json();
+    let (ready_ms, elapsed_ms) = (attempt["ready_ms"].as_u64(), attempt["elapsed_ms"].as_u64());
+    assert!(ready_ms.is_some() && ready_ms <= elapsed_ms, "{attempt}");
+    let history = cluster.json(&["plan", "history", &plan, "--step", "tunnel"]);
     assert_eq!(history["samples"][0]["took_ms"], attempt["elapsed_ms"]);
 
     // Without an agent, only the kernel can end the child.
@@ -68,21 +60,18 @@ fn a_process_runs_as_long_as_it_is_needed_and_dies_with_its_supervisor() {
 
 #[test]
 fn a_fault_needs_a_drill_and_the_permission_of_its_host() {
-    let mut cluster = Cluster::start(&AGENTS, "");
+    let mut cluster = Cluster::start(&WEST, "");
     let load = step("load", "lasts: 200ms, timeout: 5m, uses: fault-load, with: {cpus: 0, memory: 1Mi}");
     let plan = cluster.plan("busy", &format!("  steps:\n{load}"));
     let drill = |cluster: &Cluster, status| {
-        let started = cluster.baton(&["run", "start", &plan, "--drill", "-o", "json"]).success().json();
-        let run = text(&started, "run");
+        let run = &cluster.run_with(&plan, &["--drill"]);
         cluster.until_run(run, status);
         text(&cluster.step(run, "load"), "reason").to_owned()
     };
     let refusal = drill(&cluster, "failed");
     assert!(refusal.contains("this host does not permit the fault `load`"), "{refusal}");
 
-    cluster.kill_agent("west-1");
-    cluster.add_agent_options("west-1", &["--faults", "load"]);
-    cluster.start_agent("west-1");
+    cluster.restart_agent("west-1", &["--faults", "load"]);
     assert_eq!(drill(&cluster, "succeeded"), "its time of 200ms is over");
     let real = cluster.run(&plan);
     cluster.until_step(&real, "load", "skipped");

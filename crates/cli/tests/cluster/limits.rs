@@ -3,14 +3,13 @@
 
 use serde_json::Value;
 
-use crate::support::Cluster;
-use crate::support::marks::{statuses, step, text};
-use crate::takeover::REGIONS;
+use crate::support::marks::{assert_contains, statuses, step, text};
+use crate::support::{Cluster, REGIONS};
 
 /// Shell text of a step that enters a room, writes how many are in it, and leaves it once this file
 /// is there.
 fn in_room(cluster: &Cluster, room: &str, file: &str) -> String {
-    let room = cluster.path(room).display().to_string();
+    let room = cluster.file(room);
     let me = "$BATON_RUN-$BATON_STEP";
     format!(
         r#"mkdir -p {room}; touch "{room}/{me}"; ls {room} | wc -l >> {room}.count; {}; rm "{room}/{me}""#,
@@ -30,7 +29,7 @@ fn until_in_room(cluster: &Cluster, room: &str, how_many: usize) {
 
 /// The locks that are held, as `lock list` tells it.
 fn locks(cluster: &Cluster) -> Vec<Value> {
-    let listed = cluster.baton(&["lock", "list", "-o", "json"]).success().json();
+    let listed = cluster.json(&["lock", "list"]);
     listed["locks"].as_array().expect("locks").clone()
 }
 
@@ -41,16 +40,8 @@ fn a_run_lock_refuses_or_queues_other_runs_across_takeovers() {
     let plan = cluster.plan("shop", &format!("  locks: [shop]\n  steps:\n{held}"));
     let first = cluster.run(&plan);
     let refused = cluster.baton(&["run", "start", &plan]).with_code(7);
-    assert!(
-        refused.stderr.contains("held by run shop-1") && refused.stderr.contains("--queue"),
-        "{refused:?}"
-    );
-    let queued: Vec<_> = (0..2)
-        .map(|_| {
-            cluster.baton(&["run", "start", &plan, "--queue", "-o", "json"]).success().json()["run"].clone()
-        })
-        .collect();
-    let queued: Vec<_> = queued.iter().map(|run| run.as_str().expect("an id").to_owned()).collect();
+    assert_contains(&refused.stderr, &["held by run shop-1", "--queue"]);
+    let queued = [cluster.run_with(&plan, &["--queue"]), cluster.run_with(&plan, &["--queue"])];
     for _ in 0..2 {
         cluster.replace_leader();
         let shown = cluster.show(&queued[0]);
@@ -103,17 +94,13 @@ fn a_lock_of_a_step_lets_one_in_at_a_time_across_runs_and_leaders() {
 fn a_resource_is_never_overdrawn_and_its_capacity_changes_in_the_middle() {
     let mut cluster = Cluster::start(&[("west-1", "west"), ("west-2", "west")], "");
     let room = in_room(&cluster, "room", "go-$BATON_ITEM");
-    let items = step(
-        "pack",
-        &format!("draws: {{io: 1}}, idempotent: false, forEach: {{items: [a, b, c]}}, command: '{room}'"),
-    );
+    let each = "draws: {io: 1}, idempotent: false, forEach: {items: [a, b, c]}";
+    let items = step("pack", &format!("{each}, command: '{room}'"));
     let plan = cluster.plan("pack", &format!("  resources: {{io: 2}}\n  steps:\n{items}"));
     let runs = [cluster.run(&plan), cluster.run(&plan)];
     until_in_room(&cluster, "room", 2);
     cluster.replace_leader();
-    let resource = |cluster: &Cluster| {
-        cluster.baton(&["resource", "list", "-o", "json"]).success().json()["resources"][0].clone()
-    };
+    let resource = |cluster: &Cluster| cluster.json(&["resource", "list"])["resources"][0].clone();
     let io = resource(&cluster);
     assert_eq!((io["capacity"].as_u64(), io["drawn"].as_u64()), (Some(2), Some(2)), "{io}");
     assert_eq!(io["holders"].as_array().map(Vec::len), Some(2), "{io}");
@@ -133,11 +120,8 @@ fn a_resource_is_never_overdrawn_and_its_capacity_changes_in_the_middle() {
         cluster.baton(&["run", "wait", run]).success();
     }
     let counts = counts(&cluster, "room");
-    assert_eq!(
-        (counts.len(), counts[..3].iter().max(), counts[3..].iter().max()),
-        (6, Some(&3), Some(&1)),
-        "{counts:?}"
-    );
+    let (first, last) = counts.split_at(3);
+    assert_eq!((counts.len(), first.iter().max(), last.iter().max()), (6, Some(&3), Some(&1)), "{counts:?}");
     assert_eq!(resource(&cluster)["drawn"], 0);
 }
 
@@ -148,13 +132,11 @@ fn a_run_keeps_its_own_limits_in_all_and_by_region() {
     for region in ["west", "east"] {
         let room = in_room(&cluster, region, "go");
         for at in 0..4 {
-            spec += &format!(
-                "    - {{name: {region}-{at}, region: {region}, idempotent: true, command: '{room}'}}\n"
-            );
+            let fields = format!("region: {region}, idempotent: true, command: '{room}'");
+            spec += &format!("    - {{name: {region}-{at}, {fields}}}\n");
         }
     }
-    let plan = cluster.plan("bounded", &spec);
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("bounded", &spec);
     let acting = |cluster: &Cluster| {
         statuses(&cluster.show(&run)).iter().filter(|one| one.ends_with(" running")).count()
     };

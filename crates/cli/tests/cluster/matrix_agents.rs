@@ -4,10 +4,7 @@
 use rustix::process::Signal;
 
 use crate::support::marks::{statuses, step, text};
-use crate::support::{Cluster, end_everything_of};
-use crate::takeover::SHORT_LEASES;
-
-const WEST: [(&str, &str); 1] = [("west-1", "west")];
+use crate::support::{Cluster, SHORT_LEASES, WEST, end_everything_of};
 
 /// A run whose steps were granted to an agent that is frozen, so none of them has begun.
 fn granted_to_a_frozen_agent(settings: &str) -> (Cluster, String) {
@@ -22,8 +19,7 @@ fn granted_to_a_frozen_agent(settings: &str) -> (Cluster, String) {
 #[test]
 fn a01_an_agent_that_dies_before_begin_and_comes_back_begins_then() {
     let (mut cluster, run) = granted_to_a_frozen_agent("");
-    cluster.kill_agent("west-1");
-    cluster.start_agent("west-1");
+    cluster.restart_agent("west-1", &[]);
     cluster.classes_succeeded(&run);
     assert_eq!(cluster.witness("i").len(), 1);
 }
@@ -48,7 +44,7 @@ fn z01_an_agent_frozen_before_begin_wakes_up_after_the_revoke_and_runs_nothing()
     cluster.signal_agent("west-1", Signal::CONT);
     cluster.until_ready();
     cluster.until("the old attempts to be given up", || {
-        let status = cluster.baton(&["agent", "list", "-o", "json"]).success().json();
+        let status = cluster.json(&["agent", "list"]);
         status["agents"].as_array().is_some_and(|agents| agents.iter().all(|agent| agent["running"] == 0))
     });
     cluster.classes_succeeded(&run);
@@ -59,8 +55,7 @@ fn z01_an_agent_frozen_before_begin_wakes_up_after_the_revoke_and_runs_nothing()
 fn a04_steps_outlive_their_agent_and_are_adopted() {
     let mut cluster = Cluster::start(&WEST, "");
     let run = cluster.classes_under_way();
-    cluster.kill_agent("west-1");
-    cluster.start_agent("west-1");
+    cluster.restart_agent("west-1", &[]);
     cluster.until_ready();
     cluster.let_go("go");
     cluster.classes_succeeded(&run);
@@ -81,7 +76,7 @@ fn a05_an_agent_dies_with_its_steps_and_each_class_recovers_by_its_rule() {
     assert!(text(doubt, "known").contains("the attempt can act no more"), "{doubt}");
     assert!(text(&shown, "reason").contains("in doubt: n"), "{shown}");
     cluster.baton(&["run", "wait", &run]).with_code(6);
-    cluster.baton(&["run", "resolve", &run, "n", "--as", "succeeded", "--reason", "I looked"]).success();
+    cluster.resolve(&run, "n", "succeeded", "I looked");
     cluster.classes_succeeded(&run);
 }
 
@@ -92,7 +87,7 @@ fn a05_during_an_undo_each_class_recovers_by_its_rule_and_the_run_is_stuck() {
         let act = format!("{}; {}", cluster.mark(name), cluster.held_by("go"));
         step(name, &format!("idempotent: true, command: 'true', undo: {{{class}, command: '{act}'}}"))
     };
-    let probe = format!("probe: {{command: 'test -s {}'}}", cluster.path("p").display());
+    let probe = format!("probe: {{command: 'test -s {}'}}", cluster.file("p"));
     let steps = [
         undo("i", "idempotent: true"),
         undo("p", &format!("idempotent: false, {probe}")),
@@ -109,7 +104,7 @@ fn a05_during_an_undo_each_class_recovers_by_its_rule_and_the_run_is_stuck() {
     cluster.baton(&["run", "wait", &run]).with_code(6);
     assert_eq!(statuses(&cluster.show(&run)).join(", "), "i undone, p undone, n in_doubt");
     assert!(text(&shown, "reason").contains("in doubt: n"), "{shown}");
-    cluster.baton(&["run", "resolve", &run, "n", "--as", "succeeded", "--reason", "I looked"]).success();
+    cluster.resolve(&run, "n", "succeeded", "I looked");
     cluster.baton(&["run", "wait", &run]).with_code(9);
     assert_eq!(["i", "p", "n"].map(|name| cluster.witness(name).len()), [2, 1, 1]);
 }
@@ -121,9 +116,7 @@ fn a05_a_killed_supervisor_takes_its_step_along() {
     end_everything_of(&cluster.data_dir("west-1"));
     cluster.let_go("go");
     cluster.until_classes(&run, ["succeeded", "succeeded", "succeeded", "in_doubt"]);
-    cluster
-        .baton(&["run", "resolve", &run, "n", "--as", "failed", "--reason", "the vault is gone"])
-        .success();
+    cluster.resolve(&run, "n", "failed", "the vault is gone");
     cluster.until_run(&run, "failed");
     assert_eq!(["p", "q", "n"].map(|class| cluster.witness(class).len()), [1, 1, 1]);
 }
@@ -135,8 +128,7 @@ fn a06_a07_an_agent_that_dies_before_it_could_report_reports_when_it_is_back() {
     (1..=3).for_each(|id| cluster.signal_server(id, Signal::STOP));
     cluster.let_go("go");
     cluster.until_exit_records("west-1", 4);
-    cluster.kill_agent("west-1");
-    cluster.start_agent("west-1");
+    cluster.restart_agent("west-1", &[]);
     (1..=3).for_each(|id| cluster.signal_server(id, Signal::CONT));
     cluster.classes_succeeded(&run);
     assert_eq!(cluster.class_attempts(&run), [1; 4]);
@@ -147,12 +139,12 @@ fn a08_a_lost_journal_on_the_same_host_sweeps_it_and_each_class_recovers_by_its_
     let mut cluster = Cluster::start(&WEST, "");
     let run = cluster.classes_under_way();
     cluster.kill_agent("west-1");
-    std::fs::remove_dir_all(cluster.data_dir("west-1")).expect("its data is gone");
+    cluster.wipe("west-1");
     cluster.start_agent("west-1");
     cluster.let_go("go");
     let shown = cluster.until_classes(&run, ["succeeded", "succeeded", "succeeded", "in_doubt"]);
     assert!(text(&shown["steps"][3], "reason").contains("journal"), "{shown}");
-    cluster.baton(&["run", "resolve", &run, "n", "--as", "succeeded", "--reason", "I looked"]).success();
+    cluster.resolve(&run, "n", "succeeded", "I looked");
     cluster.classes_succeeded(&run);
 }
 

@@ -7,10 +7,8 @@ use std::process::{Child, Command, Stdio};
 
 use rustix::process::Signal;
 
-use crate::matrix_cuts::ONE_LEADER;
-use crate::support::marks::{attempts, step, text};
-use crate::support::{Cluster, copy_folder};
-use crate::takeover::{REGIONS, SHORT_LEASES};
+use crate::support::marks::{attempts, once, step, text};
+use crate::support::{Cluster, ONE_LEADER, REGIONS, SHORT_LEASES, copy_folder};
 
 #[test]
 fn m01_a_start_that_is_repeated_while_leaders_die_makes_one_run() {
@@ -35,8 +33,7 @@ fn m01_a_start_that_is_repeated_while_leaders_die_makes_one_run() {
 #[test]
 fn m02_to_m07_leaders_that_die_at_any_point_of_any_class_repeat_nothing() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let probe =
-        format!("probe: {{command: 'grep -q \"do $BATON_STEP \" {}'}}", cluster.path("seen").display());
+    let probe = format!("probe: {{command: 'grep -q \"do $BATON_STEP \" {}'}}", cluster.file("seen"));
     let classes =
         ["idempotent: true".to_owned(), format!("idempotent: false, {probe}"), "idempotent: false".into()];
     let mut spec = String::from("  steps:\n");
@@ -48,8 +45,7 @@ fn m02_to_m07_leaders_that_die_at_any_point_of_any_class_repeat_nothing() {
             "    - {{name: s{link}, needs: [{needs}], region: {region}, {class}, command: '{command}'}}\n"
         );
     }
-    let plan = cluster.plan("chain", &spec);
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("chain", &spec);
     for link in [1, 5, 9, 13] {
         // The mark is there before anybody has heard of it: the report, its commit and the next
         // grant are what the death falls upon.
@@ -109,20 +105,10 @@ fn g03_the_region_of_the_leader_is_lost_and_the_others_continue() {
     let regions = ["east", "west", "north"];
     let (lost, other) = (regions[leader as usize - 1], regions[leader as usize % 3]);
     let held = cluster.held_by("go");
-    let once = |name: &str, region: &str, needs: &str| {
-        let mark = cluster.mark(name);
-        format!(
-            "    - {{name: {name}, needs: [{needs}], region: {region}, idempotent: false, command: '{mark}; {held}'}}\n"
-        )
-    };
-    let spec = format!(
-        "  steps:\n{}{}{}",
-        once("here", lost, ""),
-        once("there", other, ""),
-        once("after", other, "there")
-    );
-    let plan = cluster.plan("spread", &spec);
-    let run = cluster.run(&plan);
+    let held = |name, needs, region| once(name, needs, region, &format!("{}; {held}", cluster.mark(name)));
+    let steps = [held("here", "", lost), held("there", "", other), held("after", "there", other)];
+    let spec = format!("  steps:\n{}", steps.concat());
+    let run = cluster.run_plan("spread", &spec);
     cluster.until_acting("here");
     cluster.until_acting("there");
     cluster.kill_server(leader);
@@ -176,9 +162,8 @@ fn copy_of(cluster: &mut Cluster, id: u64) -> PathBuf {
 /// asked for its vote, however often it is started.
 fn set_back_in_vain(cluster: &mut Cluster, id: u64, old: &Path) {
     cluster.kill_server(id);
-    let data = cluster.data_dir(&id.to_string());
-    std::fs::remove_dir_all(&data).expect("its data");
-    copy_folder(old, &data);
+    cluster.wipe(&id.to_string());
+    copy_folder(old, &cluster.data_dir(&id.to_string()));
     for _ in 0..2 {
         cluster.start_server(id);
         assert_eq!(cluster.until_server_ends(id), 1);

@@ -1,12 +1,9 @@
 //! The matrix, rows P01 to P03: the wire between an agent and the leader is cut, in one direction
 //! or in both. P04, a leader among a minority, is in `matrix_coordinators`.
 
-use crate::support::Cluster;
 use crate::support::marks::{attempts, step, text};
 use crate::support::relay::{Direction, Relay};
-
-/// An agent follows the leader past a relay to wherever it is, so the leader must stay the same.
-pub(crate) const ONE_LEADER: &str = "heartbeat_ms = 200\nelection_ms = [3000, 6000]\n";
+use crate::support::{Cluster, ONE_LEADER};
 
 /// A cluster whose only agent in west reaches the leader through a wire that can be cut.
 fn wired(settings: &str) -> (Cluster, Relay) {
@@ -20,8 +17,7 @@ fn wired(settings: &str) -> (Cluster, Relay) {
 /// Cuts the wire. The agent has learned from the leader where the coordinators are; started anew it knows the wire alone.
 fn cut(cluster: &mut Cluster, relay: &Relay, ways: &[Direction]) {
     relay.cut(ways);
-    cluster.kill_agent("west-1");
-    cluster.start_agent("west-1");
+    cluster.restart_agent("west-1", &[]);
 }
 
 /// One way is cut: the lease is a round trip, so it runs out all the same, and each class goes its
@@ -32,8 +28,7 @@ fn one_way_is_cut(way: Direction) {
     cut(&mut cluster, &relay, &[way]);
     // Granted while the agent still counts as live, and never begun there.
     let late = step("late", &format!("idempotent: false, command: '{}'", cluster.mark("late")));
-    let late = cluster.plan("late", &format!("  steps:\n{late}"));
-    let late = cluster.run(&late);
+    let late = cluster.run_plan("late", &format!("  steps:\n{late}"));
     cluster.add_agent("west-2", "west", 8);
     let shown = cluster.until_classes(&run, ["running", "succeeded", "in_doubt", "in_doubt"]);
     assert!(text(&shown["steps"][2], "reason").contains("did not happen, but west-1 is silent"), "{shown}");

@@ -6,10 +6,7 @@ use std::path::PathBuf;
 use rustix::process::Signal;
 
 use crate::support::marks::{attempts, step, text};
-use crate::support::{Cluster, send};
-use crate::takeover::SHORT_LEASES;
-
-const WEST: [(&str, &str); 1] = [("west-1", "west")];
+use crate::support::{Cluster, SHORT_LEASES, WEST, send};
 
 /// Starts a run, freezes its supervisor before the last check of the lease, and then freezes the agent as well. Returns
 /// the run, the supervisor's pid and the attempt's directory.
@@ -48,8 +45,7 @@ fn children(pid: u32) -> Vec<u32> {
 /// sleeps it stands so, and in the end it has acted once.
 fn z02(attributes: &str, asleep: &str, told: &str) {
     let mut cluster = Cluster::start(&WEST, SHORT_LEASES);
-    let act =
-        "echo $BATON_TOKEN >> \"$W-$BATON_RUN\"".replace("$W", &cluster.path("w").display().to_string());
+    let act = "echo $BATON_TOKEN >> \"$W-$BATON_RUN\"".replace("$W", &cluster.file("w"));
     let one = step("a", &format!("{attributes}, command: '{act}'"));
     let plan = cluster.plan("one", &format!("  steps:\n{one}"));
     let (run, frozen, folder) = frozen_before_exec(&cluster, &plan, "west-1");

@@ -2,8 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput, PATIENT};
-use crate::takeover::REGIONS;
+use crate::support::{Cluster, CommandOutput, PATIENT, REGIONS};
 
 const NOOPS: &str = "  steps:\n    - {name: a, region: west, idempotent: true, command: ['true']}\n";
 
@@ -25,7 +24,7 @@ fn done_at_last(cluster: &Cluster, what: &str, command: &[&str]) {
 }
 
 fn roles(cluster: &Cluster) -> Vec<(u64, String)> {
-    let status = cluster.baton(&["cluster", "status", "-o", "json"]).success().json();
+    let status = cluster.json(&["cluster", "status"]);
     let members = status["members"].as_array().cloned().unwrap_or_default();
     let role = |member: &Value| {
         Some((member["id"].as_u64()?, member["role"].as_str()?.replace("leader", "follower")))
@@ -75,21 +74,19 @@ fn a_cluster_keeps_working_while_it_grows_and_all_members_are_replaced() {
     let left: Vec<_> = [4, 5].map(|id| (id, "follower".to_owned())).into();
     assert_eq!(roles(&cluster), left);
     cluster.until_ready();
-    let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    still_works(&cluster, &plan);
     cluster.until_run(&runs[0], "succeeded");
 
     // An id is never used again.
     let again = cluster.baton(&["cluster", "add", "--id", "2", "--region", "west", "--address", &address]);
-    assert!(again.with_code(7).stderr.contains("never used again"));
+    again.fails_with(7, "never used again");
     cluster.start_server(2);
     assert_eq!(cluster.until_server_ends(2), 1);
     // A member that was started again follows the members that it knows, not those that it was started with.
     cluster.stop_server(4);
     cluster.start_server(4);
     cluster.until_ready();
-    let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    still_works(&cluster, &plan);
 }
 
 #[test]
@@ -97,7 +94,7 @@ fn a_wiped_member_comes_back_under_a_new_id() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let plan = cluster.plan("noops", NOOPS);
     cluster.kill_server(2);
-    std::fs::remove_dir_all(cluster.data_dir("2")).expect("its data is gone");
+    cluster.wipe("2");
     cluster.start_server(2);
     assert_eq!(cluster.until_server_ends(2), 1);
     assert!(cluster.log("server-2").contains("must never vote again under this id"));
@@ -106,8 +103,7 @@ fn a_wiped_member_comes_back_under_a_new_id() {
     done_at_last(&cluster, "2 to be removed", &["cluster", "remove", "2"]);
     // It counts: without another one, it makes the majority.
     cluster.kill_server(3);
-    let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    still_works(&cluster, &plan);
 }
 
 #[test]
@@ -125,12 +121,10 @@ fn agents_find_a_leader_that_joined_after_they_had_connected() {
     assert_eq!(cluster.leader(), leader, "the agents have been connected all the time");
     // While an agent works, it renews its lease often, and so hears of the others.
     for _ in 0..3 {
-        let run = cluster.run(&plan);
-        cluster.until_run(&run, "succeeded");
+        still_works(&cluster, &plan);
     }
     cluster.kill_server(leader);
-    let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    still_works(&cluster, &plan);
 }
 
 #[test]
@@ -148,7 +142,7 @@ fn a_member_that_has_moved_reports_it_and_is_found_again() {
     assert!(cluster.log(&title).contains(&add), "{}", cluster.log(&title));
     done_at_last(&cluster, "it to be found", &add.split(' ').skip(1).collect::<Vec<_>>());
     let member = |cluster: &Cluster| {
-        let status = cluster.baton(&["cluster", "status", "-o", "json"]).success().json();
+        let status = cluster.json(&["cluster", "status"]);
         let members = status["members"].as_array().expect("members");
         members.iter().find(|member| member["id"] == moved).expect("it").clone()
     };
@@ -158,8 +152,7 @@ fn a_member_that_has_moved_reports_it_and_is_found_again() {
     // It counts: without another one, it makes the majority.
     let other = (1..=3).find(|id| *id != moved && *id != cluster.leader()).expect("a third one");
     cluster.kill_server(other);
-    let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    still_works(&cluster, &plan);
 }
 
 #[test]
@@ -187,6 +180,11 @@ fn what_would_lose_the_quorum_is_refused() {
     cluster.start_server(dead);
     assert_eq!(cluster.until_server_ends(dead), 1);
     let plan = cluster.plan("noops", NOOPS);
-    let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    still_works(&cluster, &plan);
+}
+
+/// A new run of the plan succeeds.
+#[track_caller]
+fn still_works(cluster: &Cluster, plan: &str) {
+    cluster.until_run(&cluster.run(plan), "succeeded");
 }

@@ -46,8 +46,7 @@ fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
     says("baton_agents{region=\"east\",status=\"live\"} 1.0");
     says("baton_slots_free{region=\"west\"} 4.0");
     says("baton_runs_awaiting_people 0.0");
-    let plan = cluster.plan("ask", "  steps: [{name: agree, approval: {message: \"Go on?\"}}]\n");
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("ask", "  steps: [{name: agree, approval: {message: \"Go on?\"}}]\n");
     says("baton_runs{status=\"running\"} 1.0");
     says("baton_runs_awaiting_people 1.0");
     cluster.baton(&["run", "approve", &run, "agree"]).success();
@@ -92,11 +91,8 @@ fn every_alert_has_a_test_and_a_runbook_entry_and_names_its_address() {
 fn a_coordinator_without_a_majority_lives_and_is_not_ready() {
     let mut cluster = Cluster::start(&[("e1", "east")], "");
     let (server, agent) = (cluster.observe_server(1), cluster.observe_agent("e1"));
-    cluster.until("both ready", || {
-        [&server, &agent]
-            .iter()
-            .all(|address| ask(address, "/readyz").is_some_and(|(status, _)| status == 200))
-    });
+    let is_ready = |address: &str| ask(address, "/readyz").is_some_and(|(status, _)| status == 200);
+    cluster.until("both ready", || is_ready(&server) && is_ready(&agent));
     cluster.kill_server(2);
     cluster.kill_server(3);
     cluster.until("it to miss the others", || {
@@ -105,9 +101,5 @@ fn a_coordinator_without_a_majority_lives_and_is_not_ready() {
     cluster.until("the lease to end", || ask(&agent, "/readyz").is_some_and(|(status, _)| status == 503));
     assert_eq!(ask(&server, "/livez"), Some((200, "ok\n".into())));
     cluster.start_server(2);
-    cluster.until("both ready again", || {
-        [&server, &agent]
-            .iter()
-            .all(|address| ask(address, "/readyz").is_some_and(|(status, _)| status == 200))
-    });
+    cluster.until("both ready again", || is_ready(&server) && is_ready(&agent));
 }

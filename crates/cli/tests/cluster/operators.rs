@@ -1,37 +1,29 @@
 //! Part 7 of the main job: what operators ask of a run, and the exit codes of the contract.
 
-use crate::support::{Cluster, run_baton};
-use crate::takeover::REGIONS;
+use crate::support::marks::{attempts, statuses};
+use crate::support::{Cluster, REGIONS, run_baton};
 
 fn waiting_for(cluster: &Cluster, extra: &str) -> String {
-    let go = cluster.path("go").display().to_string();
+    let go = cluster.file("go");
     format!(
         "{extra}  steps:\n    - {{name: a, region: west, idempotent: true, command: 'while ! test -e {go}; do sleep 0.05; done'}}\n    \
          - {{name: b, needs: [a], region: west, idempotent: true, command: 'test -e {go}.b'}}\n"
     )
 }
 
-fn touch(cluster: &Cluster, name: &str) {
-    std::fs::write(cluster.path(name), "").expect("a file");
-}
-
 #[test]
 fn pause_holds_pending_steps_and_resume_starts_them() {
     let cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan("held", &waiting_for(&cluster, ""));
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("held", &waiting_for(&cluster, ""));
     cluster.until_step(&run, "a", "running");
     cluster.baton(&["run", "pause", &run]).success();
     // A decision that stands already is no error.
     cluster.baton(&["run", "pause", &run]).success();
-    touch(&cluster, "go");
-    touch(&cluster, "go.b");
+    cluster.let_go("go");
+    cluster.let_go("go.b");
     cluster.until_step(&run, "a", "succeeded");
     let shown = cluster.show(&run);
-    assert_eq!(
-        (shown["status"].as_str(), shown["steps"][1]["status"].as_str()),
-        (Some("paused"), Some("waiting"))
-    );
+    assert_eq!([&shown["status"], &shown["steps"][1]["status"]], ["paused", "waiting"]);
     cluster.baton(&["run", "wait", &run]).with_code(6);
     cluster.baton(&["run", "resume", &run]).success();
     cluster.baton(&["run", "wait", &run]).success();
@@ -40,41 +32,36 @@ fn pause_holds_pending_steps_and_resume_starts_them() {
 #[test]
 fn cancel_stops_what_runs() {
     let cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan("ended", &waiting_for(&cluster, ""));
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("ended", &waiting_for(&cluster, ""));
     cluster.until_step(&run, "a", "running");
     cluster.baton(&["run", "cancel", &run]).success();
     cluster.baton(&["run", "wait", &run]).with_code(9);
-    let shown = cluster.show(&run);
-    let statuses: Vec<_> =
-        shown["steps"].as_array().expect("steps").iter().map(|step| step["status"].clone()).collect();
-    assert_eq!(statuses, ["canceled", "canceled"]);
+    assert_eq!(statuses(&cluster.show(&run)), ["a canceled", "b canceled"]);
     cluster.baton(&["run", "cancel", &run]).with_code(7);
 }
 
 #[test]
 fn a_failure_stops_or_pauses_as_the_plan_says() {
     let cluster = Cluster::start(&REGIONS, "");
-    touch(&cluster, "go");
+    cluster.let_go("go");
     let stop = cluster.plan("stops", &waiting_for(&cluster, "  onFailure: stop\n"));
     let output = cluster.baton(&["run", "start", &stop, "--wait", "-o", "json"]).with_code(8);
     assert_eq!(output.json()["steps"][1]["attempts"][0]["exit_code"], 1);
     let pause = cluster.plan("pauses", &waiting_for(&cluster, "  onFailure: pause\n"));
-    let run = cluster.baton(&["run", "start", &pause, "--wait", "-o", "json"]).with_code(6).json();
+    let run = cluster.run_to_end(&pause, 6);
     let run = run["run"].as_str().expect("an id").to_owned();
     cluster.baton(&["run", "resume", &run]).with_code(7);
-    touch(&cluster, "go.b");
-    cluster.baton(&["run", "resolve", &run, "b", "--as", "retry", "--reason", "the file is there"]).success();
+    cluster.let_go("go.b");
+    cluster.resolve(&run, "b", "retry", "the file is there");
     cluster.baton(&["run", "resume", &run]).success();
     cluster.baton(&["run", "wait", &run]).success();
-    assert_eq!(cluster.step(&run, "b")["attempts"].as_array().map(Vec::len), Some(2));
+    assert_eq!(attempts(&cluster.step(&run, "b")), 2);
 }
 
 #[test]
 fn a_wait_that_times_out_leaves_the_run_going() {
     let cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan("long", &waiting_for(&cluster, ""));
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("long", &waiting_for(&cluster, ""));
     cluster.baton(&["run", "wait", &run, "--wait-timeout", "300ms"]).with_code(10);
     assert_eq!(cluster.show(&run)["status"], "running");
 }
@@ -96,37 +83,26 @@ fn plans_are_registered_in_versions_and_given_back_as_written() {
     cluster.plan("kept", "  steps:\n    - {name: a, noop: {}}\n");
     cluster.plan("kept", "  steps:\n    - {name: a, noop: {}}\n");
     cluster.plan("kept", "  steps:\n    - {name: b, noop: {}}   # changed\n");
-    let listed = cluster.baton(&["plan", "list", "-o", "json"]).success().json();
+    let listed = cluster.json(&["plan", "list"]);
     assert_eq!(listed["plans"][0]["plan_version"], 2);
     let output = cluster.baton(&["plan", "get", "kept"]).success();
     assert!(output.stdout.contains("# changed"), "{output:?}");
-    let bad = cluster.path("bad.yaml");
-    std::fs::write(
-        &bad,
-        "apiVersion: baton/v1\nkind: Plan\nmetadata: {name: bad}\nspec: {steps: [{name: a}]}\n",
-    )
-    .expect("a file");
-    cluster.baton(&["plan", "register", bad.to_str().expect("UTF-8")]).with_code(3);
-    cluster.baton(&["run", "start", bad.to_str().expect("UTF-8")]).with_code(3);
+    let bad = "apiVersion: baton/v1\nkind: Plan\nmetadata: {name: bad}\nspec: {steps: [{name: a}]}\n";
+    let bad = cluster.write("bad.yaml", bad);
+    cluster.baton(&["plan", "register", &bad]).with_code(3);
+    cluster.baton(&["run", "start", &bad]).with_code(3);
 }
 
 #[test]
 fn parameters_are_checked_at_the_start() {
     let cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan(
-        "asks",
-        "  params: {to: {type: region}}\n  steps:\n    - {name: a, region: '${params.to}', noop: {}}\n",
-    );
+    let spec =
+        "  params: {to: {type: region}}\n  steps:\n    - {name: a, region: '${params.to}', noop: {}}\n";
+    let plan = cluster.plan("asks", spec);
     let missing = cluster.baton(&["run", "start", &plan]);
     assert!(missing.code != 0 && missing.stderr.contains("to"), "{missing:?}");
-    let output = cluster
-        .baton(&["run", "start", &plan, "--param", "to=west", "--wait", "-o", "json"])
-        .success()
-        .json();
-    assert_eq!(
-        (output["params"]["to"].as_str(), output["steps"][0]["region"].as_str()),
-        (Some("west"), Some("west"))
-    );
+    let output = cluster.json(&["run", "start", &plan, "--param", "to=west", "--wait"]);
+    assert_eq!([&output["params"]["to"], &output["steps"][0]["region"]], ["west", "west"]);
 }
 
 #[test]
@@ -140,10 +116,8 @@ fn conditions_skip_and_waits_wait() {
         "    - {name: broken, region: west, idempotent: true, optional: true, command: 'exit 1'}\n",
     );
     let plan = cluster.plan("shapes", spec);
-    let output = cluster.baton(&["run", "start", &plan, "--wait", "-o", "json"]).success().json();
-    let statuses: Vec<_> =
-        output["steps"].as_array().expect("steps").iter().map(|step| step["status"].clone()).collect();
-    assert_eq!(statuses, ["skipped", "succeeded", "succeeded", "failed"]);
+    let output = cluster.run_to_end(&plan, 0);
+    assert_eq!(statuses(&output), ["big skipped", "pause succeeded", "there succeeded", "broken failed"]);
     assert_eq!(output["exceptions"], 1);
 }
 
@@ -154,20 +128,14 @@ fn the_timeline_lists_all_events_in_order() {
         cluster.plan("told", "  steps:\n    - {name: a, region: west, idempotent: false, command: 'true'}\n");
     let output = cluster.baton(&["run", "start", &plan, "--wait"]).success();
     assert!(output.stderr.contains("succeeded") || output.stdout.contains("succeeded"), "{output:?}");
-    let events = cluster.baton(&["run", "events", "told-1", "-o", "json"]).success().json();
-    let events = events["events"].as_array().expect("events");
-    let kinds: Vec<_> = events.iter().map(|event| event["kind"].as_str().expect("a kind")).collect();
-    assert_eq!(
-        kinds,
-        ["run_started", "step_granted", "step_begun", "attempt_ended", "step_succeeded", "run_ended"]
-    );
+    let kinds = ["run_started", "step_granted", "step_begun", "attempt_ended", "step_succeeded", "run_ended"];
+    assert_eq!(cluster.kinds("told-1"), kinds);
 }
 
 #[test]
 fn a_run_without_an_agent_shows_what_it_waits_for() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan("nowhere", "  steps:\n    - {name: a, region: mars, noop: {}}\n");
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("nowhere", "  steps:\n    - {name: a, region: mars, noop: {}}\n");
     let shown = cluster.show(&run);
     assert_eq!(shown["reason"], "waiting: a: no agent in mars is live", "{shown}");
     cluster.add_agent("mars-1", "mars", 1);

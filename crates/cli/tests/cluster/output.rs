@@ -1,21 +1,17 @@
 //! What steps write, read from the agents that did them.
 
-use crate::support::Cluster;
 use crate::support::marks::text;
-
-const REGIONS: [(&str, &str); 3] = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
+use crate::support::{Cluster, REGIONS};
 
 #[test]
 fn output_is_read_while_a_step_runs_and_afterwards_without_secrets() {
     let cluster = Cluster::start(&REGIONS, "");
-    let (secret, hold) = (cluster.path("secret"), cluster.held_by("end"));
-    std::fs::write(&secret, "correct horse").expect("a secret");
+    let (secret, hold) = (cluster.write("secret", "correct horse"), cluster.held_by("end"));
     let script = format!("echo begins; echo key is $KEY >&2; {hold}; echo ends");
     let spec = format!(
-        "  steps:\n    - {{name: restore, region: west, idempotent: true, command: {{run: '{script}', secrets: {{KEY: 'file:{}'}}}}}}\n",
-        secret.display()
+        "  steps:\n    - {{name: restore, region: west, idempotent: true, command: {{run: '{script}', secrets: {{KEY: 'file:{secret}'}}}}}}\n"
     );
-    let run = cluster.run(&cluster.plan("shop", &spec));
+    let run = cluster.run_plan("shop", &spec);
     let logs = |more: &[&str]| cluster.baton(&[&["run", "logs", &run, "restore"], more].concat());
     cluster.until("the first lines", || logs(&[]).stdout.contains("begins"));
     cluster.until("the other stream", || logs(&[]).stderr.contains("key is ***"));
@@ -26,14 +22,14 @@ fn output_is_read_while_a_step_runs_and_afterwards_without_secrets() {
     let lines: Vec<_> =
         read["lines"].as_array().expect("lines").iter().map(|line| text(line, "text")).collect();
     assert_eq!(lines, ["begins", "key is ***", "ends"]);
-    assert!(logs(&["--attempt", "2"]).with_code(7).stderr.contains("no attempt 2"));
+    logs(&["--attempt", "2"]).fails_with(7, "no attempt 2");
 }
 
 #[test]
 fn without_its_agent_the_last_lines_are_left() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let spec = "  steps:\n    - {name: a, region: west, idempotent: true, command: 'seq 3000'}\n";
-    let run = cluster.run(&cluster.plan("shop", spec));
+    let run = cluster.run_plan("shop", spec);
     cluster.until_run(&run, "succeeded");
     let all = cluster.baton(&["run", "logs", &run, "a"]).success();
     assert_eq!(all.stdout.lines().count(), 3000);

@@ -5,9 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::support::{Cluster, run_baton};
-
-const REGIONS: [(&str, &str); 3] = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
+use crate::support::{Cluster, REGIONS, run_baton};
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster/scenarios/patterns")
@@ -48,9 +46,7 @@ impl World {
         // An earlier world may have moved the home.
         cluster.baton(&["data", "delete", "orders"]);
         cluster.baton(&["data", "register", &self.0.join("orders.yaml").display().to_string()]).success();
-        let world = format!("w={}", self.0.display());
-        let started = cluster.baton(&["run", "start", &file(plan), "--param", &world, "-o", "json"]);
-        started.success().json()["run"].as_str().expect("an id").to_owned()
+        cluster.run_with(&file(plan), &["--param", &format!("w={}", self.0.display())])
     }
 
     /// One promotion, of this region, which has the traffic and the last order.
@@ -110,7 +106,7 @@ fn more_lag_than_the_objective_waits_for_a_name() {
     cluster.baton(&["run", "override", &run, "lag-gate", "--reason", "one order"]).success();
     let shown = cluster.until_run(&run, "succeeded");
     assert_eq!(shown["promotions"][0]["to"], "west", "{shown}");
-    let dataset = cluster.baton(&["data", "show", "orders", "-o", "json"]).success().json();
+    let dataset = cluster.json(&["data", "show", "orders"]);
     assert_eq!((&dataset["home"], &dataset["moved_by"]), (&"west".into(), &run.as_str().into()));
     world.moved_to("west");
 }
@@ -149,9 +145,9 @@ fn services_move_region_by_region() {
     let place =
         |mark: &str| tasks.iter().position(|task| task == mark).unwrap_or_else(|| panic!("{tasks:?}"));
     for data in ["- ready-db", "- ready-queue"] {
-        assert!(
-            ["shop", "mail", "search"].iter().all(|front| place(data) < place(&format!("+ ready-{front}")))
-        );
+        for front in ["shop", "mail", "search"] {
+            assert!(place(data) < place(&format!("+ ready-{front}")));
+        }
     }
 }
 
@@ -194,11 +190,7 @@ fn an_undo_after_the_promotion_leaves_one_primary() {
         cluster.until_run(&run, "undone");
         let roles = ["east", "west"].map(|region| world.read(&format!("{region}/role")));
         assert_eq!(roles, ["fenced", "primary"], "{plan}");
-        assert_eq!(
-            (world.read("traffic"), world.read("west/servers")),
-            ("west".into(), servers.into()),
-            "{plan}"
-        );
+        assert_eq!([world.read("traffic"), world.read("west/servers")], ["west", servers], "{plan}");
     }
 }
 

@@ -3,8 +3,7 @@
 use serde_json::Value;
 
 use crate::support::marks::{statuses, step, text};
-use crate::support::{Cluster, CommandOutput};
-use crate::takeover::REGIONS;
+use crate::support::{Cluster, CommandOutput, REGIONS};
 
 /// A plan that asks first and acts then.
 fn asks(cluster: &Cluster, plan: &str, question: &str) -> String {
@@ -26,8 +25,7 @@ fn two_people_with_the_required_roles_approve_across_takeovers() {
     cluster.until_step(&run, "ask", "awaiting_approval");
     cluster.baton(&["run", "wait", &run]).with_code(6);
     let approve = ["run", "approve", &run, "ask"];
-    let starter = cluster.baton_as("test", "sre", &approve).with_code(7);
-    assert!(starter.stderr.contains("you started the run"), "{starter:?}");
+    cluster.baton_as("test", "sre", &approve).fails_with(7, "you started the run");
     let stranger = cluster.baton_as("bo", "cook", &approve).with_code(7);
     assert!(stranger.stderr.contains("sre") && stranger.stderr.contains("lead"), "{stranger:?}");
     cluster.baton_as("bo", "sre", &approve).success();
@@ -58,8 +56,7 @@ fn an_unanswered_approval_follows_on_timeout_across_takeovers() {
         "    - {name: gate, gate: 1 > 2, timeout: 3s, optional: true}\n",
         "    - {name: after, needs: ['no', 'yes', work, gate], noop: {}}\n",
     );
-    let plan = cluster.plan("silence", spec);
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("silence", spec);
     cluster.until_step(&run, "gate", "awaiting_approval");
     cluster.replace_leader();
     cluster.baton(&["run", "wait", &run, "--stay"]).success();

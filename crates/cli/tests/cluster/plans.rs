@@ -2,32 +2,20 @@
 
 use serde_json::json;
 
-use crate::support::Cluster;
 use crate::support::marks::{attempts, statuses, step, text};
-use crate::takeover::REGIONS;
+use crate::support::{Cluster, REGIONS};
 
 /// Plans three deep, the innermost for two items: `site` → `db` → `hosts`.
 fn children(cluster: &Cluster) -> String {
     let mark = cluster.mark("seen");
     let (held, undo) = (cluster.held_by("go"), format!("undo: {{idempotent: false, command: '{mark}'}}"));
-    cluster.plan(
-        "host",
-        &format!(
-            "  steps:\n{}",
-            step("move", &format!("idempotent: false, command: '{mark}; {held}', {undo}"))
-        ),
-    );
-    let drain = step(
-        "drain",
-        &format!(
-            "idempotent: true, command: '{}', inMode: {{ungraceful: {{command: '{mark}', idempotent: true}}}}",
-            cluster.held_by("never")
-        ),
-    );
-    cluster.plan(
-        "service",
-        &format!("  steps:\n{drain}    - {{name: hosts, needs: [drain], plan: host, forEach: [h1, h2]}}\n"),
-    );
+    let moves = step("move", &format!("idempotent: false, command: '{mark}; {held}', {undo}"));
+    cluster.plan("host", &format!("  steps:\n{moves}"));
+    let in_mode = format!("inMode: {{ungraceful: {{command: '{mark}', idempotent: true}}}}");
+    let drain =
+        step("drain", &format!("idempotent: true, command: '{}', {in_mode}", cluster.held_by("never")));
+    let hosts = "    - {name: hosts, needs: [drain], plan: host, forEach: [h1, h2]}\n";
+    cluster.plan("service", &format!("  steps:\n{drain}{hosts}"));
     let last = step("last", "needs: [db], idempotent: true, command: 'test $BATON_MODE = ungraceful'");
     cluster.plan("site", &format!("  onFailure: undo\n  steps:\n    - {{name: db, plan: service}}\n{last}"))
 }
@@ -36,8 +24,7 @@ fn children(cluster: &Cluster) -> String {
 fn plans_three_deep_are_escalated_taken_over_and_undone_as_one_run() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let plan = children(&cluster);
-    let run = cluster.baton(&["run", "start", &plan, "--mode", "graceful", "-o", "json"]).success().json();
-    let run = text(&run, "run").to_owned();
+    let run = cluster.run_with(&plan, &["--mode", "graceful"]);
     cluster.until_step(&run, "db/drain", "running");
     cluster.replace_leader();
     cluster.baton(&["run", "escalate", &run, "--reason", "the old side is gone"]).success();
@@ -63,23 +50,14 @@ fn plans_three_deep_are_escalated_taken_over_and_undone_as_one_run() {
 #[test]
 fn modes_drills_and_a_template_from_the_catalogue() {
     let cluster = Cluster::start(&REGIONS, "");
-    let target = cluster.path("file").display().to_string();
-    let spec = format!(
-        "  steps:\n{}{}{}",
-        step("drain", "idempotent: true, command: 'true', modes: [graceful]"),
-        step(
-            "stop",
-            "needs: [drain], idempotent: true, command: 'echo $BATON_MODE', inMode: {drill: {noop: {}}}"
-        ),
-        step(
-            "write",
-            &format!("needs: [stop], uses: write-file, with: {{path: {target}, text: 'said \"so\"'}}")
-        ),
-    );
-    let plan = cluster.plan("modes", &spec);
+    let target = cluster.file("file");
+    let drain = step("drain", "idempotent: true, command: 'true', modes: [graceful]");
+    let stop = "needs: [drain], idempotent: true, command: 'echo $BATON_MODE', inMode: {drill: {noop: {}}}";
+    let write = format!("needs: [stop], uses: write-file, with: {{path: {target}, text: 'said \"so\"'}}");
+    let plan =
+        cluster.plan("modes", &format!("  steps:\n{drain}{}{}", step("stop", stop), step("write", &write)));
     let start = |rest: &[&str]| {
-        let output = cluster.baton(&[&["run", "start", &plan, "--wait", "-o", "json"], rest].concat());
-        let shown = output.success().json();
+        let shown = cluster.json(&[&["run", "start", &plan, "--wait"], rest].concat());
         (statuses(&shown)[..2].join(", "), shown["mode"].clone(), shown["drill"].clone(), shown)
     };
     let (steps, mode, _, shown) = start(&["--mode", "graceful"]);
@@ -90,10 +68,8 @@ fn modes_drills_and_a_template_from_the_catalogue() {
     let (steps, mode, _, _) = start(&[]);
     assert_eq!((&*steps, mode), ("drain skipped, stop succeeded", json!("ungraceful")));
     let (steps, _, drill, shown) = start(&["--drill"]);
-    assert_eq!(
-        (&*steps, drill, attempts(&shown["steps"][1])),
-        ("drain skipped, stop succeeded", json!(true), 0)
-    );
+    assert_eq!((&*steps, drill), ("drain skipped, stop succeeded", json!(true)));
+    assert_eq!(attempts(&shown["steps"][1]), 0);
     cluster.baton(&["run", "undo", text(&shown, "run")]).success();
     cluster.baton(&["run", "wait", text(&shown, "run")]).with_code(9);
     assert!(!std::path::Path::new(&target).exists(), "the template's undo was not carried out");
@@ -103,10 +79,8 @@ fn modes_drills_and_a_template_from_the_catalogue() {
 fn a_run_keeps_its_version_and_a_stale_one_is_refused() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let says = |word: &str| {
-        format!(
-            "  steps:\n{}",
-            step("a", &format!("idempotent: true, command: '{}; echo {word}'", cluster.held_by("go")))
-        )
+        let says = step("a", &format!("idempotent: true, command: '{}; echo {word}'", cluster.held_by("go")));
+        format!("  steps:\n{says}")
     };
     let plan = cluster.plan("talks", &says("one"));
     let old = cluster.run(&plan);
@@ -114,7 +88,7 @@ fn a_run_keeps_its_version_and_a_stale_one_is_refused() {
     cluster.plan("talks", &says("two"));
     let refused = cluster.baton(&["run", "start", &plan, "--plan-version", "1"]).with_code(7);
     assert!(refused.stderr.contains('2'), "{refused:?}");
-    let new = cluster.baton(&["run", "start", &plan, "--plan-version", "2", "-o", "json"]).success().json();
+    let new = cluster.json(&["run", "start", &plan, "--plan-version", "2"]);
     cluster.replace_leader();
     cluster.let_go("go");
     for (run, version, word) in [(&*old, 1, "one\n"), (text(&new, "run"), 2, "two\n")] {

@@ -2,8 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput};
-use crate::takeover::REGIONS;
+use crate::support::{Cluster, CommandOutput, REGIONS};
 
 /// Members count as well so soon that a test can wait for it.
 const SOON: &str = "prefer_after_ms = 500\n";
@@ -12,7 +11,7 @@ const SOON: &str = "prefer_after_ms = 500\n";
 const NORTH: u64 = 3;
 
 fn status(cluster: &Cluster) -> Value {
-    cluster.baton(&["cluster", "status", "-o", "json"]).success().json()
+    cluster.json(&["cluster", "status"])
 }
 
 fn prefer(cluster: &Cluster, wish: &str) -> CommandOutput {
@@ -33,8 +32,7 @@ fn leads_in(cluster: &Cluster) -> Option<String> {
 fn the_leader_moves_to_the_preferred_region_and_returns_there() {
     let mut cluster = Cluster::start(&REGIONS, SOON);
     assert_eq!(status(&cluster)["preferred_region"], Value::Null);
-    let unknown = prefer(&cluster, "nowhere").with_code(4);
-    assert!(unknown.stderr.contains("there is no voting coordinator in nowhere"), "{unknown:?}");
+    prefer(&cluster, "nowhere").fails_with(4, "there is no voting coordinator in nowhere");
 
     // Two in turn: at least one of them has to be gone to.
     for region in ["west", "north"] {

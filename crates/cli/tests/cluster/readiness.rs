@@ -22,8 +22,7 @@ fn until_problem(cluster: &Cluster, expected: Option<&str>) -> Value {
 #[test]
 fn each_repair_shows_the_next_problem_and_nothing_is_executed() {
     let cluster = Cluster::start(&[("w1", "west")], PATIENT);
-    let path = |name: &str| cluster.path(name).display().to_string();
-    let (key, work, can) = (path("key"), path("work"), path("can"));
+    let [key, work, can] = ["key", "work", "can"].map(|name| cluster.file(name));
     let spec = format!(
         "  objectives: {{rto: 1h}}
   params: {{from: {{type: region}}}}
@@ -43,7 +42,7 @@ fn each_repair_shows_the_next_problem_and_nothing_is_executed() {
     let misspelt = cluster.baton(&["ready", "--if-lost", "eats"]);
     assert!(misspelt.stderr.contains("region eats has never had"), "{}", misspelt.stderr);
 
-    let nothing_lost = cluster.baton(&["ready", "--if-lost", "none", "-o", "json"]).success().json();
+    let nothing_lost = cluster.json(&["ready", "--if-lost", "none"]);
     assert!(nothing_lost["plans"][0]["if_lost"].is_null(), "{nothing_lost}");
 
     fs::write(&key, "open-sesame").unwrap();
@@ -65,15 +64,13 @@ fn each_repair_shows_the_next_problem_and_nothing_is_executed() {
 #[test]
 fn the_leader_notices_a_problem_and_notifies() {
     let cluster = Cluster::start(&[("w1", "west")], PATIENT);
-    let (file, messages) = (cluster.path("page.yaml"), cluster.path("messages"));
+    let messages = cluster.file("messages");
     let notification = format!(
         "apiVersion: baton/v1\nkind: Notification\nmetadata: {{name: page}}\nspec:
   on: [not_ready]
-  command: 'echo \"$BATON_PARAM_PLAN: $BATON_PARAM_REASON\" >>{}'\n",
-        messages.display()
+  command: 'echo \"$BATON_PARAM_PLAN: $BATON_PARAM_REASON\" >>{messages}'\n"
     );
-    fs::write(&file, notification).unwrap();
-    cluster.baton(&["notification", "register", file.to_str().unwrap()]).success();
+    cluster.register("notification", "page", &notification);
     let step = "{name: promote, region: west, idempotent: true, command: 'no-such-tool --now'}";
     cluster.plan("shop", &format!("  ready: {{every: 1s}}\n  steps: [{step}]\n"));
     cluster.until("the notification", || {
@@ -85,8 +82,8 @@ fn the_leader_notices_a_problem_and_notifies() {
 #[test]
 fn a_run_that_waits_for_a_person_does_not_stop_the_checks_of_other_plans() {
     let cluster = Cluster::start(&[("w1", "west")], PATIENT);
-    let waiting = cluster
-        .run(&cluster.plan("mail", "  steps: [{name: call, manual: Call the vendor., timeout: 4h}]\n"));
+    let waiting =
+        cluster.run_plan("mail", "  steps: [{name: call, manual: Call the vendor., timeout: 4h}]\n");
     cluster.until_step(&waiting, "call", "awaiting_approval");
     let step = "{name: promote, region: west, idempotent: true, command: 'no-such-tool --now'}";
     cluster.plan("shop", &format!("  objectives: {{rto: 1h}}\n  steps: [{step}]\n"));

@@ -1,9 +1,7 @@
 //! A whole region falls silent, its coordinator and its agents included.
 
-use crate::support::Cluster;
 use crate::support::marks::text;
-
-const REGIONS: [(&str, &str); 3] = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
+use crate::support::{Cluster, REGIONS};
 
 /// Everything in east dies at once.
 fn lose_east(cluster: &mut Cluster) {
@@ -12,7 +10,7 @@ fn lose_east(cluster: &mut Cluster) {
 }
 
 fn status_of(cluster: &Cluster, region: &str) -> String {
-    let regions = cluster.baton(&["region", "list", "-o", "json"]).success().json();
+    let regions = cluster.json(&["region", "list"]);
     let regions = regions["regions"].as_array().expect("regions").clone();
     let found = regions.iter().find(|one| one["region"] == region).expect("the region");
     text(found, "status").to_owned()
@@ -20,8 +18,7 @@ fn status_of(cluster: &Cluster, region: &str) -> String {
 
 /// A plan that turns east off once it is silent. `off` is the switch, and `is-off` is what it did.
 fn plan(cluster: &Cluster) -> String {
-    let (switched, off) = (cluster.path("switched"), cluster.path("is-off"));
-    let (switched, off) = (switched.display(), off.display());
+    let (switched, off) = (cluster.file("switched"), cluster.file("is-off"));
     let spec = format!(
         r#"  regionLoss: {{after: 1s, agree: 2}}
   params: {{from: {{type: region, default: east}}, to: {{type: region, default: west}}}}
@@ -45,10 +42,7 @@ fn plan(cluster: &Cluster) -> String {
 #[test]
 fn a_silent_region_is_isolated_and_the_run_continues_without_a_person() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let plan = plan(&cluster);
-    let started =
-        cluster.baton(&["run", "start", &plan, "--mode", "graceful", "-o", "json"]).success().json();
-    let run = text(&started, "run").to_owned();
+    let run = cluster.run_with(&plan(&cluster), &["--mode", "graceful"]);
     cluster.until_acting("stopping");
     lose_east(&mut cluster);
     // The switch was asked, and does nothing yet: the region is not isolated, and nothing is promoted.
@@ -56,7 +50,7 @@ fn a_silent_region_is_isolated_and_the_run_continues_without_a_person() {
     cluster.until_step(&run, "power-off", "probing");
     assert_eq!(status_of(&cluster, "east"), "silent");
     assert_eq!(cluster.witness("promoted").len(), 0);
-    std::fs::write(cluster.path("is-off"), "").expect("the machines are off");
+    cluster.let_go("is-off");
     cluster.until_run(&run, "succeeded");
     assert_eq!(cluster.witness("promoted").len(), 1);
     assert_eq!(status_of(&cluster, "east"), "isolated");
@@ -80,8 +74,7 @@ fn a_run_that_waits_for_a_region_asks_for_a_person() {
     let spec = "  regionLoss: {after: 1s}\n  steps: [{name: fence, region: east, idempotent: true, command: \"true\"}]\n";
     let plan = cluster.plan("fence", spec);
     lose_east(&mut cluster);
-    let told = cluster.baton(&["run", "start", &plan, "--wait"]).with_code(6);
-    assert!(told.stderr.contains("baton region declare-lost east"), "{told:?}");
+    cluster.baton(&["run", "start", &plan, "--wait"]).fails_with(6, "baton region declare-lost east");
     cluster.baton(&["region", "declare-lost", "east", "--reason", "it burns"]).success();
     cluster.baton(&["run", "wait", "fence-1"]).success();
 }

@@ -1,14 +1,13 @@
 //! Lost regions: a person's word that nothing in one can act any more, and what follows from it.
 
-use crate::support::Cluster;
 use crate::support::marks::{attempts, step, text};
-use crate::takeover::SHORT_LEASES;
+use crate::support::{Cluster, SHORT_LEASES};
 
-const REGIONS: [(&str, &str); 2] = [("west-1", "west"), ("east-1", "east")];
+const AGENTS: [(&str, &str); 2] = [("west-1", "west"), ("east-1", "east")];
 
 /// A step of west that is in the middle of its work.
 fn begun(cluster: &Cluster, plan: &str, attributes: &str) -> String {
-    let work = format!("{}; test -e {} || sleep 600", cluster.mark(plan), cluster.path("over").display());
+    let work = format!("{}; test -e {} || sleep 600", cluster.mark(plan), cluster.file("over"));
     let plan =
         cluster.plan(plan, &format!("  steps:\n{}", step("a", &format!("{attributes}, command: '{work}'"))));
     let run = cluster.run(&plan);
@@ -18,7 +17,7 @@ fn begun(cluster: &Cluster, plan: &str, attributes: &str) -> String {
 
 #[test]
 fn g01_g02_what_was_in_a_lost_region_is_settled_from_elsewhere() {
-    let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
+    let mut cluster = Cluster::start(&AGENTS, SHORT_LEASES);
     let probe = |code| format!("idempotent: false, probe: {{command: 'exit {code}'}}");
     let again = begun(&cluster, "again", "idempotent: true");
     let strict = begun(&cluster, "strict", "idempotent: true, strict: true");
@@ -27,8 +26,7 @@ fn g01_g02_what_was_in_a_lost_region_is_settled_from_elsewhere() {
     cluster.let_go("over");
     cluster.lose_host("west-1");
     let waits = cluster
-        .plan("waits", "  steps:\n    - {name: a, region: west, idempotent: false, command: 'true'}\n");
-    let waits = cluster.run(&waits);
+        .run_plan("waits", "  steps:\n    - {name: a, region: west, idempotent: false, command: 'true'}\n");
     // Nobody has said so yet: what may not be repeated waits, and what has not begun as well.
     cluster.until("the silence to be noticed", || {
         let reason = text(&cluster.show(&waits), "reason").to_owned();
@@ -45,14 +43,14 @@ fn g01_g02_what_was_in_a_lost_region_is_settled_from_elsewhere() {
     assert_eq!(seen, [2, 2, 1, 2]);
     let last = cluster.step(&not, "a")["attempts"][1].clone();
     assert_eq!(text(&last, "agent"), "east-1", "{last}");
-    let listed = cluster.baton(&["region", "list", "-o", "json"]).success().json();
+    let listed = cluster.json(&["region", "list"]);
     let west = listed["regions"].as_array().expect("regions").iter().find(|one| one["region"] == "west");
     assert_eq!(west.map(|west| text(&west["lost"], "reason")), Some("it burnt down"), "{listed}");
 }
 
 #[test]
 fn g02_unknown_outcomes_stay_in_doubt_and_a_restored_region_gets_steps_again() {
-    let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
+    let mut cluster = Cluster::start(&AGENTS, SHORT_LEASES);
     let run = begun(&cluster, "once", "idempotent: false");
     let home =
         "  steps:\n    - {name: a, region: west, elsewhere: false, idempotent: true, command: 'true'}\n";
@@ -73,7 +71,7 @@ fn g02_unknown_outcomes_stay_in_doubt_and_a_restored_region_gets_steps_again() {
     cluster.run_to_end(&home, 8);
     cluster.baton(&["region", "restore", "west", "--reason", "it is back"]).success();
     cluster.run_to_end(&home, 0);
-    cluster.baton(&["run", "resolve", &run, "a", "--as", "retry", "--reason", "it is clean"]).success();
+    cluster.resolve(&run, "a", "retry", "it is clean");
     cluster.until_run(&run, "succeeded");
     let step = cluster.step(&run, "a");
     assert_eq!((attempts(&step), cluster.witness("once").len()), (2, 2), "{step}");

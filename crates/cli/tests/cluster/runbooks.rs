@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::support::{Cluster, run_baton};
-use crate::takeover::REGIONS;
+use crate::support::{Cluster, REGIONS, run_baton};
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster/scenarios/runbooks")
@@ -55,9 +54,7 @@ impl World {
     }
 
     fn start(&self, cluster: &Cluster, plan: &str) -> String {
-        let world = format!("w={}", self.0.display());
-        let started = cluster.baton(&["run", "start", &file(plan), "--param", &world, "-o", "json"]);
-        started.success().json()["run"].as_str().expect("an id").to_owned()
+        cluster.run_with(&file(plan), &["--param", &format!("w={}", self.0.display())])
     }
 
     /// Kills the leader while an effect is there and no coordinator has heard of it.

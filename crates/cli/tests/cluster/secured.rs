@@ -1,15 +1,11 @@
 //! Clusters with certificates: everybody proves who they are, and does what their role says.
 
-use crate::support::marks::statuses;
+use crate::support::marks::{assert_contains, once, statuses};
 use crate::support::provider::Provider;
 use crate::support::{Cluster, run_baton};
 
 fn secured(agents: &[(&str, &str)]) -> Cluster {
-    let mut cluster = Cluster::start(&[], "");
-    cluster.make_certificates();
-    (1..=3).for_each(|id| cluster.secure_server(id, &[]));
-    cluster.act_as("admin");
-    cluster.until_ready();
+    let mut cluster = Cluster::start_secured("", &[]);
     for (name, region) in agents {
         cluster.add_agent(name, region, 4);
         cluster.invite_agent(name, region);
@@ -31,18 +27,12 @@ fn until_audit_has(cluster: &Cluster, texts: &[&str]) -> String {
 fn a_cluster_gets_certificates_during_a_run() {
     let mut cluster = Cluster::start(&[("w1", "west")], "");
     let (mark, held) = (cluster.mark("moved"), cluster.held_by("go"));
-    let step = |name: &str, needs: &str, command: &str| {
-        format!(
-            "    - {{name: {name}, needs: [{needs}], region: west, idempotent: false, command: '{command}'}}\n"
-        )
-    };
     let steps = [
-        step("first", "", &format!("{mark}; {held}")),
-        step("second", "first", &mark),
-        step("third", "second", &mark),
+        once("first", "", "west", &format!("{mark}; {held}")),
+        once("second", "first", "west", &mark),
+        once("third", "second", "west", &mark),
     ];
-    let plan = cluster.plan("move", &format!("  steps:\n{}", steps.concat()));
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("move", &format!("  steps:\n{}", steps.concat()));
     cluster.until_acting("moved");
     cluster.make_certificates();
     for id in 1..=3 {
@@ -83,19 +73,16 @@ fn roles_are_enforced_and_the_verified_name_is_recorded() {
     (1..=3).for_each(|id| cluster.until_caught_up(id));
     cluster.act_as("dan");
     cluster.baton(&["ready", "checked"]).success();
-    let refused = cluster.baton(&["ready", "checked", "--param", "host=other"]).with_code(7);
-    assert!(refused.stderr.contains("needs the role `operator`"), "{refused:?}");
+    cluster.baton(&["ready", "checked", "--param", "host=other"]).fails_with(7, "needs the role `operator`");
     cluster.act_as("ci");
     cluster.baton(&["ready", "checked", "--param", "host=other"]).success();
     cluster.act_as("admin");
 
     cluster.act_as("ana");
-    let refused = cluster.baton(&["run", "start", &plan]).with_code(7);
-    assert!(refused.stderr.contains("baton access grant --person ana --role operator"), "{refused:?}");
+    cluster.baton(&["run", "start", &plan]).fails_with(7, "baton access grant --person ana --role operator");
     cluster.act_as("admin");
-    cluster
-        .baton(&["access", "grant", "--person", "ana", "--role", "operator", "--plans", "shop-*"])
-        .success();
+    let grant = ["access", "grant", "--person", "ana", "--role", "operator", "--plans", "shop-*"];
+    cluster.baton(&grant).success();
     cluster.plan("other", "  steps: [{name: a, wait: 1s}]\n");
 
     cluster.act_as("ana");
@@ -134,19 +121,16 @@ fn roles_are_enforced_and_the_verified_name_is_recorded() {
     let own = access(&cluster);
     assert!(own.contains("shop-*") && !own.contains("dba") && !own.contains("admin"), "{own}");
     cluster.act_as("admin");
-    let verify = |text: String| {
-        std::fs::write(cluster.path("audit"), text).expect("a file");
-        cluster.baton(&["audit", "verify", cluster.path("audit").to_str().expect("UTF-8")])
-    };
+    let verify = |text: String| cluster.baton(&["audit", "verify", &cluster.write("audit", &text)]);
     verify(exported.clone()).success();
-    assert!(verify(exported.replace("\"dan\"", "\"kim\"")).with_code(1).stderr.contains("was changed"));
+    verify(exported.replace("\"dan\"", "\"kim\"")).fails_with(1, "was changed");
     let without_one: String =
         exported.lines().filter(|line| !line.contains("dan")).map(|line| format!("{line}\n")).collect();
-    assert!(verify(without_one).with_code(1).stderr.contains("follows record"));
+    verify(without_one).fails_with(1, "follows record");
 
     cluster.baton(&["cert", "revoke", "person/ana"]).success();
     cluster.act_as("ana");
-    assert!(cluster.baton(&["run", "list"]).with_code(7).stderr.contains("was revoked"));
+    cluster.baton(&["run", "list"]).fails_with(7, "was revoked");
 }
 
 #[test]
@@ -154,15 +138,12 @@ fn an_alert_starts_only_the_plans_of_its_sender_at_whichever_coordinator_it_arri
     let cluster = secured(&[("w1", "west")]);
     for team in ["shop", "pay"] {
         cluster.plan(team, "  steps:\n    - {name: a, region: west, idempotent: true, noop: {}}\n");
-        let trigger = cluster.path(&format!("{team}.trigger.yaml"));
         let spec = format!("{{when: {{signal: {{alertname: Down}}}}, then: {{plan: {team}, start: run}}}}");
         let text = format!("apiVersion: baton/v1\nkind: Trigger\nmetadata: {{name: {team}}}\nspec: {spec}\n");
-        std::fs::write(&trigger, text).expect("a file");
-        cluster.baton(&["trigger", "register", &trigger.display().to_string()]).success();
+        cluster.register("trigger", &format!("{team}.trigger"), &text);
         cluster.invite(team, &["--program", team]).success();
-        cluster
-            .baton(&["access", "grant", "--program", team, "--role", "operator", "--plans", team])
-            .success();
+        let grant = ["access", "grant", "--program", team, "--role", "operator", "--plans", team];
+        cluster.baton(&grant).success();
     }
     let alert = r#"{"version": "4", "alerts": [{"status": "firing", "labels": {"alertname": "Down"}, "startsAt": "2026-01-01T10:00:00Z"}]}"#;
     let send_to_all = |team: &str| {
@@ -170,11 +151,9 @@ fn an_alert_starts_only_the_plans_of_its_sender_at_whichever_coordinator_it_arri
             let address = cluster.address(id);
             cluster.until_caught_up(id);
             let mut curl = std::process::Command::new("curl");
-            curl.current_dir(cluster.path("certs").join(team));
-            curl.args(
-                "--fail-with-body --retry 20 --noproxy * --cacert ca.pem --cert cert.pem --key key.pem"
-                    .split(' '),
-            );
+            curl.current_dir(cluster.certs_of(team));
+            curl.args(["--fail-with-body", "--retry", "20", "--noproxy", "*"]);
+            curl.args(["--cacert", "ca.pem", "--cert", "cert.pem", "--key", "key.pem"]);
             let sent =
                 curl.args(["--data", alert, &format!("https://{address}/signals/alertmanager")]).output();
             let sent = sent.expect("curl is installed");
@@ -192,16 +171,10 @@ fn an_alert_starts_only_the_plans_of_its_sender_at_whichever_coordinator_it_arri
 #[test]
 fn a_secured_cluster_survives_its_leader_and_refuses_false_agents() {
     let mut cluster = secured(&[("w1", "west"), ("w2", "west")]);
-    let plan = cluster.plan(
-        "move",
-        &format!(
-            "  steps: [{{name: a, region: west, idempotent: false, command: '{}'}}]\n",
-            cluster.mark("moved")
-        ),
-    );
+    let fields = format!("idempotent: false, command: '{}'", cluster.mark("moved"));
+    let plan = cluster.plan("move", &format!("  steps: [{{name: a, region: west, {fields}}}]\n"));
     let ana = cluster.invitation(&["--person", "ana"]);
-    let leader = cluster.leader();
-    cluster.kill_server(leader);
+    cluster.kill_server(cluster.leader());
     // Whoever logs in during the election waits for its end.
     cluster.log_in("ana", &ana).success();
     let run = cluster.run(&plan);
@@ -219,20 +192,25 @@ fn a_secured_cluster_survives_its_leader_and_refuses_false_agents() {
     cluster.until_ready();
 }
 
+/// Lets people log in at the provider, and returns the invitation for that.
+fn use_provider(cluster: &Cluster, provider: &Provider) -> String {
+    let set = ["access", "provider", "--issuer", &provider.issuer, "--client", "baton"];
+    let told = cluster.baton(&set).success().stdout;
+    told.trim().strip_prefix("baton login ").expect("a command").to_owned()
+}
+
 #[test]
 fn people_log_in_at_the_provider_and_stay_while_it_is_gone() {
     let mut cluster = secured(&[]);
     let provider =
         Provider::start(r#""sub": "1", "email": "ana@example.com", "groups": ["/sre", "baton:admins"]"#);
-    let set = ["access", "provider", "--issuer", &provider.issuer, "--client", "baton"];
-    let told = cluster.baton(&set).success().stdout;
-    let word = told.trim().strip_prefix("baton login ").expect("a command").to_owned();
+    let word = use_provider(&cluster, &provider);
     cluster.baton(&["access", "grant", "--group", "sre", "--role", "viewer"]).success();
     // A follower refuses reads by the roles that it knows.
     (1..=3).for_each(|id| cluster.until_caught_up(id));
 
     cluster.act_as("ana");
-    let certs = cluster.path("certs").join("ana").display().to_string();
+    let certs = cluster.certs_of("ana");
     let output = run_baton(&["login", &word, "--certs", &certs], &[]).success();
     assert!(output.stderr.contains("/go and type WXYZ"), "{output:?}");
     assert!(output.stdout.contains("you are person/ana@example.com until"), "{output:?}");
@@ -253,35 +231,25 @@ fn people_log_in_at_the_provider_and_stay_while_it_is_gone() {
 fn a_person_is_identified_by_account_not_by_the_name_from_the_provider() {
     let mut cluster = secured(&[]);
     let provider = Provider::start(r#""sub": "b-1", "preferred_username": "ben""#);
-    let set = ["access", "provider", "--issuer", &provider.issuer, "--client", "baton"];
-    let told = cluster.baton(&set).success().stdout;
-    let word = told.trim().strip_prefix("baton login ").expect("a command").to_owned();
+    let word = use_provider(&cluster, &provider);
     cluster.baton(&["access", "grant", "--person", "ben", "--role", "operator"]).success();
-    let login = |as_whom: &str| {
-        let certs = cluster.path("certs").join(as_whom).display().to_string();
-        run_baton(&["login", &word, "--certs", &certs], &[])
-    };
+    let login = |name: &str| cluster.log_in(name, &word);
     assert!(login("ben").success().stdout.contains("you are person/ben "));
 
     provider.says(r#""sub": "-k'2", "preferred_username": "ben""#);
     let refused = login("kim").with_code(7);
     let next = r"baton access account --id='-k'\''2' --person NAME";
-    assert!(
-        refused.stderr.contains("somebody else with the name ben") && refused.stderr.contains(next),
-        "{refused:?}"
-    );
+    assert_contains(&refused.stderr, &["somebody else with the name ben", next]);
     let refusal = r#""who":"account -k'2","roles":[],"what":"was refused","about":"login as person/ben""#;
     until_audit_has(&cluster, &[refusal]);
     cluster.baton(&["access", "account", "--id=-k'2", "--person", "kim"]).success();
     assert!(login("kim").success().stdout.contains("you are person/kim "));
 
     provider.says(r#""sub": "b-1", "preferred_username": "kim""#);
-    assert!(
-        login("ben").success().stdout.contains("you are person/ben "),
-        "he has another name at the provider now"
-    );
+    // He has another name at the provider now.
+    assert!(login("ben").success().stdout.contains("you are person/ben "));
     cluster.act_as("kim");
-    assert!(cluster.baton(&["run", "list"]).with_code(7).stderr.contains("person/kim needs the role"));
+    cluster.baton(&["run", "list"]).fails_with(7, "person/kim needs the role");
     cluster.act_as("ben");
     cluster.baton(&["run", "list"]).success();
 }

@@ -6,8 +6,7 @@ use std::path::PathBuf;
 use baton_storage::peer_memory::StoredPeerMemory;
 use baton_storage::slots::SlotFile;
 
-use crate::matrix_cuts::ONE_LEADER;
-use crate::support::{Cluster, copy_folder};
+use crate::support::{Cluster, ONE_LEADER, copy_folder};
 
 /// A cluster in which only the leader and `back` have the newest runs, and whose members have all died since. The data of
 /// `back` is older than these runs.
@@ -71,7 +70,7 @@ fn c07_one_is_set_back_and_all_start_at_once_and_nothing_is_lost() {
 /// Nobody who is there can know; the one who does must not give up the only copy when it comes.
 #[test]
 fn c07_the_newest_log_comes_too_late_and_is_kept() {
-    let Outage { mut cluster, leader, back, third, runs }: Outage = outage();
+    let Outage { mut cluster, leader, back, third, runs } = outage();
     [back, third].into_iter().for_each(|id| cluster.start_server(id));
     cluster.until_ready();
     cluster.baton(&["run", "show", &runs[0]]).with_code(4);

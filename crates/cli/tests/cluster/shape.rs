@@ -1,12 +1,11 @@
 //! Shape: fan-outs, retries, barriers, conditions and gates.
 
-use crate::support::Cluster;
 use crate::support::marks::{attempts, statuses, step, text};
-use crate::takeover::REGIONS;
+use crate::support::{Cluster, REGIONS};
 
 /// A fan-out of four items, two at a time, each held by a file of its own; one fails until mended.
 fn fan_out(cluster: &Cluster) -> String {
-    let folder = cluster.path("").display().to_string();
+    let folder = cluster.file("");
     let item = format!(
         r#"echo $BATON_ITEM >> {folder}/begun; while ! test -e {folder}/go-$BATON_ITEM; do sleep 0.05; done; echo "size=1$BATON_ITEM" >> "$BATON_OUTPUT"; test $BATON_ITEM != 3 || test -e {folder}/mended"#
     );
@@ -22,8 +21,7 @@ fn fan_out(cluster: &Cluster) -> String {
 #[test]
 fn a_half_done_fan_out_continues_after_a_takeover_and_retries_only_failed_items() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let plan = cluster.plan("fan", &fan_out(&cluster));
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("fan", &fan_out(&cluster));
     cluster.let_go("go-1");
     cluster.until("three to have begun", || cluster.witness("begun").len() == 3);
     let shown = cluster.show(&run);
@@ -54,8 +52,7 @@ fn a_retry_in_its_pause_survives_the_leader_and_keeps_its_count() {
     let retry = "retry: {attempts: 3, backoff: 2s, jitter: 0}";
     let flaky =
         step("a", &format!("idempotent: true, {retry}, command: '{}; exit 1'", cluster.mark("tried")));
-    let plan = cluster.plan("flaky", &format!("  steps:\n{flaky}"));
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("flaky", &format!("  steps:\n{flaky}"));
     for attempt in 1..=2 {
         cluster.until("its pause", || {
             let step = cluster.step(&run, "a");
@@ -71,32 +68,25 @@ fn a_retry_in_its_pause_survives_the_leader_and_keeps_its_count() {
 #[test]
 fn barriers_conditions_gates_and_what_success_means() {
     let cluster = Cluster::start(&REGIONS, "");
+    let early = format!("needs: [most], idempotent: true, command: 'touch {}'", cluster.file("go"));
+    let lies = r#"command: 'echo timed out; exit 0', success: '!stdout.contains("timed out")'"#;
     let spec = [
         "  params: {lag: {type: integer, default: '12'}}\n  steps:\n",
         &step("one", "idempotent: true, command: 'true'"),
         &step("two", "idempotent: true, command: 'true'"),
         &step("three", &format!("idempotent: true, command: '{}'", cluster.held_by("go"))),
         "    - {name: most, needs: [one, two, three], barrier: {atLeast: 2}}\n",
-        &step(
-            "early",
-            &format!("needs: [most], idempotent: true, command: 'touch {}'", cluster.path("go").display()),
-        ),
+        &step("early", &early),
         &step("never", "when: params.lag > 30, idempotent: true, command: 'exit 1'"),
         "    - {name: gate, needs: ['never'], gate: params.lag <= 30}\n",
-        &step(
-            "lies",
-            "idempotent: true, command: 'echo timed out; exit 0', success: '!stdout.contains(\"timed out\")', optional: true",
-        ),
+        &step("lies", &format!("idempotent: true, {lies}, optional: true")),
         &step("true-lie", "idempotent: true, command: 'exit 3', success: 'exit_code == 3'"),
     ];
     let plan = cluster.plan("shapes", &spec.concat());
     let shown = cluster.run_to_end(&plan, 0);
     let expected = "one succeeded, two succeeded, three succeeded, most succeeded, early succeeded, never skipped, \
                     gate succeeded, lies failed, true-lie succeeded";
-    assert_eq!(
-        statuses(&shown).join(", "),
-        expected,
-        "the third waits for what only comes after the barrier"
-    );
+    // The third waits for what only comes after the barrier.
+    assert_eq!(statuses(&shown).join(", "), expected);
     assert!(text(&shown["steps"][3], "reason").contains("2 are enough"), "{shown}");
 }

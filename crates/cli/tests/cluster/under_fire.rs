@@ -7,9 +7,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::support::Cluster;
-use crate::support::marks::{place, text};
-use crate::takeover::SHORT_LEASES;
+use crate::support::marks::{place, step, text};
+use crate::support::{Cluster, SHORT_LEASES};
 
 const AGENTS: [(&str, &str); 4] =
     [("west-1", "west"), ("west-2", "west"), ("east-1", "east"), ("east-2", "east")];
@@ -45,22 +44,17 @@ fn plan(cluster: &Cluster) -> String {
             let name = format!("c{chain}-{link}");
             let needs = if link == 0 { String::new() } else { format!("c{chain}-{}", link - 1) };
             let region = ["west", "east"][(chain + link) % 2];
-            spec += &format!(
-                "    - {{name: {name}, needs: [{needs}], region: {region}, {}}}\n",
-                work(cluster, &name, chain + link)
-            );
+            let work = work(cluster, &name, chain + link);
+            spec += &format!("    - {{name: {name}, needs: [{needs}], region: {region}, {work}}}\n");
         }
         last.push(format!("c{chain}-{}", LINKS - 1));
     }
-    spec += &format!(
-        "    - {{name: last, needs: [{}], region: west, idempotent: true, command: 'exit 1'}}\n",
-        last.join(", ")
-    );
+    spec += &step("last", &format!("needs: [{}], idempotent: true, command: 'exit 1'", last.join(", ")));
     cluster.plan("everything", &spec)
 }
 
 fn work(cluster: &Cluster, name: &str, at: usize) -> String {
-    let path = |name: &str| cluster.path(name).display().to_string();
+    let path = |name: &str| cluster.file(name);
     let mark = cluster.mark(name);
     let (alone, room, violated) = (path("alone"), path("room"), path("violated"));
     let locked = format!("mkdir {alone} || echo lock {name} >> {violated}; {mark}; rmdir {alone}");
@@ -125,12 +119,10 @@ fn decide(cluster: &Cluster, run: &str, shown: &Value) {
         if asked && settled {
             let happened = cluster.marks(name).contains(&format!("{way} {name}"));
             let unwinding = text(shown, "status") != "running" && way == "do";
-            let word = if happened {
-                "succeeded"
-            } else if unwinding {
-                "failed"
-            } else {
-                "retry"
+            let word = match (happened, unwinding) {
+                (true, _) => "succeeded",
+                (false, true) => "failed",
+                (false, false) => "retry",
             };
             // It may have been settled in the meantime.
             cluster.baton(&["run", "resolve", run, name, "--as", word, "--reason", "I looked"]);
@@ -175,13 +167,13 @@ fn in_order(cluster: &Cluster, run: &str, chain: usize) {
         let (marks, tokens) = (cluster.marks(&name), cluster.tokens(&name));
         assert!(tokens.is_sorted(), "{name}: {tokens:?}");
         let step = cluster.step(run, &name);
-        let at = |way: &str| match (chain + link) % 3 {
-            // What may be repeated counts by the last time.
-            0 => marks
-                .iter()
-                .rposition(|mark| *mark == format!("{way} {name}"))
-                .unwrap_or_else(|| panic!("no {way}: {step}")),
-            _ => place(&marks, &format!("{way} {name}")),
+        let at = |way: &str| {
+            let mark = format!("{way} {name}");
+            match (chain + link) % 3 {
+                // What may be repeated counts by the last time.
+                0 => marks.iter().rposition(|one| *one == mark).unwrap_or_else(|| panic!("no {way}: {step}")),
+                _ => place(&marks, &mark),
+            }
         };
         let (there, back) = (tokens[at("do")], tokens[at("undo")]);
         assert!(done < there && there < back && back < undone, "{name}: {tokens:?} {step}");

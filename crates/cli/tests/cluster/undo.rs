@@ -1,9 +1,8 @@
 //! Undo: what was done is taken back in reverse order, whoever dies; and the ways on where it
 //! cannot be.
 
-use crate::support::Cluster;
 use crate::support::marks::{attempts, place, statuses, step, text};
-use crate::takeover::REGIONS;
+use crate::support::{Cluster, REGIONS};
 
 /// A step that marks its doing and its undoing. Neither may be repeated.
 fn reversible(cluster: &Cluster, name: &str, needs: &str) -> String {
@@ -77,8 +76,7 @@ fn operators_undo_runs_that_ended_and_runs_under_way() {
     // And one whose last step is in the middle of its work: it is ended first.
     std::fs::remove_file(cluster.path("witness")).expect("a new page");
     let spec = diamond(&cluster, &format!("idempotent: true, command: '{}'", cluster.held_by("never")));
-    let held = cluster.plan("held", &spec);
-    let run = cluster.run(&held);
+    let run = cluster.run_plan("held", &spec);
     cluster.until_step(&run, "last", "running");
     cluster.baton(&["run", "cancel", &run, "--undo", "--reason", "not today"]).success();
     cluster.baton(&["run", "wait", &run]).with_code(9);
@@ -93,16 +91,11 @@ fn a_half_done_undo_continues_after_leaders_die() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let mark = cluster.mark("witness");
     let (steps, held) = (reversible(&cluster, "a", ""), cluster.held_by("go"));
-    let middle = step(
-        "b",
-        &format!(
-            "needs: [a], idempotent: false, command: '{mark}', undo: {{idempotent: false, command: '{mark}; {held}'}}"
-        ),
-    );
+    let undo = format!("undo: {{idempotent: false, command: '{mark}; {held}'}}");
+    let middle = step("b", &format!("needs: [a], idempotent: false, command: '{mark}', {undo}"));
     let rest = reversible(&cluster, "c", "b");
     let fails = step("d", "needs: [c], idempotent: true, command: 'exit 1'");
-    let plan = cluster.plan("half", &format!("  onFailure: undo\n  steps:\n{steps}{middle}{rest}{fails}"));
-    let run = cluster.run(&plan);
+    let run = cluster.run_plan("half", &format!("  onFailure: undo\n  steps:\n{steps}{middle}{rest}{fails}"));
     cluster.until_mark("witness", "undo b");
     for _ in 0..2 {
         cluster.replace_leader();
@@ -121,14 +114,10 @@ fn a_half_done_undo_continues_after_leaders_die() {
 
 /// A run that is stuck, because the undo of `b` fails until somebody mends it.
 fn stuck(cluster: &Cluster, plan: &str) -> String {
-    let mended = cluster.path(&format!("{plan}.mended")).display().to_string();
+    let mended = cluster.file(&format!("{plan}.mended"));
     let first = reversible(cluster, "a", "");
-    let second = step(
-        "b",
-        &format!(
-            "needs: [a], idempotent: true, command: 'true', undo: {{idempotent: true, command: 'test -e {mended}'}}"
-        ),
-    );
+    let undo = format!("undo: {{idempotent: true, command: 'test -e {mended}'}}");
+    let second = step("b", &format!("needs: [a], idempotent: true, command: 'true', {undo}"));
     let fails = step("c", "needs: [b], idempotent: true, command: 'exit 1'");
     let plan = cluster.plan(plan, &format!("  onFailure: undo\n  steps:\n{first}{second}{fails}"));
     let shown = cluster.run_to_end(&plan, 6);
@@ -145,15 +134,14 @@ fn each_way_out_of_a_stuck_undo() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let runs = ["retried", "resolved", "skipped"].map(|plan| stuck(&cluster, plan));
     cluster.replace_leader();
-    let why = ["--reason", "I looked"];
     // Retried before it was mended, it is stuck again.
     cluster.baton(&["run", "retry", &runs[0], "b"]).success();
     cluster.baton(&["run", "wait", &runs[0]]).with_code(6);
     cluster.let_go("retried.mended");
     cluster.baton(&["run", "retry", &runs[0], "b"]).success();
-    cluster.baton(&["run", "resolve", &runs[1], "b", "--as", "succeeded", why[0], why[1]]).success();
+    cluster.resolve(&runs[1], "b", "succeeded", "I looked");
     cluster.baton(&["run", "skip", &runs[2], "b"]).with_code(2);
-    cluster.baton(&["run", "skip", &runs[2], "b", why[0], why[1]]).success();
+    cluster.baton(&["run", "skip", &runs[2], "b", "--reason", "I looked"]).success();
     let ends = ["undone", "undone", "undo_failed"];
     for (run, b) in runs.iter().zip(ends) {
         cluster.baton(&["run", "wait", run]).with_code(9);

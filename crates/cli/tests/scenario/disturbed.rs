@@ -1,17 +1,12 @@
 //! Unplanned failovers in which something else goes wrong: a second operator, a load balancer that cannot be spoken to, a full
 //! archive.
 
-use serde_json::Value;
-
 use crate::lab::{Frozen, Lab};
+use crate::support::marks::attempts;
 
 /// What somebody does at the name server by hand.
 const MOVE: &str = r#"printf '%s\n' "server $DNS $DNS_PORT" "zone shop.test" "update del app.shop.test. A" \
     "update add app.shop.test. 2 A $3" send | knsupdate -t 3 -k "$LAB/dns/key""#;
-
-fn attempts(step: &Value) -> usize {
-    step["attempts"].as_array().map_or(0, Vec::len)
-}
 
 #[test]
 fn a_second_operator_moves_the_record_in_the_middle() {

@@ -2,6 +2,7 @@
 
 use crate::dns::{Answers, Relay};
 use crate::lab::{Frozen, Lab};
+use crate::support::marks::attempts;
 
 /// A wire to the laboratory's name server.
 fn relay(lab: &Lab) -> Relay {
@@ -45,10 +46,7 @@ fn the_leader_dies_during_promotion_dns_and_backup() {
     let Some(mut lab) = Lab::up() else { return };
     let relay = relay(&lab);
     relay.set(Answers::Hold);
-    lab.lose("east", "0.5");
-    let startup = Frozen::freeze(lab.database_process("west", "startup"));
-    let run = lab.start_failover(&[&relay.param()]);
-    lab.until_promoting("west");
+    let (run, startup) = promoting(&lab, &[&relay.param()]);
     lab.cluster.replace_leader();
     drop(startup);
 
@@ -62,8 +60,8 @@ fn the_leader_dies_during_promotion_dns_and_backup() {
     drop(backup);
     lab.has_failed_over(&run);
     for step in ["promote", "backup"] {
-        let attempts = lab.cluster.step(&run, step)["attempts"].as_array().map(Vec::len);
-        assert_eq!(attempts, Some(1), "{step}: a leader's death makes nothing doubtful");
+        let attempts = attempts(&lab.cluster.step(&run, step));
+        assert_eq!(attempts, 1, "{step}: a leader's death makes nothing doubtful");
     }
 }
 
@@ -82,25 +80,19 @@ fn the_leader_dies_after_promotion_dns_and_backup() {
 #[test]
 fn the_agent_dies_in_the_middle_of_the_promotion() {
     let Some(mut lab) = Lab::up() else { return };
-    lab.lose("east", "0.5");
-    let startup = Frozen::freeze(lab.database_process("west", "startup"));
-    let run = lab.start_failover(&[]);
-    lab.until_promoting("west");
+    let (run, startup) = promoting(&lab, &[]);
     lab.cluster.kill_agent("west-1");
     drop(startup);
     lab.cluster.until("the promotion", || lab.sql("west", "SELECT pg_is_in_recovery()") == "f");
     lab.cluster.start_agent("west-1");
     lab.has_failed_over(&run);
-    assert_eq!(lab.cluster.step(&run, "promote")["attempts"].as_array().map(Vec::len), Some(1));
+    assert_eq!(attempts(&lab.cluster.step(&run, "promote")), 1);
 }
 
 #[test]
 fn the_agent_s_host_dies_in_the_middle_of_the_promotion() {
     let Some(mut lab) = Lab::up() else { return };
-    lab.lose("east", "0.5");
-    let startup = Frozen::freeze(lab.database_process("west", "startup"));
-    let run = lab.start_failover(&[]);
-    lab.until_promoting("west");
+    let (run, startup) = promoting(&lab, &[]);
     // The one who asked is gone with its answer. What it asked for happens all the same.
     lab.cluster.lose_host("west-1");
     drop(startup);
@@ -127,9 +119,16 @@ fn the_promotion_takes_longer_than_its_wait() {
     lab.lose("east", "0.5");
     let startup = Frozen::freeze(lab.database_process("west", "startup"));
     let run = lab.start_failover_with("pg_promote(true, 10)", "pg_promote(true, 1)");
-    lab.cluster.until("a second attempt", || {
-        lab.cluster.step(&run, "promote")["attempts"].as_array().is_some_and(|all| all.len() > 1)
-    });
+    lab.cluster.until("a second attempt", || attempts(&lab.cluster.step(&run, "promote")) > 1);
     drop(startup);
     lab.has_failed_over(&run);
+}
+
+/// Loses east, and starts a failover whose promotion waits for the frozen process that is returned.
+fn promoting(lab: &Lab, params: &[&str]) -> (String, Frozen) {
+    lab.lose("east", "0.5");
+    let startup = Frozen::freeze(lab.database_process("west", "startup"));
+    let run = lab.start_failover(params);
+    lab.until_promoting("west");
+    (run, startup)
 }

@@ -100,22 +100,18 @@ fn nothing_lost_is_not_believed_without_proof() {
     let Some(lab) = Lab::up() else { return };
     // It says that it is synchronous. It was not when its last orders came.
     lab.lab("sync", &["on"]);
-    lab.cluster.until("commits to wait for west", || {
-        lab.sql("west", "SELECT sync FROM heartbeat WHERE region = 'east'") == "t"
-    });
+    let sync = || lab.sql("west", "SELECT sync FROM heartbeat WHERE region = 'east'");
+    lab.cluster.until("commits to wait for west", || sync() == "t");
     lab.lab("sync", &["off"]);
-    lab.cluster.until("commits to wait no longer", || {
-        lab.sql("west", "SELECT sync FROM heartbeat WHERE region = 'east'") == "f"
-    });
+    lab.cluster.until("commits to wait no longer", || sync() == "f");
     lab.until_acknowledged(20);
     lab.lose("east", "0.5");
     let run = lab.start_failover_with("rpo: 2s", "rpo: 0s");
     lab.cluster.until_step(&run, "rpo-gate", "awaiting_approval");
     assert_eq!(lab.cluster.step(&run, "rpo")["outputs"]["proof"], "measured");
     assert_eq!(lab.sql("west", "SELECT pg_is_in_recovery()"), "t");
-    lab.cluster
-        .baton(&["run", "override", &run, "rpo-gate", "--reason", "half a second is bearable"])
-        .success();
+    let accept = ["run", "override", &run, "rpo-gate", "--reason", "half a second is bearable"];
+    lab.cluster.baton(&accept).success();
     let verdict = lab.has_failed_over(&run);
     assert!(verdict["orders"]["missing"].as_u64() > Some(0), "the gate was right: {verdict:#}");
 }

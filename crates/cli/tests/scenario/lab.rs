@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use crate::support::{Cluster, send};
+use crate::support::{Cluster, REGIONS, send};
 
 /// Databases, backups and tests share the machine: a leader is not given up because it had to wait for the disk.
 const UNHURRIED: &str = "heartbeat_ms = 200\nelection_ms = [800, 1600]\n";
@@ -55,8 +55,7 @@ impl Lab {
     }
 
     fn around(folder: TempDir) -> Lab {
-        let agents = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
-        let cluster = Cluster::start(&agents, UNHURRIED);
+        let cluster = Cluster::start(&REGIONS, UNHURRIED);
         let mut lab = Lab { cluster, people: Vec::new(), folder };
         lab.people = ["orders", "watch"].map(|what| lab.person(what)).into();
         lab.until_acknowledged(10);
@@ -133,7 +132,7 @@ impl Lab {
 
     fn start_file(&self, file: &Path, plan: &str, regions: [&str; 2], more: &[&str]) -> String {
         let params = self.lab("params", &[plan, regions[0], regions[1]]);
-        let mut arguments = vec!["run", "start", file.to_str().expect("UTF-8"), "-o", "json"];
+        let mut arguments = Vec::new();
         // Later ones are tests' own.
         let kept = |param: &&str| {
             let name = param.split('=').next();
@@ -143,8 +142,7 @@ impl Lab {
         for param in params.into_iter().filter(kept).chain(more.iter().copied()) {
             arguments.extend(["--param", param]);
         }
-        let started = self.cluster.baton(&arguments).success().json();
-        started["run"].as_str().expect("an id").to_owned()
+        self.cluster.run_with(file.to_str().expect("UTF-8"), &arguments)
     }
 
     /// A failover out of the lost region, with parameters of the test's own.

@@ -41,17 +41,10 @@ fn a_region_that_is_cut_off_and_lives_is_turned_off_before_another_is_promoted()
     let Some(lab) = Lab::up() else { return };
     prepare(&lab);
     // Its coordinator and its agent stand still. Its database goes on, and takes orders.
-    let still = |signal: &str| {
-        let pattern = format!(
-            "--data-dir ({}|{})( |$)",
-            lab.cluster.data_dir("1").display(),
-            lab.cluster.data_dir("east-1").display()
-        );
-        let mut command = Command::new("pkill");
-        command.args([signal, "-f", "--", &pattern]).stdin(Stdio::null());
-        command.status().expect("pkill runs")
-    };
-    assert!(still("-STOP").success());
+    let [server, agent] = ["1", "east-1"].map(|name| lab.cluster.data_dir(name).display().to_string());
+    let mut freeze = Command::new("pkill");
+    freeze.args(["-STOP", "-f", "--", &format!("--data-dir ({server}|{agent})( |$)")]).stdin(Stdio::null());
+    assert!(freeze.status().expect("pkill runs").success());
     let run = "shop-failover-1";
     lab.cluster.until("the failover to begin", || lab.cluster.try_show(run).is_some());
     lab.has_failed_over(run);

@@ -45,15 +45,9 @@ impl Lab {
         assert_eq!(verdict["backups"]["all"], 2, "{verdict:#}");
         let shown = self.cluster.show(run);
         let recovery = &shown["recovery"];
-        assert_eq!(
-            (&recovery["over"], &recovery["stop"]),
-            (&true.into(), &"verify-order".into()),
-            "{shown:#}"
-        );
-        assert!(
-            recovery["elapsed_ms"].as_u64() < shown["elapsed_ms"].as_u64(),
-            "a backup came after: {shown:#}"
-        );
+        assert!(recovery["over"] == true && recovery["stop"] == "verify-order", "{shown:#}");
+        let (recovery_ms, run_ms) = (recovery["elapsed_ms"].as_u64(), shown["elapsed_ms"].as_u64());
+        assert!(recovery_ms < run_ms, "a backup came after: {shown:#}");
         verdict
     }
 

@@ -1,25 +1,38 @@
 //! Clusters with certificates.
 
-use super::{Cluster, CommandOutput, run_baton};
+use super::{Cluster, CommandOutput, Process, run_baton};
 
 impl Cluster {
+    /// Three coordinators that were restarted with certificates and these flags. Commands act as the administrator.
+    pub(crate) fn start_secured(settings: &str, flags: &[&str]) -> Cluster {
+        let mut cluster = Cluster::start(&[], settings);
+        cluster.make_certificates();
+        (1..=3).for_each(|id| cluster.secure_server(id, flags));
+        cluster.act_as("admin");
+        cluster.until_ready();
+        cluster
+    }
+
+    /// The folder with somebody's certificate.
+    pub(crate) fn certs_of(&self, name: &str) -> String {
+        self.file(&format!("certs/{name}"))
+    }
+
     /// Makes the certificates of this cluster. Commands go on without one.
     pub(crate) fn make_certificates(&self) {
-        let peers: Vec<_> = self.addresses.iter().zip(1..).map(|(at, id)| format!("{id}={at}")).collect();
-        let dir = self.path("certs").display().to_string();
-        self.baton(&["cert", "init", "--dir", &dir, "--peers", &peers.join(",")]).success();
+        self.baton(&["cert", "init", "--dir", &self.file("certs"), "--peers", &self.peers()]).success();
     }
 
     /// Whose certificate commands use from now on.
     pub(crate) fn act_as(&mut self, name: &str) {
-        self.certs = self.path("certs").join(name).display().to_string();
+        self.certs = self.certs_of(name);
     }
 
     /// Restarts a coordinator with these flags in place of those about certificates that it had.
     pub(crate) fn secure_server(&mut self, id: u64, flags: &[&str]) {
         self.stop_server(id);
-        let certs = self.path("certs").join(id.to_string()).display().to_string();
-        let arguments = &mut self.servers.get_mut(&id).expect("a coordinator").arguments;
+        let certs = self.certs_of(&id.to_string());
+        let arguments = &mut self.server(id).arguments;
         let at = arguments.iter().position(|one| one == "--certs").unwrap_or(arguments.len());
         arguments.truncate(at);
         arguments.extend(["--certs", &certs].iter().chain(flags).map(|flag| (*flag).to_owned()));
@@ -32,8 +45,7 @@ impl Cluster {
         let word = invited.stdout.trim().rsplit(' ').next().expect("a word").to_owned();
         self.kill_agent(name);
         let data = self.data_dir(name).display().to_string();
-        let arguments = ["agent", "--data-dir", &data, "--invite", &word].map(String::from);
-        self.agents.get_mut(name).expect("an agent").arguments = arguments.to_vec();
+        *self.agent(name) = Process::new(&["agent", "--data-dir", &data, "--invite", &word]);
         self.start_agent(name);
     }
 
@@ -49,7 +61,6 @@ impl Cluster {
     }
 
     pub(crate) fn log_in(&self, name: &str, word: &str) -> CommandOutput {
-        let certs = self.path("certs").join(name).display().to_string();
-        run_baton(&["login", word, "--certs", &certs], &[])
+        run_baton(&["login", word, "--certs", &self.certs_of(name)], &[])
     }
 }

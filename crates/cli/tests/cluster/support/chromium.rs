@@ -148,11 +148,8 @@ impl Chromium {
         while self.try_evaluate(expression) != Ok(json!(true)) {
             if Instant::now() > deadline {
                 let text = self.evaluate("location.href + '\\n' + document.body.innerText");
-                panic!(
-                    "timed out waiting for {expression} in {}\n{:?}",
-                    text.as_str().unwrap_or(""),
-                    self.errors
-                );
+                let text = text.as_str().unwrap_or("");
+                panic!("timed out waiting for {expression} in {text}\n{:?}", self.errors);
             }
             std::thread::park_timeout(std::time::Duration::from_millis(20));
         }

@@ -12,54 +12,56 @@ impl Cluster {
     pub(crate) fn clone_agent(&mut self, name: &str, copy: &str) {
         let (from, to) = (self.data_dir(name), self.data_dir(copy));
         copy_folder(&from, &to);
-        let mut arguments = self.agents[name].arguments.clone();
-        let data = arguments.iter_mut().find(|one| Path::new(one) == from).expect("its data folder");
-        *data = to.display().to_string();
-        self.agents.insert(copy.into(), Process { arguments, child: None });
+        let mut agent = Process { arguments: self.agents[name].arguments.clone(), child: None };
+        agent.set("--data-dir", &to.display().to_string());
+        self.agents.insert(copy.into(), agent);
         self.start_agent(copy);
     }
 
-    /// From its next start on, an agent is told this in place of what it was told.
-    pub(crate) fn tell_agent(&mut self, name: &str, option: &str, value: &str) {
-        let arguments = &mut self.agents.get_mut(name).expect("an agent").arguments;
-        let at = arguments.iter().position(|one| one == option).expect("the option");
-        arguments[at + 1] = value.into();
+    /// Kills an agent, and starts it again with another value of an option.
+    pub(crate) fn restart_agent_with(&mut self, name: &str, option: &str, value: &str) {
+        self.kill_agent(name);
+        self.agent(name).set(option, value);
+        self.start_agent(name);
     }
 
-    /// From its next start on, an agent has these options, too.
-    pub(crate) fn add_agent_options(&mut self, name: &str, options: &[&str]) {
-        let arguments = &mut self.agents.get_mut(name).expect("an agent").arguments;
-        arguments.extend(options.iter().map(ToString::to_string));
+    /// Kills an agent, and starts it again with these options added.
+    pub(crate) fn restart_agent(&mut self, name: &str, options: &[&str]) {
+        self.kill_agent(name);
+        self.agent(name).add(options);
+        self.start_agent(name);
+    }
+
+    /// Deletes the data of a coordinator or an agent.
+    pub(crate) fn wipe(&self, name: &str) {
+        std::fs::remove_dir_all(self.data_dir(name)).expect("its data is gone");
     }
 
     /// From its next start on, a coordinator has another address and region.
     pub(crate) fn move_server(&mut self, id: u64, region: &str) {
         let address = free_addresses(&self.host, 1).remove(0);
-        let arguments = &mut self.servers.get_mut(&id).expect("a coordinator").arguments;
-        for (option, value) in [("--listen", &*address), ("--region", region)] {
-            let at = arguments.iter().position(|one| one == option).expect("the option");
-            arguments[at + 1] = value.into();
-        }
+        self.server(id).set("--listen", &address);
+        self.server(id).set("--region", region);
         self.addresses[id as usize - 1] = address;
     }
 
     /// Restarts a coordinator so that it answers monitoring, and returns where.
     pub(crate) fn observe_server(&mut self, id: u64) -> String {
+        self.restart_with_port(id, "--observe")
+    }
+
+    /// Restarts a coordinator with a free address as the value of an option, and returns the address.
+    fn restart_with_port(&mut self, id: u64, option: &str) -> String {
         let address = free_addresses(&self.host, 1).remove(0);
         self.stop_server(id);
-        let arguments = &mut self.servers.get_mut(&id).expect("a coordinator").arguments;
-        arguments.extend(["--observe".to_owned(), address.clone()]);
+        self.server(id).add(&[option, &address]);
         self.start_server(id);
         address
     }
 
     /// Restarts a coordinator so that it shows the console, and returns where.
     pub(crate) fn console_of(&mut self, id: u64) -> String {
-        let address = free_addresses(&self.host, 1).remove(0);
-        self.stop_server(id);
-        let arguments = &mut self.servers.get_mut(&id).expect("a coordinator").arguments;
-        arguments.extend(["--console".to_owned(), address.clone()]);
-        self.start_server(id);
+        let address = self.restart_with_port(id, "--console");
         self.until_ready();
         address
     }
@@ -67,25 +69,23 @@ impl Cluster {
     /// Restarts an agent so that it answers monitoring, and returns where.
     pub(crate) fn observe_agent(&mut self, name: &str) -> String {
         let address = free_addresses(&self.host, 1).remove(0);
-        self.kill_agent(name);
-        self.add_agent_options(name, &["--observe", &address]);
-        self.start_agent(name);
+        self.restart_agent(name, &["--observe", &address]);
         address
     }
 
     /// `kill -9` of a coordinator.
     pub(crate) fn kill_server(&mut self, id: u64) {
-        end(&mut self.servers.get_mut(&id).expect("a coordinator").child, Signal::KILL);
+        end(&mut self.server(id).child, Signal::KILL);
     }
 
     /// A clean stop of a coordinator.
     pub(crate) fn stop_server(&mut self, id: u64) {
-        end(&mut self.servers.get_mut(&id).expect("a coordinator").child, Signal::TERM);
+        end(&mut self.server(id).child, Signal::TERM);
     }
 
     /// `kill -9` of an agent; its supervisors live on.
     pub(crate) fn kill_agent(&mut self, name: &str) {
-        end(&mut self.agents.get_mut(name).expect("an agent").child, Signal::KILL);
+        end(&mut self.agent(name).child, Signal::KILL);
     }
 
     /// Kills an agent and everything that it has started: its host is gone.
@@ -128,8 +128,7 @@ impl Cluster {
         // Left where it is, so that it is ended with the cluster should it not end by itself.
         let pid = self.servers[&id].child.as_ref().expect("it was started").id();
         self.until("a coordinator to end", || !runs(pid));
-        let child = self.servers.get_mut(&id).and_then(|server| server.child.take());
-        let status = child.expect("it was started").wait().expect("its status");
+        let status = self.server(id).child.take().expect("it was started").wait().expect("its status");
         status.code().unwrap_or(-1)
     }
 
@@ -137,8 +136,7 @@ impl Cluster {
     pub(crate) fn until_agent_ends(&mut self, name: &str) {
         let pid = self.agent_pid(name);
         self.until("an agent to end", || !runs(pid));
-        let child = self.agents.get_mut(name).and_then(|agent| agent.child.take());
-        assert!(child.expect("it was started").wait().expect("its status").success());
+        assert!(self.agent(name).child.take().expect("it was started").wait().expect("its status").success());
     }
 
     /// What a process has logged.

@@ -18,7 +18,7 @@ impl Cluster {
 
     /// Lets go what waits for this file.
     pub(crate) fn let_go(&self, file: &str) {
-        std::fs::write(self.path(file), "").expect("a file");
+        self.write(file, "");
     }
 
     /// The marks in a witness without their tokens: `do a`, `undo a`.
@@ -29,11 +29,9 @@ impl Cluster {
 
     /// The tokens of the marks in a witness.
     pub(crate) fn tokens(&self, witness: &str) -> Vec<u64> {
-        let lines = self.witness(witness);
-        lines
-            .iter()
-            .map(|line| line.rsplit(' ').next().and_then(|one| one.parse().ok()).expect("a token"))
-            .collect()
+        let token =
+            |line: &String| line.rsplit(' ').next().and_then(|one| one.parse().ok()).expect("a token");
+        self.witness(witness).iter().map(token).collect()
     }
 
     /// Waits until this mark is there.
@@ -55,12 +53,7 @@ impl Cluster {
         self.until(&format!("coordinator {id} to catch up"), || {
             let status = self.baton(&["cluster", "status", "-o", "json"]).json();
             let members = status["members"].as_array().cloned().unwrap_or_default();
-            let applied = |id: &Value| {
-                members
-                    .iter()
-                    .find(|member| member["id"] == *id)
-                    .and_then(|member| member["applied"].as_u64())
-            };
+            let applied = |id: &Value| members.iter().find(|member| member["id"] == *id)?["applied"].as_u64();
             applied(&status["leader"]).is_some_and(|all| applied(&id.into()) == Some(all))
         });
     }
@@ -68,10 +61,8 @@ impl Cluster {
     /// Runs a `baton` command in somebody's name and roles.
     pub(crate) fn baton_as(&self, operator: &str, roles: &str, arguments: &[&str]) -> CommandOutput {
         let servers = self.servers();
-        run_baton(
-            arguments,
-            &[("BATON_SERVERS", &servers), ("BATON_OPERATOR", operator), ("BATON_ROLES", roles)],
-        )
+        let variables = [("BATON_SERVERS", &*servers), ("BATON_OPERATOR", operator), ("BATON_ROLES", roles)];
+        run_baton(arguments, &variables)
     }
 
     /// The run as `run show` tells it, where somebody answers soon.
@@ -87,7 +78,7 @@ impl Cluster {
 
     /// The kinds of a run's events, in order.
     pub(crate) fn kinds(&self, run: &str) -> Vec<String> {
-        let events = self.baton(&["run", "events", run, "-o", "json"]).success().json();
+        let events = self.json(&["run", "events", run]);
         let events = events["events"].as_array().expect("events");
         events.iter().map(|event| event["kind"].as_str().expect("a kind").to_owned()).collect()
     }
@@ -96,6 +87,13 @@ impl Cluster {
 /// One line of a plan: a step in west.
 pub(crate) fn step(name: &str, fields: &str) -> String {
     format!("    - {{name: {name}, region: west, {fields}}}\n")
+}
+
+/// One line of a plan: a step that must not be repeated.
+pub(crate) fn once(name: &str, needs: &str, region: &str, command: &str) -> String {
+    format!(
+        "    - {{name: {name}, needs: [{needs}], region: {region}, idempotent: false, command: '{command}'}}\n"
+    )
 }
 
 /// Each step of a run with its status: `a succeeded`.
@@ -121,4 +119,12 @@ pub(crate) fn place(marks: &[String], mark: &str) -> usize {
     let places: Vec<_> = (0..marks.len()).filter(|at| marks[*at] == mark).collect();
     assert_eq!(places.len(), 1, "{mark} in {marks:?}");
     places[0]
+}
+
+/// The text must contain all of these parts.
+#[track_caller]
+pub(crate) fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "`{part}` is missing in {text}");
+    }
 }

@@ -27,6 +27,16 @@ const PATIENCE: Duration = Duration::from_secs(90);
 /// Settings for leaders that are not replaced while a browser works beside them on a small machine.
 pub(crate) const PATIENT: &str = "heartbeat_ms = 375\nelection_ms = [750, 1250]\n";
 
+/// Leases short enough for a test to wait for their end.
+pub(crate) const SHORT_LEASES: &str = "lease_ms = 1500\nrenew_ms = 300\n";
+/// Elections so slow that the leader stays the same. An agent would follow another leader past a relay.
+pub(crate) const ONE_LEADER: &str = "heartbeat_ms = 200\nelection_ms = [3000, 6000]\n";
+
+/// One agent in each region.
+pub(crate) const REGIONS: [(&str, &str); 3] = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
+/// A single agent.
+pub(crate) const WEST: [(&str, &str); 1] = [("west-1", "west")];
+
 /// What a `baton` command printed, and how it ended.
 #[derive(Debug)]
 pub(crate) struct CommandOutput {
@@ -54,11 +64,35 @@ impl CommandOutput {
         assert_eq!(self.code, code, "{self:?}");
         self
     }
+
+    /// It must have ended with this exit code, and with this text on stderr.
+    #[track_caller]
+    pub(crate) fn fails_with(self, code: i32, text: &str) {
+        assert!(self.code == code && self.stderr.contains(text), "expected {code} and `{text}`: {self:?}");
+    }
 }
 
 struct Process {
     arguments: Vec<String>,
     child: Option<Child>,
+}
+
+impl Process {
+    /// A process that has not started yet.
+    fn new(arguments: &[&str]) -> Process {
+        Process { arguments: arguments.iter().map(ToString::to_string).collect(), child: None }
+    }
+
+    /// Adds arguments for its next start.
+    fn add(&mut self, arguments: &[&str]) {
+        self.arguments.extend(arguments.iter().map(ToString::to_string));
+    }
+
+    /// Replaces the value of an option for its next start.
+    fn set(&mut self, option: &str, value: &str) {
+        let at = self.arguments.iter().position(|one| one == option).expect("the option");
+        self.arguments[at + 1] = value.into();
+    }
 }
 
 /// Coordinators 1, 2, 3 and agents by name; everything ends with it.
@@ -85,36 +119,40 @@ impl Cluster {
             agents: BTreeMap::new(),
             certs: String::new(),
         };
-        let path = cluster.path("settings.toml");
-        std::fs::write(&path, settings).expect("the settings");
-        let peers: Vec<_> = cluster.addresses.iter().zip(1..).map(|(at, id)| format!("{id}={at}")).collect();
+        cluster.write("settings.toml", settings);
         for (id, region) in (1..).zip(["east", "west", "north"]) {
-            let (address, data) = (&cluster.addresses[id as usize - 1], cluster.data_dir(&id.to_string()));
-            let (data, peers, id_text) = (data.display().to_string(), peers.join(","), id.to_string());
-            let arguments = [
-                "server",
-                "--id",
-                &id_text,
-                "--region",
-                region,
-                "--listen",
-                address,
-                "--data-dir",
-                &data,
-                "--peers",
-                &peers,
-                "--config",
-                path.to_str().expect("UTF-8"),
-            ];
-            let arguments = arguments.map(String::from).to_vec();
-            cluster.servers.insert(id, Process { arguments, child: None });
-            cluster.start_server(id);
+            cluster.add_server(id, region, ["--peers", &cluster.peers()]);
         }
         for (name, region) in agents {
             cluster.add_agent(name, region, 4);
         }
         cluster.until_ready();
         cluster
+    }
+
+    /// The coordinators as `--peers` takes them.
+    fn peers(&self) -> String {
+        let peers: Vec<_> = self.addresses.iter().zip(1..).map(|(at, id)| format!("{id}={at}")).collect();
+        peers.join(",")
+    }
+
+    /// Adds a coordinator and starts it. `others` is the option by which it finds the other members.
+    fn add_server(&mut self, id: u64, region: &str, others: [&str; 2]) {
+        let name = id.to_string();
+        let mut server = Process::new(&["server", "--id", &name, "--region", region]);
+        server.add(&["--listen", self.address(id), "--data-dir", &self.file(&format!("data-{id}"))]);
+        server.add(&others);
+        server.add(&["--config", &self.file("settings.toml")]);
+        self.servers.insert(id, server);
+        self.start_server(id);
+    }
+
+    fn server(&mut self, id: u64) -> &mut Process {
+        self.servers.get_mut(&id).expect("a coordinator")
+    }
+
+    fn agent(&mut self, name: &str) -> &mut Process {
+        self.agents.get_mut(name).expect("an agent")
     }
 
     /// Adds an agent and starts it.
@@ -125,22 +163,9 @@ impl Cluster {
     /// Adds an agent that knows only these coordinators.
     pub(crate) fn add_agent_at(&mut self, name: &str, region: &str, slots: u32, servers: &str) {
         let data = self.data_dir(name).display().to_string();
-        let slots = slots.to_string();
-        let arguments = [
-            "agent",
-            "--name",
-            name,
-            "--region",
-            region,
-            "--servers",
-            servers,
-            "--data-dir",
-            &data,
-            "--slots",
-            &slots,
-        ];
-        let arguments = arguments.map(String::from).to_vec();
-        self.agents.insert(name.into(), Process { arguments, child: None });
+        let mut agent = Process::new(&["agent", "--name", name, "--region", region, "--servers", servers]);
+        agent.add(&["--data-dir", &data, "--slots", &slots.to_string()]);
+        self.agents.insert(name.into(), agent);
         self.start_agent(name);
     }
 
@@ -148,26 +173,16 @@ impl Cluster {
     pub(crate) fn join_server(&mut self, id: u64, region: &str, at: u64) {
         self.addresses.extend(free_addresses(&self.host, 1));
         assert_eq!(self.addresses.len() as u64, id, "ids go on from the last");
-        let (address, data) =
-            (self.address(id).to_owned(), self.data_dir(&id.to_string()).display().to_string());
-        let (id_text, join, settings) =
-            (id.to_string(), self.address(at).to_owned(), self.path("settings.toml"));
-        let settings = settings.display().to_string();
-        let arguments =
-            ["server", "--id", &id_text, "--region", region, "--listen", &address, "--data-dir", &data];
-        let arguments = [&arguments[..], &["--join", &join, "--config", &settings]].concat();
-        let arguments = arguments.into_iter().map(String::from).collect();
-        self.servers.insert(id, Process { arguments, child: None });
-        self.start_server(id);
+        let join = self.address(at).to_owned();
+        self.add_server(id, region, ["--join", &join]);
     }
 
     /// Starts a coordinator on another data folder, told of no other member.
     pub(crate) fn start_server_alone(&mut self, id: u64, data: &Path) {
-        let arguments = &mut self.servers.get_mut(&id).expect("a coordinator").arguments;
+        let arguments = &mut self.server(id).arguments;
         let at = arguments.iter().position(|one| one == "--peers").expect("--peers");
         arguments.drain(at..at + 2);
-        let at = arguments.iter().position(|one| one == "--data-dir").expect("--data-dir");
-        arguments[at + 1] = data.display().to_string();
+        self.server(id).set("--data-dir", &data.display().to_string());
         self.start_server(id);
     }
 
@@ -187,6 +202,17 @@ impl Cluster {
     /// Where something is kept.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
+    }
+
+    /// [`Cluster::path`] as text, for commands and plans.
+    pub(crate) fn file(&self, name: &str) -> String {
+        self.path(name).display().to_string()
+    }
+
+    /// Writes a file, and gives back its path.
+    pub(crate) fn write(&self, name: &str, text: &str) -> String {
+        std::fs::write(self.path(name), text).expect("a file");
+        self.file(name)
     }
 
     /// A process's data.
@@ -209,11 +235,8 @@ impl Cluster {
     }
 
     fn spawn_by(&self, mut command: Command, title: &str, arguments: &[String]) -> Child {
-        let log = File::options()
-            .create(true)
-            .append(true)
-            .open(self.path(&format!("{title}.log")))
-            .expect("a log");
+        let log = File::options().create(true).append(true).open(self.path(&format!("{title}.log")));
+        let log = log.expect("a log");
         command.args(arguments).stdin(Stdio::null()).stdout(log.try_clone().expect("a log")).stderr(log);
         command.spawn().expect("the process starts")
     }
@@ -221,25 +244,31 @@ impl Cluster {
     /// Starts a coordinator (again).
     pub(crate) fn start_server(&mut self, id: u64) {
         let child = self.spawn(&format!("server-{id}"), &self.servers[&id].arguments);
-        self.servers.get_mut(&id).expect("a coordinator").child = Some(child);
+        self.server(id).child = Some(child);
     }
 
     /// Starts a coordinator (again) behind another program, which becomes the coordinator.
     pub(crate) fn start_server_by(&mut self, id: u64, mut program: Command) {
         program.arg(env!("CARGO_BIN_EXE_baton"));
         let child = self.spawn_by(program, &format!("server-{id}"), &self.servers[&id].arguments);
-        self.servers.get_mut(&id).expect("a coordinator").child = Some(child);
+        self.server(id).child = Some(child);
     }
 
     /// Starts an agent (again).
     pub(crate) fn start_agent(&mut self, name: &str) {
         let child = self.spawn(&format!("agent-{name}"), &self.agents[name].arguments);
-        self.agents.get_mut(name).expect("an agent").child = Some(child);
+        self.agent(name).child = Some(child);
     }
 
     /// Runs a `baton` command against this cluster.
     pub(crate) fn baton(&self, arguments: &[&str]) -> CommandOutput {
         self.baton_at(&self.servers(), arguments)
+    }
+
+    /// Runs a `baton` command with `-o json`. It must succeed.
+    #[track_caller]
+    pub(crate) fn json(&self, arguments: &[&str]) -> Value {
+        self.baton(&[arguments, &["-o", "json"]].concat()).success().json()
     }
 
     /// Runs a `baton` command against these coordinators.
@@ -263,22 +292,42 @@ impl Cluster {
 
     /// Registers a plan of these steps and gives back its name.
     pub(crate) fn plan(&self, name: &str, spec: &str) -> String {
-        let path = self.path(&format!("{name}.yaml"));
         let text = format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: {name}}}\nspec:\n{spec}");
-        std::fs::write(&path, text).expect("the plan");
-        self.baton(&["plan", "register", path.to_str().expect("UTF-8")]).success();
+        self.register("plan", name, &text);
         name.to_owned()
+    }
+
+    /// Writes `NAME.yaml` and registers it. `kind` is the command, such as `plan` or `trigger`.
+    #[track_caller]
+    pub(crate) fn register(&self, kind: &str, name: &str, text: &str) {
+        self.baton(&[kind, "register", &self.write(&format!("{name}.yaml"), text)]).success();
     }
 
     /// Starts a run and gives back its id.
     pub(crate) fn run(&self, plan: &str) -> String {
-        let started = self.baton(&["run", "start", plan, "-o", "json"]).success().json();
+        self.run_with(plan, &[])
+    }
+
+    /// Starts a run with these flags, and gives back its id.
+    pub(crate) fn run_with(&self, plan: &str, flags: &[&str]) -> String {
+        let started = self.json(&[&["run", "start", plan], flags].concat());
         started["run"].as_str().expect("an id").to_owned()
+    }
+
+    /// Registers a plan of these steps, starts a run of it, and gives back the run's id.
+    pub(crate) fn run_plan(&self, name: &str, spec: &str) -> String {
+        self.run(&self.plan(name, spec))
+    }
+
+    /// Records the outcome of a step that is in doubt.
+    #[track_caller]
+    pub(crate) fn resolve(&self, run: &str, step: &str, outcome: &str, reason: &str) {
+        self.baton(&["run", "resolve", run, step, "--as", outcome, "--reason", reason]).success();
     }
 
     /// The run as `run show` tells it.
     pub(crate) fn show(&self, run: &str) -> Value {
-        self.baton(&["run", "show", run, "-o", "json"]).success().json()
+        self.json(&["run", "show", run])
     }
 
     /// One step of a run.
