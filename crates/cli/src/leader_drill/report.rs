@@ -9,7 +9,7 @@ use serde::{Serialize, Serializer};
 use super::effects::EffectCounts;
 use crate::failure::Exit;
 use crate::output::Data;
-use crate::render::{Cell, Table, printable};
+use crate::render::{Table, printable};
 
 /// What the drill has shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
