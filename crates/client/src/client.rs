@@ -14,16 +14,17 @@ mod status;
 pub use access::AccessChange;
 pub use runs::{EventFilter, Filter, Search, Start, StartOptions};
 
-use std::future::Future;
+use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use baton_api::operator_client::OperatorClient;
 use baton_transport::connect::{Connect, Tcp};
 use baton_transport::connections::Connections;
-use futures::StreamExt;
+use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt, TryFutureExt};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
@@ -58,6 +59,12 @@ pub struct Client {
     attempt: Duration,
     denied: Arc<AtomicBool>,
 }
+
+/// Sends one request to the coordinator that it is given.
+type Call<'a, T> = &'a (dyn Fn(OperatorClient<Channel>) -> BoxFuture<'static, Result<T, Status>> + Sync);
+
+/// An answer of any type, so that the search for a coordinator is compiled once, and not for each request.
+type Answer = Box<dyn Any + Send>;
 
 /// The result of asking one coordinator.
 enum CallResult<T> {
@@ -123,6 +130,12 @@ impl Client {
         &self.servers
     }
 
+    /// A client that gives a single coordinator the whole deadline. For requests that need a quorum, a second
+    /// coordinator or a long answer.
+    fn with_whole_deadline(&self) -> Client {
+        self.clone().with_attempt(self.deadline)
+    }
+
     pub(crate) fn deadline(&self) -> Duration {
         self.deadline
     }
@@ -134,13 +147,29 @@ impl Client {
         &self,
         write: Option<&str>,
         request: Q,
-        call: impl Fn(OperatorClient<Channel>, Q) -> F,
+        rpc: fn(OperatorClient<Channel>, Q) -> F,
     ) -> Result<T, Error>
     where
-        Q: Clone,
-        F: Future<Output = Result<Response<T>, Status>>,
+        Q: Clone + Sync,
+        T: Send + 'static,
+        F: Future<Output = Result<Response<T>, Status>> + Send + 'static,
     {
-        let call = |operator| call(operator, request.clone());
+        let erase = |response: Response<T>| -> Answer { Box::new(response.into_inner()) };
+        let call = |operator| rpc(operator, request.clone()).map_ok(erase).boxed();
+        let answer = self.search(write, &call).await?;
+        Ok(*answer.downcast().expect("only `call` makes answers"))
+    }
+
+    /// Boxed, because an `async fn` is compiled again in each crate that awaits it.
+    fn search<'a>(
+        &'a self,
+        write: Option<&'a str>,
+        call: Call<'a, Answer>,
+    ) -> BoxFuture<'a, Result<Answer, Error>> {
+        self.ask_until_answered(write, call).boxed()
+    }
+
+    async fn ask_until_answered(&self, write: Option<&str>, call: Call<'_, Answer>) -> Result<Answer, Error> {
         let deadline = Instant::now() + self.deadline;
         let left = || deadline.saturating_duration_since(Instant::now());
         let mut route = Route::new(&self.servers, self.known_leader());
@@ -151,7 +180,7 @@ impl Client {
             if wait_time.is_zero() {
                 wait_time = match route.next() {
                     NextStep::Ask(address) => {
-                        let (limit, call) = (left().min(self.attempt), &call);
+                        let limit = left().min(self.attempt);
                         asked.push(async move {
                             let result = self.try_one(&address, limit, call).await;
                             let result = self.explain_unimplemented(&address, result).await;
@@ -190,15 +219,7 @@ impl Client {
         Err(Error::NoQuorum(failure))
     }
 
-    async fn try_one<T, F>(
-        &self,
-        address: &str,
-        limit: Duration,
-        call: &impl Fn(OperatorClient<Channel>) -> F,
-    ) -> CallResult<T>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
+    async fn try_one<T>(&self, address: &str, limit: Duration, call: Call<'_, T>) -> CallResult<T> {
         let started = Instant::now();
         let channel = match timeout(limit, self.connections.to(address)).await {
             Ok(Ok(channel)) => channel,
@@ -207,7 +228,7 @@ impl Client {
         };
         let operator = OperatorClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
         match timeout(limit.saturating_sub(started.elapsed()), call(operator)).await {
-            Ok(Ok(response)) => CallResult::Answered(response.into_inner()),
+            Ok(Ok(answer)) => CallResult::Answered(answer),
             Ok(Err(status)) => {
                 self.denied.fetch_or(status.code() == Code::PermissionDenied, Ordering::Relaxed);
                 CallResult::Failed(Box::new(status))
@@ -217,13 +238,13 @@ impl Client {
     }
 
     /// Evaluates the result of one coordinator. Returns an answer if that ends the search.
-    fn handle_result<T>(
+    fn handle_result(
         &self,
         address: &str,
-        result: CallResult<T>,
+        result: CallResult<Answer>,
         route: &mut Route,
         failure: &mut NoQuorum,
-    ) -> Option<Result<T, Error>> {
+    ) -> Option<Result<Answer, Error>> {
         let verdict = match result {
             CallResult::Answered(answer) => {
                 self.remember_leader(Some(address.to_owned()));
@@ -284,15 +305,15 @@ impl Client {
     }
 
     fn known_leader(&self) -> Option<String> {
-        self.leader.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
+        self.leader.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn remember_leader(&self, leader: Option<String>) {
-        *self.leader.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = leader;
+        *self.leader.lock().unwrap_or_else(PoisonError::into_inner) = leader;
     }
 }
 
-pub(crate) fn missing_certificate_error(address: &str) -> Error {
+fn missing_certificate_error(address: &str) -> Error {
     Error::Refused(format!(
         "{address} asks for a certificate: set BATON_CERTS to yours, or get one with `baton login INVITATION`"
     ))

@@ -1,5 +1,7 @@
 //! Converts wire messages to views. An empty string or a 0 that means "none" becomes `None`.
 
+use std::time::Duration;
+
 use baton_api as api;
 
 use crate::Error;
@@ -8,6 +10,7 @@ use crate::view::{
     PlanSummary, Registration, Template, TemplateList, TemplateSummary, Time, Upgrade,
 };
 
+mod access;
 mod automation;
 mod dataset;
 mod output;
@@ -15,6 +18,7 @@ mod readiness;
 mod run;
 mod shared;
 
+pub(crate) use access::{access, audit};
 pub(crate) use automation::{automation_list, signal_sent, trigger_test};
 pub(crate) use dataset::dataset_list;
 pub(crate) use output::{footprint, output};
@@ -30,18 +34,18 @@ fn non_zero(value: u64) -> Option<u64> {
     (value != 0).then_some(value)
 }
 
+/// A duration as the protocol has it.
+pub(crate) fn to_ms(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
 fn missing_field_error(what: &str) -> Error {
     Error::Other(format!("the coordinator answered without a {what}; check whether it runs another release"))
 }
 
 pub(crate) fn registration(answer: api::RegisterPlanResponse) -> Registration {
-    Registration {
-        kind: answer.kind,
-        plan: answer.name,
-        plan_version: answer.version,
-        unchanged: answer.unchanged,
-        revision: answer.revision,
-    }
+    let api::RegisterPlanResponse { kind, name, version, unchanged, revision, .. } = answer;
+    Registration { kind, plan: name, plan_version: version, unchanged, revision }
 }
 
 pub(crate) fn plan_list(answer: api::ListPlansResponse) -> PlanList {
@@ -99,11 +103,8 @@ fn plan_summary(plan: api::PlanSummary) -> PlanSummary {
 }
 
 pub(crate) fn event_list(answer: api::GetEventsResponse) -> EventList {
-    EventList {
-        events: answer.events.into_iter().map(event).collect(),
-        more: answer.more,
-        revision: answer.revision,
-    }
+    let events = answer.events.into_iter().map(event).collect();
+    EventList { events, more: answer.more, revision: answer.revision }
 }
 
 fn event(event: api::EventView) -> Event {
@@ -175,13 +176,6 @@ pub(crate) fn upgrade(answer: api::Upgrade) -> Upgrade {
 }
 
 fn agent(agent: api::AgentView) -> Agent {
-    Agent {
-        name: agent.name,
-        region: agent.region,
-        status: agent.status,
-        running: agent.running,
-        slots: agent.slots,
-        labels: agent.labels,
-        drained: agent.drained,
-    }
+    let api::AgentView { name, region, status, running, slots, labels, drained, .. } = agent;
+    Agent { name, region, status, running, slots, labels, drained }
 }

@@ -60,6 +60,14 @@ impl fmt::Display for NoQuorum {
 }
 
 impl Error {
+    /// For a request in which only a registered text can be invalid.
+    pub(crate) fn usage_as_invalid_plan(self) -> Self {
+        match self {
+            Self::Usage(text) => Self::InvalidPlan(text),
+            error => error,
+        }
+    }
+
     /// Whether no coordinator could act, so that the same request can be repeated.
     pub fn is_no_quorum(&self) -> bool {
         matches!(self, Self::NoQuorum(_))

@@ -12,7 +12,7 @@ pub(crate) enum NextStep {
 }
 
 /// One search for the leader.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Route {
     servers: Vec<String>,
     next_server: usize,
@@ -27,15 +27,7 @@ pub(crate) struct Route {
 impl Route {
     /// Starts with the remembered leader, if there is one, then continues with the servers in order.
     pub(crate) fn new(servers: &[String], remembered: Option<String>) -> Self {
-        let (tried, pending) = (BTreeSet::new(), BTreeSet::new());
-        Self {
-            servers: servers.to_vec(),
-            next_server: 0,
-            hint: remembered,
-            tried,
-            pending,
-            requires_certificate: None,
-        }
+        Self { servers: servers.to_vec(), hint: remembered, ..Self::default() }
     }
 
     /// Records which coordinator is said to be the leader. If it was asked in this round already, it is not asked again

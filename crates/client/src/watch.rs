@@ -63,14 +63,11 @@ impl Watch {
         if self.view.as_ref().is_some_and(|view| view.has_ended()) {
             return Ok(None);
         }
-        if self.stream.is_none() {
-            self.open().await?;
-        }
-        let message = match &mut self.stream {
-            Some(open) => open.next_message().await,
-            None => Err("no stream is open".into()),
+        let stream = match &mut self.stream {
+            Some(stream) => stream,
+            None => self.open().await?,
         };
-        match message {
+        match stream.next_message().await {
             Ok((update, whole)) => {
                 self.silent_since = None;
                 let update = convert::run(update)?;
@@ -102,7 +99,7 @@ impl Watch {
         }
     }
 
-    async fn open(&mut self) -> Result<(), Error> {
+    async fn open(&mut self) -> Result<&mut OpenStream, Error> {
         if let Some(since) = self.silent_since {
             // Give up at the deadline. Otherwise coordinators that accept a stream and drop it again would cause an
             // endless loop.
@@ -116,8 +113,7 @@ impl Watch {
         }
         let request = api::GetRunRequest { run: self.run.clone(), stale: false };
         let stream = self.client.ask(None, request, rpc!(watch_run)).await?;
-        self.stream = Some(OpenStream { stream, has_first_message: false });
-        Ok(())
+        Ok(self.stream.insert(OpenStream { stream, has_first_message: false }))
     }
 }
 

@@ -9,10 +9,8 @@ use baton_identity::connect::Tls;
 use baton_identity::credentials::Credentials;
 use baton_identity::folder::{Folder, SERVERS};
 
-use crate::view::{
-    Access, Administrator, Audit, AuditRecord, ChangeResult, Grant, IdentityProvider, Invited, Revoked, Time,
-};
-use crate::{Client, Error, Origin};
+use crate::view::{Access, Audit, ChangeResult, Grant, IdentityProvider, Time};
+use crate::{Client, Error, Origin, convert};
 
 /// A change of who may do what. People, programs, groups and agents are named as in certificates: `person/ana`,
 /// `program/ci`, `group/sre`, `agent/east/east-1`.
@@ -93,7 +91,7 @@ impl Client {
             }
             AccessChange::Invite { name, digest, within } => {
                 (request.to, request.digest) = (name.clone(), digest.clone());
-                request.within_ms = u64::try_from(within.as_millis()).unwrap_or(u64::MAX);
+                request.within_ms = convert::to_ms(*within);
                 "invite"
             }
             AccessChange::Revoke { name } => {
@@ -105,8 +103,7 @@ impl Client {
                 "assign"
             }
             AccessChange::Provider(provider) => {
-                let provider = provider.clone().unwrap_or_default();
-                let IdentityProvider { issuer, client, groups } = provider;
+                let IdentityProvider { issuer, client, groups } = provider.clone().unwrap_or_default();
                 request.provider = Some(api::IdentityProvider { issuer, client, groups });
                 "provider"
             }
@@ -123,12 +120,7 @@ impl Client {
     /// As for every read.
     pub async fn audit(&self, after: u64, stale: bool) -> Result<Audit, Error> {
         let request = api::GetAuditRequest { after, limit: 0, stale };
-        let api::AuditView { records, revision } = self.ask(None, request, rpc!(get_audit)).await?;
-        let records = records.into_iter().map(|record| {
-            let api::AuditRecordView { sequence, at_ms, who, roles, what, about, reason, digest } = record;
-            AuditRecord { sequence, at: Time::from_ms(at_ms), who, roles, what, about, reason, digest }
-        });
-        Ok(Audit { records: records.collect(), revision })
+        self.ask(None, request, rpc!(get_audit)).await.map(convert::audit)
     }
 
     /// Who has which role, who is invited, and whose certificates are refused.
@@ -136,33 +128,6 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn access(&self, stale: bool) -> Result<Access, Error> {
-        let request = api::GetAccessRequest { stale };
-        let api::AccessView { grants, invitations, revoked, revision, provider, administrators } =
-            self.ask(None, request, rpc!(get_access)).await?;
-        let grants =
-            grants.into_iter().map(|grant| Grant { to: grant.to, role: grant.role, plans: grant.plans });
-        let invited = invitations.into_iter().map(|invited| Invited {
-            name: invited.name,
-            until: Time::from_ms(invited.until_ms),
-            by: invited.by,
-        });
-        let revoked = revoked
-            .into_iter()
-            .map(|revoked| Revoked { name: revoked.name, at: Time::from_ms(revoked.at_ms) });
-        let provider = provider.map(|provider| {
-            let api::IdentityProvider { issuer, client, groups } = provider;
-            IdentityProvider { issuer, client, groups }
-        });
-        let administrators = administrators
-            .into_iter()
-            .map(|one| Administrator { name: one.name, until: Time::from_ms(one.until_ms) });
-        Ok(Access {
-            grants: grants.collect(),
-            administrators: administrators.collect(),
-            invited: invited.collect(),
-            revoked: revoked.collect(),
-            provider,
-            revision,
-        })
+        self.ask(None, api::GetAccessRequest { stale }, rpc!(get_access)).await.map(convert::access)
     }
 }

@@ -28,18 +28,10 @@ impl Client {
             kind: kind.to_owned(),
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(register_automation)).await;
-        match answer {
-            Ok(answer) => Ok(AutomationChanged {
-                kind: answer.kind,
-                name: Some(answer.name),
-                status: if answer.unchanged { "unchanged" } else { "registered" }.into(),
-                revision: answer.revision,
-                warnings: answer.warnings,
-            }),
-            // For a registration, only the text can be invalid.
-            Err(Error::Usage(text)) => Err(Error::InvalidPlan(text)),
-            Err(error) => Err(error),
-        }
+        let api::RegisterAutomationResponse { kind, name, unchanged, revision, warnings, .. } =
+            answer.map_err(Error::usage_as_invalid_plan)?;
+        let status = if unchanged { "unchanged" } else { "registered" }.into();
+        Ok(AutomationChanged { kind, name: Some(name), status, revision, warnings })
     }
 
     /// All triggers or notifications, or the one of this name.
@@ -88,14 +80,8 @@ impl Client {
             reason: reason.to_owned(),
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(change_automation)).await?;
-        let status = format!("{change}d");
-        Ok(AutomationChanged {
-            kind: kind.into(),
-            name: Some(name.into()),
-            status,
-            revision: answer.revision,
-            warnings: Vec::new(),
-        })
+        let (kind, name, status) = (kind.into(), Some(name.into()), format!("{change}d"));
+        Ok(AutomationChanged { kind, name, status, revision: answer.revision, warnings: Vec::new() })
     }
 
     /// Turns everything that starts by itself off, or on again.
@@ -115,14 +101,8 @@ impl Client {
             reason: reason.to_owned(),
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(switch_automation)).await?;
-        let status = if off { "off" } else { "on" }.to_owned();
-        Ok(AutomationChanged {
-            kind: "automation".into(),
-            name: None,
-            status,
-            revision: answer.revision,
-            warnings: Vec::new(),
-        })
+        let (kind, status) = ("automation".into(), if off { "off" } else { "on" }.into());
+        Ok(AutomationChanged { kind, name: None, status, revision: answer.revision, warnings: Vec::new() })
     }
 
     /// Sends a signal from another system to the cluster. The same request id counts once.
@@ -139,7 +119,7 @@ impl Client {
         let request = api::SendSignalRequest {
             request_id: origin.request_id.clone(),
             name: name.to_owned(),
-            labels: labels.clone().into_iter().collect(),
+            labels: labels.clone(),
             source: origin.operator.clone(),
             resolved,
             since_ms: None,
@@ -153,13 +133,8 @@ impl Client {
     /// # Errors
     /// [`Error::InvalidPlan`] with all problems in the text; else as for every read.
     pub async fn test_trigger(&self, source: &str, since: Duration) -> Result<TriggerTest, Error> {
-        let since_ms = u64::try_from(since.as_millis()).unwrap_or(u64::MAX);
-        let request = api::TestTriggerRequest { source: source.to_owned(), since_ms };
+        let request = api::TestTriggerRequest { source: source.to_owned(), since_ms: convert::to_ms(since) };
         let answer = self.ask(None, request, rpc!(test_trigger)).await;
-        match answer {
-            Ok(answer) => Ok(convert::trigger_test(answer)),
-            Err(Error::Usage(text)) => Err(Error::InvalidPlan(text)),
-            Err(error) => Err(error),
-        }
+        answer.map(convert::trigger_test).map_err(Error::usage_as_invalid_plan)
     }
 }

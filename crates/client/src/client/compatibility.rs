@@ -4,17 +4,17 @@
 use baton_api::LEADER_METADATA;
 use tonic::{Code, Status};
 
-use super::CallResult;
+use super::{Answer, CallResult};
 use crate::Client;
 
 impl Client {
     /// An older coordinator answers an unknown request only with "unimplemented". This replaces that answer: if another
     /// coordinator is the leader, with a referral to it, as for any request that the coordinator knows.
-    pub(super) async fn explain_unimplemented<T>(
+    pub(super) async fn explain_unimplemented(
         &self,
         address: &str,
-        result: CallResult<T>,
-    ) -> CallResult<T> {
+        result: CallResult<Answer>,
+    ) -> CallResult<Answer> {
         match result {
             CallResult::Failed(status) if status.code() == Code::Unimplemented => {
                 CallResult::Failed(Box::new(self.status_for_unknown_request(address).await))

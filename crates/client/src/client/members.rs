@@ -99,9 +99,8 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn upgrade(&self) -> Result<Upgrade, Error> {
-        Ok(convert::upgrade(
-            self.with_whole_deadline().ask(None, api::GetUpgradeRequest {}, rpc!(get_upgrade)).await?,
-        ))
+        let request = api::GetUpgradeRequest {};
+        self.with_whole_deadline().ask(None, request, rpc!(get_upgrade)).await.map(convert::upgrade)
     }
 
     /// Raises the cluster version to the newest one that all members know, or does nothing if it has that already.
@@ -109,11 +108,8 @@ impl Client {
     /// # Errors
     /// [`Error::Refused`] while a member is too old or does not answer.
     pub async fn finalize_upgrade(&self) -> Result<Upgrade, Error> {
-        Ok(convert::upgrade(
-            self.with_whole_deadline()
-                .ask(None, api::FinalizeUpgradeRequest {}, rpc!(finalize_upgrade))
-                .await?,
-        ))
+        let request = api::FinalizeUpgradeRequest {};
+        self.with_whole_deadline().ask(None, request, rpc!(finalize_upgrade)).await.map(convert::upgrade)
     }
 
     /// Reads a backup of the whole state, and passes each part to `keep` as it arrives.
@@ -129,11 +125,5 @@ impl Client {
             keep(&part.bytes).map_err(|error| broken_off(&error))?;
         }
         Ok(())
-    }
-
-    /// A client that gives a single coordinator the whole deadline. For requests that need a quorum, a second
-    /// coordinator or a long answer.
-    pub(super) fn with_whole_deadline(&self) -> Client {
-        self.clone().with_attempt(self.deadline)
     }
 }

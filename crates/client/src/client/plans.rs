@@ -18,12 +18,7 @@ impl Client {
             operator: origin.operator.clone(),
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(register_plan)).await;
-        match answer {
-            Ok(answer) => Ok(convert::registration(answer)),
-            // For a registration, only the text can be invalid.
-            Err(Error::Usage(text)) => Err(Error::InvalidPlan(text)),
-            Err(error) => Err(error),
-        }
+        answer.map(convert::registration).map_err(Error::usage_as_invalid_plan)
     }
 
     /// The newest version of every plan. With `stale`, any coordinator may answer, with the state that it knows.
@@ -31,9 +26,7 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn list_plans(&self, stale: bool) -> Result<PlanList, Error> {
-        let request = api::ListPlansRequest { stale };
-        let answer = self.ask(None, request, rpc!(list_plans)).await?;
-        Ok(convert::plan_list(answer))
+        self.ask(None, api::ListPlansRequest { stale }, rpc!(list_plans)).await.map(convert::plan_list)
     }
 
     /// One plan with its text. Without a version, the newest.
@@ -42,8 +35,7 @@ impl Client {
     /// [`Error::NotFound`]; else as for every read.
     pub async fn get_plan(&self, name: &str, version: Option<u32>, stale: bool) -> Result<Plan, Error> {
         let request = api::GetPlanRequest { name: name.to_owned(), version: version.unwrap_or(0), stale };
-        let answer = self.ask(None, request, rpc!(get_plan)).await?;
-        convert::plan(answer)
+        convert::plan(self.ask(None, request, rpc!(get_plan)).await?)
     }
 
     /// The newest version of every step template, including the built-in ones.
@@ -52,8 +44,7 @@ impl Client {
     /// As for every read.
     pub async fn list_templates(&self, stale: bool) -> Result<TemplateList, Error> {
         let request = api::ListTemplatesRequest { stale };
-        let answer = self.ask(None, request, rpc!(list_templates)).await?;
-        Ok(convert::template_list(answer))
+        self.ask(None, request, rpc!(list_templates)).await.map(convert::template_list)
     }
 
     /// One step template with its text. Without a version, the newest.
@@ -67,7 +58,6 @@ impl Client {
         stale: bool,
     ) -> Result<Template, Error> {
         let request = api::GetTemplateRequest { name: name.to_owned(), version, stale };
-        let answer = self.ask(None, request, rpc!(get_template)).await?;
-        convert::template(answer)
+        convert::template(self.ask(None, request, rpc!(get_template)).await?)
     }
 }

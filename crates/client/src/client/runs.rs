@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use baton_api as api;
 
-use crate::view::{Danger, DecisionResult, EventList, OutputPiece, RunList, RunView, StartedRun};
+use crate::view::{Danger, DecisionResult, EventList, Footprint, OutputPiece, RunList, RunView, StartedRun};
 use crate::{Client, DecisionKind, Error, Origin, convert};
 
 /// The parameters for starting a run.
@@ -106,8 +106,7 @@ impl Client {
         origin: &Origin,
     ) -> Result<Vec<String>, Error> {
         let request = start_request(start, options, origin);
-        let answer = self.ask(None, request, rpc!(get_answering_regions)).await?;
-        Ok(answer.regions)
+        Ok(self.ask(None, request, rpc!(get_answering_regions)).await?.regions)
     }
 
     /// Lists runs, newest first.
@@ -116,21 +115,18 @@ impl Client {
     /// As for every read.
     pub async fn find_runs(&self, search: &Search, stale: bool) -> Result<RunList, Error> {
         let Search { filter, statuses, needs_person, since, until } = search.clone();
-        let ms =
-            |ago: Option<Duration>| ago.map_or(0, |ago| u64::try_from(ago.as_millis()).unwrap_or(u64::MAX));
         let request = api::ListRunsRequest {
             statuses,
             needs_person,
-            since_ms: ms(since),
-            until_ms: ms(until),
+            since_ms: since.map_or(0, convert::to_ms),
+            until_ms: until.map_or(0, convert::to_ms),
             limit: filter.limit,
-            after: filter.after.clone().unwrap_or_default(),
-            plan: filter.plan.clone().unwrap_or_default(),
-            status: filter.status.clone().unwrap_or_default(),
+            after: filter.after.unwrap_or_default(),
+            plan: filter.plan.unwrap_or_default(),
+            status: filter.status.unwrap_or_default(),
             stale,
         };
-        let answer = self.ask(None, request, rpc!(list_runs)).await?;
-        Ok(convert::run_list(answer))
+        self.ask(None, request, rpc!(list_runs)).await.map(convert::run_list)
     }
 
     /// What a step has written to stdout and stderr, from `offset` on. Ask with [`OutputPiece::next`] for what follows.
@@ -144,14 +140,9 @@ impl Client {
         attempt: Option<u32>,
         offset: u64,
     ) -> Result<OutputPiece, Error> {
-        let request = api::GetOutputRequest {
-            run: run.to_owned(),
-            step: step.to_owned(),
-            attempt: attempt.unwrap_or(0),
-            offset,
-        };
-        let answer = self.ask(None, request, rpc!(get_output)).await?;
-        Ok(convert::output(answer))
+        let attempt = attempt.unwrap_or(0);
+        let request = api::GetOutputRequest { run: run.to_owned(), step: step.to_owned(), attempt, offset };
+        self.ask(None, request, rpc!(get_output)).await.map(convert::output)
     }
 
     /// What a running attempt has used so far; `None` if it has ended or its agent cannot tell.
@@ -163,7 +154,7 @@ impl Client {
         run: &str,
         step: &str,
         attempt: u32,
-    ) -> Result<Option<crate::view::Footprint>, Error> {
+    ) -> Result<Option<Footprint>, Error> {
         // The footprint comes with the output. This offset is after its end, so no lines are sent.
         let request =
             api::GetOutputRequest { run: run.to_owned(), step: step.to_owned(), attempt, offset: 1 << 62 };
@@ -176,8 +167,7 @@ impl Client {
     /// [`Error::NotFound`]; else as for every read.
     pub async fn get_run(&self, run: &str, stale: bool) -> Result<RunView, Error> {
         let request = api::GetRunRequest { run: run.to_owned(), stale };
-        let answer = self.ask(None, request, rpc!(get_run)).await?;
-        convert::run(answer)
+        convert::run(self.ask(None, request, rpc!(get_run)).await?)
     }
 
     /// The events of a run. Prefer a large limit: if the run has ended, the coordinator reads it completely from disk for
@@ -215,11 +205,8 @@ impl Client {
             roles: origin.roles.clone(),
             question,
         };
-        Ok(convert::decision_result(
-            run,
-            step,
-            self.ask(Some(&origin.request_id), request, rpc!(decide)).await?,
-        ))
+        let answer = self.ask(Some(&origin.request_id), request, rpc!(decide)).await?;
+        Ok(convert::decision_result(run, step, answer))
     }
 
     /// The regions that a decision endangers. Empty if the cluster cannot tell: the decision itself then reports why.

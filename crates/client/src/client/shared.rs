@@ -11,9 +11,7 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn list_regions(&self, stale: bool) -> Result<RegionList, Error> {
-        let request = api::ListRegionsRequest { stale };
-        let answer = self.ask(None, request, rpc!(list_regions)).await?;
-        Ok(convert::region_list(answer))
+        self.ask(None, api::ListRegionsRequest { stale }, rpc!(list_regions)).await.map(convert::region_list)
     }
 
     /// Declares that a region is permanently gone: nothing that ran there can act any more.
@@ -66,8 +64,7 @@ impl Client {
             operator: origin.operator.clone(),
             roles: origin.roles.clone(),
         };
-        let answer = self.ask(Some(&origin.request_id), request, rpc!(change_agent)).await?;
-        Ok(answer.revision)
+        Ok(self.ask(Some(&origin.request_id), request, rpc!(change_agent)).await?.revision)
     }
 
     /// All locks that are held, with the runs that wait for them.
@@ -75,9 +72,7 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn list_locks(&self, stale: bool) -> Result<LockList, Error> {
-        let request = api::ListLocksRequest { stale };
-        let answer = self.ask(None, request, rpc!(list_locks)).await?;
-        Ok(convert::lock_list(answer))
+        self.ask(None, api::ListLocksRequest { stale }, rpc!(list_locks)).await.map(convert::lock_list)
     }
 
     /// All resources, with the steps that use them.
@@ -86,8 +81,7 @@ impl Client {
     /// As for every read.
     pub async fn list_resources(&self, stale: bool) -> Result<ResourceList, Error> {
         let request = api::ListResourcesRequest { stale };
-        let answer = self.ask(None, request, rpc!(list_resources)).await?;
-        Ok(convert::resource_list(answer))
+        self.ask(None, request, rpc!(list_resources)).await.map(convert::resource_list)
     }
 
     /// Sets a resource's capacity for the whole cluster. `None` returns to the capacity in the plans.

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use baton_api as api;
-use futures::StreamExt;
+use baton_api::operator_client::OperatorClient;
 use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::{CallResult, PAUSE_MS, missing_certificate_error};
@@ -31,9 +32,8 @@ pub(super) struct StatusError {
     error: Option<Error>,
 }
 
-/// Ranks a coordinator's answer: the leader's is best, then the one with the highest term.
-fn rank(status: &api::ClusterStatus) -> (bool, u64) {
-    (status.leader == Some(status.answered_by), status.term)
+fn is_from_leader(status: &api::ClusterStatus) -> bool {
+    status.leader == Some(status.answered_by)
 }
 
 impl Client {
@@ -70,15 +70,9 @@ impl Client {
         if status.leader == Some(status.answered_by) {
             return Ok(Some(status));
         }
-        let Some(leader) = status.members.iter().find(|member| Some(member.id) == status.leader) else {
-            return Ok(None);
-        };
-        Ok(self
-            .ask_status(&leader.address)
-            .await
-            .ok()
-            .filter(|status| rank(status).0)
-            .map(convert::cluster_status))
+        let Some(leader) = status.leading_member() else { return Ok(None) };
+        let status = self.ask_status(&leader.address).await.ok();
+        Ok(status.filter(is_from_leader).map(convert::cluster_status))
     }
 
     /// The warnings of coordinators that still answer. The request's deadline has passed already, so this has a short
@@ -88,8 +82,8 @@ impl Client {
         asked.ok().and_then(Result::ok).map(|status| status.warnings).unwrap_or_default()
     }
 
-    /// Asks all coordinators at once. Returns the leader's answer as soon as it arrives, otherwise the best of all
-    /// answers.
+    /// Asks all coordinators at once. Returns the leader's answer as soon as it arrives, otherwise the one with the
+    /// highest term.
     async fn ask_all(&self) -> Result<api::ClusterStatus, StatusError> {
         let mut answers: FuturesUnordered<_> =
             self.servers.iter().map(|address| self.ask_status(address)).collect();
@@ -99,10 +93,8 @@ impl Client {
         while let Some(answer) = answers.next().await {
             unknown_names += usize::from(answer.as_ref().is_err_and(|why| why.text.contains(NO_SUCH_NAME)));
             match answer {
-                Ok(status) if rank(&status).0 => return Ok(status),
-                Ok(status) if best.as_ref().is_none_or(|best| rank(best) < rank(&status)) => {
-                    best = Some(status);
-                }
+                Ok(status) if is_from_leader(&status) => return Ok(status),
+                Ok(status) if best.as_ref().is_none_or(|best| best.term < status.term) => best = Some(status),
                 Ok(_) => {}
                 Err(why) if last.error.is_none() => last = why,
                 Err(_) => {}
@@ -118,8 +110,9 @@ impl Client {
     }
 
     pub(super) async fn ask_status(&self, address: &str) -> Result<api::ClusterStatus, StatusError> {
-        let call = |mut operator: api::operator_client::OperatorClient<_>| async move {
-            operator.get_cluster_status(api::GetClusterStatusRequest {}).await
+        let call = |mut operator: OperatorClient<_>| {
+            let request = api::GetClusterStatusRequest {};
+            async move { Ok(operator.get_cluster_status(request).await?.into_inner()) }.boxed()
         };
         match self.try_one(address, self.attempt, &call).await {
             CallResult::Answered(status) => Ok(status),

@@ -51,11 +51,8 @@ pub(crate) fn signal_sent(signal: &str, answer: api::SendSignalResponse) -> Sign
         trigger: effect.trigger,
         firing: firing(effect.firing.unwrap_or_default()),
     };
-    SignalSent {
-        signal: signal.to_owned(),
-        effects: answer.effects.into_iter().map(effect).collect(),
-        revision: answer.revision,
-    }
+    let effects = answer.effects.into_iter().map(effect).collect();
+    SignalSent { signal: signal.to_owned(), effects, revision: answer.revision }
 }
 
 pub(crate) fn trigger_test(answer: api::TestTriggerResponse) -> TriggerTest {

@@ -6,10 +6,8 @@ use super::non_empty;
 use crate::view::{CopyProblem, DataCopy, Dataset, DatasetList, Promotion, Time};
 
 pub(crate) fn dataset_list(answer: api::ListAutomationsResponse) -> DatasetList {
-    DatasetList {
-        datasets: answer.automations.into_iter().filter_map(dataset).collect(),
-        revision: answer.revision,
-    }
+    let datasets = answer.automations.into_iter().filter_map(dataset).collect();
+    DatasetList { datasets, revision: answer.revision }
 }
 
 fn dataset(file: api::AutomationView) -> Option<Dataset> {

@@ -2,7 +2,7 @@
 
 use baton_api as api;
 
-use super::non_zero;
+use super::{non_empty, non_zero};
 use crate::view::{Footprint, OutputLine, OutputPiece};
 
 /// A piece of an attempt's output.
@@ -16,7 +16,7 @@ pub(crate) fn output(answer: api::GetOutputResponse) -> OutputPiece {
         next: answer.next,
         more: answer.more,
         ended: answer.ended,
-        missing: (!answer.missing.is_empty()).then_some(answer.missing),
+        missing: non_empty(answer.missing),
     }
 }
 

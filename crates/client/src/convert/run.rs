@@ -12,11 +12,8 @@ use crate::view::{
 use crate::{DecisionKind, Error};
 
 pub(crate) fn run_list(answer: api::ListRunsResponse) -> RunList {
-    RunList {
-        runs: answer.runs.into_iter().map(summary).collect(),
-        more: answer.more,
-        revision: answer.revision,
-    }
+    let runs = answer.runs.into_iter().map(summary).collect();
+    RunList { runs, more: answer.more, revision: answer.revision }
 }
 
 fn summary(run: api::RunSummary) -> RunSummary {
@@ -80,12 +77,8 @@ fn duration_range(view: api::SpreadView) -> DurationRange {
 }
 
 fn recovery(view: api::RecoveryView) -> Recovery {
-    Recovery {
-        elapsed_ms: view.elapsed_ms,
-        since_outage_ms: view.since_outage_ms,
-        over: view.over,
-        stop: non_empty(view.stop),
-    }
+    let api::RecoveryView { elapsed_ms, since_outage_ms, over, stop } = view;
+    Recovery { elapsed_ms, since_outage_ms, over, stop: non_empty(stop) }
 }
 
 fn step(step: api::StepView) -> StepView {
@@ -122,14 +115,8 @@ fn step(step: api::StepView) -> StepView {
 }
 
 fn approval(approval: api::ApprovalView) -> Approval {
-    Approval {
-        message: approval.message,
-        approvers: approval.approvers,
-        roles: approval.roles,
-        approved_by: approval.approved_by,
-        deadline_ms_left: approval.deadline_ms_left,
-        two_person: approval.two_person,
-    }
+    let api::ApprovalView { message, approvers, roles, approved_by, deadline_ms_left, two_person } = approval;
+    Approval { message, approvers, roles, approved_by, deadline_ms_left, two_person }
 }
 
 fn doubt(doubt: api::DoubtView) -> Doubt {

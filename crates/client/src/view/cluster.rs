@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The status of the cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ClusterStatus {
     /// The leader's ID.
     pub leader: Option<u64>,
@@ -29,7 +29,7 @@ pub struct ClusterStatus {
 }
 
 /// One coordinator.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Member {
     /// Its id.
     pub id: u64,
@@ -54,7 +54,7 @@ pub struct Member {
 }
 
 /// One agent.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Agent {
     /// Its name.
     pub name: String,

@@ -32,7 +32,7 @@ pub struct PlanList {
 }
 
 /// A summary of a plan.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct PlanSummary {
     /// Its name.
     pub plan: String,

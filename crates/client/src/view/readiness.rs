@@ -15,7 +15,7 @@ pub struct ReadinessList {
 }
 
 /// Whether a plan would work now.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct PlanReadiness {
     /// Its name.
     pub plan: String,
@@ -40,7 +40,7 @@ pub struct PlanReadiness {
 }
 
 /// Something that a check has found.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ReadinessProblem {
     /// The step, unless it concerns the whole plan.
     pub step: Option<String>,
@@ -55,7 +55,7 @@ pub struct ReadinessProblem {
 }
 
 /// How much of a dataset would be lost.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct DataLoss {
     /// The dataset.
     pub data: String,

@@ -54,7 +54,7 @@ pub struct RunList {
 }
 
 /// A summary of a run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct RunSummary {
     /// Its id.
     pub run: String,
@@ -81,7 +81,7 @@ pub struct RunSummary {
 }
 
 /// The full state of a run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct RunView {
     /// Its id.
     pub run: String,
@@ -146,7 +146,7 @@ pub struct RunView {
 }
 
 /// The recovery time so far, as the plan defines it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Recovery {
     /// Cluster time from the run's start until the recovery is complete, or until now.
     pub elapsed_ms: u64,
@@ -196,7 +196,7 @@ pub enum ObjectiveStatus {
 }
 
 /// The recovery objectives of a plan.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Objectives {
     /// Recovery time objective (RTO), in milliseconds.
     pub rto_ms: Option<u64>,

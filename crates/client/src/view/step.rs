@@ -9,7 +9,7 @@ use super::{DurationRange, Lock, Time};
 use crate::DecisionKind;
 
 /// One step of a run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct StepView {
     /// Its name: `promote`, `restore[shard-1]`, `move-db/promote`.
     pub step: String,
@@ -71,7 +71,7 @@ pub struct StepView {
 }
 
 /// A question to people, and who has agreed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Approval {
     /// The question, the instructions, or the gate's condition.
     pub message: String,
@@ -88,7 +88,7 @@ pub struct Approval {
 }
 
 /// What is known about a step that needs a decision.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Doubt {
     /// Which agent had the step, when it last had contact, and whether the step started.
     pub known: String,
@@ -123,7 +123,7 @@ pub struct Choice {
 }
 
 /// One attempt of a step.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct AttemptView {
     /// Counts from 1.
     pub attempt: u32,

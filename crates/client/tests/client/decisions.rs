@@ -1,13 +1,8 @@
 //! What people decide, as it goes over the wire and comes back.
 
-use crate::fake::{Act, coordinator};
+use crate::fake::{Act, coordinator, origin};
 use baton_api as api;
-use baton_client::{Choice, Client, Decision, Error, Origin, Resolution};
-
-fn origin() -> Origin {
-    let roles = vec!["sre".into(), "dba".into()];
-    Origin { request_id: "r-1".into(), operator: "ada@example".into(), roles }
-}
+use baton_client::{Choice, Client, Decision, Error, Resolution};
 
 fn step(choice: Choice) -> Decision {
     Decision::Step { step: "promote".into(), choice }
@@ -15,7 +10,7 @@ fn step(choice: Choice) -> Decision {
 
 #[tokio::test]
 async fn every_decision_has_its_word_and_its_step() {
-    let (leader, script) = coordinator().await;
+    let (leader, script) = coordinator([]).await;
     let client = Client::connect(&[leader]).unwrap();
     let cases = [
         (Decision::Pause, "pause", ""),
@@ -47,36 +42,32 @@ async fn every_decision_has_its_word_and_its_step() {
 
 #[tokio::test]
 async fn an_approval_says_how_many_are_there() {
-    let (leader, script) = coordinator().await;
     let approval = api::ApprovalView {
         approvers: 2,
         approved_by: vec!["ada@example".into()],
         deadline_ms_left: Some(9_000),
         ..Default::default()
     };
-    script.add(Act::Decide(Box::new(api::DecisionResponse {
+    let answer = api::DecisionResponse {
         status: "running".into(),
         step_status: "awaiting_approval".into(),
         approval: Some(approval),
         ..Default::default()
-    })));
+    };
+    let (leader, _) = coordinator([Act::Decide(Box::new(answer))]).await;
     let client = Client::connect(&[leader]).unwrap();
     let decided = client.decide(&step(Choice::Approve), "p-1", "", &origin()).await.unwrap();
-    assert_eq!(
-        (decided.step.as_deref(), decided.step_status.as_deref()),
-        (Some("promote"), Some("awaiting_approval"))
-    );
+    assert_eq!(decided.step.as_deref(), Some("promote"));
+    assert_eq!(decided.step_status.as_deref(), Some("awaiting_approval"));
     let approval = decided.approval.unwrap();
-    assert_eq!(
-        (approval.approved_by.len(), approval.approvers, approval.deadline_ms_left),
-        (1, 2, Some(9_000))
-    );
+    assert_eq!((approval.approved_by.len(), approval.approvers), (1, 2));
+    assert_eq!(approval.deadline_ms_left, Some(9_000));
     assert_eq!(decided.reason, None);
 }
 
 #[tokio::test]
 async fn what_runs_share_is_asked_and_settled() {
-    let (leader, script) = coordinator().await;
+    let (leader, script) = coordinator([]).await;
     let client = Client::connect(&[leader]).unwrap();
     let settled = client.declare_lost("east", "it burns", &origin()).await.unwrap();
     assert_eq!((settled.name.as_str(), settled.revision), ("east", 8));

@@ -1,11 +1,13 @@
 //! A coordinator that follows a script, on a real port.
 
 use std::collections::VecDeque;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
 use baton_api::operator_server::{Operator, OperatorServer};
 use baton_api::*;
+use baton_client::Origin;
+use futures::future::BoxFuture;
+use futures::stream::BoxStream;
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
@@ -51,9 +53,9 @@ impl Script {
     }
 }
 
-/// Starts one; it ends with the test's runtime.
-pub(crate) async fn coordinator() -> (String, Arc<Script>) {
-    let script = Arc::new(Script::default());
+/// Starts one that does these things in turn; it ends with the test's runtime.
+pub(crate) async fn coordinator(acts: impl IntoIterator<Item = Act>) -> (String, Arc<Script>) {
+    let script = Arc::new(Script { acts: Mutex::new(acts.into_iter().collect()), ..Script::default() });
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let operator = OperatorServer::new(Fake(script.clone()));
@@ -62,6 +64,12 @@ pub(crate) async fn coordinator() -> (String, Arc<Script>) {
         .serve_with_incoming(TcpListenerStream::new(listener));
     tokio::spawn(serve);
     (address, script)
+}
+
+/// Who sends the writes.
+pub(crate) fn origin() -> Origin {
+    let roles = vec!["sre".into(), "dba".into()];
+    Origin { request_id: "r-1".into(), operator: "ada@example".into(), roles }
 }
 
 /// An answer that sends the caller to the leader.
@@ -77,9 +85,18 @@ struct Fake(Arc<Script>);
 
 type Answer<T> = Result<Response<T>, Status>;
 
+/// Answers these requests as a coordinator of an older release does. The signature is the one that `async_trait` makes.
+macro_rules! unknown_requests {
+    ($($method:ident($request:ty) -> $answer:ty;)*) => {$(
+        fn $method<'a: 'b, 'b>(&'a self, _: Request<$request>) -> BoxFuture<'b, Answer<$answer>> {
+            Box::pin(async { Err(Status::unimplemented(stringify!($method))) })
+        }
+    )*};
+}
+
 #[tonic::async_trait]
 impl Operator for Fake {
-    type WatchRunStream = Pin<Box<dyn tokio_stream::Stream<Item = Result<RunView, Status>> + Send>>;
+    type WatchRunStream = BoxStream<'static, Result<RunView, Status>>;
 
     async fn start_run(&self, request: Request<StartRunRequest>) -> Answer<StartRunResponse> {
         self.0.started.lock().unwrap().push(request.into_inner());
@@ -93,10 +110,7 @@ impl Operator for Fake {
 
     async fn watch_run(&self, _: Request<GetRunRequest>) -> Answer<Self::WatchRunStream> {
         match self.0.next().await? {
-            Act::Stream(views) => {
-                let views = tokio_stream::iter(views.into_iter().map(Ok));
-                Ok(Response::new(Box::pin(views)))
-            }
+            Act::Stream(views) => Ok(Response::new(Box::pin(tokio_stream::iter(views.into_iter().map(Ok))))),
             _ => Err(Status::internal("the script has another request next")),
         }
     }
@@ -109,40 +123,8 @@ impl Operator for Fake {
         Err(Status::invalid_argument("line 1: wrong"))
     }
 
-    async fn list_plans(&self, _: Request<ListPlansRequest>) -> Answer<ListPlansResponse> {
-        Err(Status::unimplemented("list_plans"))
-    }
-
     async fn get_plan(&self, _: Request<GetPlanRequest>) -> Answer<GetPlanResponse> {
         Err(Status::not_found("there is no plan `shop`"))
-    }
-
-    async fn get_answering_regions(&self, _: Request<StartRunRequest>) -> Answer<AnsweringRegions> {
-        Err(Status::unimplemented("get_answering_regions"))
-    }
-
-    async fn get_run(&self, _: Request<GetRunRequest>) -> Answer<RunView> {
-        Err(Status::unimplemented("get_run"))
-    }
-
-    async fn list_runs(&self, _: Request<ListRunsRequest>) -> Answer<ListRunsResponse> {
-        Err(Status::unimplemented("list_runs"))
-    }
-
-    async fn get_events(&self, _: Request<GetEventsRequest>) -> Answer<GetEventsResponse> {
-        Err(Status::unimplemented("get_events"))
-    }
-
-    async fn get_output(&self, _: Request<GetOutputRequest>) -> Answer<GetOutputResponse> {
-        Err(Status::unimplemented("get_output"))
-    }
-
-    async fn list_templates(&self, _: Request<ListTemplatesRequest>) -> Answer<ListTemplatesResponse> {
-        Err(Status::unimplemented("list_templates"))
-    }
-
-    async fn get_template(&self, _: Request<GetTemplateRequest>) -> Answer<GetTemplateResponse> {
-        Err(Status::unimplemented("get_template"))
     }
 
     async fn decide(&self, request: Request<DecisionRequest>) -> Answer<DecisionResponse> {
@@ -169,17 +151,9 @@ impl Operator for Fake {
         Ok(Response::new(ListRegionsResponse { regions: vec![lost, sound], revision: 8 }))
     }
 
-    async fn get_readiness(&self, _: Request<GetReadinessRequest>) -> Answer<ReadinessList> {
-        Err(Status::unimplemented("not in the script"))
-    }
-
     async fn list_locks(&self, _: Request<ListLocksRequest>) -> Answer<ListLocksResponse> {
         let lock = LockView { name: "shop".into(), run: "p-1".into(), held_ms: 5, ..Default::default() };
         Ok(Response::new(ListLocksResponse { locks: vec![lock], revision: 8 }))
-    }
-
-    async fn list_resources(&self, _: Request<ListResourcesRequest>) -> Answer<ListResourcesResponse> {
-        Err(Status::unimplemented("list_resources"))
     }
 
     async fn set_capacity(&self, request: Request<SetCapacityRequest>) -> Answer<SetCapacityResponse> {
@@ -191,43 +165,19 @@ impl Operator for Fake {
         Ok(Response::new(ConfirmDataResponse { revision: 9 }))
     }
 
-    async fn change_agent(&self, _: Request<ChangeAgentRequest>) -> Answer<ChangeAgentResponse> {
-        Err(Status::unimplemented("change_agent"))
-    }
-
-    async fn set_retention(&self, _: Request<SetRetentionRequest>) -> Answer<SetRetentionResponse> {
-        Err(Status::unimplemented("set_retention"))
-    }
-
     async fn prefer_leader(&self, _: Request<PreferLeaderRequest>) -> Answer<PreferLeaderResponse> {
         Ok(Response::new(PreferLeaderResponse { revision: 9 }))
     }
 
-    type BackupStream = Pin<Box<dyn tokio_stream::Stream<Item = Result<BackupPart, Status>> + Send>>;
+    type BackupStream = BoxStream<'static, Result<BackupPart, Status>>;
 
     async fn backup(&self, _: Request<BackupRequest>) -> Answer<Self::BackupStream> {
         let part = |bytes: &[u8]| Ok(BackupPart { bytes: bytes.to_vec() });
         Ok(Response::new(Box::pin(tokio_stream::iter([part(b"one"), part(b"two")]))))
     }
 
-    async fn get_upgrade(&self, _: Request<GetUpgradeRequest>) -> Answer<Upgrade> {
-        Err(Status::unimplemented("get_upgrade"))
-    }
-
-    async fn finalize_upgrade(&self, _: Request<FinalizeUpgradeRequest>) -> Answer<Upgrade> {
-        Err(Status::unimplemented("finalize_upgrade"))
-    }
-
-    async fn add_member(&self, _: Request<AddMemberRequest>) -> Answer<MemberChanged> {
-        Err(Status::unimplemented("add_member"))
-    }
-
     async fn promote_member(&self, _: Request<MemberRequest>) -> Answer<MemberChanged> {
         Err(Status::aborted("member 4 is too far behind"))
-    }
-
-    async fn remove_member(&self, _: Request<MemberRequest>) -> Answer<MemberChanged> {
-        Err(Status::unimplemented("remove_member"))
     }
 
     async fn transfer_leader(
@@ -238,72 +188,37 @@ impl Operator for Fake {
         Ok(Response::new(TransferLeaderResponse { leader: to.unwrap_or(from + 1) }))
     }
 
-    async fn get_drill_terms(&self, _: Request<DrillTermsRequest>) -> Answer<DrillTerms> {
-        Err(Status::unimplemented("get_drill_terms"))
-    }
-
-    async fn take_leader_away(&self, _: Request<TakeLeaderAwayRequest>) -> Answer<TakeLeaderAwayResponse> {
-        Err(Status::unimplemented("take_leader_away"))
-    }
-
-    async fn get_drill_marks(&self, _: Request<DrillMarksRequest>) -> Answer<DrillMarks> {
-        Err(Status::unimplemented("get_drill_marks"))
-    }
-
-    async fn register_automation(
-        &self,
-        _: Request<RegisterAutomationRequest>,
-    ) -> Answer<RegisterAutomationResponse> {
-        Err(Status::unimplemented("register_automation"))
-    }
-
-    async fn list_automations(&self, _: Request<ListAutomationsRequest>) -> Answer<ListAutomationsResponse> {
-        Err(Status::unimplemented("list_automations"))
-    }
-
-    async fn change_automation(
-        &self,
-        _: Request<ChangeAutomationRequest>,
-    ) -> Answer<ChangeAutomationResponse> {
-        Err(Status::unimplemented("change_automation"))
-    }
-
-    async fn switch_automation(
-        &self,
-        _: Request<SwitchAutomationRequest>,
-    ) -> Answer<SwitchAutomationResponse> {
-        Err(Status::unimplemented("switch_automation"))
-    }
-
-    async fn send_signal(&self, _: Request<SendSignalRequest>) -> Answer<SendSignalResponse> {
-        Err(Status::unimplemented("send_signal"))
-    }
-
-    async fn test_trigger(&self, _: Request<TestTriggerRequest>) -> Answer<TestTriggerResponse> {
-        Err(Status::unimplemented("test_trigger"))
-    }
-
-    async fn change_access(&self, _: Request<ChangeAccessRequest>) -> Answer<ChangeAccessResponse> {
-        Err(Status::unimplemented("change_access"))
-    }
-
-    async fn get_access(&self, _: Request<GetAccessRequest>) -> Answer<AccessView> {
-        Err(Status::unimplemented("get_access"))
-    }
-
-    async fn get_audit(&self, _: Request<GetAuditRequest>) -> Answer<AuditView> {
-        Err(Status::unimplemented("get_audit"))
-    }
-
-    async fn enroll(&self, _: Request<EnrollRequest>) -> Answer<Enrolled> {
-        Err(Status::unimplemented("enroll"))
-    }
-
-    async fn renew_certificate(&self, _: Request<RenewCertificateRequest>) -> Answer<Enrolled> {
-        Err(Status::unimplemented("renew_certificate"))
-    }
-
-    async fn get_provider(&self, _: Request<GetProviderRequest>) -> Answer<IdentityProvider> {
-        Err(Status::unimplemented("get_provider"))
+    unknown_requests! {
+        list_plans(ListPlansRequest) -> ListPlansResponse;
+        get_answering_regions(StartRunRequest) -> AnsweringRegions;
+        get_run(GetRunRequest) -> RunView;
+        list_runs(ListRunsRequest) -> ListRunsResponse;
+        get_events(GetEventsRequest) -> GetEventsResponse;
+        get_output(GetOutputRequest) -> GetOutputResponse;
+        list_templates(ListTemplatesRequest) -> ListTemplatesResponse;
+        get_template(GetTemplateRequest) -> GetTemplateResponse;
+        get_readiness(GetReadinessRequest) -> ReadinessList;
+        list_resources(ListResourcesRequest) -> ListResourcesResponse;
+        change_agent(ChangeAgentRequest) -> ChangeAgentResponse;
+        set_retention(SetRetentionRequest) -> SetRetentionResponse;
+        get_upgrade(GetUpgradeRequest) -> Upgrade;
+        finalize_upgrade(FinalizeUpgradeRequest) -> Upgrade;
+        add_member(AddMemberRequest) -> MemberChanged;
+        remove_member(MemberRequest) -> MemberChanged;
+        get_drill_terms(DrillTermsRequest) -> DrillTerms;
+        take_leader_away(TakeLeaderAwayRequest) -> TakeLeaderAwayResponse;
+        get_drill_marks(DrillMarksRequest) -> DrillMarks;
+        register_automation(RegisterAutomationRequest) -> RegisterAutomationResponse;
+        list_automations(ListAutomationsRequest) -> ListAutomationsResponse;
+        change_automation(ChangeAutomationRequest) -> ChangeAutomationResponse;
+        switch_automation(SwitchAutomationRequest) -> SwitchAutomationResponse;
+        send_signal(SendSignalRequest) -> SendSignalResponse;
+        test_trigger(TestTriggerRequest) -> TestTriggerResponse;
+        change_access(ChangeAccessRequest) -> ChangeAccessResponse;
+        get_access(GetAccessRequest) -> AccessView;
+        get_audit(GetAuditRequest) -> AuditView;
+        enroll(EnrollRequest) -> Enrolled;
+        renew_certificate(RenewCertificateRequest) -> Enrolled;
+        get_provider(GetProviderRequest) -> IdentityProvider;
     }
 }

@@ -5,7 +5,7 @@ use crate::fake::coordinator;
 
 #[tokio::test]
 async fn a_backup_is_put_together_and_refusals_are_told() {
-    let (address, _script) = coordinator().await;
+    let (address, _script) = coordinator([]).await;
     let client = Client::connect(&[address]).unwrap();
     let mut bytes = Vec::new();
     let keep = |part: &[u8]| {
@@ -24,8 +24,8 @@ async fn a_backup_is_put_together_and_refusals_are_told() {
 
 #[tokio::test]
 async fn of_a_request_that_is_new_it_is_said_who_is_too_old_for_it() {
-    let (follower, at_follower) = coordinator().await;
-    let (leader, at_leader) = coordinator().await;
+    let (follower, at_follower) = coordinator([]).await;
+    let (leader, at_leader) = coordinator([]).await;
     let leading = MemberView { id: 2, address: leader.clone(), ..Default::default() };
     let status = ClusterStatus { leader: Some(2), members: vec![leading], ..Default::default() };
     *at_follower.status.lock().unwrap() = ClusterStatus { answered_by: 1, ..status.clone() };

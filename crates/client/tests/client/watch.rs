@@ -37,17 +37,16 @@ fn line(view: &RunView) -> String {
 
 #[tokio::test]
 async fn it_goes_on_with_the_next_leader() {
-    let (one, at_one) = coordinator().await;
-    let (two, at_two) = coordinator().await;
-    at_one.add(Act::Stream(vec![
+    let first = Act::Stream(vec![
         run("running", 0, vec![step("a", "running"), step("b", "waiting")]),
         run("running", 0, vec![step("a", "succeeded")]),
-    ]));
-    at_one.add(ask(Some(&two)));
-    at_two.add(Act::Stream(vec![
+    ]);
+    let second = Act::Stream(vec![
         run("running", 0, vec![step("a", "succeeded"), step("b", "running")]),
         run("succeeded", 9, vec![step("b", "succeeded")]),
-    ]));
+    ]);
+    let (two, _) = coordinator([second]).await;
+    let (one, _) = coordinator([first, ask(Some(&two))]).await;
     let watch = Client::connect(&[one, two]).unwrap().watch("r");
 
     let told = [
@@ -62,16 +61,14 @@ async fn it_goes_on_with_the_next_leader() {
 
 #[tokio::test]
 async fn a_run_that_is_not_there_ends_it() {
-    let (leader, script) = coordinator().await;
-    script.add(Act::Fail(Status::not_found("there is no run `r`")));
+    let (leader, _) = coordinator([Act::Fail(Status::not_found("there is no run `r`"))]).await;
     let mut watch = Client::connect(&[leader]).unwrap().watch("r");
     assert_eq!(watch.next().await, Err(Error::NotFound("there is no run `r`".into())));
 }
 
 #[tokio::test]
 async fn coordinators_that_say_nothing_end_it_at_the_deadline() {
-    let (leader, script) = coordinator().await;
-    (0..1000).for_each(|_| script.add(Act::Stream(vec![])));
+    let (leader, _) = coordinator((0..1000).map(|_| Act::Stream(vec![]))).await;
     let client = Client::connect(&[leader]).unwrap().with_deadline(Duration::from_millis(400));
     let mut watch = client.watch("r");
     let error = loop {
