@@ -8,51 +8,42 @@ use baton_client::view::{
     ClusterStatus, DecisionResult, EventList, PlanList, ReadinessList, RegionList, RunList, RunView,
     StartedRun,
 };
-use baton_client::{Filter, Search, Start, StartOptions};
+use baton_client::{Error, Filter, Search, Start, StartOptions};
 use baton_plan::CheckReport;
 use baton_plan::shell::quoted;
 use http::header::LOCATION;
-use http::{HeaderValue, Method, Response, StatusCode};
+use http::{HeaderValue, Response, StatusCode};
 
 use crate::check;
 use crate::input::{
     CheckRequest, DecisionRequest, EventsQuery, NoQuery, ReadQuery, ReadyQuery, RunsQuery, StartRequest,
     variant_name,
 };
-use crate::operation::{BASE_PATH, Operation, Route};
+use crate::operation::{BASE_PATH, HandlerResult, Operation, Route};
 use crate::problem::Problem;
 use crate::session::Call;
 
-type HandlerResult<T> = Result<Response<T>, Problem>;
-
 pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
-    let get = |path, id, summary, command| Route { method: Method::GET, path, id, summary, command };
-    let post = |path, id, summary, command| Route { method: Method::POST, path, id, summary, command };
-    let start = post("/runs", "startRun", "Start a run", "baton plan list");
+    let route = |path, id, summary, command| Route { path, id, summary, command };
+    let start = route("/runs", "startRun", "Start a run", "baton plan list");
     let decision =
-        post("/runs/{run}/decisions", "decide", "Decide about a run or a step", "baton run show {}");
+        route("/runs/{run}/decisions", "decide", "Decide about a run or a step", "baton run show {}");
     let check =
-        post("/plans/{plan}/check", "checkPlan", "Check a plan, and change nothing", "baton plan list");
-    let events =
-        get("/runs/{run}/events", "listEvents", "List the events of a run, oldest first", "baton run list");
+        route("/plans/{plan}/check", "checkPlan", "Check a plan, and change nothing", "baton plan list");
     vec![
-        Operation::new(get("/runs", "listRuns", "List runs, newest first", "baton run list"), list_runs),
-        Operation { status: StatusCode::CREATED, is_write: true, ..Operation::new(start, start_run) },
-        Operation::new(get("/runs/{run}", "getRun", "Show a run with its steps", "baton run list"), get_run),
-        Operation::new(events, list_events),
-        Operation { is_write: true, ..Operation::new(decision, decide) },
-        Operation::new(get("/plans", "listPlans", "List plans", "baton plan list"), list_plans),
+        route("/runs", "listRuns", "List runs, newest first", "baton run list").get(list_runs),
+        Operation { status: StatusCode::CREATED, is_write: true, ..start.post(start_run) },
+        route("/runs/{run}", "getRun", "Show a run with its steps", "baton run list").get(get_run),
+        route("/runs/{run}/events", "listEvents", "List the events of a run, oldest first", "baton run list")
+            .get(list_events),
+        Operation { is_write: true, ..decision.post(decide) },
+        route("/plans", "listPlans", "List plans", "baton plan list").get(list_plans),
         // Escapes make a text larger in JSON.
-        Operation { max_body_bytes: 2 * baton_plan::MAX_BYTES, ..Operation::new(check, check_plan) },
-        Operation::new(
-            get("/ready", "getReadiness", "Check whether plans would work now", "baton plan list"),
-            get_readiness,
-        ),
-        Operation::new(get("/regions", "listRegions", "List regions", "baton region list"), list_regions),
-        Operation::new(
-            get("/cluster", "getCluster", "Show members and agents", "baton cluster status"),
-            get_cluster,
-        ),
+        Operation { max_body_bytes: 2 * baton_plan::MAX_BYTES, ..check.post(check_plan) },
+        route("/ready", "getReadiness", "Check whether plans would work now", "baton plan list")
+            .get(get_readiness),
+        route("/regions", "listRegions", "List regions", "baton region list").get(list_regions),
+        route("/cluster", "getCluster", "Show members and agents", "baton cluster status").get(get_cluster),
     ]
 });
 
@@ -66,43 +57,30 @@ async fn list_runs(call: Call, query: RunsQuery) -> HandlerResult<RunList> {
 }
 
 async fn start_run(call: Call, request: StartRequest) -> HandlerResult<StartedRun> {
-    let StartRequest {
-        plan,
-        plan_version,
-        params,
-        profile,
-        mode,
-        drill,
-        queue,
-        new_regions,
-        operator,
-        roles,
-    } = request;
-    let origin = call.origin(operator, roles)?;
+    let origin = call.origin(request.operator, request.roles)?;
     let start = Start {
-        plan,
-        version: plan_version.map(NonZeroU32::get),
-        params,
-        mode: variant_name(mode),
-        drill,
-        queue,
+        plan: request.plan,
+        version: request.plan_version.map(NonZeroU32::get),
+        params: request.params,
+        mode: variant_name(request.mode),
+        drill: request.drill,
+        queue: request.queue,
     };
     let mut options = StartOptions::default();
-    (options.known_regions, options.profile) = (!new_regions, profile);
+    (options.known_regions, options.profile) = (!request.new_regions, request.profile);
     let started =
         call.client(false)?.start_run_with(&start, &options, &origin).await.map_err(|error| match error {
-            baton_client::Error::Usage(_) => {
+            Error::Usage(_) => {
                 Problem::from(error).with_default_command(format!("baton plan show {}", quoted(&start.plan)))
             }
-            baton_client::Error::Refused(_) => Problem::from(error).with_default_command("baton run list"),
+            Error::Refused(_) => Problem::from(error).with_default_command("baton run list"),
             _ => error.into(),
         })?;
     let mut response = Response::new(started.clone());
     *response.status_mut() = StatusCode::CREATED;
     let headers = response.headers_mut();
-    headers.extend(
-        HeaderValue::try_from(format!("{BASE_PATH}/runs/{}", started.run)).map(|url| (LOCATION, url)),
-    );
+    let location = HeaderValue::try_from(format!("{BASE_PATH}/runs/{}", started.run));
+    headers.extend(location.map(|url| (LOCATION, url)));
     for warning in started.warnings.into_iter().flat_map(HeaderValue::try_from) {
         headers.append("baton-warning", warning);
     }
@@ -113,10 +91,8 @@ async fn get_run(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<Ru
     Ok(Response::new(call.client(stale)?.get_run(&call.name, stale).await?))
 }
 
-async fn list_events(
-    call: Call,
-    EventsQuery { after, limit, stale }: EventsQuery,
-) -> HandlerResult<EventList> {
+async fn list_events(call: Call, query: EventsQuery) -> HandlerResult<EventList> {
+    let EventsQuery { after, limit, stale } = query;
     let limit = limit.map_or(0, NonZeroU32::get);
     Ok(Response::new(call.client(stale)?.get_events(&call.name, after.into(), limit, stale).await?))
 }
@@ -128,10 +104,8 @@ async fn decide(call: Call, request: DecisionRequest) -> HandlerResult<DecisionR
     let (run, step) = (&call.name, step.as_deref());
     let dangers = client.find_decision_dangers(decision, run, step, &origin).await;
     let result = client.send_decision(decision, run, step, question.map(u64::from), &reason, &origin).await?;
-    Ok(Response::new(DecisionResult {
-        warnings: dangers.into_iter().map(|danger| danger.text).collect(),
-        ..result
-    }))
+    let warnings = dangers.into_iter().map(|danger| danger.text).collect();
+    Ok(Response::new(DecisionResult { warnings, ..result }))
 }
 
 async fn list_plans(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<PlanList> {
@@ -147,14 +121,9 @@ async fn check_plan(call: Call, request: CheckRequest) -> HandlerResult<CheckRep
     Ok(Response::new(check::check(client, &call.name, source).await?))
 }
 
-async fn get_readiness(
-    call: Call,
-    ReadyQuery { plan, if_lost, stale }: ReadyQuery,
-) -> HandlerResult<ReadinessList> {
-    let client = call.client(stale)?;
-    Ok(Response::new(
-        client.get_readiness(plan.as_deref(), BTreeMap::new(), if_lost.as_deref(), stale).await?,
-    ))
+async fn get_readiness(call: Call, query: ReadyQuery) -> HandlerResult<ReadinessList> {
+    let (plan, if_lost, stale) = (query.plan.as_deref(), query.if_lost.as_deref(), query.stale);
+    Ok(Response::new(call.client(stale)?.get_readiness(plan, BTreeMap::new(), if_lost, stale).await?))
 }
 
 async fn list_regions(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<RegionList> {

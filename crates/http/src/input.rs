@@ -191,14 +191,8 @@ fn read_integer<'de, D: Deserializer<'de>, T: FromStr>(
     refusal: &str,
 ) -> Result<Option<T>, D::Error> {
     let Some(number) = Option::<f64>::deserialize(deserializer)? else { return Ok(None) };
-    number
-        .abs()
-        .to_string()
-        .parse()
-        .ok()
-        .filter(|_| number >= 0.0)
-        .map(Some)
-        .ok_or_else(|| D::Error::custom(refusal))
+    let integer = number.abs().to_string().parse().ok().filter(|_| number >= 0.0);
+    integer.map(Some).ok_or_else(|| D::Error::custom(refusal))
 }
 
 /// The name of an enum's variant, as the protocol has it.

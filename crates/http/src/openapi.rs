@@ -33,8 +33,7 @@ pub(crate) fn render(operations: &[Operation]) -> String {
     let mut outputs = settings.for_serialize().into_generator();
     let mut paths = json!({});
     for operation in operations {
-        let route = &operation.route;
-        paths[format!("{BASE_PATH}{}", route.path)][route.method.as_str().to_lowercase()] =
+        paths[format!("{BASE_PATH}{}", operation.route.path)][operation.method.as_str().to_lowercase()] =
             describe(operation, &mut inputs, &mut outputs);
     }
     let mut schemas = outputs.take_definitions(true);
@@ -74,7 +73,7 @@ fn describe(operation: &Operation, inputs: &mut SchemaGenerator, outputs: &mut S
         }));
     }
     let input = (operation.input)(inputs);
-    match route.method == http::Method::GET {
+    match operation.method == http::Method::GET {
         true => parameters.extend(query_parameters(&input)),
         false => {
             let content = json!({"application/json": {"schema": input}});

@@ -15,13 +15,13 @@ use crate::session::Call;
 /// The paths of all operations begin with this.
 pub(crate) const BASE_PATH: &str = "/api/v1";
 
-/// Takes the query of a GET, or the body of a POST.
-type Handler =
-    Box<dyn Fn(Call, Vec<u8>) -> BoxFuture<'static, Result<Response<String>, Problem>> + Send + Sync>;
+pub(crate) type HandlerResult<T> = Result<Response<T>, Problem>;
 
-/// What an operation is, apart from its handler.
+/// Takes the query of a GET, or the body of a POST.
+type Handler = Box<dyn Fn(Call, Vec<u8>) -> BoxFuture<'static, HandlerResult<String>> + Send + Sync>;
+
+/// What an operation is, apart from its method and its handler.
 pub(crate) struct Route {
-    pub(crate) method: Method,
     /// After [`BASE_PATH`], with at most one `{parameter}`.
     pub(crate) path: &'static str,
     /// The name in generated clients.
@@ -34,6 +34,7 @@ pub(crate) struct Route {
 /// A route with its handler.
 pub(crate) struct Operation {
     pub(crate) route: Route,
+    pub(crate) method: Method,
     /// The status of a success.
     pub(crate) status: StatusCode,
     pub(crate) max_body_bytes: usize,
@@ -44,40 +45,68 @@ pub(crate) struct Operation {
     pub(crate) handler: Handler,
 }
 
-impl Operation {
-    /// Takes the schemas from the handler's signature, so that the two cannot differ.
-    pub(crate) fn new<I, O, F>(route: Route, handler: fn(Call, I) -> F) -> Self
+impl Route {
+    /// The operation whose handler takes the query of a GET.
+    pub(crate) fn get<I, O, F>(self, handler: fn(Call, I) -> F) -> Operation
     where
         I: DeserializeOwned + JsonSchema + Send + 'static,
         O: Serialize + JsonSchema,
-        F: Future<Output = Result<Response<O>, Problem>> + Send + 'static,
+        F: Future<Output = HandlerResult<O>> + Send + 'static,
     {
-        let is_get = route.method == Method::GET;
+        let parse = |query: &[u8]| {
+            serde_urlencoded::from_bytes(query).map_err(|error| format!("the query is invalid: {error}"))
+        };
+        // A query becomes single parameters, so its schema must not be a reference.
+        self.operation(Method::GET, I::json_schema, parse, handler)
+    }
+
+    /// The operation whose handler takes the body of a POST.
+    pub(crate) fn post<I, O, F>(self, handler: fn(Call, I) -> F) -> Operation
+    where
+        I: DeserializeOwned + JsonSchema + Send + 'static,
+        O: Serialize + JsonSchema,
+        F: Future<Output = HandlerResult<O>> + Send + 'static,
+    {
+        let parse = |body: &[u8]| {
+            serde_json::from_slice(body).map_err(|error| format!("the body is invalid: {error}"))
+        };
+        self.operation(Method::POST, SchemaGenerator::subschema_for::<I>, parse, handler)
+    }
+
+    /// Takes the schemas from the handler's signature, so that the two cannot differ.
+    fn operation<I: Send + 'static, O: Serialize + JsonSchema, F>(
+        self,
+        method: Method,
+        input: fn(&mut SchemaGenerator) -> Schema,
+        parse: fn(&[u8]) -> Result<I, String>,
+        handler: fn(Call, I) -> F,
+    ) -> Operation
+    where
+        F: Future<Output = HandlerResult<O>> + Send + 'static,
+    {
         let handler: Handler = Box::new(move |call, bytes| {
             Box::pin(async move {
-                let input = match is_get {
-                    true => serde_urlencoded::from_bytes(&bytes)
-                        .map_err(|error| format!("the query is invalid: {error}")),
-                    false => serde_json::from_slice(&bytes)
-                        .map_err(|error| format!("the body is invalid: {error}")),
-                };
-                let (head, output) = handler(call, input.map_err(Problem::malformed)?).await?.into_parts();
+                let (head, output) =
+                    handler(call, parse(&bytes).map_err(Problem::malformed)?).await?.into_parts();
                 let json = serde_json::to_string(&output).map_err(|error| Error::Other(error.to_string()))?;
                 Ok(Response::from_parts(head, json + "\n"))
             })
         });
-        Self {
-            route,
-            status: StatusCode::OK,
+        let (status, output) = (StatusCode::OK, SchemaGenerator::subschema_for::<O>);
+        Operation {
+            route: self,
+            method,
+            status,
             max_body_bytes: 1 << 20,
             is_write: false,
-            // A query becomes single parameters, so its schema must not be a reference.
-            input: if is_get { I::json_schema } else { SchemaGenerator::subschema_for::<I> },
-            output: SchemaGenerator::subschema_for::<O>,
+            input,
+            output,
             handler,
         }
     }
+}
 
+impl Operation {
     /// The command that helps after an error about this run or plan.
     pub(crate) fn command_for(&self, name: &str) -> String {
         self.route.command.replace("{}", &quoted(name))
@@ -104,15 +133,15 @@ pub(crate) fn find<'a>(
     let mut allowed = Vec::new();
     for operation in operations {
         match operation.match_path(path) {
-            Some(name) if operation.route.method == method => return Ok((operation, name)),
-            Some(_) => allowed.push(operation.route.method.clone()),
+            Some(name) if operation.method == method => return Ok((operation, name)),
+            Some(_) => allowed.push(operation.method.clone()),
             None => {}
         }
     }
-    Err(match allowed.is_empty() {
-        true => {
+    if allowed.is_empty() {
+        return Err(
             Error::NotFound(format!("there is no {path}; {BASE_PATH}/openapi.json lists the paths")).into()
-        }
-        false => Problem::wrong_method(&allowed),
-    })
+        );
+    }
+    Err(Problem::wrong_method(&allowed))
 }

@@ -32,15 +32,8 @@ pub struct Problem {
 impl Problem {
     fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
         let (status, title) = (status.as_u16(), status.canonical_reason().unwrap_or_default());
-        Self {
-            status,
-            title,
-            code,
-            detail: detail.into(),
-            command: None,
-            idempotency_key: None,
-            header: None,
-        }
+        let detail = detail.into();
+        Self { status, title, code, detail, command: None, idempotency_key: None, header: None }
     }
 
     fn with_header(self, name: HeaderName, value: impl Into<String>) -> Self {
