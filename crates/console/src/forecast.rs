@@ -4,6 +4,8 @@ use std::collections::HashMap;
 
 use baton_client::view::{ObjectiveStatus, RunView, StepView, Time};
 
+use crate::dependencies::topological_order;
+
 /// The time that a run has left. Every page takes it from here, so they all show the same number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RunForecast {
@@ -137,47 +139,6 @@ pub(crate) fn dependent_work_ms(run: &RunView) -> HashMap<&str, u64> {
     steps.iter().map(|step| step.step.as_str()).zip(after_ms).collect()
 }
 
-/// Which steps are on the longest path, and how long that path takes.
-pub(crate) fn longest_path(needs: &[Vec<usize>], durations: &[u64]) -> (Vec<bool>, u64) {
-    let mut ends = vec![(0_u64, 0_usize); needs.len()];
-    let order = topological_order(needs);
-    for at in &order {
-        // Without estimates, the path with the most steps is the longest.
-        let before = needs[*at].iter().map(|need| ends[*need]).max().unwrap_or_default();
-        ends[*at] = (before.0 + durations[*at], before.1 + 1);
-    }
-    let mut on_path = vec![false; needs.len()];
-    let mut next = order.iter().copied().max_by_key(|at| ends[*at]);
-    let length_ms = next.map_or(0, |last| ends[last].0);
-    while let Some(at) = next.filter(|at| !on_path[*at]) {
-        on_path[at] = true;
-        next = needs[at].iter().copied().max_by_key(|need| ends[*need]);
-    }
-    (on_path, length_ms)
-}
-
-/// The positions of the steps, each after those that it needs. Steps in a cycle come last.
-pub(crate) fn topological_order(needs: &[Vec<usize>]) -> Vec<usize> {
-    let mut missing: Vec<_> = needs.iter().map(Vec::len).collect();
-    let mut dependents = vec![Vec::new(); needs.len()];
-    for (at, needs) in needs.iter().enumerate() {
-        needs.iter().for_each(|need| dependents[*need].push(at));
-    }
-    let mut found: Vec<_> = (0..needs.len()).filter(|at| missing[*at] == 0).collect();
-    let mut next = 0;
-    while next < found.len() {
-        for dependent in &dependents[found[next]] {
-            missing[*dependent] -= 1;
-            if missing[*dependent] == 0 {
-                found.push(*dependent);
-            }
-        }
-        next += 1;
-    }
-    found.extend((0..needs.len()).filter(|at| missing[*at] > 0));
-    found
-}
-
 #[cfg(test)]
 mod tests {
     use baton_client::view::DurationRange;
@@ -203,12 +164,8 @@ mod tests {
 
     #[test]
     fn only_dependent_steps_count_as_work_after_a_step() {
-        let run = run(vec![
-            step("a", &[], 10),
-            step("b", &["a"], 50),
-            step("c", &[], 7),
-            step("d", &["b", "c"], 5),
-        ]);
+        let steps = [step("a", &[], 10), step("b", &["a"], 50), step("c", &[], 7), step("d", &["b", "c"], 5)];
+        let run = run(steps.into());
         assert_eq!(["a", "b", "c", "d"].map(|name| dependent_work_ms(&run)[name]), [55, 5, 5, 0]);
     }
 
@@ -220,13 +177,6 @@ mod tests {
         assert_eq!(summary(&run), (Some(60_000), Some(ObjectiveStatus::Unlikely)));
         run.remaining = Some(DurationRange { p50_ms: 20_000, p90_ms: 30_000 });
         assert_eq!(summary(&run), (Some(20_000), Some(ObjectiveStatus::Safe)));
-    }
-
-    #[test]
-    fn the_longest_path_has_the_longest_duration_or_the_most_steps() {
-        let needs = [vec![], vec![0], vec![0], vec![1, 2]];
-        assert_eq!(longest_path(&needs, &[1, 5, 2, 1]), (vec![true, true, false, true], 7));
-        assert_eq!(longest_path(&[vec![], vec![], vec![1]], &[0, 0, 0]).0, [false, true, true]);
     }
 
     #[test]

@@ -59,6 +59,18 @@ pub(crate) fn shorten(text: &str, max: usize) -> String {
     }
 }
 
+/// Capitalises a phrase and ends it with a full stop.
+pub(crate) fn sentence(phrase: &str) -> String {
+    let mut sentence = phrase.trim().to_owned();
+    if let Some(first) = sentence.get_mut(..1) {
+        first.make_ascii_uppercase();
+    }
+    if !sentence.is_empty() && !sentence.ends_with(['.', '?', '!']) {
+        sentence.push('.');
+    }
+    sentence
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -103,10 +103,8 @@ pub(crate) async fn start(
             ..Start::default()
         };
         let (client, origin) = (&app.console.client, origin(&app, &fields)?);
-        require_confirmation(
-            client.find_start_dangers(&start, &StartOptions::default(), &origin).await,
-            &fields,
-        )?;
+        let dangers = client.find_start_dangers(&start, &StartOptions::default(), &origin).await;
+        require_confirmation(dangers, &fields)?;
         let started = client.start_run_in_known_regions(&start, &origin).await?;
         Ok(address::run(&started.run))
     };

@@ -53,27 +53,20 @@ fn refusal(console: &Console, request: &Request) -> Option<Response> {
         let host = header(header::HOST).map(|host| host.rsplit_once(':').map_or(host, |(host, _)| host));
         let is_address =
             |host: &str| host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
-        return match request.method() == Method::GET || host.is_some_and(is_address) {
-            true => None,
-            false => Some(forbidden_page(
-                "To make decisions, open the console by its IP address instead of a host name.",
-            )),
-        };
+        let is_allowed = request.method() == Method::GET || host.is_some_and(is_address);
+        let why = "To make decisions, open the console by its IP address instead of a host name.";
+        return (!is_allowed).then(|| forbidden_page(why));
     };
-    if header(header::COOKIE).is_some_and(|cookies| {
-        cookies.split(';').any(|cookie| {
-            cookie.trim().strip_prefix(COOKIE_NAME).and_then(|rest| rest.strip_prefix('=')) == Some(key)
-        })
-    }) {
+    let cookie = format!("{COOKIE_NAME}={key}");
+    if header(header::COOKIE).is_some_and(|cookies| cookies.split(';').any(|one| one.trim() == cookie)) {
         return None;
     }
     let given = request.uri().query().and_then(|query| query.strip_prefix("key="));
     if given != Some(key) {
-        return Some(forbidden_page(
-            "Open the address that `baton console` printed. It contains the access key.",
-        ));
+        let why = "Open the address that `baton console` printed. It contains the access key.";
+        return Some(forbidden_page(why));
     }
-    let cookie = format!("{COOKIE_NAME}={key}; HttpOnly; SameSite=Strict; Path=/");
+    let cookie = format!("{cookie}; HttpOnly; SameSite=Strict; Path=/");
     Some(([(header::SET_COOKIE, cookie)], Redirect::to(request.uri().path())).into_response())
 }
 

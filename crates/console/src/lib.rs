@@ -11,6 +11,7 @@
 //! | Which decision does an answer stand for? | `decision` |
 //! | Which questions does a run ask, and in which order? | `questions`, which is pure |
 //! | How much time is left, and is the objective at risk? | `forecast`, which is pure |
+//! | In which order do steps run, and which path is the longest? | `dependencies`, which is pure |
 //! | Which word and colour does a status have? | `badge` |
 //! | Where are the navigation bar and the cards? | `pages::layout` |
 //! | Is a plan shown as ready, and has it succeeded recently? | `pages::readiness`, `pages::track_record` |
@@ -26,6 +27,7 @@ mod address;
 mod app;
 mod badge;
 mod decision;
+mod dependencies;
 mod feeds;
 mod forecast;
 mod forecaster;
@@ -49,11 +51,10 @@ use tokio::net::TcpListener;
 
 pub use app::Console;
 pub use forecaster::{Forecaster, PlanForecast, Reporter, StepOutlook};
-use pages::graph;
 
 /// The graph of a run as an SVG file, with the state of each step.
 pub fn graph_of(run: &RunView) -> String {
-    graph::render_file(&graph::run_nodes(run))
+    pages::graph::render_file(run)
 }
 
 /// A new key for [`Console::key`].

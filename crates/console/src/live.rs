@@ -1,12 +1,14 @@
 //! Sends the changes of a page to the browsers that show it, as server-sent events.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::sse::{Event, KeepAlive};
 use axum::response::{IntoResponse, Response, Sse};
+use axum::routing::{MethodRouter, get};
 use baton_client::Error;
 use futures::stream::unfold;
 use serde::Deserialize;
@@ -18,7 +20,7 @@ use crate::feeds::{PageUpdate, Subscription};
 use crate::pages::PageId;
 use crate::pages::runs::RunQuery;
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Deserialize)]
 pub(crate) struct LiveQuery {
     /// The version of the page that the browser shows.
     #[serde(default)]
@@ -29,22 +31,11 @@ pub(crate) async fn home(State(app): AppState, query: Query<LiveQuery>, headers:
     stream(&app, &PageId::Home, &query, &headers)
 }
 
-pub(crate) async fn run(
-    State(app): AppState,
-    Path(id): Path<String>,
-    query: Query<LiveQuery>,
-    headers: HeaderMap,
-) -> Response {
-    stream(&app, &PageId::Run(id), &query, &headers)
-}
-
-pub(crate) async fn plan(
-    State(app): AppState,
-    Path(name): Path<String>,
-    query: Query<LiveQuery>,
-    headers: HeaderMap,
-) -> Response {
-    stream(&app, &PageId::Plan(name), &query, &headers)
+/// The page of the run or the plan that the path names.
+pub(crate) fn named(page: fn(String) -> PageId) -> MethodRouter<Arc<App>> {
+    get(async move |State(app): AppState, Path(name), query: Query<LiveQuery>, headers: HeaderMap| {
+        stream(&app, &page(name), &query, &headers)
+    })
 }
 
 /// One of the pages in the navigation bar.

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use crate::app::{App, AppState, PageOptions, error_page};
 use crate::pages::runs::RunQuery;
 use crate::pages::search::{self, SearchQuery};
-use crate::pages::{self, PageData, PageId, graph};
+use crate::pages::{self, PageId, graph};
 use crate::{forms, guard, http, live};
 
 pub(crate) fn router(app: Arc<App>) -> Router {
@@ -24,10 +24,7 @@ pub(crate) fn router(app: Arc<App>) -> Router {
         .route("/runs/{run}", get(run).post(forms::decide))
         .route("/runs/{run}/steps", get(find_step))
         .route("/runs/{run}/steps/{step}", get(step).post(forms::decide))
-        .route(
-            "/runs/{run}/graph.svg",
-            picture_route(|data| graph::render_file(&graph::run_nodes(&data.run))),
-        )
+        .route("/runs/{run}/graph.svg", picture_route(|data| graph::render_file(&data.run)))
         .route("/runs/{run}/timeline.svg", picture_route(pages::run::Data::render_timeline_file))
         .route("/runs/{run}/report.html", get(report))
         .route("/plans", page_route(PageId::Plans))
@@ -39,8 +36,8 @@ pub(crate) fn router(app: Arc<App>) -> Router {
         .route("/search", get(search))
         .route("/live", get(live::home))
         .route("/live/{section}", get(live::section))
-        .route("/runs/{run}/live", get(live::run))
-        .route("/plans/{plan}/live", get(live::plan))
+        .route("/runs/{run}/live", live::named(PageId::Run))
+        .route("/plans/{plan}/live", live::named(PageId::Plan))
         .route("/console.css", asset_route("text/css; charset=utf-8", include_str!("console.css")))
         .route("/console.js", asset_route("text/javascript; charset=utf-8", include_str!("console.js")))
         .route("/icon.svg", asset_route("image/svg+xml", include_str!("icon.svg")))
@@ -110,8 +107,7 @@ async fn step(
     if query.alone.is_none() {
         return app.page(&page, PageOptions { step: Some(name), ..query.options() }).await;
     }
-    let render = |data: &PageData| data.render_step(&name, &app.forms);
-    match app.latest(&page, query.at).await.and_then(|latest| render(&latest.data)) {
+    match app.latest(&page, query.at).await.and_then(|latest| latest.data.render_step(&name, &app.forms)) {
         Ok(step) => Html(step.0).into_response(),
         Err(error) => error_page(&error),
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use baton_client::view::{Event, RunView};
+use baton_client::view::Event;
 use baton_client::{Client, Error, WatchEvent};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -35,7 +35,8 @@ pub(super) async fn follow(client: &Client, page: &PageId, feed: &Feed) {
     }
 }
 
-fn latest_run(feed: &Feed) -> Option<run::Data> {
+/// The run as the page shows it now.
+fn published_run(feed: &Feed) -> Option<run::Data> {
     feed.latest()?.data.run().cloned()
 }
 
@@ -43,10 +44,10 @@ fn latest_run(feed: &Feed) -> Option<run::Data> {
 async fn follow_forecast(client: &Client, id: &str, feed: &Feed) {
     loop {
         let began = Instant::now();
-        if latest_run(feed).is_some_and(|data| !data.run.has_ended() && !data.is_stale)
+        if published_run(feed).is_some_and(|data| !data.run.has_ended() && !data.is_stale)
             && let Ok(run) = client.get_run(id, true).await
             // The coordinator that answered may be behind the watch.
-            && let Some(data) = latest_run(feed).filter(|data| data.run.revision <= run.revision)
+            && let Some(data) = published_run(feed).filter(|data| data.run.revision <= run.revision)
         {
             feed.publish(PageData::Run(data.with_forecast_of(&run)));
         }
@@ -66,17 +67,19 @@ async fn follow_changes(client: &Client, id: &str, feed: &Feed) {
                 return event;
             }
             if !is_connected {
-                publish_cached(client, id, feed).await;
+                publish_stale_read(client, id, feed).await;
             }
             next.await
         };
         match next.await {
             Ok(Some(WatchEvent::Changed(run))) => {
                 is_connected = true;
-                fetch_new_events(client, id, &mut events).await;
+                if let Err(error) = fetch_new_events(client, id, &mut events).await {
+                    tracing::debug!(run = id, %error, "cannot read events; the next change tries again");
+                }
                 let has_ended = run.has_ended();
                 let data = run::Data::new(run, &events);
-                feed.publish(PageData::Run(match latest_run(feed) {
+                feed.publish(PageData::Run(match published_run(feed) {
                     _ if has_ended => data,
                     Some(before) => data.keep_forecast_of(&before),
                     // The first page must show the same time left as all later ones.
@@ -107,16 +110,16 @@ async fn follow_changes(client: &Client, id: &str, feed: &Feed) {
 }
 
 /// Publishes what any coordinator knows of a run, while the watch has no answer from a leader.
-async fn publish_cached(client: &Client, id: &str, feed: &Feed) {
+async fn publish_stale_read(client: &Client, id: &str, feed: &Feed) {
     let has_leader = client.cluster_status().await.is_ok_and(|status| status.leader.is_some());
     if has_leader && feed.latest().is_some() {
         return;
     }
-    let cached: Result<(RunView, Vec<Event>), Error> = match client.get_run(id, true).await {
-        Ok(run) => client.get_events(id, 0, EVENTS_PER_REQUEST, true).await.map(|list| (run, list.events)),
-        Err(error) => Err(error),
+    let read = async {
+        let run = client.get_run(id, true).await?;
+        Ok((run, client.get_events(id, 0, EVENTS_PER_REQUEST, true).await?.events))
     };
-    match (cached, feed.latest()) {
+    match (read.await, feed.latest()) {
         // The coordinator that answered may be behind the watch.
         (Ok((run, _)), Some(latest)) if latest.data.revision() >= Some(run.revision) => {
             feed.publish(latest.data.clone().into_stale());
@@ -130,27 +133,19 @@ async fn publish_cached(client: &Client, id: &str, feed: &Feed) {
     }
 }
 
-async fn fetch_new_events(client: &Client, id: &str, events: &mut Vec<Event>) {
+async fn fetch_new_events(client: &Client, id: &str, events: &mut Vec<Event>) -> Result<(), Error> {
     loop {
         let after = events.last().map_or(0, |event| event.sequence);
+        let read = |stale| client.get_events(id, after, EVENTS_PER_REQUEST, stale);
         // A follower may lack the newest events, and no later change may come to fetch them.
-        let list =
-            match timeout(LEADER_TIMEOUT, client.get_events(id, after, EVENTS_PER_REQUEST, false)).await {
-                Ok(Ok(list)) => Ok(list),
-                _ => client.get_events(id, after, EVENTS_PER_REQUEST, true).await,
-            };
-        match list {
-            Ok(list) => {
-                events.extend(list.events);
-                if list.more {
-                    continue;
-                }
-            }
-            Err(error) => {
-                tracing::debug!(run = id, %error, "cannot read events; the next change tries again")
-            }
+        let list = match timeout(LEADER_TIMEOUT, read(false)).await {
+            Ok(Ok(list)) => list,
+            _ => read(true).await?,
+        };
+        events.extend(list.events);
+        if !list.more {
+            return Ok(());
         }
-        return;
     }
 }
 

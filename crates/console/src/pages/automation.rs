@@ -32,19 +32,13 @@ impl Data {
     }
 
     pub(super) fn render(&self, forms: &FormContext) -> RenderedPage {
+        let triggers = render_list("trigger", &self.triggers.automations, forms);
+        let notifications = render_list("notification", &self.notifications.automations, forms);
         let parts = vec![
             self.render_firings(),
             self.render_switch(forms),
-            Card::new("triggers", "Triggers").render(render_list(
-                "trigger",
-                &self.triggers.automations,
-                forms,
-            )),
-            Card::new("notifications", "Notifications").render(render_list(
-                "notification",
-                &self.notifications.automations,
-                forms,
-            )),
+            Card::new("triggers", "Triggers").render(triggers),
+            Card::new("notifications", "Notifications").render(notifications),
         ];
         RenderedPage::new("Automation", parts)
     }
@@ -86,12 +80,7 @@ impl Data {
                 ),
             ),
         };
-        let form = Form {
-            id: "switch-form".into(),
-            action: "/automation".into(),
-            offers: vec![offer],
-            ..Form::default()
-        };
+        let form = Form::new("switch-form", "/automation", vec![offer]);
         Card::new("switch", "Main switch").note(note).render(form.render(forms))
     }
 }
@@ -103,13 +92,8 @@ fn render_list(kind: &str, automations: &[Automation], forms: &FormContext) -> M
             None => Offer::new("disable", "Disable", "It stays registered, but does nothing."),
         };
         let summary = html! { (offer.label) "…" };
-        let form = Form {
-            id: format!("{kind}-{}", automation.name),
-            action: "/automation".into(),
-            hidden: vec![("kind", kind), ("name", &automation.name)],
-            offers: vec![offer],
-            ..Form::default()
-        };
+        let mut form = Form::new(format!("{kind}-{}", automation.name), "/automation", vec![offer]);
+        form.hidden = vec![("kind", kind), ("name", &automation.name)];
         form.render_collapsed(forms, summary)
     };
     html! {

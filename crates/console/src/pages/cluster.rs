@@ -125,15 +125,9 @@ fn render_regions(regions: &[Region], forms: &FormContext, is_stale: bool) -> Pa
             ),
         };
         let summary = html! { (offer.label) "…" };
-        let form = Form {
-            id: format!("region-{}", region.region),
-            action: "/cluster".into(),
-            hidden: vec![("region", &region.region)],
-            offers: vec![offer],
-            is_disabled: is_stale,
-            ..Form::default()
-        };
-        form.render_collapsed(forms, summary)
+        let form = Form::new(format!("region-{}", region.region), "/cluster", vec![offer]);
+        Form { hidden: vec![("region", &region.region)], is_disabled: is_stale, ..form }
+            .render_collapsed(forms, summary)
     };
     Card::new("regions", "Regions").render(html! {
         ul class="rows" {

@@ -3,11 +3,11 @@
 use baton_client::view::{DataCopy, Dataset};
 use maud::{Markup, html};
 
-use super::layout::Card;
+use super::layout::{Card, render_risk};
 use super::page_clock::date_time;
 use super::table::Column::{Number, Short, Text};
 use super::table::table;
-use crate::badge::{Badge, glyph};
+use crate::badge::Badge;
 use crate::format::{data_loss, lag};
 use crate::rendered_page::Part;
 
@@ -28,11 +28,7 @@ pub(super) fn render(datasets: &[Dataset]) -> Part {
         (table(columns, rows))
         @if !problems.is_empty() {
             h3 { "Problems" }
-            ul class="risks" {
-                @for problem in &problems {
-                    li class="bad" { (glyph("risk")) div { b { (problem.what) } p { code { (problem.next) } } } }
-                }
-            }
+            ul class="risks" { @for problem in &problems { (render_risk("bad", html! { (problem.what) }, html! { code { (problem.next) } })) } }
         }
     })
 }

@@ -78,7 +78,7 @@ impl FormContext {
 }
 
 /// One option of a form.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug)]
 pub(super) struct Offer {
     pub(super) value: String,
     pub(super) label: &'static str,
@@ -115,6 +115,10 @@ pub(super) struct Form<'a> {
 }
 
 impl Form<'_> {
+    pub(super) fn new(id: impl Into<String>, action: impl Into<String>, offers: Vec<Offer>) -> Self {
+        Form { id: id.into(), action: action.into(), offers, ..Form::default() }
+    }
+
     fn draft<'a>(&self, context: &'a FormContext) -> Option<&'a Draft> {
         context.draft.as_ref().filter(|draft| draft.fields.get("form") == Some(&self.id))
     }

@@ -1,6 +1,5 @@
 //! The overview: open questions, active runs, and risks for the next outage.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,7 +23,7 @@ use super::track_record::TrackRecord;
 use crate::address;
 use crate::badge::{Badge, glyph, liveness_badge, objective_badge, run_badge, summary_badge};
 use crate::forecast::RunForecast;
-use crate::format::{duration, optional_duration};
+use crate::format::{self, duration, optional_duration};
 use crate::questions::{MAX_QUESTIONS, Question, open_questions};
 use crate::rendered_page::{Part, RenderedPage};
 
@@ -69,23 +68,16 @@ impl Health {
         }
         let (status, regions, plans) =
             tokio::try_join!(fetch_status(client), client.list_regions(true), client.list_plans(true))?;
-        // A coordinator of an older release does not know this request.
-        let readiness = client.get_readiness(None, BTreeMap::new(), None, true).await.unwrap_or_default();
-        Ok(Arc::new(Health {
-            fetched_at: Instant::now(),
-            fetched_ms: system_time_ms(),
-            status,
-            regions,
-            plans,
-            readiness,
-        }))
+        let readiness = readiness::fetch(client).await;
+        let (fetched_at, fetched_ms) = (Instant::now(), system_time_ms());
+        Ok(Arc::new(Health { fetched_at, fetched_ms, status, regions, plans, readiness }))
     }
 }
 
 impl Runs {
     async fn fetch(client: &Client, before: Option<&Arc<Runs>>) -> Result<Arc<Runs>, Error> {
         // Active runs have their own query: a run that has waited for long is not among the newest.
-        let mut active = RunQuery { status: "active".into(), ..RunQuery::default() }.fetch(client).await?;
+        let mut active = RunQuery::active().fetch(client).await?;
         let is_current = |before: &&Arc<Runs>| {
             let has_fresh_forecasts =
                 before.detailed.is_empty() || before.fetched_at.elapsed() < FORECAST_INTERVAL;
@@ -139,8 +131,7 @@ impl Data {
         let count = questions.len() + blocked.len();
         let headline = match count {
             0 => "No open questions".to_owned(),
-            1 => "1 open question".to_owned(),
-            count => format!("{count} open questions"),
+            count => format::count(count, "open question"),
         };
         let cards = html! {
             div class="stack" id="questions" {

@@ -4,9 +4,9 @@ use baton_client::view::Time;
 use maud::{DOCTYPE, Markup, html};
 
 use super::page_clock::time;
-use super::question::format_sentence;
 use super::svg::sprite;
 use crate::badge::glyph;
+use crate::format;
 use crate::rendered_page::Part;
 
 /// The navigation bar.
@@ -79,7 +79,7 @@ pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
 
 /// A page that only says why the requested one cannot be shown.
 pub(crate) fn render_error(why: &str, notice: &Markup) -> Markup {
-    let why = format_sentence(why);
+    let why = format::sentence(why);
     // Messages put names and commands in backticks.
     let text = html! { @for (index, piece) in why.split('`').enumerate() { @if index % 2 == 1 { code { (piece) } } @else { (piece) } } };
     let body = html! { (notice) section class="lead" { h1 { "This page cannot be shown" } p { (text) } } };
@@ -112,11 +112,11 @@ fn shortcuts() -> Markup {
 
 /// A section of a page with a heading. The first one on a page has the page's title.
 pub(super) struct Card {
-    pub(super) id: &'static str,
-    pub(super) title: &'static str,
-    pub(super) is_first: bool,
+    id: &'static str,
+    title: &'static str,
+    is_first: bool,
     /// Shown next to the title.
-    pub(super) note: Markup,
+    note: Markup,
 }
 
 impl Card {

@@ -1,9 +1,8 @@
 //! One plan: its readiness, its graph, its forecast, its runs, and the form that starts it.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use baton_client::view::{Outline, OutlinedStep, PlanReadiness, PlanSummary, RunList, RunSummary, RunView};
+use baton_client::view::{Outline, OutlinedStep, PlanReadiness, PlanSummary, RunSummary, RunView};
 use baton_client::{Client, Error, Filter};
 use maud::{Markup, html};
 
@@ -20,7 +19,7 @@ use super::table::table;
 use super::track_record::TrackRecord;
 use crate::address;
 use crate::badge::summary_badge;
-use crate::forecast::longest_path;
+use crate::dependencies::longest_path;
 use crate::format::{self, duration, optional_duration};
 use crate::rendered_page::{Part, RenderedPage};
 
@@ -92,7 +91,7 @@ pub(crate) fn draft_from(plan: &str, run: &RunView) -> Result<Draft, Error> {
 pub(crate) struct Data {
     plan: PlanSummary,
     file: Arc<PlanFile>,
-    runs: RunList,
+    runs: Vec<RunSummary>,
     /// `None` if the plan has no regular check, or the request failed.
     readiness: Option<PlanReadiness>,
 }
@@ -122,15 +121,11 @@ impl Data {
         };
         let runs = match client.list_runs(&filter, true).await {
             // The coordinator that answered does not know the plan yet.
-            Err(Error::NotFound(_) | Error::Usage(_)) => {
-                RunList { runs: Vec::new(), more: false, revision: 0 }
-            }
-            runs => runs?,
+            Err(Error::NotFound(_) | Error::Usage(_)) => Vec::new(),
+            list => list?.runs,
         };
         // A request by name would report a plan without a regular check as "not checked yet" forever.
-        // A coordinator of an older release does not know this request.
-        let recorded = client.get_readiness(None, BTreeMap::new(), None, true).await.unwrap_or_default();
-        let readiness = recorded.plans.into_iter().find(|checked| checked.plan == name);
+        let readiness = readiness::fetch(client).await.plans.into_iter().find(|checked| checked.plan == name);
         Ok(Data { plan, file, runs, readiness })
     }
 
@@ -170,17 +165,9 @@ impl Data {
     }
 
     fn render_start(&self, forms: &FormContext) -> Markup {
-        let form = Form {
-            id: START_FORM.into(),
-            action: address::plan(&self.plan.plan),
-            params: &self.file.outline.params,
-            offers: START_CHOICES
-                .iter()
-                .map(|choice| Offer::new(choice.value, choice.label, choice.effect))
-                .collect(),
-            omits_reason: true,
-            ..Form::default()
-        };
+        let offers = START_CHOICES.iter().map(|choice| Offer::new(choice.value, choice.label, choice.effect));
+        let form = Form::new(START_FORM, address::plan(&self.plan.plan), offers.collect());
+        let form = Form { params: &self.file.outline.params, omits_reason: true, ..form };
         html! { div class="card" id="start" { (form.render_collapsed(forms, html! { h2 { "Start a run or a drill" } })) } }
     }
 
@@ -206,7 +193,7 @@ impl Data {
 
     fn render_history(&self) -> Part {
         let objective_ms = self.plan.objective_ms;
-        let longest_ms = self.runs.runs.iter().filter_map(duration_ms).chain(objective_ms).max().unwrap_or(0);
+        let longest_ms = self.runs.iter().filter_map(duration_ms).chain(objective_ms).max().unwrap_or(0);
         let scale = Scale::with_room_for(longest_ms);
         let row = |run: &RunSummary| {
             let bar = html! {
@@ -221,7 +208,7 @@ impl Data {
         let columns = [Text("Run"), Short("Status"), Short("Started"), Number("Duration")];
         let all = RunQuery { plan: self.plan.plan.clone(), ..RunQuery::default() }.address();
         Card::new("history", "Recent runs").note(html! { a href=(all) { "All runs of this plan" } }).render(html! {
-            @if self.runs.runs.is_empty() { p { "This plan has no runs." } } @else { (table(columns, self.runs.runs.iter().map(row))) }
+            @if self.runs.is_empty() { p { "This plan has no runs." } } @else { (table(columns, self.runs.iter().map(row))) }
         })
     }
 
@@ -282,21 +269,11 @@ mod tests {
             optional: false,
         };
         let outline = Outline { steps: (0..steps).map(step).collect(), params: Vec::new() };
-        let plan = PlanSummary {
-            plan: "shop".into(),
-            plan_version: 1,
-            owner: None,
-            description: None,
-            steps: u32::try_from(steps).unwrap(),
-            runs: 0,
-            registered_at: None,
-            objective_ms: None,
-            last_run: None,
-            last_drill: None,
-        };
+        let steps = u32::try_from(steps).unwrap();
+        let plan = PlanSummary { plan: "shop".into(), plan_version: 1, steps, ..Default::default() };
         let source = outline.steps.iter().map(|step| format!("    - {{name: {}, command: x}}\n", step.name));
         let file = Arc::new(PlanFile { source: source.collect(), outline });
-        Data { plan, file, runs: RunList { runs: Vec::new(), more: false, revision: 0 }, readiness: None }
+        Data { plan, file, runs: Vec::new(), readiness: None }
     }
 
     fn page(steps: usize, needs: fn(usize) -> Vec<usize>) -> String {
@@ -331,27 +308,17 @@ mod tests {
     fn the_page_shows_the_recorded_verdict_the_loss_and_each_problem() {
         let problem = |step: &str| ReadinessProblem {
             step: Some(step.into()),
-            region: None,
-            agent: None,
             what: "psql is missing".into(),
             next: format!("fix {step}"),
+            ..Default::default()
         };
         let readiness = Some(PlanReadiness {
             plan: "shop".into(),
             if_lost: Some("east".into()),
             ready: Some(false),
-            p50_ms: None,
-            p90_ms: None,
-            objective_ms: None,
-            loss: vec![DataLoss {
-                data: "orders".into(),
-                copy: "west".into(),
-                ms: Some(94_000),
-                objective_ms: None,
-            }],
+            loss: vec![DataLoss { data: "orders".into(), ms: Some(94_000), ..Default::default() }],
             problems: vec![problem("fence"), problem("promote")],
-            warnings: Vec::new(),
-            checked_at: None,
+            ..Default::default()
         });
         let unready = Data { readiness, ..data(1, |_| Vec::new()) };
         let shown = unready.render(&FormContext::default()).markup().0;

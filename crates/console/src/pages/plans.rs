@@ -1,6 +1,6 @@
 //! The list of plans, with their objectives and their last successes, and the data that they recover.
 
-use baton_client::view::{Dataset, LastSuccess, PlanList, PlanSummary};
+use baton_client::view::{Dataset, LastSuccess, PlanSummary};
 use baton_client::{Client, Error};
 use maud::{Markup, html};
 
@@ -15,17 +15,20 @@ use crate::format::optional_duration;
 use crate::rendered_page::RenderedPage;
 
 #[derive(Debug, Clone)]
-pub(crate) struct Data(PlanList, Vec<Dataset>);
+pub(crate) struct Data {
+    plans: Vec<PlanSummary>,
+    datasets: Vec<Dataset>,
+}
 
 impl Data {
     pub(super) async fn fetch(client: &Client) -> Result<Data, Error> {
         let (plans, datasets) = tokio::join!(client.list_plans(true), client.list_datasets(None, true));
         // A coordinator of an older release has no datasets.
-        Ok(Data(plans?, datasets.unwrap_or_default().datasets))
+        Ok(Data { plans: plans?.plans, datasets: datasets.unwrap_or_default().datasets })
     }
 
     pub(super) fn render(&self) -> RenderedPage {
-        let mut plans: Vec<_> = self.0.plans.iter().collect();
+        let mut plans: Vec<_> = self.plans.iter().collect();
         plans.sort_by_key(|plan| TrackRecord::of(plan));
         let columns = [
             Text("Plan"),
@@ -41,7 +44,7 @@ impl Data {
             @else { (table(columns, plans.iter().map(|plan| row(plan)))) }
         };
         let card = Card::new("plans", "Plans").first().note(html! { small { "Worst record first" } });
-        let data = (!self.1.is_empty()).then(|| datasets::render(&self.1));
+        let data = (!self.datasets.is_empty()).then(|| datasets::render(&self.datasets));
         RenderedPage::new("Plans", [card.render(content)].into_iter().chain(data).collect())
     }
 }

@@ -39,16 +39,12 @@ pub(super) fn step_offers(step: &StepView) -> Vec<Offer> {
     let offer = |choice: &Choice| {
         let decision = choice.decision?;
         let effect = html! {
-            (format_sentence(effect(choice)))
+            (format::sentence(effect(choice)))
             @if decision == ResolveRetry && !step.idempotent { " " b { "This step must not happen twice, so check first." } }
         };
         let is_preselected = step.status == "in_doubt" && decision == Retry;
-        Some(Offer {
-            value: decision.to_string(),
-            label: label(decision, &step.status),
-            effect,
-            is_preselected,
-        })
+        let label = label(decision, &step.status);
+        Some(Offer { value: decision.to_string(), label, effect, is_preselected })
     };
     let mut offers: Vec<_> = step.doubt.iter().flat_map(|doubt| &doubt.choices).filter_map(offer).collect();
     offers.sort_by_key(|offer| !offer.is_preselected);
@@ -65,11 +61,8 @@ pub(super) fn command_line_choices(step: &StepView) -> impl Iterator<Item = &Cho
 pub(super) fn step_details(step: &StepView) -> String {
     let Some(approval) = step.approval.as_ref().filter(|_| step.status == "awaiting_approval") else {
         let known = step.doubt.as_ref().map_or("", |doubt| &doubt.known);
-        return if step.status == "failed" {
-            format::shorten(known, MAX_FAILURE_CHARS)
-        } else {
-            known.to_owned()
-        };
+        let max_chars = if step.status == "failed" { MAX_FAILURE_CHARS } else { usize::MAX };
+        return format::shorten(known, max_chars);
     };
     match &approval.approved_by[..] {
         [] => step.reason.clone().filter(|reason| *reason != approval.message).unwrap_or_default(),
@@ -84,18 +77,6 @@ fn effect(choice: &Choice) -> &str {
         Some((start, effect)) if labels.iter().any(|label| start.starts_with(label)) => effect,
         _ => &choice.what,
     }
-}
-
-/// Capitalises a phrase and ends it with a full stop.
-pub(super) fn format_sentence(phrase: &str) -> String {
-    let mut sentence = phrase.trim().to_owned();
-    if let Some(first) = sentence.get_mut(..1) {
-        first.make_ascii_uppercase();
-    }
-    if !sentence.is_empty() && !sentence.ends_with(['.', '?', '!']) {
-        sentence.push('.');
-    }
-    sentence
 }
 
 /// Says how many questions did not fit on the page.

@@ -1,7 +1,8 @@
 //! The recorded results of readiness checks: which plans would recover now, how fast, and with which loss of data.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use baton_client::Client;
 use baton_client::view::{PlanReadiness, ReadinessList, RegionList};
 use maud::{Markup, html};
 
@@ -16,6 +17,11 @@ use crate::rendered_page::Part;
 
 /// How many plans are listed for each region. The worst come first.
 const MAX_PLANS: usize = 5;
+
+/// The recorded results. There are none if a coordinator of an older release does not know the request.
+pub(super) async fn fetch(client: &Client) -> ReadinessList {
+    client.get_readiness(None, BTreeMap::new(), None, true).await.unwrap_or_default()
+}
 
 pub(super) fn render_by_region(regions: &RegionList, readiness: &ReadinessList) -> Part {
     let assumed = readiness.plans.iter().filter_map(|plan| plan.if_lost.as_deref());

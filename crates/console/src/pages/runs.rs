@@ -66,6 +66,10 @@ pub(super) struct RunPage {
 }
 
 impl RunQuery {
+    pub(super) fn active() -> RunQuery {
+        RunQuery { status: "active".into(), ..RunQuery::default() }
+    }
+
     pub(super) fn address(&self) -> String {
         let RunQuery { q, plan, status, kind, days, after } = self;
         let fields =
@@ -124,11 +128,8 @@ pub(crate) struct Data {
 impl Data {
     pub(super) async fn fetch(client: &Client, query: &RunQuery) -> Result<Data, Error> {
         let (plans, page) = tokio::try_join!(client.list_plans(true), query.fetch(client))?;
-        Ok(Data {
-            query: query.clone(),
-            plans: plans.plans.into_iter().map(|plan| plan.plan).collect(),
-            page,
-        })
+        let plans = plans.plans.into_iter().map(|plan| plan.plan).collect();
+        Ok(Data { query: query.clone(), plans, page })
     }
 
     pub(super) fn render(&self, clock: PageClock) -> RenderedPage {
@@ -213,10 +214,8 @@ mod tests {
 
     /// `shop-120` down to `shop-1`. Those with an even number are drills.
     fn runs() -> Vec<RunSummary> {
-        (1..=120)
-            .rev()
-            .map(|number| RunSummary { drill: number % 2 == 0, ..summary(&format!("shop-{number}")) })
-            .collect()
+        let run = |number| RunSummary { drill: number % 2 == 0, ..summary(&format!("shop-{number}")) };
+        (1..=120).rev().map(run).collect()
     }
 
     #[test]

@@ -46,7 +46,6 @@ impl Scale {
     }
 
     /// A point in time as a percentage of the width.
-    #[expect(clippy::cast_precision_loss, reason = "a position on a page")]
     pub(super) fn position(self, ms: u64) -> String {
         let share = (ms as f64 / self.total_ms as f64 * 100.0).min(100.0);
         // A tenth of a percent is less than a pixel, so smaller movements cause no update.

@@ -1,6 +1,6 @@
 //! Finds runs, steps, plans, automation, regions and agents by name.
 
-use baton_client::view::RunView;
+use baton_client::view::{PlanSummary, RunView};
 use baton_client::{Client, Error};
 use futures::future::try_join_all;
 use maud::{Markup, html};
@@ -56,7 +56,7 @@ pub(crate) async fn find_in_run(client: &Client, query: SearchQuery) -> Result<R
 
 pub(crate) async fn find_everywhere(client: &Client, query: SearchQuery) -> Result<Results, Error> {
     let matching = RunQuery { q: query.q.clone(), ..RunQuery::default() };
-    let active = RunQuery { status: "active".into(), ..RunQuery::default() };
+    let active = RunQuery::active();
     let automations = |kind| client.list_automations(kind, None, true);
     let (runs, active, plans, status, regions, triggers, notifications, drills) = tokio::try_join!(
         matching.fetch(client),
@@ -76,12 +76,9 @@ pub(crate) async fn find_everywhere(client: &Client, query: SearchQuery) -> Resu
                  To find a step of another run, search from the page of that run.";
     let mut results = Results { query, groups: Vec::new(), scope };
     let hit = |name: &str, address: String, detail: Markup| Hit { name: name.to_owned(), address, detail };
-    let described = |plan: &&baton_client::view::PlanSummary| {
-        [&plan.plan]
-            .into_iter()
-            .chain(&plan.description)
-            .chain(&plan.owner)
-            .any(|text| results.is_match(text))
+    let described = |plan: &&PlanSummary| {
+        results.is_match(&plan.plan)
+            || plan.description.iter().chain(&plan.owner).any(|text| results.is_match(text))
     };
     let plans = plans.plans.iter().filter(described);
     let plans = plans
@@ -155,10 +152,7 @@ impl Results {
                 }
             }
         };
-        let head =
-            Head {
-                title: "Search · Baton", run: self.query.run.as_deref(), search: text, ..Head::default()
-            };
-        layout::render(&head, &body)
+        let run = self.query.run.as_deref();
+        layout::render(&Head { title: "Search · Baton", run, search: text, ..Head::default() }, &body)
     }
 }

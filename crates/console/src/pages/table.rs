@@ -23,13 +23,17 @@ impl Column {
 }
 
 pub(super) fn table<const N: usize>(columns: [Column; N], rows: impl Iterator<Item = [Markup; N]>) -> Markup {
-    let columns = columns.map(Column::heading_and_class);
+    render(&columns.map(Column::heading_and_class), rows.collect::<Vec<_>>().as_flattened())
+}
+
+/// Not generic, so that it is compiled only once.
+fn render(columns: &[(&str, &str)], cells: &[Markup]) -> Markup {
     html! {
         table {
             thead { tr { @for (heading, class) in columns { th class=(class) { (heading) } } } }
             tbody {
-                @for cells in rows {
-                    tr { @for ((heading, class), cell) in columns.iter().zip(cells) { td class=(class) data-label=(heading) { (cell) } } }
+                @for row in cells.chunks(columns.len()) {
+                    tr { @for ((heading, class), cell) in columns.iter().zip(row) { td class=(class) data-label=(heading) { (cell) } } }
                 }
             }
         }

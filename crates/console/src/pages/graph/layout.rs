@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use crate::forecast::topological_order;
+use crate::dependencies::topological_order;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Layout {

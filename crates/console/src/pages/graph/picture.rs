@@ -1,9 +1,11 @@
 //! Renders a graph as SVG.
 
+use baton_client::view::RunView;
 use maud::{Markup, html};
 
 use super::layout::lay_out;
 use super::node::{Node, box_size};
+use super::run::run_nodes;
 use crate::pages::layout::Card;
 use crate::pages::svg;
 use crate::rendered_page::{Part, rows_slot};
@@ -33,8 +35,8 @@ pub(crate) fn render_card(nodes: &[Node], note: Markup) -> Part {
     Card::new("graph", "Dependencies").note(note).render(content).with_rows(boxes)
 }
 
-pub(crate) fn render_file(nodes: &[Node]) -> String {
-    let Picture { markup, boxes, .. } = render(nodes);
+pub(crate) fn render_file(run: &RunView) -> String {
+    let Picture { markup, boxes, .. } = render(&run_nodes(run));
     svg::render_standalone(&Part::new("", markup).with_rows(boxes).markup().0)
 }
 

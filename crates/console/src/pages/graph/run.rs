@@ -16,14 +16,12 @@ pub(crate) fn run_nodes(run: &RunView) -> Vec<Node> {
         run.steps.iter().filter(|step| step.parent.is_none() || needs_attention(step)).collect();
     let index: HashMap<_, _> = steps.iter().enumerate().map(|(at, step)| (step.step.as_str(), at)).collect();
     let progress = group_progress(run);
-    let needs: Vec<Vec<usize>> = steps
-        .iter()
-        .map(|step| {
-            // A member is shown next to its group.
-            let group = step.parent.as_deref().and_then(|parent| index.get(parent)).map(|at| steps[*at]);
-            group.unwrap_or(step).needs.iter().filter_map(|need| index.get(need.as_str()).copied()).collect()
-        })
-        .collect();
+    let needs_of = |step: &&StepView| {
+        // A member is shown next to its group.
+        let group = step.parent.as_deref().and_then(|parent| index.get(parent)).map(|at| steps[*at]);
+        group.unwrap_or(step).needs.iter().filter_map(|need| index.get(need.as_str()).copied()).collect()
+    };
+    let needs: Vec<Vec<usize>> = steps.iter().map(needs_of).collect();
     let input = |step: &&StepView| FoldInput {
         class: step_badge(step).class,
         is_active: needs_attention(step) || matches!(step.status.as_str(), "running" | "probing"),

@@ -1,6 +1,6 @@
 //! The recovery clock: the time so far, the time left, and the objective.
 
-use baton_client::view::Time;
+use baton_client::view::{StepView, Time};
 use maud::{Markup, html};
 
 use super::context::Context;
@@ -73,7 +73,6 @@ fn render_bar(context: &Context<'_>, is_over: bool) -> Markup {
 /// When the oldest open question was asked.
 fn waiting_since(context: &Context<'_>) -> Option<Time> {
     let steps = context.questions.iter().filter_map(|question| question.step);
-    steps
-        .filter_map(|step| step.last_attempt().and_then(|attempt| attempt.ended_at).or(step.started_at))
-        .min()
+    let asked_at = |step: &StepView| step.last_attempt().and_then(|last| last.ended_at).or(step.started_at);
+    steps.filter_map(asked_at).min()
 }

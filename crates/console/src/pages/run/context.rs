@@ -1,8 +1,8 @@
 //! What all parts of a run's page are rendered from.
 
-use baton_client::view::RunView;
+use baton_client::view::{RunView, Time};
 
-use crate::forecast::{RunForecast, wall_ms};
+use crate::forecast::{RunForecast, offset_ms};
 use crate::pages::form::FormContext;
 use crate::pages::page_clock::PageClock;
 use crate::pages::scale::Scale;
@@ -22,7 +22,7 @@ pub(super) struct Context<'a> {
 impl Context<'_> {
     /// A wall time as milliseconds since the start of the run.
     pub(super) fn offset_ms(&self, at_ms: i64) -> u64 {
-        u64::try_from(at_ms - wall_ms(self.run, 0)).unwrap_or(0)
+        offset_ms(self.run, Time::from_ms(at_ms))
     }
 
     /// The time since the start. The forecast can be newer than the run, which is sent only when it changes.

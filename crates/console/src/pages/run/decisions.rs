@@ -12,13 +12,8 @@ use crate::{address, format};
 const MAX_NAMED_STEPS: usize = 6;
 
 pub(super) fn render_for_run(context: &Context<'_>) -> Markup {
-    let form = Form {
-        id: "course-form".into(),
-        action: address::run(&context.run.run),
-        offers: run_offers(context.run),
-        is_disabled: context.is_stale,
-        ..Form::default()
-    };
+    let form = Form::new("course-form", address::run(&context.run.run), run_offers(context.run));
+    let form = Form { is_disabled: context.is_stale, ..form };
     html! {
         div id="course" {
             @if !form.offers.is_empty() { div class="card" { (form.render_collapsed(context.forms, html! { h2 { "Actions for this run" } })) } }
@@ -72,14 +67,13 @@ fn step_offers(run: &RunView, step: &StepView, has_question: bool) -> Vec<Offer>
 
 fn run_offers(run: &RunView) -> Vec<Offer> {
     let mut offers = Vec::new();
-    match run.status.as_str() {
-        "running" => offers.push(Offer::decision(
-            Pause,
-            "No new step starts until the run is resumed. Running steps finish.",
-        )),
-        "failed" => offers
-            .push(Offer::decision(Retry, "Failed and canceled steps start again. Finished steps stay done.")),
-        _ => {}
+    if run.status == "running" {
+        let effect = "No new step starts until the run is resumed. Running steps finish.";
+        offers.push(Offer::decision(Pause, effect));
+    }
+    if run.status == "failed" {
+        let effect = "Failed and canceled steps start again. Finished steps stay done.";
+        offers.push(Offer::decision(Retry, effect));
     }
     if run.mode == "graceful" && !run.has_ended() {
         let effect =
@@ -98,10 +92,8 @@ fn run_offers(run: &RunView) -> Vec<Offer> {
 
 /// The answers to the question of a paused run.
 pub(super) fn paused_offers(run: &RunView) -> Vec<Offer> {
-    [Offer::decision(Resume, "All steps that are ready start.")]
-        .into_iter()
-        .chain(cancel_offers(run))
-        .collect()
+    let [cancel, cancel_and_undo] = cancel_offers(run);
+    vec![Offer::decision(Resume, "All steps that are ready start."), cancel, cancel_and_undo]
 }
 
 fn cancel_offers(run: &RunView) -> [Offer; 2] {

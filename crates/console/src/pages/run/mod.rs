@@ -49,14 +49,8 @@ impl Data {
     pub(crate) fn new(run: Arc<RunView>, events: &[Event]) -> Data {
         let older = events.len().saturating_sub(MAX_EVENTS);
         let (forecast, forecast_at) = (RunForecast::of(&run), Instant::now());
-        Data {
-            run,
-            forecast,
-            forecast_at,
-            events: events[older..].into(),
-            has_older_events: older > 0,
-            is_stale: false,
-        }
+        let (events, has_older_events) = (events[older..].into(), older > 0);
+        Data { run, forecast, forecast_at, events, has_older_events, is_stale: false }
     }
 
     pub(super) fn into_stale(self) -> Data {
@@ -78,21 +72,14 @@ impl Data {
 
     /// The current wall time of the cluster.
     pub(super) fn now_ms(&self) -> i64 {
-        self.forecast
-            .now_ms
-            .saturating_add(i64::try_from(self.forecast_at.elapsed().as_millis()).unwrap_or(0))
+        let passed_ms = i64::try_from(self.forecast_at.elapsed().as_millis()).unwrap_or(0);
+        self.forecast.now_ms.saturating_add(passed_ms)
     }
 
     fn context<'a>(&'a self, clock: PageClock, forms: &'a FormContext) -> Context<'a> {
         let (run, forecast) = (&*self.run, self.forecast);
-        Context {
-            run,
-            forecast,
-            questions: open_questions(run, &forecast),
-            clock,
-            forms,
-            is_stale: self.is_stale,
-        }
+        let questions = open_questions(run, &forecast);
+        Context { run, forecast, questions, clock, forms, is_stale: self.is_stale }
     }
 
     pub(super) fn render(&self, clock: PageClock, forms: &FormContext) -> RenderedPage {
@@ -101,6 +88,7 @@ impl Data {
             0 => run.run.clone(),
             count => format!("({count}) {}", run.run),
         };
+        let step = step::most_relevant(&context).map(|step| step::render(&context, step));
         let parts = vec![
             stale_warning(self.is_stale.then_some(self.forecast.now_ms)),
             Part::new("head", render_head(run)),
@@ -109,10 +97,7 @@ impl Data {
             render_graph(run),
             timeline::render(&context),
             events::render(&run.run, &self.events, self.has_older_events),
-            Part::new(
-                "step",
-                step::most_relevant(&context).map(|step| step::render(&context, step)).unwrap_or_default(),
-            ),
+            Part::new("step", step.unwrap_or_default()),
             Part::new("course", decisions::render_for_run(&context)),
         ];
         RenderedPage { arrange, ..RenderedPage::new(&title, parts) }

@@ -5,11 +5,11 @@ use maud::{Markup, html};
 
 use super::context::Context;
 use super::decisions::paused_offers;
-use crate::address;
 use crate::pages::form::Form;
-use crate::pages::question::{self, format_sentence};
+use crate::pages::question;
 use crate::questions::{MAX_QUESTIONS, Question};
 use crate::rendered_page::{Part, rows_slot};
+use crate::{address, format};
 
 /// With more questions than this, only the most urgent one is expanded.
 const MAX_EXPANDED_QUESTIONS: usize = 2;
@@ -60,7 +60,7 @@ fn render_facts(run: &RunView, step: &StepView) -> Markup {
             @if !known.is_empty() { dt { "Status" } dd { (known) } }
             @if let Some(line) = last_output_line(step) { dt { "Last output" } dd { code { (line) } } }
             @if let Some(approval) = &step.approval { dt { "Requires" } dd { (render_requirements(run, approval)) } }
-            @for choice in question::command_line_choices(step) { dt { "Command" } dd { code { (choice.command) } br; (format_sentence(&choice.what)) } }
+            @for choice in question::command_line_choices(step) { dt { "Command" } dd { code { (choice.command) } br; (format::sentence(&choice.what)) } }
         }
     }
 }
