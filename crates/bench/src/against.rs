@@ -1,6 +1,6 @@
 //! Compares the steps of two builds. The speed of a machine changes within minutes, so the two are measured in turns.
 
-use crate::Bench;
+use crate::BenchArgs;
 use crate::figures::median;
 use crate::local_cluster::LocalCluster;
 use crate::plans::{KINDS, STEPS};
@@ -9,13 +9,10 @@ use crate::steps::{TARGET_RUNS, measure_runs};
 
 /// How often each build is measured.
 const TURNS: usize = 5;
+const OTHER: &str = "the other program";
 
 /// Measures the steps of both builds, with many concurrent chains and with one.
-///
-/// # Errors
-/// If a process does not start, or a run does not succeed.
-#[expect(clippy::cast_precision_loss, reason = "figures for people")]
-pub(crate) async fn measure(bench: &Bench, other: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, other: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     for kind in KINDS.iter().filter(|kind| !kind.wide) {
         let (ours, theirs) = (LocalCluster::start(bench).await?, LocalCluster::start(other).await?);
         for runs in [TARGET_RUNS, 1].into_iter().filter(|runs| *runs == 1 || !kind.starts_processes()) {
@@ -29,16 +26,14 @@ pub(crate) async fn measure(bench: &Bench, other: &Bench, report: &mut Report) -
                     });
                 }
             }
-            let beside = Some(("the other program", median(others.into_iter())));
             let own = median(own.into_iter());
-            report.add(match runs {
-                1 => Row::new(format!("one step, {}", kind.name), "ms", own)
-                    .with_baseline(beside)
-                    .target(Target::AtMost(1.0, "the other program")),
-                _ => Row::new(kind.rate_label(runs), "1/s", own)
-                    .with_baseline(beside)
-                    .target(Target::AtLeast(1.0, "the other program")),
-            });
+            let row = match runs {
+                1 => {
+                    Row::new(format!("one step, {}", kind.name), "ms", own).target(Target::AtMost(1.0, OTHER))
+                }
+                _ => Row::new(kind.rate_label(runs), "1/s", own).target(Target::AtLeast(1.0, OTHER)),
+            };
+            report.add(row.baseline(OTHER, median(others.into_iter())));
         }
     }
     Ok(())

@@ -7,16 +7,16 @@ use anyhow::Context as _;
 use baton_client::Client;
 use rustix::process::Signal;
 
-use crate::Bench;
+use crate::BenchArgs;
 use crate::bare::BareServer;
 use crate::crowd::{ConnectionMode, Crowd};
-use crate::figures::Times;
-use crate::load;
+use crate::figures::{Times, ms};
+use crate::load::Until;
 use crate::local_cluster::LocalCluster;
 use crate::machine::{processor_seconds, resident_bytes};
 use crate::plans::long_chain;
 use crate::report::{Report, Row, Target};
-use crate::steps::complete_run;
+use crate::requests::{complete_run, complete_runs};
 
 /// The timeout for all agents to connect. With certificates, this machine computes both sides of every handshake.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(180);
@@ -30,44 +30,32 @@ const RUNS: usize = 50;
 const STATUS_REQUESTS: usize = 20;
 
 /// Connects the agents, lets them idle, and kills their leader.
-///
-/// # Errors
-/// If a process does not start, or agents stay away.
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     let mut cluster = LocalCluster::start(bench).await?;
     cluster.register(&long_chain("chain", STEPS)).await?;
     let client = cluster.client()?;
     let few = step_ms(&client).await?;
-    let memory = |cluster: &LocalCluster, id| Ok::<_, anyhow::Error>(resident_bytes(cluster.pid(id)?));
     let (leader, size) = (cluster.leader().await?, bench.agents);
-    let before = memory(&cluster, leader)?;
+    let before = resident_bytes(cluster.pid(leader)?);
     let begin = Instant::now();
     let crowd = Crowd::start(&cluster.servers(), size, &ConnectionMode::Shared(bench.agents_a_connection))?;
     let connect_time = crowd.wait_until_live(0, begin, TIMEOUT).await?;
-    report.add(
-        Row::new(format!("{size} agents come → all are live"), "ms", ms(connect_time))
-            .note(format_sharing(bench)),
-    );
+    let row = Row::new(format!("{size} agents come → all are live"), "ms", ms(connect_time));
+    report.add(row.note(format!("{} of them on one connection", bench.agents_a_connection)));
     tokio::time::sleep(SETTLE_TIME).await;
-    let each = memory(&cluster, leader)?.saturating_sub(before);
-    #[expect(clippy::cast_precision_loss, reason = "figures for people")]
+    let each = resident_bytes(cluster.pid(leader)?).saturating_sub(before);
     report.add(Row::new("the leader's memory for each", "KiB", each as f64 / 1024.0 / size as f64));
     measure_idle(bench, &cluster, &crowd, report).await?;
     let many = step_ms(&client).await?;
     let row = Row::new(format!("one step on the critical path, {size} agents idling"), "ms", many);
-    report.add(row.with_baseline(Some(("with three", few))));
+    report.add(row.baseline("with three", few));
     report.add(Row::new("cluster status then", "ms", status_ms(&client).await?));
     kill_leader(&mut cluster, &crowd, report).await
 }
 
-fn format_sharing(bench: &Bench) -> String {
-    format!("{} of them on one connection", bench.agents_a_connection)
-}
-
 /// Measures the leader's work in an idle cluster.
-#[expect(clippy::cast_precision_loss, reason = "figures for people")]
 async fn measure_idle(
-    bench: &Bench,
+    bench: &BenchArgs,
     cluster: &LocalCluster,
     crowd: &Crowd,
     report: &mut Report,
@@ -82,20 +70,16 @@ async fn measure_idle(
     let written = last_log(&client).await?.saturating_sub(first) as f64;
     let what = format!("entries written to the log in {took:.0} s of idling");
     report.add(Row::new(what, "", written).target(Target::Within(0.0)));
-    let share = Row::new(
-        format!("the leader with {} idle agents, of one core", bench.agents),
-        "%",
-        used / took * 100.0,
-    );
+    let what = format!("the leader with {} idle agents, of one core", bench.agents);
+    let share = Row::new(what, "%", used / took * 100.0);
     report.add(share.target(Target::Within(10.0)).note(format!("{:.0} renewals a second", renewals / took)));
     let row = Row::new("the leader's processor time for one renewal", "µs", used / renewals * 1e6);
-    report.add(row.with_baseline(Some(("bare gRPC", measure_bare_server(bench).await?))));
+    report.add(row.baseline("bare gRPC", measure_bare_server(bench).await?));
     Ok(())
 }
 
 /// The processor time per renewal of a server that only answers, in microseconds.
-#[expect(clippy::cast_precision_loss, reason = "figures for people")]
-async fn measure_bare_server(bench: &Bench) -> anyhow::Result<f64> {
+async fn measure_bare_server(bench: &BenchArgs) -> anyhow::Result<f64> {
     let server = BareServer::start(2500).await?;
     let mode = ConnectionMode::Shared(bench.agents_a_connection);
     let crowd = Crowd::start(&[server.address.to_string()], bench.agents, &mode)?;
@@ -115,8 +99,7 @@ async fn kill_leader(cluster: &mut LocalCluster, crowd: &Crowd, report: &mut Rep
     report.add(Row::new("kill -9 of the leader → a whole run of ten steps among them", "ms", ms(run)));
     let next = cluster.leader().await?;
     let used = processor_seconds(cluster.pid(next)?) - used.get(&next).copied().unwrap_or_default();
-    #[expect(clippy::cast_precision_loss, reason = "figures for people")]
-    let each = used * 1e6 / crowd.size() as f64;
+    let each = used * 1e6 / crowd.size as f64;
     report.add(Row::new("the next leader's processor time for each that comes", "µs", each));
     cluster.restart(leader).await
 }
@@ -146,13 +129,7 @@ pub(crate) async fn measure_takeover(
 
 /// The time that one step adds to a run.
 async fn step_ms(client: &Client) -> anyhow::Result<f64> {
-    let client = client.clone();
-    let measured = load::repeat(1, RUNS, move |_| {
-        let client = client.clone();
-        async move { complete_run(&client, "chain").await }
-    });
-    #[expect(clippy::cast_precision_loss, reason = "a small number")]
-    Ok(measured.await?.times.p50_ms() / STEPS as f64)
+    Ok(complete_runs(client, "chain", 1, Until::Count(RUNS)).await?.times.p50_ms() / STEPS as f64)
 }
 
 async fn status_ms(client: &Client) -> anyhow::Result<f64> {
@@ -168,8 +145,4 @@ async fn status_ms(client: &Client) -> anyhow::Result<f64> {
 async fn last_log(client: &Client) -> anyhow::Result<u64> {
     let status = client.cluster_status().await?;
     Ok(status.members.iter().filter_map(|member| member.last_log).max().unwrap_or(0))
-}
-
-pub(crate) fn ms(time: Duration) -> f64 {
-    time.as_secs_f64() * 1000.0
 }

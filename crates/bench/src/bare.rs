@@ -74,8 +74,7 @@ impl Agents for BareService {
                 Some(from_agent::Message::Renew(renew)) => to_agent::Message::Renewed(Renewed {
                     sequence: renew.sequence,
                     renew_ms: Some(renew_ms),
-                    may_end: None,
-                    servers: Vec::new(),
+                    ..Renewed::default()
                 }),
                 _ => to_agent::Message::Welcome(Welcome { renew_ms, ..Welcome::default() }),
             });

@@ -2,10 +2,11 @@
 //! the log.
 
 use crate::etcd::{Etcd, EtcdClient};
-use crate::local_cluster::{LocalCluster, origin};
+use crate::local_cluster::LocalCluster;
 use crate::plans::long_chain;
 use crate::report::{Report, Row, Target, format_count};
-use crate::{Bench, disk, load};
+use crate::requests::origin;
+use crate::{BenchArgs, disk, load};
 
 /// Bytes in each command.
 const VALUE_BYTES: usize = 256;
@@ -14,10 +15,7 @@ const VALUE_BYTES: usize = 256;
 const CLIENTS: [usize; 4] = [1, 16, 64, 256];
 
 /// Measures Baton and etcd with each number of clients.
-///
-/// # Errors
-/// If a process does not start, or a request fails.
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     let raw = disk::measure(&bench.dir, bench.span)?;
     report.add(Row::new("raw append + fdatasync", "1/s", raw.rate).note("256 bytes each"));
     report.add(Row::new("raw append + fdatasync, p50", "ms", raw.times.p50_ms()));
@@ -33,32 +31,27 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
         let what = |what: &str| format!("{what}, {asked}");
         let beside = |of: fn(&load::Measured) -> f64| theirs.as_ref().map(|theirs| ("etcd", of(theirs)));
         let rate = Row::new(what("committed commands"), "1/s", ours.rate)
-            .with_baseline(beside(|measured| measured.rate))
-            .with_baseline(Some(("raw sync", raw.rate)));
+            .baselines(beside(|measured| measured.rate))
+            .baseline("raw sync", raw.rate);
         report.add(match clients {
             1 => rate.target(Target::AtLeast(1.0, "etcd")),
             64.. => rate.target(Target::AtLeast(1.5, "etcd")),
             _ => rate,
         });
-        report.add(
-            Row::new(what("command p50"), "ms", ours.times.p50_ms())
-                .with_baseline(beside(|m| m.times.p50_ms())),
-        );
-        let tail = Row::new(what("command p99"), "ms", ours.times.p99_ms())
-            .with_baseline(beside(|m| m.times.p99_ms()));
+        let median = Row::new(what("command p50"), "ms", ours.times.p50_ms());
+        report.add(median.baselines(beside(|measured| measured.times.p50_ms())));
+        let tail =
+            Row::new(what("command p99"), "ms", ours.times.p99_ms()).baselines(beside(|m| m.times.p99_ms()));
         report.add(if clients >= 64 { tail.target(Target::AtMost(1.0, "etcd")) } else { tail });
     }
     Ok(())
 }
 
 /// Measures the commands of this many clients on the cluster.
-///
-/// # Errors
-/// If a request fails.
 pub(crate) async fn measure_commands(
     cluster: &LocalCluster,
     clients: usize,
-    bench: &Bench,
+    bench: &BenchArgs,
 ) -> anyhow::Result<load::Measured> {
     cluster.register(&resource_plan()).await?;
     let (client, reason) = (cluster.client()?, "x".repeat(VALUE_BYTES));
@@ -78,7 +71,7 @@ fn resource_plan() -> String {
     plan.replace("spec:", "spec:\n  resources: {bench: 1}")
 }
 
-async fn measure_puts(etcd: &Etcd, clients: usize, bench: &Bench) -> anyhow::Result<load::Measured> {
+async fn measure_puts(etcd: &Etcd, clients: usize, bench: &BenchArgs) -> anyhow::Result<load::Measured> {
     // Connect to the leader, as Baton's client does.
     let put = EtcdClient::connect_lazy(&etcd.addresses(etcd.leader().await?)[0])?;
     load::run(clients, bench.span, move |number| {

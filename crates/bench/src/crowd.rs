@@ -5,7 +5,7 @@
 mod agent;
 mod agent_group;
 mod count;
-mod process;
+mod group_process;
 mod signer;
 
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::time::sleep;
 
 use count::Count;
-use process::Process;
+use group_process::GroupProcess;
 
 pub(crate) use agent_group::{AgentGroup, ConnectionMode};
 
@@ -27,8 +27,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 pub(crate) struct Crowd {
     /// When they began to connect.
     pub(crate) began: Instant,
-    size: usize,
-    processes: Vec<Process>,
+    pub(crate) size: usize,
+    processes: Vec<GroupProcess>,
 }
 
 impl Crowd {
@@ -40,19 +40,15 @@ impl Crowd {
         let most = max_agents_per_process();
         let mut processes = Vec::new();
         for first in (0..size).step_by(most) {
-            processes.push(Process::start(&AgentGroup {
+            processes.push(GroupProcess::start(&AgentGroup {
                 servers: servers.to_vec(),
                 numbers: first..size.min(first + most),
                 mode: mode.clone(),
             })?);
         }
-        for process in &mut processes {
-            process.wait_until_ready()?;
-        }
+        processes.iter_mut().try_for_each(GroupProcess::wait_until_ready)?;
         let began = Instant::now();
-        for process in &mut processes {
-            process.connect()?;
-        }
+        processes.iter().try_for_each(GroupProcess::connect)?;
         Ok(Crowd { began, size, processes })
     }
 
@@ -76,11 +72,6 @@ impl Crowd {
             }
             sleep(POLL_INTERVAL).await;
         }
-    }
-
-    /// The number of agents.
-    pub(crate) fn size(&self) -> usize {
-        self.size
     }
 
     /// Renewals that were answered.

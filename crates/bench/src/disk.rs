@@ -9,9 +9,6 @@ use crate::figures::Times;
 use crate::load::Measured;
 
 /// Appends 256 bytes and syncs them, again and again.
-///
-/// # Errors
-/// If a file operation fails.
 pub(crate) fn measure(dir: &Path, span: Duration) -> anyhow::Result<Measured> {
     let path = dir.join("raw");
     let mut file = File::create(&path)?;
@@ -25,7 +22,6 @@ pub(crate) fn measure(dir: &Path, span: Duration) -> anyhow::Result<Measured> {
     }
     let took = begin.elapsed();
     std::fs::remove_file(&path)?;
-    #[expect(clippy::cast_precision_loss, reason = "a count of syncs")]
     let rate = times.len() as f64 / took.as_secs_f64();
     Ok(Measured { rate, times: Times::of(times) })
 }

@@ -1,18 +1,17 @@
 //! The baseline: three etcd processes with default settings, and a minimal client. Baton and etcd are both called over
 //! gRPC from the same program.
 
-use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{sleep, timeout};
+use tonic::Request;
 use tonic::transport::{Channel, Endpoint};
-use tonic::{Request, Status};
 
-use crate::parent_death::kill_with_parent;
+use crate::process::{Process, free_addresses};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -52,7 +51,7 @@ pub(crate) struct Etcd {
 }
 
 struct Member {
-    process: Child,
+    process: Process,
     command: Vec<String>,
     address: String,
 }
@@ -63,18 +62,12 @@ pub(crate) struct EtcdClient(Channel);
 
 impl EtcdClient {
     /// Creates a client that connects on its first request.
-    ///
-    /// # Errors
-    /// If the address is invalid.
     pub(crate) fn connect_lazy(address: &str) -> anyhow::Result<EtcdClient> {
         let endpoint = Endpoint::from_shared(format!("http://{address}"))?.tcp_nodelay(true);
         Ok(EtcdClient(endpoint.connect_lazy()))
     }
 
     /// Puts a value.
-    ///
-    /// # Errors
-    /// If the member returns an error.
     pub(crate) async fn put(&self, key: &str, value: &[u8]) -> anyhow::Result<()> {
         let request = PutRequest { key: key.as_bytes().to_vec(), value: value.to_vec() };
         let _: Empty = call(&self.0, "/etcdserverpb.KV/Put", request).await?;
@@ -90,9 +83,7 @@ where
     let mut grpc = tonic::client::Grpc::new(channel.clone());
     grpc.ready().await?;
     let codec = tonic_prost::ProstCodec::<Q, A>::default();
-    let answer: Result<tonic::Response<A>, Status> =
-        grpc.unary(Request::new(request), path.try_into()?, codec).await;
-    Ok(answer?.into_inner())
+    Ok(grpc.unary(Request::new(request), path.try_into()?, codec).await?.into_inner())
 }
 
 impl Etcd {
@@ -105,10 +96,7 @@ impl Etcd {
             return Ok(None);
         }
         let dir = tempfile::Builder::new().prefix("etcd-").tempdir_in(dir)?;
-        let held: Vec<_> = (0..6).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
-        let addresses: Vec<_> =
-            held.iter().map(|held| Ok(held.local_addr()?.to_string())).collect::<std::io::Result<_>>()?;
-        drop(held);
+        let addresses = free_addresses(6)?;
         let (clients, peers) = addresses.split_at(3);
         let initial_cluster: Vec<_> =
             peers.iter().enumerate().map(|(n, peer)| format!("m{n}=http://{peer}")).collect();
@@ -167,35 +155,19 @@ impl Etcd {
     /// # Errors
     /// If the member has exited.
     pub(crate) fn signal(&self, index: usize, signal: Signal) -> anyhow::Result<()> {
-        Ok(kill_process(Pid::from_child(&self.members[index].process), signal)?)
+        Ok(kill_process(Pid::from_child(&self.members[index].process.0), signal)?)
     }
 
     /// Starts a killed member again.
-    ///
-    /// # Errors
-    /// If it cannot be started.
     pub(crate) fn restart(&mut self, index: usize) -> anyhow::Result<()> {
         let member = &mut self.members[index];
-        member.process.wait()?;
+        member.process.0.wait()?;
         member.process = start(&member.command)?;
         Ok(())
     }
 }
 
-fn start(arguments: &[String]) -> std::io::Result<Child> {
+fn start(arguments: &[String]) -> std::io::Result<Process> {
     let quiet = Stdio::null;
-    let mut command = Command::new("etcd");
-    command.args(arguments).stdin(quiet()).stdout(quiet()).stderr(quiet());
-    kill_with_parent(&mut command);
-    command.spawn()
-}
-
-impl Drop for Etcd {
-    fn drop(&mut self) {
-        for member in &mut self.members {
-            // It may have been killed before.
-            let _ = member.process.kill();
-            let _ = member.process.wait();
-        }
-    }
+    Process::spawn(Command::new("etcd").args(arguments).stdin(quiet()).stdout(quiet()).stderr(quiet()))
 }

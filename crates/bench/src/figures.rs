@@ -20,15 +20,9 @@ impl Times {
 
     /// The time in milliseconds that this share of the times does not exceed; 0 if there are none.
     pub(crate) fn ms_at(&self, share: f64) -> f64 {
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            clippy::cast_precision_loss,
-            reason = "a rank"
-        )]
         let rank = (share * self.0.len() as f64).ceil() as usize;
         let time = self.0.get(rank.clamp(1, self.0.len().max(1)) - 1);
-        time.map_or(0.0, |time| time.as_secs_f64() * 1000.0)
+        time.map_or(0.0, |time| ms(*time))
     }
 
     /// The median in milliseconds.
@@ -36,10 +30,20 @@ impl Times {
         self.ms_at(0.5)
     }
 
+    /// How many times there are, with the shortest and the longest.
+    pub(crate) fn format_spread(&self) -> String {
+        format!("{} times, {:.0} to {:.0} ms", self.count(), self.ms_at(0.0), self.ms_at(1.0))
+    }
+
     /// The 99th percentile in milliseconds.
     pub(crate) fn p99_ms(&self) -> f64 {
         self.ms_at(0.99)
     }
+}
+
+/// A time in milliseconds.
+pub(crate) fn ms(time: Duration) -> f64 {
+    time.as_secs_f64() * 1000.0
 }
 
 /// The median; 0 if there are no values.

@@ -5,17 +5,17 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use baton_client::{Client, Filter, Start};
+use baton_client::{Client, Filter};
 
-use crate::Bench;
-use crate::local_cluster::{LocalCluster, origin};
-use crate::plans::long_chain;
+use crate::BenchArgs;
+use crate::figures::ms;
+use crate::local_cluster::LocalCluster;
+use crate::plans::{REGIONS, long_chain};
 use crate::plot::{Axis, Curve};
 use crate::report::{Report, Row, Target};
-use crate::steps::complete_run;
+use crate::requests::{complete_run, start_run};
 
 const SIZES: [usize; 3] = [100, 1000, 10_000];
-const REGIONS: [&str; 3] = ["east", "west", "north"];
 /// The pause between two small runs beside a large one.
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -43,36 +43,32 @@ const SHAPES: [(Shape, &str); 6] = [
 ///
 /// # Errors
 /// If a process does not start, or a run does not end as it should.
-#[expect(clippy::cast_precision_loss, reason = "figures for people")]
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     let cluster = LocalCluster::start_logging(bench, "info").await?;
     let client = cluster.client()?;
     cluster.register(&long_chain("small", 1)).await?;
     cluster.register(&plan("child", Shape::Independent, 3)).await?;
     let terms = count_elections(&cluster)?;
     let mut independent = 0.0;
-    for (shape, name) in SHAPES {
+    for (index, (shape, name)) in SHAPES.into_iter().enumerate() {
         let mut curve =
             Curve { name: name.into(), unit: "steps/s", axis: Axis::StepsDone, points: Vec::new() };
         for size in SIZES {
-            let plan_name = format!("large-{}", index_of(shape));
+            let plan_name = format!("large-{index}");
             cluster.register(&plan(&plan_name, shape, size)).await?;
             let (took, slowest) = measure_with_small_runs(&client, &plan_name).await?;
             let rate = size as f64 / took.as_secs_f64();
             let before = curve.points.last().map(|(_, rate)| ("a tenth of them", *rate));
-            let mut row = Row::new(format!("steps, {size} {name}"), "1/s", rate).with_baseline(before);
+            let mut row = Row::new(format!("steps, {size} {name}"), "1/s", rate).baselines(before);
             if size == SIZES[2] {
                 row = match shape {
-                    Shape::FanOut => row
-                        .with_baseline(Some(("independent", independent)))
-                        .target(Target::AtLeast(0.83, "independent")),
+                    Shape::FanOut => {
+                        row.baseline("independent", independent).target(Target::AtLeast(0.83, "independent"))
+                    }
                     _ => row.target(Target::AtLeast(0.8, "a tenth of them")),
                 };
-                let slowest = slowest.as_secs_f64() * 1000.0;
-                report.add(
-                    Row::new(format!("the slowest start of a small run beside {size} {name}"), "ms", slowest)
-                        .target(Target::Within(100.0)),
-                );
+                let what = format!("the slowest start of a small run beside {size} {name}");
+                report.add(Row::new(what, "ms", ms(slowest)).target(Target::Within(100.0)));
             }
             if (shape, size) == (Shape::Independent, SIZES[2]) {
                 independent = rate;
@@ -82,7 +78,7 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
         }
         report.add_curve(curve);
     }
-    let changes = self::count_elections(&cluster)? - terms;
+    let changes = count_elections(&cluster)? - terms;
     report.add(Row::new("changes of the leader meanwhile", "", changes as f64).target(Target::Within(0.0)));
     Ok(())
 }
@@ -90,13 +86,11 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
 /// Carries out the large run, and small ones meanwhile. Returns its time, and the longest that a small one took to start.
 async fn measure_with_small_runs(client: &Client, plan: &str) -> anyhow::Result<(Duration, Duration)> {
     let begin = Instant::now();
-    let start = Start { plan: plan.into(), mode: "graceful".into(), ..Start::default() };
-    let run = client.start_run(&start, &origin()).await?.run;
+    let run = start_run(client, plan).await?;
     let mut slowest = Duration::ZERO;
     loop {
         let started = Instant::now();
-        let small = Start { plan: "small".into(), mode: "graceful".into(), ..Start::default() };
-        client.start_run(&small, &origin()).await?;
+        start_run(client, "small").await?;
         slowest = slowest.max(started.elapsed());
         let newest = Filter { plan: Some(plan.into()), limit: 1, ..Filter::default() };
         let seen = client.list_runs(&newest, true).await?;
@@ -116,10 +110,6 @@ async fn measure_with_small_runs(client: &Client, plan: &str) -> anyhow::Result<
 fn count_elections(cluster: &LocalCluster) -> anyhow::Result<usize> {
     let logs: Result<Vec<_>, _> = cluster.logs().map(|(_, log)| fs::read_to_string(log)).collect();
     Ok(logs?.iter().flat_map(|log| log.lines()).filter(|line| line.contains(" leads")).count())
-}
-
-fn index_of(shape: Shape) -> usize {
-    SHAPES.iter().position(|(other, _)| *other == shape).unwrap_or_default()
 }
 
 /// A plan with about this many steps.

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use crate::local_cluster::LocalCluster;
 use crate::machine::resident_bytes;
 use crate::report::{Report, Row};
-use crate::steps::complete_run;
+use crate::requests::complete_run;
 
 /// The region of the new coordinator.
 const REGION: &str = "east";
@@ -30,7 +30,6 @@ pub(crate) struct BackgroundLoad {
 ///
 /// # Errors
 /// If the coordinator never catches up, or a run does not succeed.
-#[expect(clippy::cast_precision_loss, reason = "figures for people")]
 pub(crate) async fn measure(
     cluster: &mut LocalCluster,
     load: &BackgroundLoad,
@@ -55,20 +54,15 @@ pub(crate) async fn measure(
     let note = format!("taken in after {:.1} s", taken_in.as_secs_f64());
     report.add(Row::new(what, "s", promoted.as_secs_f64()).note(note));
     let row = Row::new("steps meanwhile", "1/s", meanwhile.rate * load.steps as f64);
-    let row = row.with_baseline(Some(("before", before.rate * load.steps as f64)));
-    report.add(
-        row.note(format!("the slowest run {} ms; before, {} ms", meanwhile.slowest_ms, before.slowest_ms)),
-    );
-    let memory = resident_bytes(cluster.pid(id)?) as f64 / 1_048_576.0;
-    report.add(Row::new("the new coordinator's memory then", "MiB", memory));
+    let row = row.baseline("before", before.rate * load.steps as f64);
+    let note = format!("the slowest run {} ms; before, {} ms", meanwhile.slowest_ms, before.slowest_ms);
+    report.add(row.note(note));
+    report.add(Row::size("the new coordinator's memory then", resident_bytes(cluster.pid(id)?) as f64));
     Ok(())
 }
 
 /// Repeats a request while it is refused: the new coordinator may not answer yet, or may be behind.
-async fn retry_while_refused<F>(ask: impl Fn() -> F) -> anyhow::Result<()>
-where
-    F: Future<Output = Result<u64, Error>>,
-{
+async fn retry_while_refused(ask: impl AsyncFn() -> Result<u64, Error>) -> anyhow::Result<()> {
     let since = Instant::now();
     loop {
         match ask().await {
@@ -130,7 +124,6 @@ impl RunningLoad {
         Checkpoint { at: Instant::now(), count: self.done.count.load(Ordering::Relaxed) }
     }
 
-    #[expect(clippy::cast_precision_loss, reason = "a count of runs")]
     fn throughput(&self, since: &Checkpoint) -> Throughput {
         let count = self.done.count.load(Ordering::Relaxed) - since.count;
         Throughput {

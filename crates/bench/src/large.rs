@@ -3,13 +3,11 @@
 
 use std::time::{Duration, Instant};
 
-use baton_client::Client;
-
-use crate::load;
+use crate::load::Until;
 use crate::local_cluster::LocalCluster;
 use crate::plans::{long_chain, wide};
 use crate::report::{Report, Row};
-use crate::steps::complete_run;
+use crate::requests::{complete_run, complete_runs};
 
 /// Steps of the large runs.
 const LARGE: usize = 10_000;
@@ -19,9 +17,6 @@ const SHORT: usize = 10;
 const AT_ONCE: usize = 64;
 
 /// Measures both kinds.
-///
-/// # Errors
-/// If a run does not succeed.
 pub(crate) async fn measure(
     cluster: &LocalCluster,
     span: Duration,
@@ -41,28 +36,12 @@ pub(crate) async fn measure(
         ("side by side", "ten-side-by-side", "large-side-by-side", AT_ONCE),
     ];
     for (shape, short, large, at_once) in shapes {
-        let short = short_run_rate(&client, short, at_once, span).await?;
+        let short = complete_runs(&client, short, at_once, Until::after(span)).await?.rate * SHORT as f64;
         let begin = Instant::now();
         complete_run(&client, large).await?;
         let rate = LARGE as f64 / begin.elapsed().as_secs_f64();
         let row = Row::new(format!("steps, one run of {LARGE} {shape}"), "1/s", rate);
-        report.add(row.with_baseline(Some(("runs of ten", short))));
+        report.add(row.baseline("runs of ten", short));
     }
     Ok(())
-}
-
-/// Steps per second in runs of ten steps.
-#[expect(clippy::cast_precision_loss, reason = "a small number")]
-async fn short_run_rate(
-    client: &Client,
-    plan: &'static str,
-    at_once: usize,
-    span: Duration,
-) -> anyhow::Result<f64> {
-    let client = client.clone();
-    let measured = load::run(at_once, span, move |_| {
-        let client = client.clone();
-        async move { complete_run(&client, plan).await }
-    });
-    Ok(measured.await?.rate * SHORT as f64)
 }

@@ -1,6 +1,5 @@
 //! A closed-loop load: each client sends its next request as soon as it has an answer.
 
-use std::future::Future;
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
@@ -17,7 +16,7 @@ pub(crate) struct Measured {
 
 /// When a client stops.
 #[derive(Clone, Copy)]
-enum Until {
+pub(crate) enum Until {
     /// At that time.
     Time(Instant),
     /// After this many requests.
@@ -25,6 +24,10 @@ enum Until {
 }
 
 impl Until {
+    pub(crate) fn after(span: Duration) -> Until {
+        Until::Time(Instant::now() + span)
+    }
+
     fn is_over(self, asked: usize) -> bool {
         match self {
             Until::Time(end) => Instant::now() >= end,
@@ -35,9 +38,6 @@ impl Until {
 
 /// Runs `clients` for this long. `ask` gets the client's number. Requests that are in progress at the end are awaited
 /// and counted, and so is their time: one request may take as long as the whole span.
-///
-/// # Errors
-/// If a request fails.
 pub(crate) async fn run<F>(
     clients: usize,
     span: Duration,
@@ -46,13 +46,10 @@ pub(crate) async fn run<F>(
 where
     F: Future<Output = anyhow::Result<()>> + Send,
 {
-    ask_until(clients, Until::Time(Instant::now() + span), ask).await
+    ask_until(clients, Until::after(span), ask).await
 }
 
 /// Lets each of `clients` send this many requests.
-///
-/// # Errors
-/// If a request fails.
 pub(crate) async fn repeat<F>(
     clients: usize,
     times: usize,
@@ -64,7 +61,7 @@ where
     ask_until(clients, Until::Count(times), ask).await
 }
 
-async fn ask_until<F>(
+pub(crate) async fn ask_until<F>(
     clients: usize,
     until: Until,
     ask: impl Fn(usize) -> F + Clone + Send + 'static,
@@ -90,7 +87,6 @@ where
     while let Some(times) = asking.join_next().await {
         all.extend(times??);
     }
-    #[expect(clippy::cast_precision_loss, reason = "a count of requests")]
     let rate = all.len() as f64 / begin.elapsed().as_secs_f64();
     Ok(Measured { rate, times: Times::of(all) })
 }

@@ -2,19 +2,21 @@
 //! processes.
 
 use std::fs;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, ensure};
 use baton_client::Client;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;
 use tokio::time::sleep;
 
-use crate::Bench;
+use crate::BenchArgs;
+use crate::machine::{disk_bytes, resident_bytes};
 use crate::parent_death::kill_with_parent;
+use crate::process::{Process, free_addresses};
+use crate::requests::{StatusPoll, origin};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for one coordinator. It asks the others, and one of them may be starting.
@@ -23,23 +25,23 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A running cluster. Its processes are ended when it is dropped.
 pub(crate) struct LocalCluster {
-    _dir: tempfile::TempDir,
-    path: PathBuf,
+    dir: tempfile::TempDir,
     dev: Child,
     manifest: Manifest,
-    children: Vec<Child>,
+    children: Vec<Process>,
     /// The folder with all certificates.
     certs: Option<PathBuf>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct Manifest {
     servers: String,
-    processes: Vec<Process>,
+    processes: Vec<Entry>,
 }
 
-#[derive(Deserialize, Clone)]
-struct Process {
+/// A process in the manifest.
+#[derive(Deserialize)]
+struct Entry {
     role: String,
     id: Option<u64>,
     pid: u32,
@@ -52,59 +54,46 @@ impl LocalCluster {
     ///
     /// # Errors
     /// If it does not start within half a minute.
-    pub(crate) async fn start(bench: &Bench) -> anyhow::Result<LocalCluster> {
+    pub(crate) async fn start(bench: &BenchArgs) -> anyhow::Result<LocalCluster> {
         LocalCluster::start_with(bench, false, "warn").await
     }
 
     /// As [`LocalCluster::start`], with certificates.
-    ///
-    /// # Errors
-    /// If it does not start within half a minute.
-    pub(crate) async fn start_secured(bench: &Bench) -> anyhow::Result<LocalCluster> {
+    pub(crate) async fn start_secured(bench: &BenchArgs) -> anyhow::Result<LocalCluster> {
         LocalCluster::start_with(bench, true, "warn").await
     }
 
     /// As [`LocalCluster::start`], with `log` as the value of `BATON_LOG`.
-    ///
-    /// # Errors
-    /// If it does not start within half a minute.
-    pub(crate) async fn start_logging(bench: &Bench, log: &str) -> anyhow::Result<LocalCluster> {
+    pub(crate) async fn start_logging(bench: &BenchArgs, log: &str) -> anyhow::Result<LocalCluster> {
         LocalCluster::start_with(bench, false, log).await
     }
 
-    async fn start_with(bench: &Bench, secure: bool, log: &str) -> anyhow::Result<LocalCluster> {
+    async fn start_with(bench: &BenchArgs, secure: bool, log: &str) -> anyhow::Result<LocalCluster> {
         let dir = tempfile::Builder::new().prefix("baton-").tempdir_in(&bench.dir)?;
-        let path = dir.path().to_owned();
         let mut dev = Command::new(&bench.binary);
-        dev.args(["dev", "--dir"]).arg(&path).args(secure.then_some("--secure")).env("BATON_LOG", log);
+        dev.args(["dev", "--dir"]).arg(dir.path()).args(secure.then_some("--secure")).env("BATON_LOG", log);
         dev.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         // Its own children die with it in the same way.
         kill_with_parent(&mut dev);
         let dev = dev.spawn()?;
-        let manifest = Manifest { servers: String::new(), processes: Vec::new() };
-        let certs = secure.then(|| path.join("certs"));
-        let mut cluster = LocalCluster { _dir: dir, path, dev, manifest, children: Vec::new(), certs };
+        let manifest = Manifest::default();
+        let certs = secure.then(|| dir.path().join("certs"));
+        let mut cluster = LocalCluster { dir, dev, manifest, children: Vec::new(), certs };
         let since = Instant::now();
-        loop {
-            if let Ok(text) = fs::read(cluster.path.join("cluster.json"))
+        cluster.manifest = loop {
+            if let Ok(text) = fs::read(cluster.dir.path().join("cluster.json"))
                 && let Ok(manifest) = serde_json::from_slice(&text)
             {
-                cluster.manifest = manifest;
-                break;
+                break manifest;
             }
-            if since.elapsed() > TIMEOUT {
-                bail!("the cluster did not come up");
-            }
+            ensure!(since.elapsed() <= TIMEOUT, "the cluster did not come up");
             sleep(POLL_INTERVAL).await;
-        }
+        };
         cluster.wait_until_healthy().await?;
         Ok(cluster)
     }
 
     /// Creates a client.
-    ///
-    /// # Errors
-    /// If an address is invalid.
     pub(crate) fn client(&self) -> anyhow::Result<Client> {
         Ok(match &self.certs {
             Some(certs) => Client::connect_as(&certs.join("admin"), &self.servers())?,
@@ -122,9 +111,14 @@ impl LocalCluster {
         self.manifest.servers.split(',').map(str::to_owned).collect()
     }
 
-    /// The directory of the cluster.
-    pub(crate) fn dir(&self) -> &Path {
-        &self.path
+    /// The bytes on disk of one of three coordinators, on average.
+    pub(crate) fn disk_bytes(&self) -> f64 {
+        disk_bytes(&self.dir.path().join("servers")) as f64 / 3.0
+    }
+
+    /// The resident bytes of the coordinator that has the most.
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        self.coordinators().iter().map(|(_, pid)| resident_bytes(*pid)).max().unwrap_or(0)
     }
 
     /// The pid of each coordinator, by its id.
@@ -139,9 +133,6 @@ impl LocalCluster {
     }
 
     /// A coordinator's process id.
-    ///
-    /// # Errors
-    /// If there is no such coordinator.
     pub(crate) fn pid(&self, id: u64) -> anyhow::Result<u32> {
         let of = self.coordinators().into_iter().find(|(own, _)| *own == id);
         of.map(|(_, pid)| pid).context("no such coordinator")
@@ -155,31 +146,16 @@ impl LocalCluster {
         let since = Instant::now();
         for (id, pid) in self.coordinators() {
             while fs::read_dir(format!("/proc/{pid}/fd"))?.count() < agents {
-                if since.elapsed() > timeout {
-                    bail!("coordinator {id} has fewer than {agents} connections");
-                }
+                ensure!(since.elapsed() <= timeout, "coordinator {id} has fewer than {agents} connections");
                 sleep(Duration::from_secs(1)).await;
             }
         }
         Ok(())
     }
 
-    /// The id of the leader.
-    ///
-    /// # Errors
-    /// If there is no leader within half a minute.
+    /// The id of the leader. Fails if there is none within half a minute.
     pub(crate) async fn leader(&self) -> anyhow::Result<u64> {
-        let client = self.client()?.with_attempt(ATTEMPT_TIMEOUT);
-        let since = Instant::now();
-        while since.elapsed() < TIMEOUT {
-            if let Ok(status) = client.cluster_status().await
-                && let Some(leader) = status.leader
-            {
-                return Ok(leader);
-            }
-            sleep(POLL_INTERVAL).await;
-        }
-        bail!("nobody leads")
+        Ok(self.status_poll()?.leader().await?.0)
     }
 
     /// Sends a coordinator a signal.
@@ -192,31 +168,25 @@ impl LocalCluster {
     }
 
     /// Restarts a coordinator that has exited.
-    ///
-    /// # Errors
-    /// If it cannot be started.
     pub(crate) async fn restart(&mut self, id: u64) -> anyhow::Result<()> {
         let found = self.manifest.processes.iter_mut().find(|process| process.id == Some(id));
         let process = found.context("no such coordinator")?;
         while Path::new(&format!("/proc/{}/fd/0", process.pid)).exists() {
             sleep(POLL_INTERVAL).await;
         }
-        let child = spawn(&process.command, &process.log)?;
-        process.pid = child.id();
+        let child = Process::spawn_baton(&process.command, &process.log)?;
+        process.pid = child.0.id();
         self.children.push(child);
         Ok(())
     }
 
     /// Starts one more coordinator, which waits to be added. Returns its id and its address.
-    ///
-    /// # Errors
-    /// If it cannot be started.
     pub(crate) fn start_new_coordinator(&mut self, region: &str) -> anyhow::Result<(u64, String)> {
         let known = self.coordinators().into_iter().map(|(id, _)| id).max().context("no coordinator")?;
         let (id, role) = (known + 1, "server".to_owned());
-        let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string();
+        let address = free_addresses(1)?.remove(0);
         let (baton, first) = (&self.manifest.processes[0].command[0], &self.servers()[0]);
-        let data = self.path.join("servers").join(id.to_string());
+        let data = self.dir.path().join("servers").join(id.to_string());
         let flags = [
             ("--id", id.to_string()),
             ("--region", region.to_owned()),
@@ -225,78 +195,34 @@ impl LocalCluster {
             ("--join", first.clone()),
         ];
         let flags = flags.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
-        let command = [baton.clone(), role.clone()].into_iter().chain(flags).collect();
-        let log = self.path.join("logs").join(format!("server-{id}.log"));
-        let mut process = Process { role, id: Some(id), pid: 0, log, command };
-        let child = spawn(&process.command, &process.log)?;
-        process.pid = child.id();
-        self.manifest.processes.push(process);
+        let command: Vec<_> = [baton.clone(), role.clone()].into_iter().chain(flags).collect();
+        let log = self.dir.path().join("logs").join(format!("server-{id}.log"));
+        let child = Process::spawn_baton(&command, &log)?;
+        self.manifest.processes.push(Entry { role, id: Some(id), pid: child.0.id(), log, command });
         self.children.push(child);
         Ok((id, address))
     }
 
-    /// Waits until every member has applied what the leader has, and every agent is live.
-    ///
-    /// # Errors
-    /// If that takes more than half a minute.
     pub(crate) async fn wait_until_healthy(&self) -> anyhow::Result<()> {
+        self.status_poll()?.wait_until_healthy().await
+    }
+
+    fn status_poll(&self) -> anyhow::Result<StatusPoll> {
         let client = self.client()?.with_attempt(ATTEMPT_TIMEOUT);
-        let since = Instant::now();
-        while since.elapsed() < TIMEOUT {
-            if let Ok(status) = client.cluster_status().await
-                && status.leader.is_some()
-                && status.agents.len() == 3
-                && status.agents.iter().all(|agent| agent.status == "live")
-                && status
-                    .members
-                    .iter()
-                    .all(|member| member.reachable && member.applied == status.members[0].applied)
-            {
-                return Ok(());
-            }
-            sleep(POLL_INTERVAL).await;
-        }
-        bail!("the cluster is not whole: {:?}", client.cluster_status().await)
+        Ok(StatusPoll { client, interval: POLL_INTERVAL, timeout: TIMEOUT })
     }
 
     /// Registers a plan.
-    ///
-    /// # Errors
-    /// If the request fails.
     pub(crate) async fn register(&self, source: &str) -> anyhow::Result<()> {
         self.client()?.register_plan(source, &origin()).await?;
         Ok(())
     }
 }
 
-/// Starts a coordinator or an agent, which dies with this process.
-///
-/// # Errors
-/// If it cannot be started.
-pub(crate) fn spawn(command: &[String], log: &Path) -> anyhow::Result<Child> {
-    let log = fs::File::options().create(true).append(true).open(log)?;
-    let mut started = Command::new(&command[0]);
-    started.args(&command[1..]).env("BATON_LOG", "warn");
-    started.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-    kill_with_parent(&mut started);
-    Ok(started.spawn()?)
-}
-
-/// The origin of the benchmark's requests.
-pub(crate) fn origin() -> baton_client::Origin {
-    baton_client::Origin::new("bench")
-}
-
 impl Drop for LocalCluster {
     fn drop(&mut self) {
-        for child in &mut self.children {
-            // The process may have exited already.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-        if let Some(pid) = Pid::from_raw(self.dev.id().cast_signed()) {
-            let _ = kill_process(pid, Signal::TERM);
-        }
+        self.children.clear();
+        let _ = kill_process(Pid::from_child(&self.dev), Signal::TERM);
         let _ = self.dev.wait();
     }
 }

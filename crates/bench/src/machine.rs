@@ -44,7 +44,6 @@ fn seconds_of(stat: &str) -> f64 {
     let after = stat.rsplit_once(')').map_or("", |(_, after)| after);
     let fields: Vec<f64> = after.split_whitespace().skip(1).filter_map(|field| field.parse().ok()).collect();
     let ticks: f64 = fields.iter().skip(10).take(2).sum();
-    #[expect(clippy::cast_precision_loss, reason = "it is 100")]
     let per_second = rustix::param::clock_ticks_per_second() as f64;
     ticks / per_second
 }

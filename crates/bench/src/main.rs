@@ -13,8 +13,8 @@
 //! | What do thousands of agents cost? | `agents`; `crowd` simulates them |
 //! | What do certificates and distance cost? | `secured`, `wan` |
 //! | What is Baton compared with? | `disk`, `etcd`, `peers` (Restate and DBOS), `bare` |
-//! | Which plans are run, and by how many clients? | `plans`, `load` |
-//! | How are the clusters started? | `local_cluster`; `wan_cluster`, with `delay` between its regions |
+//! | Which plans are run, and by how many clients? | `plans`, `load`; `requests` starts the runs |
+//! | How are the clusters started? | `local_cluster`; `wan_cluster`, with `delay` between its regions; `process` |
 //! | How are results computed and shown? | `figures`, `machine`, `report`, `plot` |
 
 mod against;
@@ -38,7 +38,9 @@ mod parent_death;
 mod peers;
 mod plans;
 mod plot;
+mod process;
 mod report;
+mod requests;
 mod restart;
 mod scale;
 mod secured;
@@ -51,7 +53,8 @@ mod wan_cluster;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Parser, ValueEnum};
+use clap::builder::TypedValueParser as _;
+use clap::{Parser, ValueEnum, value_parser};
 
 use report::Report;
 
@@ -60,9 +63,9 @@ use report::Report;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Measures Baton and its peers side by side and prints one table.
-#[derive(Parser)]
+#[derive(Clone, Parser)]
 #[command(version, about, long_about = None)]
-struct Arguments {
+struct BenchArgs {
     /// Only these parts
     #[arg(long, value_name = "PART,…", value_delimiter = ',')]
     only: Vec<Part>,
@@ -76,8 +79,9 @@ struct Arguments {
     #[arg(long, value_name = "FILE", default_value = "target/release/baton-peers")]
     peers: PathBuf,
     /// Seconds that each load runs
-    #[arg(long, value_name = "S", default_value_t = 5)]
-    seconds: u64,
+    #[arg(long = "seconds", value_name = "S", default_value = "5")]
+    #[arg(value_parser = value_parser!(u64).map(Duration::from_secs))]
+    span: Duration,
     /// Leaders to kill
     #[arg(long, value_name = "N", default_value_t = 50)]
     kills: usize,
@@ -133,19 +137,22 @@ enum Part {
     Wan,
 }
 
-/// The settings that all parts share.
-#[derive(Clone)]
-struct Bench {
-    binary: PathBuf,
-    peers: PathBuf,
-    dir: PathBuf,
-    span: Duration,
-    kills: usize,
-    ended: usize,
-    agents: usize,
-    agents_a_connection: usize,
-    profile: Option<String>,
-    config: Option<PathBuf>,
+impl Part {
+    async fn measure(self, bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
+        match self {
+            Part::Commands => commands::measure(bench, report).await,
+            Part::Steps => steps::measure(bench, report).await,
+            Part::Trace => trace::measure(bench, report).await,
+            Part::Takeover => takeover::measure(bench, report).await,
+            Part::Restart => restart::measure(bench, report).await,
+            Part::Idle => idle::measure(bench, report).await,
+            Part::Growth => growth::measure(bench, report).await,
+            Part::Scale => scale::measure(bench, report).await,
+            Part::Agents => agents::measure(bench, report).await,
+            Part::Secured => secured::measure(bench, report).await,
+            Part::Wan => wan::measure(bench, report).await,
+        }
+    }
 }
 
 fn at_least_one(text: &str) -> Result<usize, String> {
@@ -154,65 +161,26 @@ fn at_least_one(text: &str) -> Result<usize, String> {
 
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
-    let arguments = Arguments::parse();
-    if let Some(agent_group) = arguments.crowd {
+    let mut bench = BenchArgs::parse();
+    if let Some(agent_group) = bench.crowd {
         return serde_json::from_str::<crowd::AgentGroup>(&agent_group)?.run().await;
     }
-    std::fs::create_dir_all(&arguments.dir)?;
-    std::fs::create_dir_all(&arguments.out)?;
-    let bench = Bench {
-        binary: arguments.binary.canonicalize()?,
-        peers: arguments.peers,
-        dir: arguments.dir.canonicalize()?,
-        span: Duration::from_secs(arguments.seconds),
-        kills: arguments.kills,
-        ended: arguments.runs,
-        agents: arguments.agents,
-        agents_a_connection: arguments.agents_a_connection,
-        profile: arguments.profile,
-        config: arguments.config.map(|file| file.canonicalize()).transpose()?,
-    };
-    let wanted =
-        |part| arguments.against.is_none() && (arguments.only.is_empty() || arguments.only.contains(&part));
+    std::fs::create_dir_all(&bench.dir)?;
+    std::fs::create_dir_all(&bench.out)?;
+    for path in [&mut bench.binary, &mut bench.dir].into_iter().chain(&mut bench.config) {
+        *path = path.canonicalize()?;
+    }
     let mut report = Report::new(machine::describe(&bench.dir)?);
-    if let Some(program) = &arguments.against {
-        let other = Bench { binary: program.canonicalize()?, ..bench.clone() };
+    if let Some(program) = &bench.against {
+        let other = BenchArgs { binary: program.canonicalize()?, ..bench.clone() };
         against::measure(&bench, &other, &mut report).await?;
+    } else {
+        let is_wanted = |part: &&Part| bench.only.is_empty() || bench.only.contains(part);
+        for part in Part::value_variants().iter().filter(is_wanted) {
+            part.measure(&bench, &mut report).await?;
+        }
     }
-    if wanted(Part::Commands) {
-        commands::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Steps) {
-        steps::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Trace) {
-        trace::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Takeover) {
-        takeover::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Restart) {
-        restart::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Idle) {
-        idle::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Growth) {
-        growth::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Scale) {
-        scale::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Agents) {
-        agents::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Secured) {
-        secured::measure(&bench, &mut report).await?;
-    }
-    if wanted(Part::Wan) {
-        wan::measure(&bench, &mut report).await?;
-    }
-    report.write(&arguments.out)?;
+    report.write(&bench.out)?;
     print!("{}", report.table());
     Ok(())
 }

@@ -8,7 +8,7 @@ use std::thread::available_parallelism;
 use anyhow::bail;
 use serde::Deserialize;
 
-use crate::Bench;
+use crate::BenchArgs;
 use crate::parent_death::kill_with_parent;
 use crate::plans::{Kind, STEPS};
 use crate::report::{Row, Target};
@@ -44,7 +44,7 @@ impl Measured {
 impl Peers {
     /// Measures each engine with these numbers of concurrent runs. An engine that does not start is left out, so that
     /// the other measurements continue.
-    pub(crate) fn measure(bench: &Bench, runs: &[usize]) -> Peers {
+    pub(crate) fn measure(bench: &BenchArgs, runs: &[usize]) -> Peers {
         let mut peers = Vec::new();
         if !bench.peers.exists() {
             eprintln!("the peers are not installed: their figures are left out (crates/bench/peers/install)");
@@ -73,9 +73,7 @@ impl Peers {
         let with_defaults = rates.iter().filter(|(name, _)| *name != TUNED);
         let best = with_defaults.map(|(_, rate)| *rate).reduce(f64::max)?;
         let row = Row::new(format!("{}, beside others", kind.rate_label(runs)), "1/s", baton);
-        let row = rates
-            .into_iter()
-            .fold(row.with_baseline(Some((BEST, best))), |row, rate| row.with_baseline(Some(rate)));
+        let row = row.baseline(BEST, best).baselines(rates);
         let share = if kind.idempotent { 2.0 } else { 1.0 };
         let versions: BTreeSet<_> = self.0.iter().map(|(_, measured)| measured.version.as_str()).collect();
         Some(row.target(Target::AtLeast(share, BEST)).note(Vec::from_iter(versions).join(", ")))
@@ -83,7 +81,6 @@ impl Peers {
 
     /// The time of one step in a single chain, in milliseconds.
     pub(crate) fn times(&self) -> impl Iterator<Item = (&'static str, f64)> {
-        #[expect(clippy::cast_precision_loss, reason = "a small number")]
         self.points(1).map(|(name, point)| (name, point.chain_p50_ms / STEPS as f64))
     }
 
@@ -93,7 +90,7 @@ impl Peers {
 }
 
 /// Measures one engine; `None` if it is not installed.
-fn measure_engine(bench: &Bench, arguments: &[&str], runs: &[usize]) -> anyhow::Result<Option<Measured>> {
+fn measure_engine(bench: &BenchArgs, arguments: &[&str], runs: &[usize]) -> anyhow::Result<Option<Measured>> {
     let runs: Vec<_> = runs.iter().map(ToString::to_string).collect();
     let mut command = Command::new(&bench.peers);
     command.args(arguments).args(["--runs", &runs.join(","), "--steps", &STEPS.to_string()]);

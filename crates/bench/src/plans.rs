@@ -4,7 +4,7 @@
 pub(crate) const STEPS: usize = 10;
 
 /// Steps run in these regions in turn. A step without a region would need no agent.
-const REGIONS: [&str; 3] = ["east", "west", "north"];
+pub(crate) const REGIONS: [&str; 3] = ["east", "west", "north"];
 
 /// A kind of plan.
 #[derive(Clone, Copy)]

@@ -38,7 +38,7 @@ pub(crate) fn render(title: &str, curves: &[Curve]) -> String {
         if !of.is_empty() {
             // Writing to a string cannot fail.
             let _ = writeln!(panels, "<g transform=\"translate(0,{height:.0})\">\n{}</g>", panel(&of));
-            height += HEIGHT + LINE * count(of.len());
+            height += HEIGHT + LINE * of.len() as f64;
         }
     }
     format!(
@@ -93,13 +93,8 @@ fn line(number: usize, curve: &Curve, placed: &[(f64, f64)]) -> String {
             "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"3\" fill=\"{colour}\"><title>{value:.0} at {at:.0}</title></circle>"
         );
     }
-    let below = HEIGHT + LINE * count(number);
+    let below = HEIGHT + LINE * number as f64;
     let (name, unit) = (&curve.name, curve.unit);
     let _ = writeln!(svg, "<text x=\"{LEFT}\" y=\"{below:.0}\" fill=\"{colour}\">{name} ({unit})</text>");
     svg
-}
-
-#[expect(clippy::cast_precision_loss, reason = "a few curves")]
-fn count(number: usize) -> f64 {
-    number as f64
 }

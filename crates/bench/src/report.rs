@@ -31,12 +31,21 @@ pub(crate) enum Target {
 }
 
 impl Row {
+    /// A size in MiB.
+    pub(crate) fn size(what: impl Into<String>, bytes: f64) -> Row {
+        Row::new(what, "MiB", bytes / 1_048_576.0)
+    }
+
     pub(crate) fn new(what: impl Into<String>, unit: &'static str, baton: f64) -> Row {
         Row { what: what.into(), unit, baton, beside: Vec::new(), target: None, note: String::new() }
     }
 
-    pub(crate) fn with_baseline(mut self, other: Option<(&'static str, f64)>) -> Row {
-        self.beside.extend(other);
+    pub(crate) fn baseline(self, name: &'static str, value: f64) -> Row {
+        self.baselines([(name, value)])
+    }
+
+    pub(crate) fn baselines(mut self, others: impl IntoIterator<Item = (&'static str, f64)>) -> Row {
+        self.beside.extend(others);
         self
     }
 
@@ -108,9 +117,6 @@ impl Report {
     }
 
     /// Writes `bench.json` and `bench.svg`.
-    ///
-    /// # Errors
-    /// If a file operation fails.
     pub(crate) fn write(&self, dir: &Path) -> anyhow::Result<()> {
         std::fs::write(dir.join("bench.json"), serde_json::to_string_pretty(self)? + "\n")?;
         if !self.curves.is_empty() {

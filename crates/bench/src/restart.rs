@@ -4,12 +4,12 @@ use std::time::Instant;
 
 use rustix::process::Signal;
 
-use crate::Bench;
+use crate::BenchArgs;
 use crate::figures::Times;
 use crate::local_cluster::LocalCluster;
 use crate::plans::long_chain;
 use crate::report::{Report, Row};
-use crate::steps::complete_run;
+use crate::requests::complete_run;
 
 const TIMES: usize = 10;
 
@@ -17,7 +17,7 @@ const TIMES: usize = 10;
 ///
 /// # Errors
 /// If it does not come back.
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     let mut cluster = LocalCluster::start(bench).await?;
     cluster.register(&long_chain("long", 1000)).await?;
     for _ in 0..5 {
@@ -33,10 +33,7 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
         cluster.wait_until_healthy().await?;
         times.push(begin.elapsed());
     }
-    let times = Times::of(times);
-    report.add(
-        Row::new("a coordinator's restart → caught up, median", "ms", times.p50_ms())
-            .note("5,000 steps in its log"),
-    );
+    let row = Row::new("a coordinator's restart → caught up, median", "ms", Times::of(times).p50_ms());
+    report.add(row.note("5,000 steps in its log"));
     Ok(())
 }

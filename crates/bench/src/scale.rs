@@ -4,19 +4,19 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use baton_client::{Client, Filter, Start};
+use baton_client::{Client, Filter, WatchEvent};
 use rustix::process::Signal;
 
-use crate::Bench;
-use crate::figures::Times;
+use crate::BenchArgs;
+use crate::figures::{Times, ms};
 use crate::join::{self, BackgroundLoad};
-use crate::local_cluster::{LocalCluster, origin};
-use crate::machine::{disk_bytes, resident_bytes};
+use crate::large;
+use crate::load::{self, Until};
+use crate::local_cluster::LocalCluster;
 use crate::plans::{header, long_chain};
 use crate::plot::{Axis, Curve};
 use crate::report::{Report, Row, Target};
-use crate::steps::complete_run;
-use crate::{large, load};
+use crate::requests::{complete_run, complete_runs, start_run};
 
 /// Steps of a run that ends.
 const SHORT: usize = 10;
@@ -30,11 +30,7 @@ const PARTS: usize = 10;
 const READ_REQUESTS: usize = 1000;
 
 /// Measures with the requested number of ended runs.
-///
-/// # Errors
-/// If a process does not start, or a run does not succeed.
-#[expect(clippy::cast_precision_loss, reason = "figures for people")]
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     let mut cluster = LocalCluster::start(bench).await?;
     cluster.register(&long_chain("short", SHORT)).await?;
     cluster.register(&waiting_plan()).await?;
@@ -44,30 +40,24 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
     }
     let few = measure_reads(&client, "short-1").await?;
     large::measure(&cluster, bench.span, report).await?;
-    let rates = grow_history(&cluster, bench.ended).await?;
+    let rates = grow_history(&cluster, bench.runs).await?;
     for (past, rate) in &rates {
         report.add(Row::new(format!("steps with {past:.0} steps done before"), "1/s", *rate));
     }
     let (first, last) = (rates.first().map_or(0.0, |one| one.1), rates.last().map_or(0.0, |one| one.1));
-    let flat = Row::new("the last of these", "1/s", last).with_baseline(Some(("first", first)));
+    let flat = Row::new("the last of these", "1/s", last).baseline("first", first);
     report.add(flat.target(Target::AtLeast(0.9, "first")));
-    report.add_curve(Curve {
-        name: "steps by steps done before".into(),
-        unit: "1/s",
-        axis: Axis::StepsDone,
-        points: rates,
-    });
+    let name = "steps by steps done before".into();
+    report.add_curve(Curve { name, unit: "1/s", axis: Axis::StepsDone, points: rates });
     start_waiting(&client).await?;
     let many = measure_reads(&client, "short-1").await?;
     for (what, few, many) in [("run list", few.0, many.0), ("run show", few.1, many.1)] {
-        let row = Row::new(format!("{what}, {} ended and {RUNNING} running", bench.ended), "ms", many);
-        report.add(row.with_baseline(Some(("with ten", few))));
+        let row = Row::new(format!("{what}, {} ended and {RUNNING} running", bench.runs), "ms", many);
+        report.add(row.baseline("with ten", few));
     }
-    let memory = cluster.coordinators().iter().map(|(_, pid)| resident_bytes(*pid)).max().unwrap_or(0);
-    let what = format!("a coordinator's memory, {} ended and {RUNNING} running", bench.ended);
-    report.add(Row::new(what, "MiB", memory as f64 / 1_048_576.0).target(Target::Within(150.0)));
-    let disk = disk_bytes(&cluster.dir().join("servers")) as f64 / 3.0;
-    report.add(Row::new("a coordinator's disk then", "MiB", disk / 1_048_576.0));
+    let what = format!("a coordinator's memory, {} ended and {RUNNING} running", bench.runs);
+    report.add(Row::size(what, cluster.memory_bytes() as f64).target(Target::Within(150.0)));
+    report.add(Row::size("a coordinator's disk then", cluster.disk_bytes()));
     measure_restart(&mut cluster, report).await?;
     let meanwhile = BackgroundLoad { plan: "short", steps: SHORT, at_once: AT_ONCE };
     join::measure(&mut cluster, &meanwhile, bench.span, report).await
@@ -89,7 +79,6 @@ fn waiting_plan() -> String {
 }
 
 /// Completes this many runs. Returns the rate of each part, by the number of steps before it.
-#[expect(clippy::cast_precision_loss, reason = "figures for people")]
 async fn grow_history(cluster: &LocalCluster, ended: usize) -> anyhow::Result<Vec<(f64, f64)>> {
     let mut rates = Vec::new();
     let mut done = 0;
@@ -97,11 +86,7 @@ async fn grow_history(cluster: &LocalCluster, ended: usize) -> anyhow::Result<Ve
         let (client, begin) = (cluster.client()?, Instant::now());
         let part = (ended / PARTS).max(1);
         let each = part.div_ceil(AT_ONCE);
-        let measured = load::repeat(AT_ONCE, each, move |_| {
-            let client = client.clone();
-            async move { complete_run(&client, "short").await }
-        });
-        let count = measured.await?.times.count();
+        let count = complete_runs(&client, "short", AT_ONCE, Until::Count(each)).await?.times.count();
         rates.push(((done * SHORT) as f64, (count * SHORT) as f64 / begin.elapsed().as_secs_f64()));
         done += count;
     }
@@ -115,11 +100,10 @@ async fn start_waiting(client: &Client) -> anyhow::Result<()> {
     load::repeat(AT_ONCE, each, move |_| {
         let client = starter.clone();
         async move {
-            let start = Start { plan: "waiting".into(), mode: "graceful".into(), ..Start::default() };
-            let run = client.start_run(&start, &origin()).await?.run;
+            let run = start_run(&client, "waiting").await?;
             let mut watch = client.watch(&run);
             while let Some(event) = watch.next().await? {
-                if let baton_client::WatchEvent::Changed(view) = event
+                if let WatchEvent::Changed(view) = event
                     && view.needs_operator
                 {
                     return Ok(());
@@ -154,12 +138,10 @@ async fn measure_restart(cluster: &mut LocalCluster, report: &mut Report) -> any
     cluster.signal(leader, Signal::KILL)?;
     let begin = Instant::now();
     complete_run(&client, "short").await.context("after the leader's death")?;
-    let took = begin.elapsed().as_secs_f64() * 1000.0;
-    report.add(Row::new("kill -9 of the leader → a whole run of ten steps, then", "ms", took));
+    report.add(Row::new("kill -9 of the leader → a whole run of ten steps, then", "ms", ms(begin.elapsed())));
     let begin = Instant::now();
     cluster.restart(leader).await?;
     cluster.wait_until_healthy().await?;
-    let took = begin.elapsed().as_secs_f64() * 1000.0;
-    report.add(Row::new("its restart → caught up", "ms", took));
+    report.add(Row::new("its restart → caught up", "ms", ms(begin.elapsed())));
     Ok(())
 }

@@ -1,10 +1,10 @@
 //! What certificates cost. Clusters with and without them are measured in turns, so that both see the same machine.
 
-use crate::Bench;
-use crate::agents::{SETTLE_TIME, TIMEOUT, measure_takeover, ms};
+use crate::BenchArgs;
+use crate::agents::{SETTLE_TIME, TIMEOUT, measure_takeover};
 use crate::commands::measure_commands;
 use crate::crowd::{ConnectionMode, Crowd};
-use crate::figures::median;
+use crate::figures::{median, ms};
 use crate::local_cluster::LocalCluster;
 use crate::plans::{KINDS, STEPS, long_chain};
 use crate::report::{Report, Row, Target, format_count};
@@ -31,15 +31,12 @@ struct Times {
 }
 
 /// Compares clusters with and without certificates.
-///
-/// # Errors
-/// If a process does not start, or agents stay away.
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     let (plain, secured) = measure_rates(bench).await?;
     let (clients, runs) = (format_count(CLIENTS, "client"), format_count(TARGET_RUNS, "run"));
     let mut rate = |what: String, of: fn(&Rates) -> f64| {
         let row = Row::new(what, "1/s", median(secured.iter().map(of)))
-            .with_baseline(Some((PLAIN, median(plain.iter().map(of)))));
+            .baseline(PLAIN, median(plain.iter().map(of)));
         report.add(row.target(Target::AtLeast(0.9, PLAIN)));
     };
     rate(format!("committed commands with certificates, {clients}"), |one| one.commands);
@@ -51,8 +48,7 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
         secured.push(measure_connect_times(agents, LocalCluster::start_secured(bench).await?).await?);
     }
     let row = |what: String, of: fn(&Times) -> f64| {
-        Row::new(what, "ms", median(secured.iter().map(of)))
-            .with_baseline(Some((PLAIN, median(plain.iter().map(of)))))
+        Row::new(what, "ms", median(secured.iter().map(of))).baseline(PLAIN, median(plain.iter().map(of)))
     };
     // The first connection needs a full handshake, and this machine computes both sides of it.
     let what = format!("{agents} agents with certificates come for the first time → all are live");
@@ -64,8 +60,8 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
 
 /// Measures the rates without and with certificates. The two clusters take turns, because the speed of the machine
 /// changes within seconds.
-async fn measure_rates(bench: &Bench) -> anyhow::Result<(Vec<Rates>, Vec<Rates>)> {
-    let bench = Bench { span: bench.span / SPAN_DIVISOR, ..bench.clone() };
+async fn measure_rates(bench: &BenchArgs) -> anyhow::Result<(Vec<Rates>, Vec<Rates>)> {
+    let bench = BenchArgs { span: bench.span / SPAN_DIVISOR, ..bench.clone() };
     let (mut plain, mut secured) = (Vec::new(), Vec::new());
     for _ in 0..TURNS {
         let clusters = (LocalCluster::start(&bench).await?, LocalCluster::start_secured(&bench).await?);
@@ -83,7 +79,7 @@ async fn measure_rates(bench: &Bench) -> anyhow::Result<(Vec<Rates>, Vec<Rates>)
     Ok((plain, secured))
 }
 
-async fn measure_slice(cluster: &LocalCluster, bench: &Bench) -> anyhow::Result<Rates> {
+async fn measure_slice(cluster: &LocalCluster, bench: &BenchArgs) -> anyhow::Result<Rates> {
     let commands = measure_commands(cluster, CLIENTS, bench).await?.rate;
     let steps = measure_runs(cluster, bench, &KINDS[0], TARGET_RUNS).await?.rate;
     Ok(Rates { commands, steps })

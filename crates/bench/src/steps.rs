@@ -1,17 +1,15 @@
 //! Steps along the whole path: grant, agent, journal, report, commit. Runs are started and followed as `baton run start
 //! --wait` does it, so the figures include the cost of clients.
 
-use anyhow::bail;
-use baton_client::{Client, Start};
-
 use crate::figures::Times;
-use crate::load::{self, Measured};
-use crate::local_cluster::{LocalCluster, origin};
+use crate::load::{Measured, Until};
+use crate::local_cluster::LocalCluster;
 use crate::peers::Peers;
 use crate::plans::{KINDS, Kind, STEPS, plan};
 use crate::plot::{Axis, Curve};
 use crate::report::{Report, Row, Target};
-use crate::{Bench, disk};
+use crate::requests::complete_runs;
+use crate::{BenchArgs, disk};
 
 /// Numbers of concurrent runs.
 const RUNS: [usize; 4] = [1, 16, TARGET_RUNS, 256];
@@ -22,10 +20,7 @@ const MAX_PROCESS_STEP_MS: f64 = 10.0;
 
 /// Measures each kind of plan with more and more concurrent runs. For steps with a process, measures only the time of
 /// one: their rate would mostly show how fast the machine starts processes.
-///
-/// # Errors
-/// If a process does not start, or a run does not succeed.
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     let raw = disk::measure(&bench.dir, bench.span)?;
     let peers = Peers::measure(bench, &[1, TARGET_RUNS]);
     for kind in &KINDS {
@@ -39,7 +34,6 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
         for runs in RUNS {
             let Measured { rate, times } =
                 measure_runs(&LocalCluster::start(bench).await?, bench, kind, runs).await?;
-            #[expect(clippy::cast_precision_loss, reason = "a small number")]
             curve.points.push((runs as f64, rate));
             report.add(rate_row(kind, runs, rate, raw.rate));
             // Other engines are measured with chains only.
@@ -47,7 +41,7 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
                 continue;
             }
             if runs == 1 {
-                report.add(peers.times().map(Some).fold(critical_path(kind, &times), Row::with_baseline));
+                report.add(critical_path(kind, &times).baselines(peers.times()));
             } else if let Some(row) = peers.rates(kind, runs, rate) {
                 report.add(row);
             }
@@ -58,14 +52,13 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
 }
 
 fn rate_row(kind: &Kind, runs: usize, rate: f64, raw: f64) -> Row {
-    let row = Row::new(kind.rate_label(runs), "1/s", rate).with_baseline(Some(("raw sync", raw)));
+    let row = Row::new(kind.rate_label(runs), "1/s", rate).baseline("raw sync", raw);
     let has_target = runs == TARGET_RUNS && kind.idempotent && !kind.wide;
     if has_target { row.target(Target::AtLeast(0.7, "raw sync")) } else { row }
 }
 
 /// The time that one step adds to a run: the time of a chain divided by its length.
 fn critical_path(kind: &Kind, times: &Times) -> Row {
-    #[expect(clippy::cast_precision_loss, reason = "a small number")]
     let each = times.p50_ms() / STEPS as f64;
     Row::new(format!("one step on the critical path, {}", kind.name), "ms", each)
         .note("p50 of a run, by its steps")
@@ -73,42 +66,13 @@ fn critical_path(kind: &Kind, times: &Times) -> Row {
 
 /// Keeps this many runs active, and starts a new one whenever one ends. The rate is that of steps, and the times are
 /// those of runs.
-///
-/// # Errors
-/// If a run does not succeed.
 pub(crate) async fn measure_runs(
     cluster: &LocalCluster,
-    bench: &Bench,
+    bench: &BenchArgs,
     kind: &Kind,
     runs: usize,
 ) -> anyhow::Result<Measured> {
     cluster.register(&plan("bench", STEPS, kind)).await?;
-    let client = cluster.client()?;
-    let done = load::run(runs, bench.span, move |_| {
-        let client = client.clone();
-        async move { complete_run(&client, "bench").await }
-    });
-    let done = done.await?;
-    #[expect(clippy::cast_precision_loss, reason = "a small number")]
+    let done = complete_runs(&cluster.client()?, "bench", runs, Until::after(bench.span)).await?;
     Ok(Measured { rate: done.rate * STEPS as f64, ..done })
-}
-
-/// Starts a run and waits for its end.
-///
-/// # Errors
-/// If it does not succeed.
-pub(crate) async fn complete_run(client: &Client, plan: &str) -> anyhow::Result<()> {
-    let start = Start { plan: plan.into(), mode: "graceful".into(), ..Start::default() };
-    let started = client.start_run(&start, &origin()).await?;
-    let mut watch = client.watch(&started.run);
-    let mut last = None;
-    while let Some(event) = watch.next().await? {
-        if let baton_client::WatchEvent::Changed(view) = event {
-            last = Some(view.status.clone());
-        }
-    }
-    match last.as_deref() {
-        Some("succeeded") => Ok(()),
-        other => bail!("{} ended as {other:?}", started.run),
-    }
 }

@@ -4,16 +4,17 @@
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context as _, bail};
-use baton_client::{Client, Start};
+use baton_client::{Client, Decision};
 use rustix::process::Signal;
 use tokio::time::{sleep, timeout};
 
-use crate::Bench;
+use crate::BenchArgs;
 use crate::etcd::{Etcd, EtcdClient};
 use crate::figures::Times;
-use crate::local_cluster::{LocalCluster, origin};
+use crate::local_cluster::LocalCluster;
 use crate::plans::long_chain;
 use crate::report::{Report, Row, Target};
+use crate::requests::{origin, start_run};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -33,7 +34,7 @@ enum LeaderLoss {
 ///
 /// # Errors
 /// If no coordinator takes over.
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     for (loss, what) in [
         (LeaderLoss::Kill, "kill -9 of the leader → next step"),
         (LeaderLoss::Silence, "the leader falls silent → next step"),
@@ -48,50 +49,72 @@ pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Resul
     ] {
         let times = measure_takeovers(bench, loss, bench.kills.div_ceil(2)).await?;
         let row = Row::new(format!("{what}, median"), "ms", times.p50_ms());
-        report.add(row.target(Target::Within(50.0)).note(format_spread(&times)));
+        report.add(row.target(Target::Within(50.0)).note(times.format_spread()));
     }
     Ok(())
 }
 
 fn add_rows(report: &mut Report, what: &str, times: &Times, theirs: Option<&Times>) {
     let beside = |share| theirs.map(|theirs| ("etcd", theirs.ms_at(share)));
-    let median = Row::new(format!("{what}, median"), "ms", times.p50_ms()).with_baseline(beside(0.5));
-    report.add(median.target(Target::AtMost(0.5, "etcd")).note(format_spread(times)));
-    let tail = Row::new(format!("{what}, p99"), "ms", times.p99_ms()).with_baseline(beside(0.99));
+    let median = Row::new(format!("{what}, median"), "ms", times.p50_ms()).baselines(beside(0.5));
+    report.add(median.target(Target::AtMost(0.5, "etcd")).note(times.format_spread()));
+    let tail = Row::new(format!("{what}, p99"), "ms", times.p99_ms()).baselines(beside(0.99));
     report.add(tail.target(Target::Within(2000.0)));
 }
 
-fn format_spread(times: &Times) -> String {
-    format!("{} times, {:.0} to {:.0} ms", times.count(), times.ms_at(0.0), times.ms_at(1.0))
-}
-
-async fn measure_takeovers(bench: &Bench, loss: LeaderLoss, count: usize) -> anyhow::Result<Times> {
+async fn measure_takeovers(bench: &BenchArgs, loss: LeaderLoss, count: usize) -> anyhow::Result<Times> {
     let mut cluster = LocalCluster::start(bench).await?;
     cluster.register(&long_chain("long", CHAIN)).await?;
     let mut times = Vec::new();
     while times.len() < count {
         cluster.wait_until_healthy().await?;
         let (client, leader) = (cluster.client()?, cluster.leader().await?);
-        let start = Start { plan: "long".into(), mode: "graceful".into(), ..Start::default() };
-        let run = client.start_run(&start, &origin()).await?.run;
-        let (before, _) = wait_for_grant(&client, &run, 0, 0).await?;
-        let at_ms = now_ms()?;
+        let run = InterruptedRun::start(&client).await?;
         match loss {
             LeaderLoss::Kill => cluster.signal(leader, Signal::KILL)?,
             LeaderLoss::Silence => cluster.signal(leader, Signal::STOP)?,
             LeaderLoss::Shutdown => cluster.signal(leader, Signal::TERM)?,
             LeaderLoss::Transfer => drop(client.transfer_leader(leader, None).await?),
         }
-        let (_, next_ms) = wait_for_grant(&client, &run, before, at_ms).await?;
-        times.push(Duration::from_millis(u64::try_from(next_ms - at_ms)?));
+        times.push(run.time_to_next_grant().await?);
         match loss {
             LeaderLoss::Kill | LeaderLoss::Shutdown => cluster.restart(leader).await?,
             LeaderLoss::Silence => cluster.signal(leader, Signal::CONT)?,
             LeaderLoss::Transfer => {}
         }
-        client.decide(&baton_client::Decision::Cancel { undo: false }, &run, "measured", &origin()).await?;
+        run.cancel().await?;
     }
     Ok(Times::of(times))
+}
+
+/// A run of the plan `long` whose leader is about to be lost.
+pub(crate) struct InterruptedRun<'a> {
+    client: &'a Client,
+    run: String,
+    /// The sequence number of its first grant.
+    first_grant: u64,
+    lost_at_ms: i64,
+}
+
+impl<'a> InterruptedRun<'a> {
+    /// Starts the run and waits for its first grant. Take the leader away right after this.
+    pub(crate) async fn start(client: &'a Client) -> anyhow::Result<Self> {
+        let run = start_run(client, "long").await?;
+        let (first_grant, _) = wait_for_grant(client, &run, 0, 0).await?;
+        // Timelines use the wall clock.
+        let lost_at_ms = i64::try_from(SystemTime::UNIX_EPOCH.elapsed()?.as_millis())?;
+        Ok(InterruptedRun { client, run, first_grant, lost_at_ms })
+    }
+
+    pub(crate) async fn time_to_next_grant(&self) -> anyhow::Result<Duration> {
+        let (_, next_ms) = wait_for_grant(self.client, &self.run, self.first_grant, self.lost_at_ms).await?;
+        Ok(Duration::from_millis(u64::try_from(next_ms - self.lost_at_ms)?))
+    }
+
+    pub(crate) async fn cancel(self) -> anyhow::Result<()> {
+        self.client.decide(&Decision::Cancel { undo: false }, &self.run, "measured", &origin()).await?;
+        Ok(())
+    }
 }
 
 /// The sequence number and time of the first grant after this number by a leader that was elected after this time. With
@@ -99,12 +122,7 @@ async fn measure_takeovers(bench: &Bench, loss: LeaderLoss, count: usize) -> any
 ///
 /// # Errors
 /// If no such grant appears in time.
-pub(crate) async fn wait_for_grant(
-    client: &Client,
-    run: &str,
-    after: u64,
-    at_ms: i64,
-) -> anyhow::Result<(u64, i64)> {
+async fn wait_for_grant(client: &Client, run: &str, after: u64, at_ms: i64) -> anyhow::Result<(u64, i64)> {
     let (since, mut seen, mut taken_over) = (Instant::now(), after, at_ms == 0);
     while since.elapsed() < TIMEOUT {
         let page = client.get_events(run, seen, 500, false).await?;
@@ -123,17 +141,8 @@ pub(crate) async fn wait_for_grant(
     bail!("no step of {run} was granted within {} s", TIMEOUT.as_secs())
 }
 
-/// The wall clock, which timelines use.
-///
-/// # Errors
-/// If it is before 1970.
-pub(crate) fn now_ms() -> anyhow::Result<i64> {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)?;
-    Ok(i64::try_from(since.as_millis())?)
-}
-
 /// Measures the time from the loss of etcd's leader to the first successful put.
-async fn measure_etcd(bench: &Bench, loss: LeaderLoss) -> anyhow::Result<Option<Times>> {
+async fn measure_etcd(bench: &BenchArgs, loss: LeaderLoss) -> anyhow::Result<Option<Times>> {
     let Some(mut etcd) = Etcd::start(&bench.dir).await? else { return Ok(None) };
     let mut times = Vec::new();
     for _ in 0..bench.kills {

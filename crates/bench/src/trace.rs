@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use anyhow::ensure;
 
-use crate::Bench;
+use crate::BenchArgs;
 use crate::figures::median;
 use crate::local_cluster::LocalCluster;
 use crate::plans::{KINDS, Kind, STEPS, plan};
 use crate::report::{Report, Row};
-use crate::steps::complete_run;
+use crate::requests::complete_run;
 use log_stages::{Stage, stages};
 
 /// Runs of the chain, one after the other.
@@ -21,10 +21,7 @@ const RUNS: usize = 40;
 const FIRST: &str = "send";
 
 /// Measures the stages of each kind of step.
-///
-/// # Errors
-/// If a process does not start, or a run does not succeed.
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     for kind in KINDS.iter().filter(|kind| !kind.wide) {
         let cluster = LocalCluster::start_logging(bench, "warn,stage=debug").await?;
         cluster.register(&plan("bench", STEPS, kind)).await?;
@@ -79,10 +76,8 @@ fn add_rows(kind: &Kind, steps: &[Vec<Stage>], report: &mut Report) {
         for stage in step {
             let what = format!("{} of the {}", stage.name, stage.who);
             let nth = seen.entry(what.clone()).and_modify(|nth| *nth += 1).or_insert(1);
-            found
-                .entry((what, *nth))
-                .or_default()
-                .push((stage.begin_us - begin, stage.end_us - stage.begin_us));
+            let times = (stage.begin_us - begin, stage.end_us - stage.begin_us);
+            found.entry((what, *nth)).or_default().push(times);
         }
     }
     let mut rows: Vec<_> = found

@@ -2,21 +2,19 @@
 
 use std::time::Duration;
 
-use baton_client::Start;
-
-use crate::Bench;
+use crate::BenchArgs;
 use crate::delay;
 use crate::figures::Times;
-use crate::load;
-use crate::local_cluster::origin;
-use crate::plans::{chain_in, long_chain};
+use crate::load::Until;
+use crate::plans::{REGIONS, chain_in, long_chain};
 use crate::report::{Report, Row, Target, format_count};
-use crate::steps::complete_run;
-use crate::takeover::{now_ms, wait_for_grant};
-use crate::wan_cluster::{REGIONS, WanCluster};
+use crate::requests::{complete_runs, origin};
+use crate::takeover::InterruptedRun;
+use crate::wan_cluster::WanCluster;
 
 /// Round trips between regions in milliseconds, each with the matching profile.
 const DISTANCES: [(u64, &str); 3] = [(20, "lan"), (80, "regional"), (200, "wan")];
+const ROUND_TRIP: &str = "round trip";
 const STEPS: usize = 10;
 /// Runs at once.
 const RUNS: [usize; 3] = [1, 16, 64];
@@ -24,10 +22,7 @@ const RUNS: [usize; 3] = [1, 16, 64];
 const LONG: usize = 3000;
 
 /// Measures steps and takeovers at each distance.
-///
-/// # Errors
-/// If a process does not start, or a run does not succeed.
-pub(crate) async fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
     for (round_trip_ms, meant) in DISTANCES {
         let distance = Distance {
             name: format!("{round_trip_ms} ms between regions"),
@@ -49,30 +44,27 @@ struct Distance {
 }
 
 impl Distance {
-    async fn measure(&self, bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+    async fn measure(&self, bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
         let mut cluster = WanCluster::start(bench, self.round_trip, &self.profile).await?;
         cluster.client()?.register_plan(&chain_in("around", STEPS, &REGIONS), &origin()).await?;
         cluster.client()?.register_plan(&long_chain("long", LONG), &origin()).await?;
         let (_, region, term) = cluster.leader().await?;
         cluster.client()?.register_plan(&chain_in("near", STEPS, &[region]), &origin()).await?;
         self.measure_steps(bench, &cluster, report).await?;
-        #[expect(clippy::cast_precision_loss, reason = "a few at most")]
         let elections = cluster.leader().await?.2.abs_diff(term) as f64;
         let row = Row::new(self.label("elections under load, with nobody dead"), "", elections);
         report.add(row.target(Target::Within(0.0)).note(format!("--profile {}", self.profile)));
         let times = self.measure_takeovers(bench, &mut cluster).await?;
         let row = Row::new(self.label("kill -9 of the leader → next step, median"), "ms", times.p50_ms());
-        let spread =
-            format!("{} times, {:.0} to {:.0} ms", times.count(), times.ms_at(0.0), times.ms_at(1.0));
-        report.add(self.with_baseline(row).note(format!("--profile {}; {spread}", self.profile)));
+        let note = format!("--profile {}; {}", self.profile, times.format_spread());
+        report.add(row.baseline(ROUND_TRIP, self.measured_ms).note(note));
         Ok(())
     }
 
     /// Measures the rate and the latency of steps: in all regions in turn, and in the leader's region only.
-    #[expect(clippy::cast_precision_loss, reason = "small numbers")]
     async fn measure_steps(
         &self,
-        bench: &Bench,
+        bench: &BenchArgs,
         cluster: &WanCluster,
         report: &mut Report,
     ) -> anyhow::Result<()> {
@@ -80,54 +72,37 @@ impl Distance {
         for (plan, what) in [("around", "regions in turn"), ("near", "all in the leader's region")] {
             for runs in RUNS {
                 let client = cluster.client_of(leader)?;
-                let measured = load::run(runs, bench.span, move |_| {
-                    let client = client.clone();
-                    async move { complete_run(&client, plan).await }
-                });
-                let measured = measured.await?;
+                let measured = complete_runs(&client, plan, runs, Until::after(bench.span)).await?;
                 let what = |kind: &str| self.label(&format!("{kind}, {what}"));
                 if runs == 1 {
-                    let each = Row::new(
-                        what("one step on the critical path"),
-                        "ms",
-                        measured.times.p50_ms() / STEPS as f64,
-                    );
-                    report.add(self.with_baseline(each));
+                    let each_ms = measured.times.p50_ms() / STEPS as f64;
+                    let row = Row::new(what("one step on the critical path"), "ms", each_ms);
+                    report.add(row.baseline(ROUND_TRIP, self.measured_ms));
                 }
                 let rate = measured.rate * STEPS as f64;
                 let alone = 1000.0 / self.measured_ms * runs as f64;
                 let row = Row::new(what(&format!("steps, {}", format_count(runs, "run"))), "1/s", rate);
-                report.add(row.with_baseline(Some(("one round trip each", alone))));
+                report.add(row.baseline("one round trip each", alone));
             }
         }
         Ok(())
     }
 
-    async fn measure_takeovers(&self, bench: &Bench, cluster: &mut WanCluster) -> anyhow::Result<Times> {
+    async fn measure_takeovers(&self, bench: &BenchArgs, cluster: &mut WanCluster) -> anyhow::Result<Times> {
         let mut times = Vec::new();
         for _ in 0..bench.kills.div_ceil(10) {
             cluster.wait_until_healthy().await?;
             let (client, (leader, _, _)) = (cluster.client()?, cluster.leader().await?);
-            let start = Start { plan: "long".into(), mode: "graceful".into(), ..Start::default() };
-            let run = client.start_run(&start, &origin()).await?.run;
-            let (before, _) = wait_for_grant(&client, &run, 0, 0).await?;
-            let at_ms = now_ms()?;
+            let run = InterruptedRun::start(&client).await?;
             cluster.kill(leader)?;
-            let (_, next_ms) = wait_for_grant(&client, &run, before, at_ms).await?;
-            times.push(Duration::from_millis(u64::try_from(next_ms - at_ms)?));
+            times.push(run.time_to_next_grant().await?);
             cluster.restart(leader)?;
-            client
-                .decide(&baton_client::Decision::Cancel { undo: false }, &run, "measured", &origin())
-                .await?;
+            run.cancel().await?;
         }
         Ok(Times::of(times))
     }
 
     fn label(&self, what: &str) -> String {
         format!("{what}, {}", self.name)
-    }
-
-    fn with_baseline(&self, row: Row) -> Row {
-        row.with_baseline(Some(("round trip", self.measured_ms)))
     }
 }

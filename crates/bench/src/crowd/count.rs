@@ -12,7 +12,7 @@ pub(super) struct Count {
     pub(super) renewals: u64,
 }
 
-/// The count of this process.
+/// The count of one process, which threads share.
 #[derive(Default)]
 pub(super) struct LiveAgents(Mutex<Count>);
 

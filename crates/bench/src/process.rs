@@ -1,0 +1,41 @@
+//! Child processes that end with the benchmark, and ports for them.
+
+use std::fs::File;
+use std::io;
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use crate::parent_death::kill_with_parent;
+
+/// A child process. It is killed when this is dropped, or when the benchmark dies.
+pub(crate) struct Process(pub(crate) Child);
+
+impl Process {
+    pub(crate) fn spawn(command: &mut Command) -> io::Result<Process> {
+        kill_with_parent(command);
+        command.spawn().map(Process)
+    }
+
+    /// Starts a coordinator or an agent.
+    pub(crate) fn spawn_baton(command: &[String], log: &Path) -> io::Result<Process> {
+        let log = File::options().create(true).append(true).open(log)?;
+        let mut baton = Command::new(&command[0]);
+        baton.args(&command[1..]).env("BATON_LOG", "warn");
+        Process::spawn(baton.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log))
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // It may have exited already.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// Different addresses on loopback that are free now.
+pub(crate) fn free_addresses(count: usize) -> io::Result<Vec<String>> {
+    let held: Vec<_> = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
+    held.iter().map(|listener| Ok(listener.local_addr()?.to_string())).collect()
+}
