@@ -7,7 +7,7 @@ use baton_engine::chain::digest;
 use fastrand::Rng;
 
 /// The random numbers of one schedule.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Chance {
     seed: u64,
 }
@@ -22,8 +22,7 @@ impl Chance {
     pub(crate) fn rng_for(&self, what: impl Hash) -> Rng {
         let mut rng = Rng::with_seed(digest(&(self.seed, digest(&what))));
         // Similar inputs have similar FNV hashes, so mix the result once more.
-        rng = Rng::with_seed(rng.u64(..) ^ rng.u64(..).rotate_left(32));
-        rng
+        Rng::with_seed(rng.u64(..) ^ rng.u64(..).rotate_left(32))
     }
 
     /// True with this probability in percent.

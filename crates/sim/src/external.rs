@@ -23,7 +23,7 @@ pub struct ExternalWorld(World);
 impl ExternalWorld {
     /// The world of a script at its start.
     pub fn new(script: Script, traced: bool) -> ExternalWorld {
-        ExternalWorld(World::around_real(script, traced))
+        ExternalWorld(World::new(script, None, traced, Some(Vec::new())))
     }
 
     /// Plays the world up to this time, milliseconds.
@@ -70,13 +70,7 @@ impl ExternalWorld {
     /// Finishes the schedule and returns its result.
     pub fn conclude(&mut self) -> Played {
         self.0.conclude();
-        self.0.totals.schedules = 1;
-        Played {
-            violation: self.0.violation.clone(),
-            marks: self.0.marks.clone(),
-            totals: self.0.totals.clone(),
-            trace: self.0.take_trace(),
-        }
+        Played::of(&mut self.0)
     }
 
     /// The first law that was broken.
@@ -98,10 +92,8 @@ impl ExternalWorld {
             }
             Some(_) => {}
             None if position > self.0.applied_log.entries.len() => {
-                return self.0.record_violation(
-                    "one log",
-                    format!("entry {index} was applied before the one before it"),
-                );
+                let what = format!("entry {index} was applied before the one before it");
+                return self.0.record_violation("one log", what);
             }
             None => self.commit_next_entry(member, index, batch),
         }
@@ -137,9 +129,8 @@ impl ExternalWorld {
     /// The journal and identity that the agent of a place finds when it starts.
     pub fn memory(&self, place: usize) -> Recovered {
         let host = &self.0.places[place];
-        let incarnation = host.process.as_ref().map(|process| process.incarnation.clone());
         Recovered {
-            incarnation: incarnation.unwrap_or_default(),
+            incarnation: host.incarnation().unwrap_or_default().to_owned(),
             facts: self.0.journal_facts(place),
             place: host.host.clone(),
             boot: self.0.boot_id(place),
@@ -153,15 +144,12 @@ impl ExternalWorld {
 
     /// Stores the lease for the supervisors of a place.
     pub fn keep_lease(&mut self, place: usize, until_ns: u64) {
-        let boot = self.0.machines[self.0.places[place].machine].boot;
-        self.0.places[place].disk.lease = Some((boot, until_ns));
+        self.0.store_lease(place, until_ns);
     }
 
     /// What an agent can see of an attempt. It asks when it starts.
     pub fn seen(&mut self, place: usize, token: u64) -> AttemptFiles {
-        let seen = self.0.places[place].attempt_files(token);
-        self.0.mark_recovered_attempt(&seen);
-        seen
+        self.0.inspect_recovered_attempt(place, token)
     }
 
     /// Carries out a decision of the agent on its machine.

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | How do I run it? | `cargo run -p baton-sim -- --seeds A..B`, `--seed S --trace` or `--script FILE` |
 //! | Which plans, alerts, faults and decisions does a seed produce? | [`script`] |
-//! | How is a schedule played? | `world`: `raft`, `leader_term`, `session`, `agent`, `supervisor`, `target` |
+//! | How is a schedule played? | `world`: `raft`, `timer`, `leader_term`, `proposal`, `session`, `agent`, `supervisor`, `target` |
 //! | How do faults begin and end? | `world::faults`, `world::fault_end`; `world::links` decides which messages arrive |
 //! | What survives a crash or a restore? | `world::agent_host`, `world::data_dir`, `world::copies` |
 //! | What do people do, and when must every run have ended? | `world::clients`, `world::settling` |

@@ -55,10 +55,9 @@ fn plant(name: &str) -> anyhow::Result<Option<Sabotage>> {
     }
     let all = Sabotage::value_variants();
     let found = all.iter().find(|one| format!("{one:?}").eq_ignore_ascii_case(&name));
-    found
-        .copied()
-        .map(Some)
-        .with_context(|| format!("no sabotage `{name}`; there are {all:?} and {:?}", Bug::ALL))
+    let found =
+        found.with_context(|| format!("no sabotage `{name}`; there are {all:?} and {:?}", Bug::ALL))?;
+    Ok(Some(*found))
 }
 
 fn play_one(script: &Script, sabotage: Option<Sabotage>, arguments: &Arguments) -> anyhow::Result<ExitCode> {
@@ -67,13 +66,9 @@ fn play_one(script: &Script, sabotage: Option<Sabotage>, arguments: &Arguments) 
     println!("{script}");
     played.trace.iter().for_each(|line| println!("{line}"));
     println!("{}", played.totals);
-    match played.violation {
-        None => Ok(ExitCode::SUCCESS),
-        Some(violation) => {
-            println!("BROKEN {} at {} ms: {}", violation.law, violation.at_ms, violation.what);
-            Ok(ExitCode::FAILURE)
-        }
-    }
+    let Some(violation) = played.violation else { return Ok(ExitCode::SUCCESS) };
+    println!("BROKEN {} at {} ms: {}", violation.law, violation.at_ms, violation.what);
+    Ok(ExitCode::FAILURE)
 }
 
 fn play_many(seeds: &str, sabotage: Option<Sabotage>, make_short: bool) -> anyhow::Result<ExitCode> {

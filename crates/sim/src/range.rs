@@ -23,19 +23,24 @@ pub struct Played {
     pub trace: Vec<String>,
 }
 
+impl Played {
+    /// The result of a world that has stopped.
+    pub(crate) fn of(world: &mut World) -> Played {
+        let (totals, trace) = (Totals { schedules: 1, ..world.totals.clone() }, world.take_trace());
+        Played { violation: world.violation.clone(), marks: world.marks.clone(), totals, trace }
+    }
+}
+
 /// Plays a script to its end.
 pub fn play(script: &Script, sabotage: Option<Sabotage>, traced: bool) -> Played {
-    let mut world = World::new(script.clone(), sabotage, traced);
-    let outcome = catch_unwind(AssertUnwindSafe(|| world.play()));
-    let mut violation = world.violation.clone();
-    if let Err(panic) = outcome {
+    let mut world = World::new(script.clone(), sabotage, traced, None);
+    if let Err(panic) = catch_unwind(AssertUnwindSafe(|| world.play())) {
         let what = panic.downcast_ref::<String>().cloned();
         let what = what.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
         let what = what.unwrap_or_else(|| "it panicked".into());
-        violation = Some(Violation { law: "the engine's own", what, at_ms: world.now });
+        world.violation = Some(Violation { law: "the engine's own", what, at_ms: world.now });
     }
-    world.totals.schedules = 1;
-    Played { violation, marks: world.marks.clone(), totals: world.totals.clone(), trace: world.take_trace() }
+    Played::of(&mut world)
 }
 
 /// The result of many seeds.

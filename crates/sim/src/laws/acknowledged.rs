@@ -2,28 +2,24 @@
 
 use baton_agent::attempt::Key;
 use baton_engine::command::Command;
-use baton_engine::{Answer, Rejection, scope};
+use baton_engine::{Answer, scope};
 
-use crate::world::World;
+use crate::world::{Client, World};
 
 /// Checks an answer that a client has received.
-pub(crate) fn check_answer(world: &mut World, client: usize, reply: &Result<Answer, Rejection>) {
-    let Ok(answer) = reply else { return };
-    let client_state = &world.clients[client];
-    let id = client_state.id.clone();
-    let before = client_state.answer.clone();
-    let receipt = world.applied_log.state.requests.receipt(&id).map(|receipt| receipt.answer);
-    if receipt.as_ref() != Some(answer) {
-        world.record_violation(
-            "acknowledged",
-            format!("{id} was told {answer:?}, and the log says {receipt:?}"),
-        );
-    } else if let Some(Ok(before)) = before
-        && before != *answer
-    {
-        world
-            .record_violation("acknowledged", format!("{id} was told {before:?} first, and {answer:?} then"));
-    }
+pub(crate) fn check_answer(world: &mut World, client: usize, answer: &Answer) {
+    let Client { id, answer: before, .. } = &world.clients[client];
+    let receipt = world.applied_log.state.requests.receipt(id).map(|receipt| receipt.answer);
+    let what = match before {
+        _ if receipt.as_ref() != Some(answer) => {
+            format!("{id} was told {answer:?}, and the log says {receipt:?}")
+        }
+        Some(Ok(before)) if before != answer => {
+            format!("{id} was told {before:?} first, and {answer:?} then")
+        }
+        _ => return,
+    };
+    world.record_violation("acknowledged", what);
 }
 
 /// Checks an attempt whose report was acknowledged: the agent forgets it.
@@ -34,18 +30,15 @@ pub(crate) fn check_report(world: &mut World, place: usize, key: &Key) {
     let attempt = run.steps[index].attempts.iter().find(|attempt| attempt.token == key.token);
     let own = attempt.filter(|attempt| attempt.instance.agent == world.places[place].name);
     if own.is_some_and(|attempt| attempt.is_under_way()) {
-        world.record_violation(
-            "acknowledged",
-            format!("the report of {key} was acknowledged, and nothing of it is recorded"),
-        );
+        let what = format!("the report of {key} was acknowledged, and nothing of it is recorded");
+        world.record_violation("acknowledged", what);
     }
 }
 
 pub(super) fn check_at_end(world: &mut World) {
     for client in 0..world.clients.len() {
-        let client_state = &world.clients[client];
-        let Some(Ok(answer)) = client_state.answer.clone() else { continue };
-        self::check_answer(world, client, &Ok(answer.clone()));
+        let Some(Ok(answer)) = world.clients[client].answer.clone() else { continue };
+        check_answer(world, client, &answer);
         if let (Answer::Started { run }, Command::StartRun { .. }) = (&answer, &world.clients[client].command)
             && !world.applied_log.state.runs.contains_key(run)
         {

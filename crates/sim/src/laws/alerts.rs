@@ -20,11 +20,9 @@ struct AlertHistory {
 
 /// Finds an alert that is still firing and has started no run.
 pub(crate) fn find_unhandled(world: &World) -> Option<String> {
-    let lasting = alert_histories(world)
-        .into_iter()
-        .filter(|(_, history)| history.began.is_some() && history.over.is_none());
-    let mut names = lasting.map(|(name, _)| name);
-    names.find(|name| runs(world, name).next().is_none())
+    let histories = alert_histories(world).into_iter();
+    let firing = histories.filter(|(_, history)| history.began.is_some() && history.over.is_none());
+    firing.map(|(name, _)| name).find(|name| runs(world, name).next().is_none())
 }
 
 pub(super) fn check_at_end(world: &mut World) {
@@ -36,10 +34,8 @@ pub(super) fn check_at_end(world: &mut World) {
         if let Some(over) = history.over
             && let Some((run, _)) = started.iter().find(|(_, index)| *index > over)
         {
-            world.record_violation(
-                "alerts",
-                format!("{name} was over in entry {over}, and started {run} later"),
-            );
+            let what = format!("{name} was over in entry {over}, and started {run} later");
+            world.record_violation("alerts", what);
         }
         if history.repeated {
             world.hit(Mark::Repeated);
@@ -63,8 +59,8 @@ fn runs<'a>(world: &'a World, name: &'a str) -> impl Iterator<Item = &'a Run> {
 
 fn alert_histories(world: &World) -> BTreeMap<String, AlertHistory> {
     let (mut alert_histories, mut is_awaited) = (BTreeMap::<_, AlertHistory>::new(), false);
-    for ((entry, replies), index) in world.applied_log.entries.iter().zip(&world.applied_log.replies).zip(1..)
-    {
+    let log = &world.applied_log;
+    for ((entry, replies), index) in log.entries.iter().zip(&log.replies).zip(1..) {
         let commands = entry.batch.iter().flat_map(|batch| &batch.commands);
         for (command, _) in commands.zip(replies).filter(|(_, reply)| reply.is_ok()) {
             let signal = match command {

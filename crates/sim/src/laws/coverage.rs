@@ -66,10 +66,9 @@ pub(super) fn after_apply(world: &mut World, batch: &Batch) {
     for (command, reply) in batch.commands.iter().zip(&replies) {
         match command {
             Command::Begin { key, .. } if reply.is_ok() => {
-                match world.law_state.coverage.begun_in.get(&key.token) {
-                    Some(term) if *term < batch.term => world.hit(Mark::M05),
-                    Some(_) => {}
-                    None => drop(world.law_state.coverage.begun_in.insert(key.token, batch.term)),
+                let first_term = *world.law_state.coverage.begun_in.entry(key.token).or_insert(batch.term);
+                if first_term < batch.term {
+                    world.hit(Mark::M05);
                 }
             }
             Command::Report { key, .. } if reply.is_ok() => {
@@ -97,14 +96,10 @@ pub(super) fn after_apply(world: &mut World, batch: &Batch) {
                     world.law_state.coverage.granted_in.insert(*token, batch.term);
                 }
                 Event::AttemptLost { .. } => world.hit(Mark::G02),
-                Event::RegionLost { answering, .. } if !answering.is_empty() => {
-                    world.hit(Mark::Answering);
-                }
-                Event::StepFailed { reason, .. } if reason.starts_with("region ") => {
-                    world.hit(Mark::Bound);
-                }
+                Event::RegionLost { answering, .. } if !answering.is_empty() => world.hit(Mark::Answering),
+                Event::StepFailed { reason, .. } if reason.starts_with("region ") => world.hit(Mark::Bound),
                 Event::RunCanceling { reason, .. } if reason.starts_with("a real run of") => {
-                    world.hit(Mark::Drill);
+                    world.hit(Mark::Drill)
                 }
                 Event::AttemptWithdrawn { reason, .. } if reason.contains("declared lost") => {
                     world.hit(Mark::G01)
@@ -126,10 +121,7 @@ fn acts_in_isolated_region(state: &State) -> bool {
         })
     };
     let mut isolated = state.contacts.0.isolated.0.keys();
-    isolated.any(|(region, by)| {
-        let mut others = state.active.iter().filter(|id| *id != by);
-        others.any(|id| acts(&state.runs[id], region))
-    })
+    isolated.any(|(region, by)| state.active.iter().any(|id| id != by && acts(&state.runs[id], region)))
 }
 
 /// Marks a committed report that came in a later term than it was offered in, or came twice.
@@ -144,7 +136,7 @@ fn mark_recorded_report(world: &mut World, token: u64, term: u64) {
 
 /// Marks a lease that expired while only one direction of the agent's connections was cut.
 fn mark_expired_lease(world: &mut World, agent: &str) {
-    let Some(place) = world.places.iter().position(|place| place.name == agent) else { return };
+    let Some(place) = world.place_of(agent) else { return };
     let members = 0..world.members.len();
     let up = members.clone().any(|member| world.links.is_uplink_open(place, member));
     let down = members.clone().any(|member| world.links.is_downlink_open(place, member));
@@ -162,7 +154,6 @@ impl World {
         let name = &self.places[place].name;
         let state = &self.applied_log.state;
         let Some(agent) = state.agents.by_name.get(name) else { return };
-        let mut marks = Vec::new();
         for (token, (run, index)) in &agent.open {
             let Some(attempt) = state.runs[run].steps[*index].attempt().filter(|one| one.token == *token)
             else {
@@ -170,24 +161,25 @@ impl World {
             };
             let files = self.places[place].attempt_files(*token);
             let started = facts.open.get(token).is_some_and(Open::has_started);
-            marks.push(match (attempt.begun.is_some(), started) {
+            self.marks.hit(match (attempt.begun.is_some(), started) {
                 (false, _) => Mark::A01,
                 (true, false) if !attempt.idempotent => Mark::A02,
                 (true, true) if !files.executing => Mark::A03,
                 _ => continue,
             });
         }
-        marks.into_iter().for_each(|mark| self.hit(mark));
     }
 
-    /// Marks what an agent finds when it returns to an attempt that its journal has as started.
-    pub(crate) fn mark_recovered_attempt(&mut self, files: &AttemptFiles) {
+    /// Marks and returns what an agent finds when it returns to an attempt that its journal has as started.
+    pub(crate) fn inspect_recovered_attempt(&mut self, place: usize, token: u64) -> AttemptFiles {
+        let files = self.places[place].attempt_files(token);
         match files {
             AttemptFiles { exit: Some(_), .. } => self.hit(Mark::A06),
             AttemptFiles { locked: true, .. } => self.hit(Mark::A04),
             AttemptFiles { executing: true, .. } => self.hit(Mark::A05),
             _ => {}
         }
+        files
     }
 
     /// Marks attempts that are interrupted by a power cut.

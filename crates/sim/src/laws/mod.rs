@@ -47,7 +47,6 @@ pub(crate) struct LawState {
     pub(crate) runs: BTreeMap<String, timeline::RunCheckpoint>,
     locks: BTreeMap<String, (String, u64)>,
     pub(crate) coverage: coverage::CoverageState,
-    pub(crate) finished_while_cut: BTreeSet<u64>,
     pub(crate) region_with_leader_down: bool,
     /// Regions that a person declared lost although they were not.
     pub(crate) falsely_lost: BTreeSet<String>,
@@ -92,8 +91,7 @@ pub(crate) fn after_apply(world: &mut World, index: usize, batch: &Batch) {
             Command::Report { instance, .. } => (instance, Trigger::Recorded),
             _ => continue,
         };
-        let place = world.places.iter().position(|place| place.name == instance.agent);
-        world.fire_trigger(trigger, place);
+        world.fire_trigger(trigger, world.place_of(&instance.agent));
     }
 }
 
@@ -143,14 +141,10 @@ fn find_step<'a>(world: &'a World, effect: &Effect) -> Option<(&'a Run, usize)> 
 fn count_overrides(world: &World, run: &Run, step: &str) -> usize {
     let asks = asks_before_repeating(world, run, step);
     let decided = run.timeline.iter().filter(|record| match &record.event {
-        Event::StepDecided { step: of, choice, .. } => {
+        Event::StepDecided { step: of, choice: Choice::Resolve(_) | Choice::Skip, .. } => {
             scope::is_part_of(step, of)
-                && match choice {
-                    Choice::Resolve(_) | Choice::Skip => true,
-                    Choice::Retry => !asks,
-                    _ => false,
-                }
         }
+        Event::StepDecided { step: of, choice: Choice::Retry, .. } => !asks && scope::is_part_of(step, of),
         _ => false,
     });
     decided.count()
@@ -168,9 +162,7 @@ fn asks_before_repeating(world: &World, run: &Run, step: &str) -> bool {
 
 /// Whether a person's decision, or a false declaration that the region is lost, has lifted the guarantee.
 fn is_overridden(world: &World, run: &Run, step: &str) -> bool {
-    let lost = || {
-        let lost = |event: &Event| matches!(event, Event::AttemptLost { step: of, .. } if of == step);
-        !world.law_state.falsely_lost.is_empty() && run.timeline.iter().any(|record| lost(&record.event))
-    };
-    count_overrides(world, run, step) > 0 || lost()
+    let is_lost = |event: &Event| matches!(event, Event::AttemptLost { step: of, .. } if of == step);
+    let was_given_up = || run.timeline.iter().any(|record| is_lost(&record.event));
+    count_overrides(world, run, step) > 0 || (!world.law_state.falsely_lost.is_empty() && was_given_up())
 }

@@ -10,9 +10,7 @@ pub(crate) fn check(world: &mut World, run: &str) {
     let only_restarts = world.script.entries.iter().all(|entry| is_harmless(&entry.act));
     let by_itself = world.applied_log.state.runs.get(run).is_some_and(|run| run.unattended.0);
     if only_restarts && by_itself {
-        world.record_violation(
-            "harmless",
-            format!("{run} isolates a region in which only agents were restarted"),
-        );
+        let what = format!("{run} isolates a region in which only agents were restarted");
+        world.record_violation("harmless", what);
     }
 }

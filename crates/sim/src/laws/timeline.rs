@@ -36,20 +36,15 @@ pub(super) fn check(world: &mut World, index: u64) {
         let escalated = |record: &TimelineEntry| matches!(record.event, Event::Escalated { .. });
         let is_due =
             |(before, step): (&Status, &StepState)| *before == Status::Skipped && step.status != *before;
-        if run.timeline[checkpoint.length..].iter().any(escalated)
-            && checkpoint.statuses.iter().zip(&run.steps).any(is_due)
-        {
+        let new = &run.timeline[checkpoint.length..];
+        if new.iter().any(escalated) && checkpoint.statuses.iter().zip(&run.steps).any(is_due) {
             world.hit(Mark::NewMode);
         }
-        let doubts = run.timeline[checkpoint.length..].iter();
-        let doubts = doubts.filter(|record| matches!(record.event, Event::StepInDoubt { .. }));
+        let doubts = new.iter().filter(|record| matches!(record.event, Event::StepInDoubt { .. }));
         world.totals.doubts += doubts.count() as u64;
-        let last = run.timeline.last().cloned();
+        let (length, last) = (run.timeline.len(), run.timeline.last().cloned());
         let statuses = run.steps.iter().map(|step| step.status).collect();
-        world
-            .law_state
-            .runs
-            .insert(run.id.clone(), RunCheckpoint { length: run.timeline.len(), last, statuses });
+        world.law_state.runs.insert(run.id.clone(), RunCheckpoint { length, last, statuses });
     }
 }
 

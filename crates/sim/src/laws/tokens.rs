@@ -24,10 +24,8 @@ pub(super) fn check(world: &mut World, effect: &Effect) {
         let before = known.1;
         *known = (effect.run.clone(), before.max(effect.token));
         if older {
-            world.record_violation(
-                "tokens",
-                format!("{effect:?} came under lock {lock} after token {before} of another run"),
-            );
+            let what = format!("{effect:?} came under lock {lock} after token {before} of another run");
+            world.record_violation("tokens", what);
         }
     }
 }

@@ -8,11 +8,9 @@ use super::{At, Entry, Op, PlanSketch, ScriptAction, Setting, StepSketch};
 pub(super) fn generate(rng: &mut Rng, world: &Setting, regions: &[String]) -> (PlanSketch, Vec<Entry>) {
     let region = &regions[rng.usize(..regions.len())];
     let class = ["i", "n"][rng.usize(..2)];
-    let restart = StepSketch {
-        name: "restart".into(),
-        needs: Vec::new(),
-        body: format!("region: {region}, idempotent: {}, command: [act, {class}], timeout: 4s", class == "i"),
-    };
+    let body =
+        format!("region: {region}, idempotent: {}, command: [act, {class}], timeout: 4s", class == "i");
+    let restart = StepSketch::new("restart", &[], body);
     let params = "params: {alert: {type: string}, service: {type: string}}".to_owned();
     let plan = PlanSketch { name: "restart".into(), head: vec![params], steps: vec![restart] };
     let start = if rng.u32(..4) == 0 { "ask" } else { "run" };
@@ -23,16 +21,13 @@ pub(super) fn generate(rng: &mut Rng, world: &Setting, regions: &[String]) -> (P
         rng.u32(1..20),
         rng.u32(1..4)
     );
-    let mut entries = vec![Entry { at: At::Ms(1500), act: ScriptAction::Operator(Op::Automate { file }) }];
+    let mut entries = vec![Entry::operator(1500, Op::Automate { file })];
     for number in 0..rng.usize(1..5) {
         let (name, service) = (format!("a{number}"), ["web", "mail"][rng.usize(..2)]);
         let since_ms = rng.u64(1500..world.faults_ms);
         let mut add_alert = |at_ms: u64, since_ms: u64, resolved: bool| {
-            let (name, service) = (name.clone(), service.to_owned());
-            entries.push(Entry {
-                at: At::Ms(at_ms),
-                act: ScriptAction::Alert { name, service, since_ms, resolved },
-            });
+            let act = ScriptAction::Alert { name: name.clone(), service: service.into(), since_ms, resolved };
+            entries.push(Entry { at: At::Ms(at_ms), act });
         };
         // Senders do not agree on when it began, and one may be late.
         for _ in 0..rng.u32(1..5) {

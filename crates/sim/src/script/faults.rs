@@ -1,5 +1,7 @@
 //! Chooses the faults of a schedule. They happen at fixed times, or at the points in a step's life where they matter.
 
+use std::ops::Range;
+
 use fastrand::Rng;
 
 use super::{At, CutDirection, Entry, ScriptAction, Setting, Trigger, Who, operators};
@@ -35,7 +37,7 @@ pub(super) fn generate(rng: &mut Rng, world: &Setting, regions: &[String]) -> Ve
     let entry = |rng: &mut Rng| {
         let at = match rng.u32(..3) {
             0 => At::Ms(rng.u64(500..world.faults_ms)),
-            _ => At::Nth(TRIGGERS[rng.usize(..TRIGGERS.len())], rng.u32(1..7)),
+            _ => random_moment(rng, 1..7),
         };
         let kind = kinds[rng.usize(..kinds.len())];
         Entry { at, act: random_fault(rng, kind, world, regions) }
@@ -98,46 +100,44 @@ fn cut_off(world: &Setting, region: &str, at: At, ms: u64) -> Vec<Entry> {
             acts.push(ScriptAction::CutMembers { from: other, to: member, ms });
         }
     }
-    let places = (0..world.agents.len()).filter(|place| world.agents[*place].region == region);
-    acts.extend(places.map(|place| ScriptAction::CutAgent {
-        who: Who::Place(place),
-        way: CutDirection::Both,
-        member: None,
-        ms,
-    }));
+    let cut = |who| ScriptAction::CutAgent { who, way: CutDirection::Both, member: None, ms };
+    acts.extend(places_in(world, region).map(cut));
     acts.into_iter().map(|act| Entry { at, act }).collect()
 }
 
 /// People restart all agents of a region, and nothing fails.
 pub(super) fn agent_restarts(rng: &mut Rng, world: &Setting, region: &str) -> Vec<Entry> {
     let at = At::Ms(rng.u64(1000..world.faults_ms));
-    let places = (0..world.agents.len()).filter(|place| world.agents[*place].region == region);
-    let stop = |place| ScriptAction::StopAgent { who: Who::Place(place), ms: rng.u64(8000..20_000) };
-    places.map(stop).map(|act| Entry { at, act }).collect()
+    let stop = |who| Entry { at, act: ScriptAction::StopAgent { who, ms: rng.u64(8000..20_000) } };
+    places_in(world, region).map(stop).collect()
+}
+
+fn places_in(world: &Setting, region: &str) -> impl Iterator<Item = Who> {
+    (0..world.agents.len()).filter(move |place| world.agents[*place].region == region).map(Who::Place)
 }
 
 /// Restores a host from an older copy of its disk, at a moment when the copy knows least about the attempts that have
 /// begun.
 pub(super) fn old_disk_faults(rng: &mut Rng, world: &Setting) -> Vec<Entry> {
     let who = Who::Place(rng.usize(..world.agents.len()));
-    let copied = At::Nth(TRIGGERS[rng.usize(..TRIGGERS.len())], rng.u32(1..4));
-    let put_back = At::Nth(TRIGGERS[rng.usize(..TRIGGERS.len())], rng.u32(4..12));
-    let ms = rng.u64(50..6000);
-    vec![
-        Entry { at: copied, act: ScriptAction::CopyDisk { who } },
-        Entry { at: put_back, act: ScriptAction::PutBack { who, ms } },
-    ]
+    let (copied, put_back) = (random_moment(rng, 1..4), random_moment(rng, 4..12));
+    copy_and_put_back(who, copied, put_back, rng.u64(50..6000))
 }
 
 /// Puts all machines back to copies from before some steps were done.
 pub(super) fn old_cluster_faults(rng: &mut Rng) -> Vec<Entry> {
-    let copied = At::Nth(TRIGGERS[rng.usize(..TRIGGERS.len())], rng.u32(2..5));
-    let put_back = At::Nth(TRIGGERS[rng.usize(..TRIGGERS.len())], rng.u32(5..12));
-    let ms = rng.u64(1000..4000);
-    vec![
-        Entry { at: copied, act: ScriptAction::CopyDisk { who: Who::All } },
-        Entry { at: put_back, act: ScriptAction::PutBack { who: Who::All, ms } },
-    ]
+    let (copied, put_back) = (random_moment(rng, 2..5), random_moment(rng, 5..12));
+    copy_and_put_back(Who::All, copied, put_back, rng.u64(1000..4000))
+}
+
+fn copy_and_put_back(who: Who, copied: At, put_back: At, ms: u64) -> Vec<Entry> {
+    let copy = Entry { at: copied, act: ScriptAction::CopyDisk { who } };
+    vec![copy, Entry { at: put_back, act: ScriptAction::PutBack { who, ms } }]
+}
+
+/// One of these occurrences of any trigger.
+fn random_moment(rng: &mut Rng, nth: Range<u32>) -> At {
+    At::Nth(TRIGGERS[rng.usize(..TRIGGERS.len())], rng.u32(nth))
 }
 
 fn random_fault(rng: &mut Rng, kind: usize, world: &Setting, regions: &[String]) -> ScriptAction {

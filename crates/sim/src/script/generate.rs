@@ -5,7 +5,7 @@ use baton_plan::since;
 use baton_plan::stored::{FIRST, NEWEST};
 use fastrand::Rng;
 
-use super::{AgentSketch, At, Entry, Script, ScriptAction, Setting, alerts, faults, operators, plans};
+use super::{AgentSketch, At, PlanSketch, Script, ScriptAction, Setting, alerts, faults, operators, plans};
 use crate::chance::Chance;
 
 /// From this seed on, plans have steps with `lasts`. Tests rely on the scripts of smaller seeds.
@@ -20,61 +20,52 @@ pub fn generate(seed: u64) -> Script {
 
 /// The script of a seed for a cluster of this version.
 pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
-    let mut rng = Chance::new(seed).rng_for("script");
+    let chance = Chance::new(seed);
+    let mut rng = chance.rng_for("script");
     let mut world = setting(cluster_version, seed, &mut rng);
+    let hurts_agents = !world.only_coordinators;
     let mut regions: Vec<String> = world.agents.iter().map(|agent| agent.region.clone()).collect();
     regions.sort();
     regions.dedup();
     let mut plans = plans::generate(&mut rng, &regions);
     let mut entries = operators::generate(&mut rng, &world, &plans, &regions);
     entries.extend(faults::generate(&mut rng, &world, &regions));
-    let mut lease_rng = Chance::new(seed).rng_for("leases");
+    let mut lease_rng = chance.rng_for("leases");
     if lease_rng.u32(..3) == 0 {
         plans::lengthen_steps(&mut lease_rng, &mut plans);
         entries.extend(faults::lease_faults(&mut lease_rng, &world));
     }
-    let mut copy_rng = Chance::new(seed).rng_for("copies");
+    let mut copy_rng = chance.rng_for("copies");
     // Under the first cluster version, agents cannot tell that their journal is an older copy.
-    if copy_rng.u32(..6) == 0
-        && !world.only_coordinators
-        && world.cluster_version >= since::OLD_JOURNAL_DETECTION
-    {
+    if copy_rng.u32(..6) == 0 && hurts_agents && cluster_version >= since::OLD_JOURNAL_DETECTION {
         entries.extend(faults::old_disk_faults(&mut copy_rng, &world));
-    } else if copy_rng.u32(..10) == 0 && !world.only_coordinators && world.cluster_version >= since::OUTAGES {
+    } else if copy_rng.u32(..10) == 0 && hurts_agents && cluster_version >= since::OUTAGES {
         entries.extend(faults::old_cluster_faults(&mut copy_rng));
     }
-    let mut list_rng = Chance::new(seed).rng_for("lists");
+    let mut list_rng = chance.rng_for("lists");
     if list_rng.u32(..12) == 0 {
         plans::widen_fan_out(&mut list_rng, &mut plans);
     }
-    let mut native_rng = Chance::new(seed).rng_for("natives");
+    let mut native_rng = chance.rng_for("natives");
     if native_rng.u32(..4) == 0 {
         plans::make_native(&mut native_rng, &mut plans);
     }
-    if seed >= FIRST_SEED_WITH_LASTS && world.cluster_version >= since::LASTING_STEPS {
-        plans::make_lasting(&mut Chance::new(seed).rng_for("lasts"), &mut plans);
+    if seed >= FIRST_SEED_WITH_LASTS && cluster_version >= since::LASTING_STEPS {
+        plans::make_lasting(&mut chance.rng_for("lasts"), &mut plans);
     }
-    let mut isolation_rng = Chance::new(seed).rng_for("isolation");
-    if isolation_rng.u32(..5) == 0
-        && regions.len() > 1
-        && world.cluster_version >= since::PLACEMENT
-        && !world.only_coordinators
+    let mut isolation_rng = chance.rng_for("isolation");
+    if isolation_rng.u32(..5) == 0 && regions.len() > 1 && cluster_version >= since::PLACEMENT && hurts_agents
     {
         let sides = pick_failover_regions(&mut isolation_rng, &regions);
-        plans::add_isolation(
-            &mut isolation_rng,
-            &mut plans,
-            sides,
-            world.cluster_version >= since::OWN_ISOLATIONS,
-        );
+        let has_own_isolations = cluster_version >= since::OWN_ISOLATIONS;
+        plans::add_isolation(&mut isolation_rng, &mut plans, sides, has_own_isolations);
         entries.extend(faults::silence_faults(&mut isolation_rng, &world, &regions));
     }
-    let mut restart_rng = Chance::new(seed).rng_for("restarts");
-    let isolates = plans.iter().flat_map(|plan| &plan.head).any(|line| line.starts_with("regionLoss"));
-    if !isolates
+    let mut restart_rng = chance.rng_for("restarts");
+    if !plans.iter().any(PlanSketch::can_isolate)
         && restart_rng.u32(..12) == 0
-        && world.cluster_version >= since::DOUBTED_SILENCE
-        && !world.only_coordinators
+        && cluster_version >= since::DOUBTED_SILENCE
+        && hurts_agents
         && world.members <= world.agents.len()
     {
         // The first agents decide where coordinators are, so this region has none.
@@ -87,13 +78,12 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         entries.retain(|entry| matches!(entry.act, ScriptAction::Operator(_)));
         entries.extend(faults::agent_restarts(&mut restart_rng, &world, &regions[0]));
     }
-    let mut team_rng = Chance::new(seed).rng_for("teams");
-    let isolates = plans.iter().flat_map(|plan| &plan.head).any(|line| line.starts_with("regionLoss"));
-    if !isolates
+    let mut team_rng = chance.rng_for("teams");
+    if !plans.iter().any(PlanSketch::can_isolate)
         && team_rng.u32(..12) == 0
         && regions.len() > 1
-        && world.cluster_version >= since::OWN_ISOLATIONS
-        && !world.only_coordinators
+        && cluster_version >= since::OWN_ISOLATIONS
+        && hurts_agents
     {
         let (from, to) = pick_failover_regions(&mut team_rng, &regions);
         plans::add_isolation(&mut team_rng, &mut plans, (from, to), true);
@@ -104,19 +94,19 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         world.faults_ms = 30_000;
         entries = faults::two_team_faults(&mut team_rng, &world, &own, from);
     }
-    let mut mode_rng = Chance::new(seed).rng_for("modes");
-    if mode_rng.u32(..12) == 0 && world.cluster_version >= since::STEPS_FOLLOW_MODE {
+    let mut mode_rng = chance.rng_for("modes");
+    if mode_rng.u32(..12) == 0 && cluster_version >= since::STEPS_FOLLOW_MODE {
         plans::add_mode_dependent_steps(&mut mode_rng, &mut plans, &regions[0]);
         let own = plans::last_top_level(&mut plans).map(|plan| plan.name.clone()).unwrap_or_default();
         entries.extend(operators::escalation(&mut mode_rng, &own));
     }
-    let mut alert_rng = Chance::new(seed).rng_for("alerts");
-    if alert_rng.u32(..8) == 0 && world.cluster_version >= since::LASTING_CONDITIONS {
+    let mut alert_rng = chance.rng_for("alerts");
+    if alert_rng.u32(..8) == 0 && cluster_version >= since::LASTING_CONDITIONS {
         let (plan, signals) = alerts::generate(&mut alert_rng, &world, &regions);
         plans.push(plan);
         entries.extend(signals);
     }
-    entries.sort_by_key(|entry: &Entry| match entry.at {
+    entries.sort_by_key(|entry| match entry.at {
         At::Ms(ms) => (1, ms),
         At::Nth(_, nth) => (0, u64::from(nth)),
     });

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 pub use generate::{generate, generate_in};
 
 /// A complete schedule.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Script {
     /// The initial world and its settings.
     pub world: Setting,
@@ -25,7 +25,7 @@ pub struct Script {
 }
 
 /// The initial world and its settings.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Setting {
     /// The seed for everything that the script does not fix.
     pub seed: u64,
@@ -229,81 +229,50 @@ pub enum ScriptAction {
 /// An action of a person. `pick` chooses among the runs and steps that fit, or among all if none fits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the names are those of the decisions")]
+#[allow(missing_docs, reason = "the fields are those of the decisions")]
 pub enum Op {
-    Start {
-        plan: String,
-        ungraceful: bool,
-        drill: bool,
-        queue: bool,
-    },
-    Register {
-        plan: String,
-    },
+    /// A run of the plan is started.
+    Start { plan: String, ungraceful: bool, drill: bool, queue: bool },
+    /// The plan is registered again, with another comment.
+    Register { plan: String },
     /// A trigger is registered: a file in one line.
-    Automate {
-        file: String,
-    },
-    Pause {
-        pick: u64,
-    },
-    Resume {
-        pick: u64,
-    },
-    Cancel {
-        pick: u64,
-        undo: bool,
-    },
-    Undo {
-        pick: u64,
-    },
-    Reopen {
-        pick: u64,
-    },
-    Repeat {
-        pick: u64,
-    },
-    Escalate {
-        pick: u64,
-        step: bool,
-    },
-    Resolve {
-        pick: u64,
-        how: How,
-    },
-    Skip {
-        pick: u64,
-    },
-    Retry {
-        pick: u64,
-    },
-    Ask {
-        pick: u64,
-    },
-    Approve {
-        pick: u64,
-    },
-    Decline {
-        pick: u64,
-    },
-    Override {
-        pick: u64,
-    },
-    Finish {
-        pick: u64,
-    },
+    Automate { file: String },
+    /// An active run is paused.
+    Pause { pick: u64 },
+    /// A paused run is resumed.
+    Resume { pick: u64 },
+    /// An active run is canceled.
+    Cancel { pick: u64, undo: bool },
+    /// Any run is undone.
+    Undo { pick: u64 },
+    /// A failed run is reopened.
+    Reopen { pick: u64 },
+    /// The branch of a failed step is repeated.
+    Repeat { pick: u64 },
+    /// An active run is escalated, or with `step` only one step.
+    Escalate { pick: u64, step: bool },
+    /// A step in doubt is resolved.
+    Resolve { pick: u64, how: How },
+    /// A failed step or undo is skipped.
+    Skip { pick: u64 },
+    /// A failed step or undo is tried again.
+    Retry { pick: u64 },
+    /// The probe of a step in doubt is asked again.
+    Ask { pick: u64 },
+    /// A step that awaits approval is approved.
+    Approve { pick: u64 },
+    /// A step that awaits approval is declined.
+    Decline { pick: u64 },
+    /// A step that awaits approval is overridden.
+    Override { pick: u64 },
+    /// A step that awaits approval is reported as done.
+    Finish { pick: u64 },
     /// The region is declared lost. With `truly`, its hosts are switched off as well.
-    DeclareLost {
-        region: String,
-        truly: bool,
-    },
-    Restore {
-        region: String,
-    },
-    SetCapacity {
-        resource: String,
-        units: Option<u32>,
-    },
+    DeclareLost { region: String, truly: bool },
+    /// The region is declared to be back.
+    Restore { region: String },
+    /// The capacity of a resource is set. Without `units`, the plans decide it again.
+    SetCapacity { resource: String, units: Option<u32> },
 }
 
 /// How a person resolves a step.
@@ -318,7 +287,25 @@ pub enum How {
     Truthfully,
 }
 
+impl Entry {
+    /// An action of a person at this time, milliseconds.
+    fn operator(ms: u64, op: Op) -> Entry {
+        Entry { at: At::Ms(ms), act: ScriptAction::Operator(op) }
+    }
+}
+
+impl StepSketch {
+    fn new(name: &str, needs: &[&str], body: String) -> StepSketch {
+        StepSketch { name: name.into(), needs: needs.iter().map(|need| (*need).to_owned()).collect(), body }
+    }
+}
+
 impl PlanSketch {
+    /// Whether the plan can isolate a region.
+    pub(crate) fn can_isolate(&self) -> bool {
+        self.head.iter().any(|line| line.starts_with("regionLoss"))
+    }
+
     /// The plan as a YAML file.
     pub fn yaml(&self) -> String {
         let PlanSketch { name, head, steps } = self;

@@ -3,7 +3,7 @@
 use baton_plan::since;
 use fastrand::Rng;
 
-use super::{At, Entry, How, Op, PlanSketch, ScriptAction, Setting};
+use super::{Entry, How, Op, PlanSketch, ScriptAction, Setting};
 
 /// How many kinds of decisions there are.
 const KINDS: usize = 16;
@@ -21,8 +21,7 @@ pub(super) fn generate(
         let plan = plans[rng.usize(..plans.len())].name.clone();
         let start =
             Op::Start { plan, ungraceful: ungraceful || rng.bool(), drill: drills && rng.bool(), queue };
-        let ms = rng.u64(400..2500);
-        entries.push(Entry { at: At::Ms(ms), act: ScriptAction::Operator(start) });
+        entries.push(Entry::operator(rng.u64(400..2500), start));
     }
     let kinds: Vec<usize> = (0..KINDS).filter(|_| rng.u32(..3) == 0).collect();
     if kinds.is_empty() || rng.u32(..4) == 0 {
@@ -35,13 +34,10 @@ pub(super) fn generate(
         // Sometimes two people decide at the same time, alike or differently.
         if rng.u32(..6) == 0 {
             let kind = kinds[rng.usize(..kinds.len())];
-            let other =
-                if rng.bool() { op.clone() } else { self::random_decision(rng, kind, plans, regions) };
-            entries.push(Entry { at: At::Ms(ms), act: ScriptAction::Operator(other) });
+            let other = if rng.bool() { op.clone() } else { random_decision(rng, kind, plans, regions) };
+            entries.push(Entry::operator(ms, other));
         }
-        if !(world.only_coordinators && matches!(op, Op::DeclareLost { .. })) {
-            entries.push(Entry { at: At::Ms(ms), act: ScriptAction::Operator(op) });
-        }
+        entries.push(Entry::operator(ms, op));
     }
     entries.retain(|entry| {
         !(world.only_coordinators && matches!(entry.act, ScriptAction::Operator(Op::DeclareLost { .. })))
@@ -55,11 +51,7 @@ fn reopenings(world: &Setting) -> Vec<Entry> {
     if world.cluster_version < since::REOPENING || rng.bool() {
         return Vec::new();
     }
-    let mut entry = || {
-        let at = At::Ms(rng.u64(1500..world.faults_ms + 4000));
-        Entry { at, act: ScriptAction::Operator(Op::Reopen { pick: rng.u64(..1000) }) }
-    };
-    (0..3).map(|_| entry()).collect()
+    (0..3).map(|_| Entry::operator(late_ms(&mut rng, world), Op::Reopen { pick: rng.u64(..1000) })).collect()
 }
 
 /// People repeat the branches of failed steps. This also uses its own generator.
@@ -68,26 +60,23 @@ fn repetitions(world: &Setting) -> Vec<Entry> {
     if world.cluster_version < since::REOPENING || rng.u32(..3) > 0 {
         return Vec::new();
     }
-    let mut entry = || {
-        let at = At::Ms(rng.u64(1500..world.faults_ms + 4000));
-        Entry { at, act: ScriptAction::Operator(Op::Repeat { pick: rng.u64(..1000) }) }
-    };
-    (0..4).map(|_| entry()).collect()
+    (0..4).map(|_| Entry::operator(late_ms(&mut rng, world), Op::Repeat { pick: rng.u64(..1000) })).collect()
+}
+
+/// A time during the faults, or soon after them.
+fn late_ms(rng: &mut Rng, world: &Setting) -> u64 {
+    rng.u64(1500..world.faults_ms + 4000)
 }
 
 /// A person starts a plan in graceful mode.
 pub(super) fn start(ms: u64, plan: &str) -> Entry {
-    let op = Op::Start { plan: plan.to_owned(), ungraceful: false, drill: false, queue: true };
-    Entry { at: At::Ms(ms), act: ScriptAction::Operator(op) }
+    Entry::operator(ms, Op::Start { plan: plan.to_owned(), ungraceful: false, drill: false, queue: true })
 }
 
 /// A person starts a plan in graceful mode, and escalates runs a little later.
 pub(super) fn escalation(rng: &mut Rng, plan: &str) -> Vec<Entry> {
     let ms = rng.u64(1500..4000);
-    let escalate = |ms: u64| {
-        let op = Op::Escalate { pick: rng.u64(..1000), step: false };
-        Entry { at: At::Ms(ms), act: ScriptAction::Operator(op) }
-    };
+    let escalate = |ms| Entry::operator(ms, Op::Escalate { pick: rng.u64(..1000), step: false });
     let later = [1000, 2500, 4000].map(|after_ms| ms + after_ms);
     [start(ms, plan)].into_iter().chain(later.map(escalate)).collect()
 }
@@ -108,21 +97,15 @@ fn random_decision(rng: &mut Rng, kind: usize, plans: &[PlanSketch], regions: &[
         8 => Op::Skip { pick },
         9 => Op::Retry { pick },
         10 => Op::Ask { pick },
-        11 => match rng.u32(..3) {
-            0 => Op::Decline { pick },
-            _ => Op::Approve { pick },
-        },
-        12 => match rng.bool() {
-            true => Op::Override { pick },
-            false => Op::Finish { pick },
-        },
+        11 if rng.u32(..3) == 0 => Op::Decline { pick },
+        11 => Op::Approve { pick },
+        12 if rng.bool() => Op::Override { pick },
+        12 => Op::Finish { pick },
         13 => Op::DeclareLost { region: region(), truly: rng.u32(..3) > 0 },
         14 => Op::Restore { region: region() },
-        _ => match rng.bool() {
-            true => {
-                Op::SetCapacity { resource: "io".into(), units: [None, Some(1), Some(4)][rng.usize(..3)] }
-            }
-            false => Op::Register { plan: plans[rng.usize(..plans.len())].name.clone() },
-        },
+        _ if rng.bool() => {
+            Op::SetCapacity { resource: "io".into(), units: [None, Some(1), Some(4)][rng.usize(..3)] }
+        }
+        _ => Op::Register { plan: plans[rng.usize(..plans.len())].name.clone() },
     }
 }

@@ -112,24 +112,20 @@ pub(super) fn add_isolation(
         "region: {to}, isolates: {isolates}, {when}, idempotent: true, command: [{word}, {from}], timeout: {timeout}s, \
          probe: {{command: [{word}, {from}], timeout: 3s}}"
     );
-    plan.steps.push(StepSketch { name: "off".into(), needs: Vec::new(), body });
+    plan.steps.push(StepSketch::new("off", &[], body));
     let last = format!(
         "region: {to}, idempotent: false, command: [act, p], timeout: 5s, probe: {{command: [ask], timeout: 3s}}"
     );
-    plan.steps.push(StepSketch { name: "after".into(), needs: vec!["off".into()], body: last });
+    plan.steps.push(StepSketch::new("after", &["off"], last));
 }
 
 /// Gives a plan a step that only an ungraceful run does, and one that relies on it some time later.
 pub(super) fn add_mode_dependent_steps(rng: &mut Rng, plans: &mut [PlanSketch], region: &str) {
     let Some(plan) = last_top_level(plans) else { return };
-    let mut add = |name: &str, needs: &[&str], body: String| {
-        let needs = needs.iter().map(|need| (*need).to_owned()).collect();
-        plan.steps.push(StepSketch { name: name.into(), needs, body });
-    };
     let work = format!("region: {region}, idempotent: true, command: [act, i], timeout: 5s");
-    add("fence", &[], format!("modes: [ungraceful], {work}"));
-    add("pause", &[], format!("wait: {}ms", rng.u32(1000..8000)));
-    add("open", &["fence", "pause"], work);
+    plan.steps.push(StepSketch::new("fence", &[], format!("modes: [ungraceful], {work}")));
+    plan.steps.push(StepSketch::new("pause", &[], format!("wait: {}ms", rng.u32(1000..8000))));
+    plan.steps.push(StepSketch::new("open", &["fence", "pause"], work));
 }
 
 /// A plan of another team, with a step in this region that lasts until another run can have isolated it.
@@ -137,7 +133,7 @@ pub(super) fn other_team_plan(region: &str) -> PlanSketch {
     let body = format!(
         "region: {region}, idempotent: false, command: [act, p, slow], timeout: 25s, probe: {{command: [ask], timeout: 3s}}"
     );
-    let steps = vec![StepSketch { name: "slow".into(), needs: Vec::new(), body }];
+    let steps = vec![StepSketch::new("slow", &[], body)];
     PlanSketch { name: "beside".into(), head: Vec::new(), steps }
 }
 
@@ -147,7 +143,7 @@ pub(super) fn use_region(plans: &mut [PlanSketch], region: &str) {
     let Some(steps) = steps.find(|steps| steps.iter().any(|step| step.name == "after")) else { return };
     steps.iter_mut().filter(|step| step.name == "after").for_each(|step| step.needs.push("there".into()));
     let body = format!("region: {region}, idempotent: true, command: [act, i], timeout: 5s");
-    steps.push(StepSketch { name: "there".into(), needs: Vec::new(), body });
+    steps.push(StepSketch::new("there", &[], body));
 }
 
 /// Gives a fan-out a long list, so that most of its items wait while leaders and agents die.
@@ -203,11 +199,10 @@ fn plan(rng: &mut Rng, features: &Features, name: &str, count: usize, children: 
             near.filter(|_| rng.u32(..4) < chance).map(|need| format!("s{need}")).collect();
         let mut body = body(rng, features, &needs, children);
         if features.conditions && rng.u32(..8) == 0 && !body.contains("barrier") {
-            body += match needs.first() {
+            body += &match needs.first() {
                 Some(need) if rng.bool() => format!(", when: 'steps.{need}.status == \"succeeded\"'"),
                 _ => ", when: 'run.mode == \"graceful\"'".to_owned(),
-            }
-            .as_str();
+            };
         }
         let plain = !["plan:", "barrier", "inMode"].iter().any(|key| body.contains(key));
         if features.modes && rng.u32(..8) == 0 && plain {
@@ -246,10 +241,7 @@ fn body(rng: &mut Rng, features: &Features, needs: &[String], children: &[&str])
         }
         2 | 3 if features.people => approval(rng),
         4 if features.people => format!("manual: {{instructions: do it{}}}", random_timeout(rng)),
-        5 if features.conditions => {
-            let timeout = if rng.bool() { format!(", timeout: {}s", rng.u32(2..15)) } else { String::new() };
-            format!("gate: 'run.mode == \"graceful\"'{timeout}")
-        }
+        5 if features.conditions => format!("gate: 'run.mode == \"graceful\"'{}", random_timeout(rng)),
         6 if needs.len() >= 2 => {
             let timeout = ["", ", timeout: 6s", ", timeout: 4s, onTimeout: proceed"][rng.usize(..3)];
             format!("barrier: {{atLeast: {}{timeout}}}", rng.usize(1..=needs.len()))
@@ -325,31 +317,23 @@ fn work(rng: &mut Rng, features: &Features, verb: &str) -> String {
     let backoff = rng.u32(1..8) * 150;
     let retry = format!(", retry: {{attempts: {}, backoff: {backoff}ms}}", rng.u32(2..4));
     match class {
-        "i" => {
-            if features.quiescence && rng.u32(..3) == 0 {
-                more += ", strict: true";
-            }
-            if rng.bool() {
-                more += &retry;
-            }
-        }
+        "i" if features.quiescence && rng.u32(..3) == 0 => more += ", strict: true",
         "p" => {
             more += ", probe: {command: [ask], timeout: 3s}";
             if features.quiescence && rng.u32(..3) == 0 {
                 argv.push("fenced");
                 more += ", fenced: true";
             }
-            if rng.bool() {
-                more += &retry;
-            }
         }
-        _ => {
-            if rng.bool() {
-                argv.push("clean");
-                more += ", noEffect: [75]";
-                more += if rng.bool() { &retry } else { "" };
-            }
+        "n" if rng.bool() => {
+            argv.push("clean");
+            more += ", noEffect: [75]";
         }
+        _ => {}
+    }
+    // Without a probe, only a failure that had no effect can be retried.
+    if (class != "n" || argv.contains(&"clean")) && rng.bool() {
+        more += &retry;
     }
     if features.conditions && rng.u32(..6) == 0 {
         argv.push("three");

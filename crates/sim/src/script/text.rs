@@ -33,23 +33,17 @@ impl FromStr for Script {
     type Err = anyhow::Error;
 
     fn from_str(text: &str) -> anyhow::Result<Script> {
+        const NO_PLAN: &str = "a step or head before any plan";
         let mut world = None;
         let (mut plans, mut entries): (Vec<PlanSketch>, _) = (Vec::new(), Vec::new());
         let lines = text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#'));
         for line in lines {
             let (word, rest) = line.trim_start().split_once(' ').unwrap_or((line, ""));
-            let plan = || anyhow::Context::context(None::<()>, "a step or head before any plan");
             match word {
                 "world" => world = Some(parse(rest)?),
                 "plan" => plans.push(PlanSketch { name: rest.into(), head: Vec::new(), steps: Vec::new() }),
-                "|" => match plans.last_mut() {
-                    Some(plan) => plan.head.push(rest.into()),
-                    None => plan()?,
-                },
-                "-" => match plans.last_mut() {
-                    Some(plan) => plan.steps.push(step(rest)?),
-                    None => plan()?,
-                },
+                "|" => plans.last_mut().context(NO_PLAN)?.head.push(rest.into()),
+                "-" => plans.last_mut().context(NO_PLAN)?.steps.push(step(rest)?),
                 "at" => {
                     let (ms, act) = rest.split_once(' ').context("at MS ACT")?;
                     entries.push(Entry { at: At::Ms(ms.parse()?), act: parse(act)? });
@@ -71,8 +65,7 @@ impl FromStr for Script {
 fn step(text: &str) -> anyhow::Result<StepSketch> {
     let (name, rest) = text.split_once(" needs [").context("NAME needs [..] BODY")?;
     let (needs, body) = rest.split_once("] ").context("NAME needs [..] BODY")?;
-    let needs = needs.split_whitespace().map(str::to_owned).collect();
-    Ok(StepSketch { name: name.into(), needs, body: body.into() })
+    Ok(StepSketch::new(name, &needs.split_whitespace().collect::<Vec<_>>(), body.into()))
 }
 
 fn json(value: &impl Serialize) -> String {

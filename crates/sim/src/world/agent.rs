@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use baton_agent::attempt::{Assignment, Key, Report};
+use baton_agent::attempt::{Assignment, Key};
 use baton_agent::journal::{Fact, Facts, Open, Owner};
 use baton_agent::lease::Renewals;
 use baton_agent::ledger::{Decision, Event, Ledger};
@@ -10,7 +10,7 @@ use baton_engine::command::{AgentInstance, Join};
 use baton_plan::since;
 
 use super::session::{Down, Up};
-use super::{AgentHost, LEASE_MS, Order, RENEW_MS, ScheduledEvent, Site, World};
+use super::{LEASE_MS, Order, RENEW_MS, ScheduledEvent, Site, World};
 use crate::marks::Mark;
 use crate::sabotage::Sabotage;
 use crate::script::Trigger;
@@ -94,8 +94,7 @@ impl World {
             return;
         }
         for token in unsettled {
-            let seen = self.places[place].attempt_files(token);
-            self.mark_recovered_attempt(&seen);
+            let seen = self.inspect_recovered_attempt(place, token);
             self.apply_event(place, Event::Inspected { token, seen });
         }
         self.schedule_agent_event(place, 1, AgentEvent::Seek(0));
@@ -113,15 +112,11 @@ impl World {
     pub(crate) fn stop_agent(&mut self, place: usize, power_cut: bool) {
         let Some(process) = self.places[place].process.take() else { return };
         self.note(|| format!("agent in place {place} dies"));
-        let survive = match power_cut {
-            true => 0,
-            false => {
-                self.random_between(0, process.unsynced.len() as u64, ("lines", place, process.generation))
-                    as usize
-            }
-        };
+        let lines = ("lines", place, process.generation);
+        let survive =
+            if power_cut { 0 } else { self.random_between(0, process.unsynced.len() as u64, lines) };
         let unsynced: Vec<Fact> =
-            process.unsynced.into_iter().take(survive).flat_map(|(facts, _)| facts).collect();
+            process.unsynced.into_iter().take(survive as usize).flat_map(|(facts, _)| facts).collect();
         self.make_durable(place, unsynced);
         if !power_cut {
             // If an agent dies, its supervisors sync the exit records that they had only told it about.
@@ -162,7 +157,9 @@ impl World {
             AgentEvent::Ready(token) => {
                 self.apply_event(place, Event::Ready { token, outputs: Default::default() })
             }
-            AgentEvent::PreventStart(key) => self.prevent_start(place, key),
+            AgentEvent::PreventStart(key) => {
+                self.prevent_start(place, key, "its supervisor ended before the action started")
+            }
             AgentEvent::EndOrphans(key) => self.sweep(place, key),
         }
     }
@@ -194,12 +191,9 @@ impl World {
 
     fn join_of(&self, place: usize) -> Join {
         let host = &self.places[place];
-        let incarnation = host.process.as_ref().map(|process| process.incarnation.clone());
+        let incarnation = host.incarnation().unwrap_or_default().to_owned();
         Join {
-            instance: AgentInstance {
-                agent: host.name.clone(),
-                incarnation: incarnation.unwrap_or_default(),
-            },
+            instance: AgentInstance { agent: host.name.clone(), incarnation },
             region: host.region.clone(),
             host: host.host.clone(),
             boot: self.boot_id(place),
@@ -285,18 +279,19 @@ impl World {
     /// Whether an agent wants to join and the leader refuses it.
     pub(crate) fn is_somebody_refused(&self) -> bool {
         if self.orders.is_some() {
-            return self.places.iter().any(|place| place.process.is_some() && !self.is_joined(place));
+            let mut running =
+                self.places.iter().filter_map(|place| Some((&place.name, place.incarnation()?)));
+            return running.any(|(agent, incarnation)| !self.has_joined(agent, incarnation));
         }
         let lately = self.now.saturating_sub(REFUSAL_BACKOFF_MS);
         let processes = self.places.iter().filter_map(|place| place.process.as_ref());
         processes.filter(|process| process.stream.is_none()).any(|process| process.not_before > lately)
     }
 
-    /// Whether the cluster knows the agent of this place with its current journal.
-    fn is_joined(&self, place: &AgentHost) -> bool {
-        let incarnation = place.process.as_ref().map(|process| &process.incarnation);
-        let known = self.applied_log.state.agents.by_name.get(&place.name).filter(|agent| agent.live);
-        known.is_some_and(|agent| Some(&agent.join.instance.incarnation) == incarnation)
+    /// Whether the cluster knows the agent with this journal.
+    fn has_joined(&self, agent: &str, incarnation: &str) -> bool {
+        let known = self.applied_log.state.agents.by_name.get(agent);
+        known.is_some_and(|agent| agent.live && agent.join.instance.incarnation == incarnation)
     }
 
     fn lose_stream(&mut self, place: usize) {
@@ -328,8 +323,7 @@ impl World {
     }
 
     fn extend_lease(&mut self, place: usize, until_ns: u64) {
-        let boot = self.machines[self.places[place].machine].boot;
-        self.places[place].disk.lease = Some((boot, until_ns));
+        self.store_lease(place, until_ns);
         self.apply_event(place, Event::Renewed { until_ns });
     }
 
@@ -389,15 +383,15 @@ impl World {
     }
 
     pub(crate) fn write_journal(&mut self, place: usize, facts: Vec<Fact>, token: Option<u64>) {
-        if matches!(facts.first(), Some(Fact::Started(_))) {
+        let starts = matches!(facts.first(), Some(Fact::Started(_)));
+        if starts {
             self.fire_trigger(Trigger::Starting, Some(place));
         }
         let froze = self.places[place].process.as_ref().is_some_and(|process| process.frozen_begin);
         if froze && matches!(facts.first(), Some(Fact::Abandoned { .. })) {
             self.hit(Mark::Z02);
         }
-        let early =
-            self.is_sabotaged(Sabotage::ActBeforeDurable) && matches!(facts.first(), Some(Fact::Started(_)));
+        let early = starts && self.is_sabotaged(Sabotage::ActBeforeDurable);
         let Some(process) = self.process(place) else { return };
         process.unsynced.push((facts, token.filter(|_| !early)));
         self.sync(place);
@@ -437,11 +431,6 @@ impl World {
             }
         }
         self.sync(place);
-    }
-
-    /// Tells the agent that an attempt has ended without a report from its supervisor.
-    pub(crate) fn report_end(&mut self, place: usize, report: Report) {
-        self.apply_event(place, Event::Ended(report));
     }
 
     /// How many attempts the agent still has to report.

@@ -9,7 +9,6 @@ use baton_agent::ledger::AttemptFiles;
 use super::World;
 use super::agent::Process;
 use super::supervisor::{Child, Supervisor};
-use crate::script::AgentSketch;
 
 /// A machine.
 #[derive(Debug, Clone)]
@@ -57,6 +56,7 @@ pub(crate) struct Disk {
 }
 
 /// A data folder on a machine, with the processes that use it.
+#[derive(Default)]
 pub(crate) struct AgentHost {
     pub(crate) name: String,
     pub(crate) region: String,
@@ -76,21 +76,19 @@ pub(crate) struct AgentHost {
 }
 
 impl AgentHost {
-    pub(crate) fn new(name: String, sketch: &AgentSketch, machine: usize) -> AgentHost {
-        AgentHost {
-            host: format!("host of {name}"),
-            name,
-            region: sketch.region.clone(),
-            slots: sketch.slots,
-            machine,
-            disk: Disk::default(),
-            copy: None,
-            process: None,
-            supervisors: BTreeMap::new(),
-            children: BTreeMap::new(),
-            is_copy: false,
-            removed: false,
-        }
+    pub(crate) fn new(name: String, region: String, slots: u32, machine: usize) -> AgentHost {
+        AgentHost { host: format!("host of {name}"), name, region, slots, machine, ..AgentHost::default() }
+    }
+
+    /// The identity of the agent, if it runs.
+    pub(crate) fn incarnation(&self) -> Option<&str> {
+        self.process.as_ref().map(|process| &*process.incarnation)
+    }
+
+    /// Ends all supervisors and the processes of their steps.
+    pub(crate) fn end_attempts(&mut self) {
+        self.supervisors.clear();
+        self.children.clear();
     }
 
     /// What an agent can see of an attempt in its folder.
@@ -102,6 +100,16 @@ impl AgentHost {
 }
 
 impl World {
+    /// The first place of the agent with this name.
+    pub(crate) fn place_of(&self, agent: &str) -> Option<usize> {
+        self.places.iter().position(|place| place.name == agent)
+    }
+
+    /// The places on a machine.
+    pub(crate) fn places_on(&self, machine: usize) -> Vec<usize> {
+        (0..self.places.len()).filter(|place| self.places[*place].machine == machine).collect()
+    }
+
     /// The boot clock of a place, nanoseconds.
     pub(crate) fn boot_ns(&self, place: usize) -> u64 {
         let machine = &self.machines[self.places[place].machine];
@@ -121,13 +129,16 @@ impl World {
         format!("machine {machine} boot {}", self.machines[machine].boot)
     }
 
+    /// Stores the lease for the supervisors of a place.
+    pub(crate) fn store_lease(&mut self, place: usize, until_ns: u64) {
+        let boot = self.machines[self.places[place].machine].boot;
+        self.places[place].disk.lease = Some((boot, until_ns));
+    }
+
     /// When the lease ends, as a supervisor reads it. A lease from an earlier boot does not count.
     pub(crate) fn lease_ns(&self, place: usize) -> u64 {
         let boot = self.machines[self.places[place].machine].boot;
-        match self.places[place].disk.lease {
-            Some((of, until_ns)) if of == boot => until_ns,
-            _ => 0,
-        }
+        self.places[place].disk.lease.filter(|(of, _)| *of == boot).map_or(0, |(_, until_ns)| until_ns)
     }
 
     /// Cuts the power of a machine.
@@ -137,21 +148,17 @@ impl World {
         }
         self.note(|| format!("machine {machine} loses power"));
         self.machines[machine].up = false;
-        for place in 0..self.places.len() {
-            if self.places[place].machine == machine {
-                self.mark_power_cut(place);
-                self.stop_agent(place, true);
-                self.places[place].supervisors.clear();
-                self.places[place].children.clear();
-                self.lose_unsynced(place);
-            }
+        for place in self.places_on(machine) {
+            self.mark_power_cut(place);
+            self.stop_agent(place, true);
+            self.places[place].end_attempts();
+            self.lose_unsynced(place);
         }
     }
 
     /// Loses some of what was not synced: markers, and exit records that an agent was to make durable.
     fn lose_unsynced(&mut self, place: usize) {
-        let chance = self.chance;
-        let at = self.now;
+        let (chance, at) = (self.chance, self.now);
         for (token, folder) in &mut self.places[place].disk.folders {
             if std::mem::take(&mut folder.exit_unsynced) && chance.percent(50, ("exit", place, token, at)) {
                 folder.exit = None;
@@ -163,18 +170,13 @@ impl World {
     }
 
     pub(crate) fn boot(&mut self, machine: usize) {
-        let now = self.now;
         let machine_state = &mut self.machines[machine];
         if machine_state.up || machine_state.scrapped {
             return;
         }
-        (machine_state.up, machine_state.booted_at) = (true, now);
+        (machine_state.up, machine_state.booted_at) = (true, self.now);
         machine_state.boot += 1;
         self.note(|| format!("machine {machine} boots"));
-        for place in 0..self.places.len() {
-            if self.places[place].machine == machine {
-                self.start_agent(place);
-            }
-        }
+        self.places_on(machine).into_iter().for_each(|place| self.start_agent(place));
     }
 }

@@ -1,13 +1,15 @@
 //! People and their clients. A client repeats a request under the same id until it gets an answer.
 
 use baton_engine::command::{ALERTMANAGER, Choice, Decision, Mode, Request, Resolution, Signal};
-use baton_engine::run::{Run, Status as RunStatus};
+use baton_engine::run::Status as RunStatus;
 use baton_engine::step::{Direction, Status};
-use baton_engine::{Answer, Command, Rejection, scope};
+use baton_engine::{Command, Rejection, Reply, scope};
+use baton_plan::plan::Plan;
+use baton_plan::problem;
 use baton_plan::stored::Since;
 
-use super::leader_term::{Caller, ProposalResult};
-use super::{Order, SchedulePhase, ScheduledEvent, World};
+use super::proposal::{Caller, ProposalResult};
+use super::{Order, ScheduledEvent, World};
 use crate::marks::Mark;
 use crate::script::{How, Op};
 
@@ -19,7 +21,7 @@ const ANSWER_TIMEOUT_MS: u64 = 3000;
 pub(crate) enum ClientEvent {
     Send,
     Arrive { member: usize, attempt: u32 },
-    Answered { attempt: u32, reply: Result<Answer, Rejection> },
+    Answered { attempt: u32, reply: Reply },
     TimeOut { attempt: u32 },
 }
 
@@ -28,7 +30,7 @@ pub(crate) enum ClientEvent {
 pub(crate) struct Client {
     pub(crate) id: String,
     pub(crate) command: Command,
-    pub(crate) answer: Option<Result<Answer, Rejection>>,
+    pub(crate) answer: Option<Reply>,
     pub(crate) attempt: u32,
     timed_out: bool,
 }
@@ -38,23 +40,20 @@ impl World {
         for plan in self.script.plans.clone() {
             let source = plan.yaml();
             match baton_plan::check(&source) {
-                Ok(checked) => {
-                    let request = self.new_request("ana");
-                    self.submit_command(Command::RegisterPlan {
-                        request,
-                        plan: Box::new(checked.plan),
-                        source,
-                    });
-                }
+                Ok(checked) => self.register(checked.plan, source),
                 Err(problems) => {
-                    let text = baton_plan::problem::render(&source, &plan.name, &problems);
-                    self.record_violation("the script", text);
+                    self.record_violation("the script", problem::render(&source, &plan.name, &problems))
                 }
             }
         }
     }
 
-    pub(crate) fn new_request(&mut self, operator: &str) -> Request {
+    fn register(&mut self, plan: Plan, source: String) {
+        let request = self.new_request("ana");
+        self.submit_command(Command::RegisterPlan { request, plan: Box::new(plan), source });
+    }
+
+    pub(crate) fn new_request(&self, operator: &str) -> Request {
         let id = format!("request-{}", self.clients.len() + 1);
         Request { id, operator: operator.into(), roles: Vec::new() }
     }
@@ -64,7 +63,11 @@ impl World {
         let client = self.clients.len();
         let id = format!("request-{}", client + 1);
         self.clients.push(Client { id, command, answer: None, attempt: 0, timed_out: false });
-        self.schedule_after(1, ScheduledEvent::Client { client, what: ClientEvent::Send });
+        self.schedule_client_event(client, 1, ClientEvent::Send);
+    }
+
+    fn schedule_client_event(&mut self, client: usize, ms: u64, what: ClientEvent) {
+        self.schedule_after(ms, ScheduledEvent::Client { client, what });
     }
 
     pub(super) fn handle_client_event(&mut self, client: usize, what: ClientEvent) {
@@ -92,36 +95,23 @@ impl World {
         if self.order(Order::Ask(client, Box::new(command))) {
             return;
         }
-        let member = match self.current_leader().filter(|_| !attempt.is_multiple_of(3)) {
-            Some(member) => member,
-            None => (client + attempt as usize) % self.members.len(),
-        };
+        let leader = self.current_leader().filter(|_| !attempt.is_multiple_of(3));
+        let member = leader.unwrap_or((client + attempt as usize) % self.members.len());
         let ms = self.random_between(1, self.script.world.delay_ms, ("client", client, attempt));
-        self.schedule_after(
-            ms,
-            ScheduledEvent::Client { client, what: ClientEvent::Arrive { member, attempt } },
-        );
-        self.schedule_after(
-            ANSWER_TIMEOUT_MS,
-            ScheduledEvent::Client { client, what: ClientEvent::TimeOut { attempt } },
-        );
+        self.schedule_client_event(client, ms, ClientEvent::Arrive { member, attempt });
+        self.schedule_client_event(client, ANSWER_TIMEOUT_MS, ClientEvent::TimeOut { attempt });
     }
 
     fn receive_request(&mut self, client: usize, member: usize, attempt: u32) {
         let command = self.clients[client].command.clone();
-        if self.order(Order::Ask(client, Box::new(command))) {
+        if self.order(Order::Ask(client, Box::new(command.clone()))) || self.is_member_frozen(member) {
             return;
         }
-        let leader_term =
-            self.members[member].leader_term.as_ref().filter(|leader_term| leader_term.has_begun);
-        if leader_term.is_none() || self.is_member_frozen(member) {
-            if self.clients[client].attempt == attempt && !self.is_member_frozen(member) {
-                self.schedule_after(100, ScheduledEvent::Client { client, what: ClientEvent::Send });
-            }
-            return;
+        if self.members[member].leader_term.as_ref().is_some_and(|leader| leader.has_begun) {
+            self.propose(member, command, Caller::Client { client, attempt });
+        } else if self.clients[client].attempt == attempt {
+            self.schedule_client_event(client, 100, ClientEvent::Send);
         }
-        let command = self.clients[client].command.clone();
-        self.propose(member, command, Caller::Client { client, attempt });
     }
 
     /// Answers a client. The answer may be lost on its way.
@@ -136,43 +126,32 @@ impl World {
             return;
         }
         let ms = self.random_between(1, self.script.world.delay_ms, ("answer way", client, attempt));
-        self.schedule_after(
-            ms,
-            ScheduledEvent::Client { client, what: ClientEvent::Answered { attempt, reply } },
-        );
+        self.schedule_client_event(client, ms, ClientEvent::Answered { attempt, reply });
     }
 
     /// Makes a client repeat its request because it got no answer in time.
     pub(crate) fn retry_request(&mut self, client: usize) {
         self.clients[client].timed_out = true;
-        self.schedule_after(100, ScheduledEvent::Client { client, what: ClientEvent::Send });
+        self.schedule_client_event(client, 100, ClientEvent::Send);
     }
 
-    pub(crate) fn receive_answer(&mut self, client: usize, attempt: u32, reply: Result<Answer, Rejection>) {
+    pub(crate) fn receive_answer(&mut self, client: usize, attempt: u32, reply: Reply) {
         let id = self.clients[client].id.clone();
         self.note(|| format!("{id} is answered: {reply:?}"));
-        let client_state = &mut self.clients[client];
-        let starts = matches!(client_state.command, Command::StartRun { .. });
-        if starts && client_state.timed_out && reply.is_ok() {
-            self.marks.hit(Mark::M01);
+        let Client { command, timed_out, .. } = &self.clients[client];
+        match (command, &reply) {
+            (Command::StartRun { .. }, Ok(_)) if *timed_out => self.hit(Mark::M01),
+            (Command::Decide { .. }, Err(Rejection::Refused(_))) => self.hit(Mark::U01),
+            _ => {}
         }
-        if matches!(&reply, Err(Rejection::Refused(_)))
-            && matches!(client_state.command, Command::Decide { .. })
-        {
-            self.marks.hit(Mark::U01);
+        if let Ok(answer) = &reply {
+            crate::laws::acknowledged::check_answer(self, client, answer);
         }
-        crate::laws::acknowledged::check_answer(self, client, &reply);
         self.clients[client].answer.get_or_insert(reply);
         // Some clients repeat a request that was answered.
-        if attempt == 1
-            && self.schedule_phase == SchedulePhase::Faults
-            && self.chance.percent(10, ("once more", client))
-        {
+        if attempt == 1 && !self.is_calm() && self.chance.percent(10, ("once more", client)) {
             let member = self.current_leader().unwrap_or(0);
-            self.schedule_after(
-                20,
-                ScheduledEvent::Client { client, what: ClientEvent::Arrive { member, attempt: 99 } },
-            );
+            self.schedule_client_event(client, 20, ClientEvent::Arrive { member, attempt: 99 });
         }
     }
 
@@ -182,7 +161,7 @@ impl World {
         let request = self.new_request(operator);
         let reason = "so decided".to_owned();
         let command = match op {
-            Op::Start { plan, ungraceful, drill, queue } => Some(Command::StartRun {
+            Op::Start { plan, ungraceful, drill, queue } => Command::StartRun {
                 request,
                 plan: plan.clone(),
                 version: None,
@@ -192,31 +171,23 @@ impl World {
                 queue: *queue,
                 salt: Since("salt".into()),
                 not_before_wall_ms: Default::default(),
-            }),
+            },
             Op::Register { plan } => return self.register_again(plan),
             Op::Automate { file } => return self.automate(file),
             Op::DeclareLost { region, truly } => {
                 self.lose_region(region, *truly);
-                Some(Command::DeclareLost { request, region: region.clone(), reason })
+                Command::DeclareLost { request, region: region.clone(), reason }
             }
-            Op::Restore { region } => {
-                Some(Command::RestoreRegion { request, region: region.clone(), reason })
-            }
+            Op::Restore { region } => Command::RestoreRegion { request, region: region.clone(), reason },
             Op::SetCapacity { resource, units } => {
-                let (resource, capacity) = (resource.clone(), *units);
-                Some(Command::SetCapacity { request, resource, capacity, reason })
+                Command::SetCapacity { request, resource: resource.clone(), capacity: *units, reason }
             }
-            other => self.pick_decision(other).map(|(run, decision)| Command::Decide {
-                request,
-                run,
-                decision,
-                reason,
-                question: Since(None),
-            }),
+            other => {
+                let Some((run, decision)) = self.pick_decision(other) else { return };
+                Command::Decide { request, run, decision, reason, question: Since(None) }
+            }
         };
-        if let Some(command) = command {
-            self.submit_command(command);
-        }
+        self.submit_command(command);
     }
 
     fn register_again(&mut self, plan: &str) {
@@ -225,8 +196,7 @@ impl World {
         sketch.head.push("description: once more".into());
         let source = sketch.yaml().replace("  description: once more\n", "  # once more\n");
         if let Ok(checked) = baton_plan::check(&source) {
-            let request = self.new_request("ana");
-            self.submit_command(Command::RegisterPlan { request, plan: Box::new(checked.plan), source });
+            self.register(checked.plan, source);
         }
     }
 
@@ -237,8 +207,9 @@ impl World {
                 let automation = Box::new(automation);
                 self.submit_command(Command::RegisterAutomation { request, automation, source });
             }
-            Err(problems) => self
-                .record_violation("the script", baton_plan::problem::render(file, "automation", &problems)),
+            Err(problems) => {
+                self.record_violation("the script", problem::render(file, "automation", &problems))
+            }
         }
     }
 
@@ -248,31 +219,24 @@ impl World {
         let labels = labels.map(|(label, value)| (label.to_owned(), value)).into();
         let signal = Signal { name: "Down".into(), labels, source: ALERTMANAGER.into(), resolved };
         let (request, since_wall_ms) = (self.new_request("prometheus"), Since(Some(since_ms as i64)));
-        self.submit_command(Command::ReceiveSignal {
-            request,
-            signal,
-            since_wall_ms,
-            spared_plans: Default::default(),
-        });
+        let spared_plans = Default::default();
+        self.submit_command(Command::ReceiveSignal { request, signal, since_wall_ms, spared_plans });
     }
 
     fn lose_region(&mut self, region: &str, truly: bool) {
         if truly {
-            for machine in self.machines_of(region) {
-                self.power_off(machine);
-            }
+            self.machines_of(region).into_iter().for_each(|machine| self.power_off(machine));
         } else {
             self.law_state.falsely_lost.insert(region.to_owned());
         }
     }
 
     fn pick_decision(&self, op: &Op) -> Option<(String, Decision)> {
-        let runs = &self.applied_log.state.runs;
         let any = |pick: u64, fits: &dyn Fn(RunStatus) -> bool| {
-            let fitting: Vec<_> = runs.values().filter(|run| fits(run.status)).collect();
-            let from = if fitting.is_empty() { runs.values().collect() } else { fitting };
-            (!from.is_empty()).then(|| from[pick as usize % from.len()].id.clone())
+            let runs: Vec<_> = self.applied_log.state.runs.values().collect();
+            pick_fitting(&runs, pick, |run| fits(run.status)).map(|run| run.id.clone())
         };
+        let failed = |status: Status| matches!(status, Status::Failed | Status::UndoFailed);
         let active = |status: RunStatus| !status.has_ended();
         let on_step = |pick: u64, choice: Choice, fits: &dyn Fn(Status) -> bool| {
             let (run, step) = self.pick_step(pick, fits)?;
@@ -301,12 +265,8 @@ impl World {
                 let choice = Choice::Resolve(self.resolution(&run, &step, *how));
                 Some((run, Decision::Step { step, choice }))
             }
-            Op::Skip { pick } => {
-                on_step(*pick, Choice::Skip, &|one| matches!(one, Status::Failed | Status::UndoFailed))
-            }
-            Op::Retry { pick } => {
-                on_step(*pick, Choice::Retry, &|one| matches!(one, Status::Failed | Status::UndoFailed))
-            }
+            Op::Skip { pick } => on_step(*pick, Choice::Skip, &failed),
+            Op::Retry { pick } => on_step(*pick, Choice::Retry, &failed),
             Op::Ask { pick } => on_step(*pick, Choice::Ask, &|one| one == Status::InDoubt),
             Op::Approve { pick } => on_step(*pick, Choice::Approve, &|one| one == Status::AwaitingApproval),
             Op::Decline { pick } => on_step(*pick, Choice::Decline, &|one| one == Status::AwaitingApproval),
@@ -319,15 +279,10 @@ impl World {
     /// Picks a step that failed, also in a run that has ended.
     fn pick_failed_step(&self, pick: u64) -> Option<(String, String)> {
         let state = &self.applied_log.state;
-        let failed = |run: &Run| {
-            let steps: Vec<_> = run.steps_in(Status::Failed).collect();
-            steps
-                .into_iter()
-                .map(|step| (run.id.clone(), scope::name(run, &state.plans, step)))
-                .collect::<Vec<_>>()
-        };
-        let all: Vec<_> = state.runs.values().flat_map(|run| failed(run)).collect();
-        all.get(pick as usize % all.len().max(1)).cloned()
+        let failed =
+            state.runs.values().flat_map(|run| run.steps_in(Status::Failed).map(move |index| (run, index)));
+        let (run, index) = pick_fitting(&failed.collect::<Vec<_>>(), pick, |_| true)?;
+        Some((run.id.clone(), scope::name(run, &state.plans, index)))
     }
 
     /// Picks a fitting step of an active run, or any step if none fits.
@@ -336,10 +291,7 @@ impl World {
         let active = state.active.iter().map(|id| &state.runs[id]);
         let all: Vec<_> =
             active.flat_map(|run| (0..run.steps.len()).map(move |index| (run, index))).collect();
-        let fitting = all.iter().filter(|(run, index)| fits(run.steps[*index].status)).copied();
-        let fitting: Vec<_> = fitting.collect();
-        let from = if fitting.is_empty() { all } else { fitting };
-        let (run, index) = *from.get(pick as usize % from.len().max(1))?;
+        let (run, index) = pick_fitting(&all, pick, |(run, index)| fits(run.steps[*index].status))?;
         Some((run.id.clone(), scope::name(run, &state.plans, index)))
     }
 
@@ -355,4 +307,11 @@ impl World {
             How::Truthfully => Resolution::Failed,
         }
     }
+}
+
+/// Picks among those that fit, or among all if none fits.
+fn pick_fitting<T: Copy>(all: &[T], pick: u64, fits: impl Fn(&T) -> bool) -> Option<T> {
+    let fitting: Vec<T> = all.iter().copied().filter(fits).collect();
+    let from = if fitting.is_empty() { all } else { &fitting };
+    from.get(pick as usize % from.len().max(1)).copied()
 }

@@ -7,17 +7,18 @@ use baton_engine::leader::contact_table::PollAnswer;
 use baton_engine::leader::contacts::next_command;
 
 use super::World;
+use crate::script::PlanSketch;
 
 impl World {
     /// Whether any plan can isolate a region. Other schedules run without polls, which keeps them fast.
     pub(crate) fn watches_regions(&self) -> bool {
-        self.script.plans.iter().any(|plan| plan.head.iter().any(|line| line.starts_with("regionLoss")))
+        self.script.plans.iter().any(PlanSketch::can_isolate)
     }
 
     /// Polls all other members. An answer comes at once or never.
     pub(super) fn poll_members(&mut self, member: usize) {
         let now = self.time();
-        for other in (0..self.members.len()).filter(|other| *other != member) {
+        for other in self.peers(member) {
             let polled = &self.members[other];
             let answer = || PollAnswer { contacts: polled.contacts.own_contacts(now), cannot_write: false };
             let (region, answer) = (polled.region.clone(), self.can_reach(member, other).then(answer));
@@ -28,13 +29,8 @@ impl World {
     /// What the leader proposes about the regions at this cluster time.
     pub(super) fn contact_command(&self, leader: usize, time_ms: u64) -> Option<Command> {
         let regions = self.members.iter().map(|member| member.region.clone()).collect();
-        next_command(
-            self.leader_state(leader),
-            &self.members[leader].contacts,
-            &regions,
-            self.time(),
-            time_ms,
-        )
+        let contacts = &self.members[leader].contacts;
+        next_command(self.leader_state(leader), contacts, &regions, self.time(), time_ms)
     }
 
     /// Whether a member gets answers from another.
@@ -48,12 +44,7 @@ impl World {
     /// Switches off every agent's host in a region. They boot again after a while.
     pub(crate) fn switch_off(&mut self, region: &str) {
         for machine in self.machines_of(region) {
-            self.power_off(machine);
-            let ms = self.random_between(6000, 20_000, ("off", machine, self.now));
-            self.schedule_after(
-                ms,
-                super::ScheduledEvent::EndFault(super::fault_end::FaultEnd::Boot(machine)),
-            );
+            self.reboot(machine, self.random_between(6000, 20_000, ("off", machine, self.now)));
         }
     }
 

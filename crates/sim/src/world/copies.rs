@@ -38,12 +38,9 @@ impl World {
         }
         self.rewind_log(committed);
         // Messages in flight are lost, and so are the requests that were answered after the copy.
-        let remains = |what: &ScheduledEvent| {
-            !matches!(
-                what,
-                ScheduledEvent::Raft { .. }
-                    | ScheduledEvent::Client { what: ClientEvent::Answered { .. }, .. }
-            )
+        let remains = |event: &ScheduledEvent| match event {
+            ScheduledEvent::Client { what, .. } => !matches!(what, ClientEvent::Answered { .. }),
+            other => !matches!(other, ScheduledEvent::Raft { .. }),
         };
         self.queue.retain(|_, what| remains(what));
         self.stalled.values_mut().for_each(|waiting| waiting.retain(remains));

@@ -21,8 +21,7 @@ impl World {
         }
         let facts = self.end_predecessors(place);
         let number = self.next_id();
-        let keeps = self.is_sabotaged(Sabotage::EmptyFolderKeepsIdentity);
-        let incarnation = match keeps {
+        let incarnation = match self.is_sabotaged(Sabotage::EmptyFolderKeepsIdentity) {
             true => format!("journal of {}", self.places[place].name),
             false => format!("journal {number}"),
         };
@@ -40,13 +39,9 @@ impl World {
     fn end_predecessors(&mut self, place: usize) -> Facts {
         let mut facts = Facts::default();
         let host = &mut self.places[place];
-        host.supervisors.clear();
-        host.children.clear();
-        for report in host.disk.folders.values().filter_map(|folder| folder.exit.clone()) {
-            if !report.probe {
-                facts.absorb(Fact::Finished(report));
-            }
-        }
+        host.end_attempts();
+        let exits = host.disk.folders.values().filter_map(|folder| folder.exit.clone());
+        exits.filter(|report| !report.probe).for_each(|report| facts.absorb(Fact::Finished(report)));
         host.disk.folders.retain(|_, folder| folder.exit.is_some());
         facts
     }

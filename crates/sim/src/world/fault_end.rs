@@ -45,10 +45,9 @@ impl World {
         }
         let of_place = |place: usize| Frozen::Machine(self.places[place].machine);
         let whom = match scheduled {
-            ScheduledEvent::Raft { to, .. } => [Some(Frozen::Member(*to)), None],
-            ScheduledEvent::Member { member, .. } | ScheduledEvent::Up { member, .. } => {
-                [Some(Frozen::Member(*member)), None]
-            }
+            ScheduledEvent::Raft { to: member, .. }
+            | ScheduledEvent::Member { member, .. }
+            | ScheduledEvent::Up { member, .. } => [Some(Frozen::Member(*member)), None],
             ScheduledEvent::Down { place, .. } | ScheduledEvent::Agent { place, .. } => {
                 [Some(Frozen::Agent(*place)), Some(of_place(*place))]
             }
@@ -68,7 +67,7 @@ impl World {
             self.order_freeze(whom, true);
         }
         self.note_freeze(whom);
-        self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::Thaw(whom)));
+        self.end_fault_after(ms, FaultEnd::Thaw(whom));
     }
 
     fn thaw(&mut self, whom: Frozen) {
@@ -89,6 +88,10 @@ impl World {
         for scheduled in self.stalled.remove(&whom).unwrap_or_default() {
             self.schedule_at(self.now, scheduled);
         }
+    }
+
+    pub(super) fn end_fault_after(&mut self, ms: u64, fault_end: FaultEnd) {
+        self.schedule_after(ms, ScheduledEvent::EndFault(fault_end));
     }
 
     pub(super) fn end_fault(&mut self, fault_end: FaultEnd) {

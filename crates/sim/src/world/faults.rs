@@ -2,7 +2,7 @@
 
 use super::fault_end::{FaultEnd, Frozen};
 use super::links::Link;
-use super::{ScheduledEvent, World};
+use super::{AgentHost, Machine, World};
 use crate::marks::Mark;
 use crate::script::{CutDirection, ScriptAction, Who};
 
@@ -76,12 +76,12 @@ impl World {
             ScriptAction::KillAgent { ms, .. } => {
                 self.mark_agent_death(place);
                 self.stop_agent(place, false);
-                self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::StartAgent(place)));
+                self.end_fault_after(ms, FaultEnd::StartAgent(place));
             }
             ScriptAction::StopAgent { ms, .. } => {
                 self.say_goodbye(place);
                 self.stop_agent(place, false);
-                self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::StartAgent(place)));
+                self.end_fault_after(ms, FaultEnd::StartAgent(place));
             }
             ScriptAction::FreezeAgent { ms, .. } => self.freeze(Frozen::Agent(place), ms),
             ScriptAction::FreezeHost { ms, .. } => self.freeze(Frozen::Machine(machine), ms),
@@ -90,18 +90,15 @@ impl World {
                     self.freeze(Frozen::Attempt(place, token), ms);
                 }
             }
-            ScriptAction::Reboot { ms, .. } => {
-                self.power_off(machine);
-                self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::Boot(machine)));
-            }
+            ScriptAction::Reboot { ms, .. } => self.reboot(machine, ms),
             ScriptAction::LoseFolder { ms, .. } | ScriptAction::LoseJournal { ms, .. } => {
                 self.delete_data(place, matches!(act, ScriptAction::LoseFolder { .. }));
-                self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::StartAgent(place)));
+                self.end_fault_after(ms, FaultEnd::StartAgent(place));
             }
             ScriptAction::CopyDisk { .. } => self.places[place].copy = Some(self.places[place].disk.clone()),
             ScriptAction::PutBack { ms, .. } => {
                 self.restore_disk(place);
-                self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::Boot(machine)));
+                self.end_fault_after(ms, FaultEnd::Boot(machine));
             }
             ScriptAction::CloneFolder { same_machine, ms, .. } => self.copy_folder(place, same_machine, ms),
             ScriptAction::KillSupervisor { pick, orphan, .. } => {
@@ -126,7 +123,7 @@ impl World {
 
     pub(super) fn crash_member(&mut self, member: usize, ms: u64) {
         self.kill_member(member);
-        self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::StartMember(member)));
+        self.end_fault_after(ms, FaultEnd::StartMember(member));
     }
 
     fn cut(&mut self, line: Link, ms: u64) {
@@ -134,12 +131,12 @@ impl World {
             self.order_cut(line, true);
         }
         self.links.cut(line);
-        self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::Mend(line)));
+        self.end_fault_after(ms, FaultEnd::Mend(line));
     }
 
     fn isolate_leader(&mut self, ms: u64, one_way: bool) {
         let Some(leader) = self.current_leader() else { return };
-        for other in (0..self.members.len()).filter(|other| *other != leader) {
+        for other in self.peers(leader) {
             self.cut(Link::Members { from: other, to: leader }, ms);
             if !one_way {
                 self.cut(Link::Members { from: leader, to: other }, ms);
@@ -148,10 +145,7 @@ impl World {
     }
 
     fn cut_agent(&mut self, place: usize, way: CutDirection, member: Option<usize>, ms: u64) {
-        for one in 0..self.members.len() {
-            if member.is_some_and(|member| member != one) {
-                continue;
-            }
+        for one in (0..self.members.len()).filter(|one| member.is_none_or(|member| member == *one)) {
             if way != CutDirection::Up {
                 self.cut(Link::Down { place, member: one }, ms);
             }
@@ -162,13 +156,10 @@ impl World {
     }
 
     fn jump_wall_clock(&mut self, member: Option<usize>, ms: i64) {
-        for one in 0..self.members.len() {
-            if member.is_none_or(|member| member == one) {
-                self.members[one].wall_ms += ms;
-                let leads = self.members[one].leader_term.is_some();
-                if leads && !self.applied_log.state.active.is_empty() {
-                    self.hit(Mark::T01);
-                }
+        for one in (0..self.members.len()).filter(|one| member.is_none_or(|member| member == *one)) {
+            self.members[one].wall_ms += ms;
+            if self.members[one].leader_term.is_some() && !self.applied_log.state.active.is_empty() {
+                self.hit(Mark::T01);
             }
         }
     }
@@ -179,10 +170,13 @@ impl World {
             (0..self.members.len()).filter(|member| self.members[*member].region == region).collect();
         self.law_state.region_with_leader_down |= led && here.len() < self.members.len().div_ceil(2);
         here.into_iter().for_each(|member| self.crash_member(member, ms));
-        for machine in self.machines_of(region) {
-            self.power_off(machine);
-            self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::Boot(machine)));
-        }
+        self.machines_of(region).into_iter().for_each(|machine| self.reboot(machine, ms));
+    }
+
+    /// Cuts the power of a machine, and boots it after a while.
+    pub(super) fn reboot(&mut self, machine: usize, ms: u64) {
+        self.power_off(machine);
+        self.end_fault_after(ms, FaultEnd::Boot(machine));
     }
 
     pub(crate) fn machines_of(&self, region: &str) -> Vec<usize> {
@@ -203,18 +197,16 @@ impl World {
         let machine = match same_machine {
             true => self.places[place].machine,
             false => {
-                self.machines.push(super::Machine::new(0));
+                self.machines.push(Machine::new(0));
                 self.machines.len() - 1
             }
         };
         let (number, of) = (self.places.len(), &self.places[place]);
-        let sketch = crate::script::AgentSketch { region: of.region.clone(), slots: of.slots, fast_ppm: 0 };
-        let (name, disk) = (of.name.clone(), of.disk.clone());
-        let mut copy = super::AgentHost::new(name, &sketch, machine);
-        (copy.host, copy.disk, copy.is_copy) = (format!("copy {number}"), disk, true);
-        self.places.push(copy);
+        let empty = AgentHost::new(of.name.clone(), of.region.clone(), of.slots, machine);
+        let (host, disk) = (format!("copy {number}"), of.disk.clone());
+        self.places.push(AgentHost { host, disk, is_copy: true, ..empty });
         self.start_agent(number);
-        self.schedule_after(ms, ScheduledEvent::EndFault(FaultEnd::RemoveCopy(number)));
+        self.end_fault_after(ms, FaultEnd::RemoveCopy(number));
     }
 
     /// Removes a copied agent for good, with everything that it started.
@@ -223,8 +215,7 @@ impl World {
             return;
         }
         self.stop_agent(place, true);
-        self.places[place].supervisors.clear();
-        self.places[place].children.clear();
+        self.places[place].end_attempts();
         self.places[place].removed = true;
     }
 }

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use baton_engine::command::{AgentInstance, AttemptKey, Subject};
 use baton_engine::leader::contacts::{CHECK_INTERVAL_MS, FIRST_CHECK_MS};
-use baton_engine::leader::leases::{LeaseConfig, Leases, ReplacedLease};
+use baton_engine::leader::leases::{LeaseConfig, Leases};
 use baton_engine::leader::outage;
-use baton_engine::{Answer, Batch, Command, Rejection, Reply, Stamp, State};
+use baton_engine::{Answer, Batch, Command, Stamp, State};
 
-use super::raft::Timer;
-use super::session::Session;
-use super::{HEARTBEAT_MS, LEASE_MS, RENEW_MS, SchedulePhase, World};
+use super::proposal::{Caller, ProposalResult, Question};
+use super::session::{Down, Session};
+use super::timer::Timer;
+use super::{HEARTBEAT_MS, LEASE_MS, RENEW_MS, World};
 use crate::marks::Mark;
 use crate::sabotage::Sabotage;
 
@@ -19,33 +19,6 @@ use crate::sabotage::Sabotage;
 const ANSWER_TIMEOUT_MS: u64 = 4000;
 /// How long a proposal that got no quorum waits before it is repeated, milliseconds.
 const RETRY_INTERVAL_MS: u64 = 50;
-
-/// Run, step and subject of an expression.
-type Question = (String, String, Subject);
-
-/// Who gets the answer to a proposal.
-#[derive(Debug, Clone)]
-pub(crate) enum Caller {
-    BeginTerm,
-    Join { session: u64, before: ReplacedLease },
-    Begin { session: u64, key: AttemptKey },
-    Report { session: u64, key: AttemptKey },
-    Expire(AgentInstance),
-    Tick,
-    Contacts,
-    Nobody,
-    Evaluate(Question),
-    Client { client: usize, attempt: u32 },
-}
-
-/// The answer to a caller.
-#[derive(Debug, Clone)]
-pub(crate) enum ProposalResult {
-    Done(Answer),
-    Rejected(Rejection),
-    NotLeader,
-    Unknown,
-}
 
 struct InFlightEntry {
     index: usize,
@@ -72,6 +45,13 @@ pub(crate) struct LeaderTerm {
     wake_at: Option<u64>,
     /// The state that this leader knows, if other members have applied newer entries.
     pub(crate) behind: Option<State>,
+}
+
+impl LeaderTerm {
+    /// The cluster time at this simulated time.
+    fn time_ms(&self, now: u64) -> u64 {
+        self.base_ms + (now - self.base_at)
+    }
 }
 
 impl World {
@@ -118,7 +98,7 @@ impl World {
         1_700_000_000_000 + self.now as i64 + self.members[member].wall_ms
     }
 
-    /// Ends a leader's term. Callers that still wait get no definite answer.
+    /// Ends a leader's term. Callers that still wait get no answer.
     pub(crate) fn end_term(&mut self, member: usize, why: &str) {
         let Some(mut leader) = self.members[member].leader_term.take() else { return };
         self.note(|| format!("member {member} ends its term {}: {why}", leader.term));
@@ -126,25 +106,17 @@ impl World {
             self.hit(Mark::M02);
         }
         for (id, session) in std::mem::take(&mut leader.sessions) {
-            self.send_down(member, session.place, id, super::session::Down::Close);
+            self.send_down(member, session.place, id, Down::Close);
         }
         let stamp = self.stamp_of(member, &leader);
-        let waiting: Vec<(Command, Caller)> = std::mem::take(&mut leader.queue);
-        let commands: Vec<Command> = waiting.iter().map(|(command, _)| command.clone()).collect();
+        let commands: Vec<Command> = leader.queue.into_iter().map(|(command, _)| command).collect();
         if !commands.is_empty() && self.chance.percent(50, ("late", member, leader.term)) {
             self.members[member].leftovers.push(Batch { stamp, term: leader.term, commands });
-        }
-        let in_flight = leader.flight.take().map(|flight| flight.callers).unwrap_or_default();
-        for caller in waiting.into_iter().map(|(_, caller)| caller).chain(in_flight) {
-            if let Caller::Client { client, attempt } = caller {
-                self.answer_client(client, attempt, ProposalResult::Unknown);
-            }
         }
     }
 
     fn stamp_of(&self, member: usize, leader: &LeaderTerm) -> Stamp {
-        let time_ms = leader.base_ms + (self.now - leader.base_at);
-        Stamp { time_ms, wall_ms: self.wall_ms(member) }
+        Stamp { time_ms: leader.time_ms(self.now), wall_ms: self.wall_ms(member) }
     }
 
     /// Proposes a command. This is the only way into the log.
@@ -156,12 +128,11 @@ impl World {
 
     /// Makes the leader check its duties after this delay, unless it will do so earlier.
     pub(crate) fn wake(&mut self, member: usize, ms: u64) {
-        let now = self.now;
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
-        if leader.wake_at.is_some_and(|at| at >= now && at <= now + ms) {
+        if leader.wake_at.is_some_and(|at| at >= self.now && at <= self.now + ms) {
             return;
         }
-        leader.wake_at = Some(now + ms);
+        leader.wake_at = Some(self.now + ms);
         self.start_timer(member, ms, Timer::Leader);
     }
 
@@ -185,9 +156,8 @@ impl World {
         };
         let lease_end = leader.leases.next_end(self.time()).as_millis() as u64;
         let lease = if leader.followed { lease_end } else { self.now + 100 };
-        let (base_ms, base_at, ticking) = (leader.base_ms, leader.base_at, leader.ticking);
-        let deadline = self.leader_state(member).next_deadline_ms().filter(|_| !ticking);
-        let deadline = deadline.map(|time_ms| base_at + time_ms.saturating_sub(base_ms));
+        let deadline = self.leader_state(member).next_deadline_ms().filter(|_| !leader.ticking);
+        let deadline = deadline.map(|time_ms| leader.base_at + time_ms.saturating_sub(leader.base_ms));
         let next = deadline.into_iter().chain(leader.contacts_due).fold(lease, u64::min);
         self.wake(member, next.saturating_sub(self.now).max(1));
     }
@@ -205,20 +175,17 @@ impl World {
 
     fn propose_tick(&mut self, member: usize) {
         let deadline = self.leader_state(member).next_deadline_ms();
-        let now = self.now;
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
-        let time_ms = leader.base_ms + (now - leader.base_at);
-        if !leader.ticking && deadline.is_some_and(|deadline| deadline <= time_ms) {
+        if !leader.ticking && deadline.is_some_and(|deadline| deadline <= leader.time_ms(self.now)) {
             leader.ticking = true;
             self.propose(member, Command::Tick, Caller::Tick);
         }
     }
 
     fn check_contacts(&mut self, member: usize) {
-        let now = self.now;
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
-        if leader.contacts_due.take_if(|due| *due <= now).is_some() {
-            let time_ms = leader.base_ms + (now - leader.base_at);
+        if leader.contacts_due.take_if(|due| *due <= self.now).is_some() {
+            let time_ms = leader.time_ms(self.now);
             match self.contact_command(member, time_ms) {
                 Some(command) => self.propose(member, command, Caller::Contacts),
                 None => self.deliver_result(member, Caller::Contacts, ProposalResult::Done(Answer::Done)),
@@ -271,7 +238,7 @@ impl World {
         if let Some(flight) = leader.flight.take_if(|flight| flight.index <= commit) {
             let replies = self.applied_log.replies[flight.index - 1].clone();
             for (caller, reply) in flight.callers.into_iter().zip(replies) {
-                self.deliver_result(member, caller, proposal_result(reply));
+                self.deliver_result(member, caller, reply.into());
             }
         }
         self.wake(member, 0);
@@ -293,11 +260,8 @@ impl World {
             (Caller::Report { session, key }, _) => self.answer_report(member, session, key, result),
             (Caller::Expire(instance), _) if matches!(result, ProposalResult::Unknown) => {
                 let command = Command::ExpireAgent { instance: instance.clone() };
-                self.start_timer(
-                    member,
-                    RETRY_INTERVAL_MS,
-                    Timer::Propose(command, Caller::Expire(instance)),
-                );
+                let again = Timer::Propose(command, Caller::Expire(instance));
+                self.start_timer(member, RETRY_INTERVAL_MS, again);
             }
             (Caller::Expire(instance), Some(leader)) => leader.leases.finish_expiry(&instance),
             (Caller::Tick, Some(leader)) => leader.ticking = false,
@@ -333,20 +297,8 @@ impl World {
         self.is_sabotaged(Sabotage::RenewWithoutQuorum)
             || Duration::from_millis(self.now - self.quorum_acked_at(member)) <= lease_config().margin
     }
-
-    pub(crate) fn is_calm(&self) -> bool {
-        self.schedule_phase != SchedulePhase::Faults
-    }
 }
 
 fn lease_config() -> LeaseConfig {
     LeaseConfig::new(LEASE_MS, RENEW_MS, HEARTBEAT_MS)
-}
-
-fn proposal_result(reply: Reply) -> ProposalResult {
-    match reply {
-        Ok(answer) => ProposalResult::Done(answer),
-        Err(Rejection::Deposed) => ProposalResult::NotLeader,
-        Err(rejection) => ProposalResult::Rejected(rejection),
-    }
 }

@@ -12,12 +12,14 @@ mod faults;
 mod leader_term;
 mod links;
 mod orders;
+mod proposal;
 mod raft;
 mod session;
 mod settling;
 mod supervisor;
 mod supervisor_pool;
 mod target;
+mod timer;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,7 +56,7 @@ pub(crate) enum ScheduledEvent {
     /// A frame between members.
     Raft { to: usize, from: usize, frame: raft::Frame },
     /// A timer of a member.
-    Member { member: usize, generation: u64, timer: raft::Timer },
+    Member { member: usize, generation: u64, timer: timer::Timer },
     /// A message from an agent to a member.
     Up { member: usize, place: usize, session: u64, message: session::Up },
     /// A message from a member to an agent.
@@ -72,9 +74,10 @@ pub(crate) enum ScheduledEvent {
 }
 
 /// The phase of a schedule.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum SchedulePhase {
     /// Faults happen.
+    #[default]
     Faults,
     /// No more faults, and no decisions.
     Healing,
@@ -95,6 +98,7 @@ pub(crate) struct AppliedLog {
 }
 
 /// The whole simulation.
+#[derive(Default)]
 pub(crate) struct World {
     pub(crate) script: Script,
     pub(crate) chance: Chance,
@@ -130,50 +134,16 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// The world of a script, with simulated coordinators and agents.
-    pub(crate) fn new(script: Script, sabotage: Option<Sabotage>, traced: bool) -> World {
-        World::build(script, sabotage, traced, None)
-    }
-
-    /// The world of a script, around real coordinators and agents.
-    pub(crate) fn around_real(script: Script, traced: bool) -> World {
-        World::build(script, None, traced, Some(Vec::new()))
-    }
-
-    fn build(script: Script, sabotage: Option<Sabotage>, traced: bool, orders: Option<Vec<Order>>) -> World {
-        let chance = Chance::new(script.world.seed);
-        let mut world = World {
-            chance,
-            sabotage,
-            now: 0,
-            queue: BTreeMap::new(),
-            sequence: 0,
-            stalled: BTreeMap::new(),
-            frozen: BTreeMap::new(),
-            members: Vec::new(),
-            applied_log: AppliedLog {
-                state: State::new(script.world.cluster_version),
-                ..AppliedLog::default()
-            },
-            machines: Vec::new(),
-            places: Vec::new(),
-            links: links::Links::default(),
-            target: Target::default(),
-            copy: None,
-            clients: Vec::new(),
-            triggers: BTreeMap::new(),
-            concerned: None,
-            schedule_phase: SchedulePhase::Faults,
-            schedule_phase_since: 0,
-            marks: Marks::default(),
-            totals: Totals::default(),
-            law_state: laws::LawState::default(),
-            violation: None,
-            trace: traced.then(Vec::new),
-            orders,
-            numbers: 0,
-            script,
-        };
+    /// The world of a script. With `orders` it is built around real coordinators and agents, otherwise they are simulated.
+    pub(crate) fn new(
+        script: Script,
+        sabotage: Option<Sabotage>,
+        traced: bool,
+        orders: Option<Vec<Order>>,
+    ) -> World {
+        let (chance, trace) = (Chance::new(script.world.seed), traced.then(Vec::new));
+        let mut world = World { script, chance, sabotage, trace, orders, ..World::default() };
+        world.applied_log.state = State::new(world.script.world.cluster_version);
         world.populate();
         world
     }
@@ -183,7 +153,7 @@ impl World {
         for number in 0..self.script.world.agents.len() {
             let sketch = self.script.world.agents[number].clone();
             self.machines.push(Machine::new(sketch.fast_ppm));
-            self.places.push(AgentHost::new(format!("a{number}"), &sketch, number));
+            self.places.push(AgentHost::new(format!("a{number}"), sketch.region, sketch.slots, number));
             self.start_agent(number);
         }
         self.register_plans();
@@ -197,31 +167,34 @@ impl World {
 
     /// Plays until all runs have ended, or a law is broken.
     pub(crate) fn play(&mut self) {
-        while self.play_next(u64::MAX) {}
+        self.dispatch_until(u64::MAX);
         self.conclude();
     }
 
     /// Plays up to this time.
     pub(crate) fn play_until(&mut self, ms: u64) {
-        while self.play_next(ms) {}
+        self.dispatch_until(ms);
         self.now = self.now.max(ms);
+    }
+
+    /// Whether the time of faults is over.
+    pub(crate) fn is_calm(&self) -> bool {
+        self.schedule_phase != SchedulePhase::Faults
     }
 
     pub(crate) fn is_over(&self) -> bool {
         self.violation.is_some() || self.schedule_phase == SchedulePhase::Over
     }
 
-    /// Dispatches the next event. Returns false if none is due by this time.
-    fn play_next(&mut self, until: u64) -> bool {
-        let is_due = self.queue.first_key_value().is_some_and(|((time, _), _)| *time <= until);
-        if self.is_over() || !is_due {
-            return false;
-        }
-        if let Some(((time, _), scheduled)) = self.queue.pop_first() {
+    /// Dispatches the events that are due by this time, unless the schedule ends before.
+    fn dispatch_until(&mut self, ms: u64) {
+        while !self.is_over()
+            && let Some(next) = self.queue.first_entry().filter(|next| next.key().0 <= ms)
+        {
+            let ((time, _), scheduled) = next.remove_entry();
             self.now = self.now.max(time);
             self.dispatch(scheduled);
         }
-        true
     }
 
     /// Finishes the schedule: checks the laws about the end and adds up the totals.
@@ -296,7 +269,7 @@ impl World {
         let count = self.triggers.entry(trigger).or_default();
         *count += 1;
         let at = At::Nth(trigger, *count);
-        if self.schedule_phase != SchedulePhase::Faults {
+        if self.is_calm() {
             return;
         }
         for index in 0..self.script.entries.len() {
@@ -312,9 +285,10 @@ impl World {
         self.note(|| format!("BROKEN {law}: {what}"));
         // The timelines show what led to the violation.
         let runs: Vec<_> = self.applied_log.state.runs.values().cloned().collect();
-        for record in runs.iter().flat_map(|run| run.timeline.iter().map(move |record| (run, record))) {
-            let (run, TimelineEntry { at, event, .. }) = record;
-            self.note(|| format!("  {} {}: {}", run.id, at.index, event.text()));
+        for run in runs {
+            for TimelineEntry { at, event, .. } in &run.timeline {
+                self.note(|| format!("  {} {}: {}", run.id, at.index, event.text()));
+            }
         }
         self.violation.get_or_insert(Violation { law, what, at_ms });
     }

@@ -60,10 +60,7 @@ impl World {
         let sites: Vec<Site> = match whom {
             Frozen::Member(member) => vec![Site::Member(member)],
             Frozen::Agent(place) => vec![Site::Place(place)],
-            Frozen::Machine(machine) => {
-                let places = 0..self.places.len();
-                places.filter(|place| self.places[*place].machine == machine).map(Site::Place).collect()
-            }
+            Frozen::Machine(machine) => self.places_on(machine).into_iter().map(Site::Place).collect(),
             Frozen::Attempt(..) => Vec::new(),
         };
         // An agent can be frozen alone and with its machine. It continues only when both have thawed.

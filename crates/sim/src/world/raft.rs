@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use baton_engine::Batch;
 use baton_engine::leader::contact_table::ContactTable;
-use baton_engine::state::contacts::ASKED_EVERY_MS;
 
 use super::leader_term::LeaderTerm;
+use super::timer::Timer;
 use super::{HEARTBEAT_MS, Order, ScheduledEvent, Site, World};
 use crate::marks::Mark;
 
@@ -26,14 +26,19 @@ pub(crate) struct LogEntry {
 }
 
 /// A member's role in its term.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) enum Role {
+    /// It accepts entries from a leader.
+    #[default]
     Follower,
+    /// It stands for election.
     Candidate { votes: BTreeSet<usize> },
+    /// It knows how far each member has come. `first` is the index of its term's first entry.
     Leader { next: Vec<usize>, matched: Vec<usize>, acked_at: Vec<u64>, first: usize },
 }
 
 /// A coordinator.
+#[derive(Default)]
 pub(crate) struct Member {
     pub(crate) generation: u64,
     pub(crate) up: bool,
@@ -59,45 +64,30 @@ pub(crate) struct Member {
 /// Messages between members.
 #[derive(Debug, Clone)]
 pub(crate) enum Frame {
-    Append {
-        term: u64,
-        before: usize,
-        before_term: u64,
-        entries: Vec<Arc<LogEntry>>,
-        commit: usize,
-        sent_at: u64,
-    },
-    Appended {
-        term: u64,
-        matched: Option<usize>,
-        length: usize,
-        sent_at: u64,
-    },
-    Vote {
-        term: u64,
-        last: (u64, usize),
-    },
-    Voted {
-        term: u64,
-        granted: bool,
-    },
+    Append(Append),
+    Appended(Appended),
+    Vote { term: u64, last: (u64, usize) },
+    Voted { term: u64, granted: bool },
 }
 
-/// The timers of a member.
+/// The leader's entries that follow the one with the index `before`.
 #[derive(Debug, Clone)]
-#[expect(clippy::large_enum_variant, reason = "few wait at once")]
-pub(crate) enum Timer {
-    Election,
-    Heartbeat,
-    /// The member polls the others.
-    Poll,
-    Leader,
-    /// The wait for a quorum ends for the entry with this index.
-    ProposalTimeout(usize),
-    /// The wait for an answer from a welcomed agent ends.
-    Greeting(u64),
-    BeginTerm,
-    Propose(baton_engine::Command, super::leader_term::Caller),
+pub(crate) struct Append {
+    term: u64,
+    before: usize,
+    before_term: u64,
+    entries: Vec<Arc<LogEntry>>,
+    commit: usize,
+    sent_at: u64,
+}
+
+/// The answer to an `Append`. `matched` is `None` if the entries did not fit.
+#[derive(Debug, Clone)]
+pub(crate) struct Appended {
+    term: u64,
+    matched: Option<usize>,
+    length: usize,
+    sent_at: u64,
 }
 
 impl Member {
@@ -116,26 +106,9 @@ impl Member {
 
 impl World {
     pub(crate) fn add_member(&mut self, member: usize) {
-        let regions: Vec<_> = self.script.world.agents.iter().map(|agent| agent.region.clone()).collect();
-        let region = regions[member % regions.len()].clone();
-        self.members.push(Member {
-            generation: 0,
-            up: false,
-            region,
-            term: 0,
-            voted: None,
-            log: Vec::new(),
-            commit: 0,
-            role: Role::Follower,
-            heard_at: 0,
-            timeout_ms: 0,
-            applied_at: 0,
-            leader_term: None,
-            leftovers: Vec::new(),
-            wall_ms: 0,
-            started_at: 0,
-            contacts: ContactTable::default(),
-        });
+        let agents = &self.script.world.agents;
+        let region = agents[member % agents.len()].region.clone();
+        self.members.push(Member { region, ..Member::default() });
         self.start_member(member);
     }
 
@@ -174,34 +147,7 @@ impl World {
         coordinator.leftovers.clear();
     }
 
-    /// Starts a timer that fires only if the member has not restarted meanwhile.
-    pub(crate) fn start_timer(&mut self, member: usize, ms: u64, timer: Timer) {
-        self.schedule_after(
-            ms,
-            ScheduledEvent::Member { member, generation: self.members[member].generation, timer },
-        );
-    }
-
-    pub(crate) fn on_timer(&mut self, member: usize, generation: u64, timer: Timer) {
-        if !self.members[member].up || self.members[member].generation != generation {
-            return;
-        }
-        match timer {
-            Timer::Election => self.election_due(member),
-            Timer::Poll => {
-                self.poll_members(member);
-                self.start_timer(member, ASKED_EVERY_MS, Timer::Poll);
-            }
-            Timer::Heartbeat => self.heartbeat(member),
-            Timer::Leader => self.run_leader(member),
-            Timer::ProposalTimeout(index) => self.time_out_proposal(member, index),
-            Timer::Greeting(session) => self.time_out_greeting(member, session),
-            Timer::BeginTerm => self.propose_begin_term(member),
-            Timer::Propose(command, caller) => self.propose(member, command, caller),
-        }
-    }
-
-    fn peers(&self, member: usize) -> impl Iterator<Item = usize> + use<> {
+    pub(super) fn peers(&self, member: usize) -> impl Iterator<Item = usize> + use<> {
         (0..self.members.len()).filter(move |peer| *peer != member)
     }
 
@@ -211,8 +157,7 @@ impl World {
 
     fn send_frame(&mut self, from: usize, to: usize, frame: Frame) {
         let random_key = ("frame", from, to, self.sequence);
-        let drops =
-            if self.schedule_phase == super::SchedulePhase::Faults { self.script.world.drops } else { 0 };
+        let drops = if self.is_calm() { 0 } else { self.script.world.drops };
         if self.links.is_cut_between(from, to) || self.chance.percent(drops, random_key) {
             return;
         }
@@ -225,11 +170,8 @@ impl World {
             return;
         }
         match frame {
-            Frame::Append { .. } => self.on_append(to, from, frame),
-            Frame::Appended { term, matched, length, sent_at } => {
-                self.observe_term(to, term);
-                self.on_appended(to, from, matched, length, sent_at);
-            }
+            Frame::Append(append) => self.on_append(to, from, append),
+            Frame::Appended(appended) => self.on_appended(to, from, appended),
             Frame::Vote { term, last } => self.on_vote(to, from, term, last),
             Frame::Voted { term, granted } => {
                 self.observe_term(to, term);
@@ -264,10 +206,8 @@ impl World {
             let known = self.applied_log.state.leader.node.checked_sub(1)?;
             return usize::try_from(known).ok().filter(|member| self.members[*member].up);
         }
-        let newest = |member: &usize| self.members[*member].term;
-        (0..self.members.len())
-            .filter(|member| self.members[*member].leader_term.is_some())
-            .max_by_key(newest)
+        let leaders = (0..self.members.len()).filter(|member| self.members[*member].leader_term.is_some());
+        leaders.max_by_key(|member| self.members[*member].term)
     }
 
     /// Marks the rows in which an old leader continued in a minority while another was elected.

@@ -1,15 +1,15 @@
 //! Streams between agents and the leader. The leader's rules are in `baton_engine::leader`.
 
 use baton_agent::attempt::{Assignment, Key, Report};
-use baton_engine::command::{AgentInstance, AttemptKey, Join};
+use baton_engine::command::{AttemptKey, Join};
 use baton_engine::leader::leases::{Renewal, ReplacedLease};
 use baton_engine::leader::session::{Dispatcher, join_command, stop_abandoned};
 use baton_engine::{Command, Effect, Rejection};
 use baton_plan::since;
 
 use super::convert::{assignment_down, key_down, key_up, recount_up, report_up};
-use super::leader_term::{Caller, ProposalResult};
-use super::raft::Timer;
+use super::proposal::{Caller, ProposalResult};
+use super::timer::Timer;
 use super::{ScheduledEvent, World};
 use crate::marks::Mark;
 use crate::sabotage::Sabotage;
@@ -18,22 +18,12 @@ use crate::script::Trigger;
 /// How long a welcomed agent may take to answer, milliseconds.
 const HELLO_TIMEOUT_MS: u64 = 3000;
 
-/// Messages from an agent.
+/// Messages from an agent. `Recount` says what the journal holds, and what it remembers as over.
 #[derive(Debug, Clone)]
 pub(crate) enum Up {
-    Hello {
-        join: Join,
-        held: Vec<Key>,
-    },
-    /// What the journal holds, and what it remembers as over.
-    Recount {
-        held: Vec<Key>,
-        over: Vec<Key>,
-    },
-    Renew {
-        sequence: u64,
-        answered: u64,
-    },
+    Hello { join: Join, held: Vec<Key> },
+    Recount { held: Vec<Key>, over: Vec<Key> },
+    Renew { sequence: u64, answered: u64 },
     Begin(Key),
     Ready(Key),
     Report(Report),
@@ -68,7 +58,6 @@ enum Stage {
 #[derive(Debug)]
 pub(crate) struct Session {
     pub(crate) place: usize,
-    instance: AgentInstance,
     join: Join,
     held: Vec<Key>,
     stage: Stage,
@@ -106,8 +95,7 @@ impl World {
 
     pub(crate) fn arrive_up(&mut self, member: usize, place: usize, id: u64, message: Up) {
         if !self.links.is_uplink_open(place, member) {
-            let scheduled = ScheduledEvent::Up { member, place, session: id, message };
-            return self.links.hold(scheduled);
+            return self.links.hold(ScheduledEvent::Up { member, place, session: id, message });
         }
         if !self.members[member].up {
             return;
@@ -115,8 +103,7 @@ impl World {
         if let Up::Hello { join, held } = message {
             return self.greet(member, place, id, join, held);
         }
-        let Some(leader) = self.members[member].leader_term.as_mut() else { return };
-        let Some(session) = leader.sessions.get_mut(&id) else { return };
+        let Some(session) = self.session_mut(member, id) else { return };
         match session.stage {
             _ if matches!(message, Up::Close) => self.close_session(member, id),
             Stage::Greeted => {
@@ -142,23 +129,19 @@ impl World {
         let Some(leader) = self.members[member].leader_term.as_mut().filter(|leader| leader.has_begun) else {
             return;
         };
-        let others = leader.sessions.iter().filter(|(_, other)| other.instance.agent == join.instance.agent);
-        let others: Vec<(u64, bool)> = others
-            .map(|(id, other)| (*id, other.instance == join.instance && other.join.host == join.host))
-            .collect();
-        if others.iter().any(|(_, same)| !same) {
+        let mut others =
+            leader.sessions.iter().filter(|(_, other)| other.join.instance.agent == join.instance.agent);
+        let ids: Vec<u64> = others.clone().map(|(id, _)| *id).collect();
+        if others.any(|(_, other)| other.join.instance != join.instance || other.join.host != join.host) {
             self.hit(Mark::A09);
             let reason = "an agent of that name is connected already".to_owned();
             return self.send_down(member, place, id, Down::Refused(reason));
         }
-        for (other, _) in others {
-            self.close_session(member, other);
-        }
+        ids.into_iter().for_each(|other| self.close_session(member, other));
         let recount = self.leader_state(member).reconciliation.wants(&join.instance);
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
         let session = Session {
             place,
-            instance: join.instance.clone(),
             join,
             held,
             stage: Stage::Greeted,
@@ -183,7 +166,7 @@ impl World {
         let now = self.time();
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
         let Some(session) = leader.sessions.get(&id) else { return };
-        let (join, instance) = (session.join.clone(), session.instance.clone());
+        let (join, instance) = (session.join.clone(), session.join.instance.clone());
         // The expiry of its last lease is not committed yet, so the agent must try again.
         let Some(before) = leader.leases.grant_on_connect(&instance, now) else {
             return self.close_session(member, id);
@@ -218,7 +201,7 @@ impl World {
                 self.hit(Mark::A09);
                 let Some(leader) = self.members[member].leader_term.as_mut() else { return };
                 if let Some(session) = leader.sessions.remove(&id) {
-                    leader.leases.undo_grant(&session.instance, before);
+                    leader.leases.undo_grant(&session.join.instance, before);
                     self.send_down(member, session.place, id, Down::Refused(rejection.to_string()));
                 }
             }
@@ -227,11 +210,10 @@ impl World {
     }
 
     fn open_session(&mut self, member: usize, id: u64) {
-        let Some(leader) = self.members[member].leader_term.as_mut() else { return };
-        let Some(session) = leader.sessions.get_mut(&id) else { return };
+        let Some(session) = self.session_mut(member, id) else { return };
         session.stage = Stage::Open;
         let (waiting, held) = (std::mem::take(&mut session.waiting), session.held.clone());
-        let (place, agent) = (session.place, session.instance.agent.clone());
+        let (place, agent) = (session.place, session.join.instance.agent.clone());
         self.note(|| format!("member {member} opens session {id} with {agent} in place {place}"));
         for stop in stop_abandoned(self.leader_state(member), &agent, held.iter().map(key_up)) {
             self.send_effect(member, place, id, stop);
@@ -259,22 +241,17 @@ impl World {
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
         let Some(session) = leader.sessions.get_mut(&id) else { return };
         let (state, place) = (leader.behind.as_ref().unwrap_or(&self.applied_log.state), session.place);
-        match session.dispatcher.next_effects(state, &session.instance) {
-            Some(effects) => {
-                effects.into_iter().for_each(|effect| self.send_effect(member, place, id, effect))
-            }
-            None => self.close_session(member, id),
-        }
+        let Some(effects) = session.dispatcher.next_effects(state, &session.join.instance) else {
+            return self.close_session(member, id);
+        };
+        effects.into_iter().for_each(|effect| self.send_effect(member, place, id, effect));
     }
 
     fn send_effect(&mut self, member: usize, place: usize, id: u64, effect: Effect) {
         let message = match effect {
             Effect::Assign(assignment) => {
-                self.law_state.record_assignment_sent(
-                    &mut self.marks,
-                    assignment.key.token,
-                    self.members[member].term,
-                );
+                let term = self.members[member].term;
+                self.law_state.record_assignment_sent(&mut self.marks, assignment.key.token, term);
                 let wrap = if assignment.begun { Down::AssignBegun } else { Down::Assign };
                 wrap(assignment_down(assignment))
             }
@@ -290,7 +267,7 @@ impl World {
             // It was proposed together with the join.
             Up::Recount { .. } => {}
             Up::Goodbye => {
-                let instance = self.session(member, id).map(|session| session.instance.clone());
+                let instance = self.session(member, id).map(|session| session.join.instance.clone());
                 self.close_session(member, id);
                 let notes = self.script.world.cluster_version >= since::DOUBTED_SILENCE
                     && !self.is_sabotaged(Sabotage::ForgetGoodbyes);
@@ -301,10 +278,10 @@ impl World {
             Up::Renew { sequence, answered } => self.handle_renewal(member, id, sequence, answered),
             Up::Begin(key) => self.handle_begin(member, id, key),
             Up::Ready(key) => {
-                if let Some(instance) = self.session(member, id).map(|session| session.instance.clone()) {
-                    let ready = Command::Ready { instance, key: key_up(&key), outputs: Default::default() };
-                    self.propose(member, ready, Caller::Nobody);
-                }
+                let Some(session) = self.session(member, id) else { return };
+                let (instance, key) = (session.join.instance.clone(), key_up(&key));
+                let ready = Command::Ready { instance, key, outputs: Default::default() };
+                self.propose(member, ready, Caller::Nobody);
             }
             Up::Report(report) => self.handle_report(member, id, report),
         }
@@ -314,7 +291,7 @@ impl World {
         let (now, followed) = (self.time(), self.has_quorum(member));
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
         let Some(session) = leader.sessions.get(&id) else { return };
-        let (place, instance) = (session.place, session.instance.clone());
+        let (place, instance) = (session.place, session.join.instance.clone());
         let renewal = Renewal { sequence, confirmed: answered, busy: session.dispatcher.is_busy() };
         if followed && leader.leases.renew(&instance, renewal, now).is_some() {
             self.send_down(member, place, id, Down::Renewed(sequence));
@@ -323,7 +300,7 @@ impl World {
 
     fn handle_begin(&mut self, member: usize, id: u64, key: Key) {
         let Some(session) = self.session(member, id) else { return };
-        let (instance, key) = (session.instance.clone(), key_up(&key));
+        let (instance, key) = (session.join.instance.clone(), key_up(&key));
         let command = Command::Begin { instance, key: key.clone() };
         self.propose(member, command, Caller::Begin { session: id, key });
     }
@@ -340,7 +317,7 @@ impl World {
 
     fn handle_report(&mut self, member: usize, id: u64, report: Report) {
         let Some(session) = self.session(member, id) else { return };
-        let (instance, place, key) = (session.instance.clone(), session.place, report.key.clone());
+        let (instance, place, key) = (session.join.instance.clone(), session.place, report.key.clone());
         self.fire_trigger(Trigger::Reported, Some(place));
         self.law_state.record_report_arrived(&mut self.marks, key.token, self.members[member].term);
         if self.is_sabotaged(Sabotage::DropLateReports) && self.is_late(member, &key) {
@@ -354,16 +331,19 @@ impl World {
     }
 
     pub(crate) fn answer_report(&mut self, member: usize, id: u64, key: AttemptKey, result: ProposalResult) {
-        match result {
-            ProposalResult::Done(_) | ProposalResult::Rejected(Rejection::NotFound(_)) => {}
-            ProposalResult::Rejected(_) | ProposalResult::NotLeader | ProposalResult::Unknown => return,
+        if let ProposalResult::Done(_) | ProposalResult::Rejected(Rejection::NotFound(_)) = result
+            && let Some(session) = self.session(member, id)
+        {
+            self.send_down(member, session.place, id, Down::Acknowledged(key_down(&key)));
         }
-        let Some(place) = self.session(member, id).map(|session| session.place) else { return };
-        self.send_down(member, place, id, Down::Acknowledged(key_down(&key)));
     }
 
     fn session(&self, member: usize, id: u64) -> Option<&Session> {
         self.members[member].leader_term.as_ref().and_then(|leader| leader.sessions.get(&id))
+    }
+
+    fn session_mut(&mut self, member: usize, id: u64) -> Option<&mut Session> {
+        self.members[member].leader_term.as_mut()?.sessions.get_mut(&id)
     }
 
     /// Whether the attempt is not the one that its step waits for.

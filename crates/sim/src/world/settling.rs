@@ -4,7 +4,7 @@ use baton_engine::Command;
 use baton_engine::command::{Choice, Decision, Resolution};
 use baton_engine::run::{Run, Status as RunStatus};
 use baton_engine::scope;
-use baton_engine::step::Status;
+use baton_engine::step::{Status, StepState};
 
 use super::{SchedulePhase, ScheduledEvent, World};
 use crate::laws::alerts;
@@ -19,6 +19,7 @@ const ALERT_TIMEOUT_MS: u64 = 3_000_000;
 
 impl World {
     pub(super) fn check_progress(&mut self) {
+        let elapsed_ms = self.now - self.schedule_phase_since;
         match self.schedule_phase {
             SchedulePhase::Faults => {
                 self.enter_phase(SchedulePhase::Healing);
@@ -29,23 +30,19 @@ impl World {
                 self.restore_regions()
             }
             SchedulePhase::Healing if self.is_at_rest() => self.enter_phase(SchedulePhase::Settling),
-            SchedulePhase::Healing if self.now - self.schedule_phase_since > HEALING_TIMEOUT_MS => {
+            SchedulePhase::Healing if elapsed_ms > HEALING_TIMEOUT_MS => {
                 self.report_stall("neither ended nor parked")
             }
             SchedulePhase::Settling | SchedulePhase::Waiting if self.has_settled() => {
                 self.await_held_starts()
             }
             SchedulePhase::Waiting => self.enter_phase(SchedulePhase::Settling),
-            SchedulePhase::Settling if self.now - self.schedule_phase_since > SETTLING_TIMEOUT_MS => {
-                self.report_stall("not ended")
-            }
+            SchedulePhase::Settling if elapsed_ms > SETTLING_TIMEOUT_MS => self.report_stall("not ended"),
             SchedulePhase::Settling => self.decide_all(),
             _ => {}
         }
-        self.schedule_after(
-            if self.schedule_phase == SchedulePhase::Settling { 3000 } else { 1000 },
-            ScheduledEvent::CheckProgress,
-        );
+        let interval_ms = if self.schedule_phase == SchedulePhase::Settling { 3000 } else { 1000 };
+        self.schedule_after(interval_ms, ScheduledEvent::CheckProgress);
     }
 
     fn await_held_starts(&mut self) {
@@ -71,22 +68,18 @@ impl World {
         let restless = state.active.iter().map(|id| &state.runs[id]);
         let texts = restless.map(|run| {
             let steps = run.steps.iter().enumerate().filter(|(_, step)| !step.status.is_settled());
-            let steps: Vec<String> = steps
-                .map(|(index, step)| {
-                    let name = scope::name(run, &state.plans, index);
-                    format!("{name} {} {:?}", step.status.word(), step.reason)
-                })
-                .collect();
+            let format_step = |(index, step): (usize, &StepState)| {
+                format!("{} {} {:?}", scope::name(run, &state.plans, index), step.status.word(), step.reason)
+            };
+            let steps: Vec<String> = steps.map(format_step).collect();
             format!("{} is {} ({:?}): {}", run.id, run.status.word(), run.why(&state.plans), steps.join("; "))
         });
         let texts: Vec<String> = texts.collect();
         let asked: Vec<&str> =
             self.clients.iter().filter(|one| one.answer.is_none()).map(|one| one.id.as_str()).collect();
-        let outbox: usize = (0..self.places.len()).map(|place| self.unreported_count(place)).sum();
-        let text = format!(
-            "{what} in time: {}; unanswered: {asked:?}; unacknowledged reports: {outbox}",
-            texts.join(" | ")
-        );
+        let outbox = self.unreported_total();
+        let runs = texts.join(" | ");
+        let text = format!("{what} in time: {runs}; unanswered: {asked:?}; unacknowledged reports: {outbox}");
         self.record_violation("liveness", text);
     }
 
@@ -100,13 +93,11 @@ impl World {
         let state = &self.applied_log.state;
         // An agent can be refused because of a doubt in another run. Steps that need this agent then wait as well.
         let for_agents = self.is_somebody_refused();
-        let held_by_others = |run: &Run| {
-            state.active.iter().any(|other| waits_for_person(&state.runs[other]))
-                && waits_for_resource(run, for_agents)
-        };
+        let held_by_others = state.active.iter().any(|other| waits_for_person(&state.runs[other]))
+            && waits_for_resource(run, for_agents);
         let too_little = state.resources.by_name.values().any(|resource| resource.set.is_some())
             && waits_for_resource(run, false);
-        let queued = run.queued || held_by_others(run) || too_little;
+        let queued = run.queued || held_by_others || too_little;
         run.why(&state.plans).is_some() && (run.needs_operator() || queued)
     }
 
@@ -131,8 +122,11 @@ impl World {
     }
 
     fn has_settled(&self) -> bool {
-        let outboxes = (0..self.places.len()).map(|place| self.unreported_count(place)).sum::<usize>();
-        self.applied_log.state.active.is_empty() && self.all_are_answered() && outboxes == 0
+        self.applied_log.state.active.is_empty() && self.all_are_answered() && self.unreported_total() == 0
+    }
+
+    fn unreported_total(&self) -> usize {
+        (0..self.places.len()).map(|place| self.unreported_count(place)).sum()
     }
 
     fn all_are_answered(&self) -> bool {
@@ -153,10 +147,8 @@ impl World {
         self.give_capacities_back();
         self.restore_regions();
         self.confirm_data();
-        let runs: Vec<_> = {
-            let state = &self.applied_log.state;
-            state.active.iter().map(|id| state.runs[id].clone()).collect()
-        };
+        let state = &self.applied_log.state;
+        let runs: Vec<_> = state.active.iter().map(|id| state.runs[id].clone()).collect();
         for run in runs {
             if run.status == RunStatus::Paused && run.paused_by.is_none() {
                 self.decide(&run.id, Decision::Resume);
@@ -171,7 +163,7 @@ impl World {
     }
 
     fn settling_choice(&self, run: &Run, index: usize, name: &str) -> Option<Choice> {
-        let state = &run.steps[index];
+        let (state, paused) = (&run.steps[index], run.status == RunStatus::Paused);
         let patient = self.now - self.schedule_phase_since < 60_000;
         match state.status {
             Status::InDoubt => Some(Choice::Resolve(self.resolution(&run.id, name, How::Truthfully))),
@@ -180,15 +172,9 @@ impl World {
                 let looks = (self.now / 3000) as usize;
                 Some(ways[looks % 3])
             }
-            Status::Failed if run.status == RunStatus::Paused && patient && state.attempts.is_empty() => {
-                Some(Choice::Retry)
-            }
-            Status::Failed if run.status == RunStatus::Paused => {
-                match self.target.count(&run.id, name, false) {
-                    0 => Some(Choice::Skip),
-                    _ => Some(Choice::Resolve(Resolution::Succeeded)),
-                }
-            }
+            Status::Failed if paused && patient && state.attempts.is_empty() => Some(Choice::Retry),
+            Status::Failed if paused && self.target.count(&run.id, name, false) == 0 => Some(Choice::Skip),
+            Status::Failed if paused => Some(Choice::Resolve(Resolution::Succeeded)),
             Status::UndoFailed if run.undoing.contains(&index) && patient => Some(Choice::Retry),
             Status::UndoFailed if run.undoing.contains(&index) => Some(Choice::Skip),
             _ => None,
@@ -217,9 +203,6 @@ fn waits_for_resource(run: &Run, for_agents: bool) -> bool {
 
 /// Whether a step of the run waits for a person, even if others continue.
 fn waits_for_person(run: &Run) -> bool {
-    let asks = |status: Status| run.steps.iter().any(|step| step.status == status);
-    run.needs_operator()
-        || asks(Status::InDoubt)
-        || asks(Status::AwaitingApproval)
-        || asks(Status::UndoFailed)
+    let asks = |status| matches!(status, Status::InDoubt | Status::AwaitingApproval | Status::UndoFailed);
+    run.needs_operator() || run.steps.iter().any(|step| asks(step.status))
 }

@@ -1,8 +1,6 @@
 //! Supervisors and the processes of steps, by the rules of `agent/src/supervisor`: marker, last check, execution,
 //! effect and exit record. Each can be interrupted at any point in between.
 
-use std::collections::BTreeMap;
-
 use baton_agent::attempt::{Action, Assignment, Outcome, Report};
 
 use super::agent::AgentEvent;
@@ -168,16 +166,11 @@ impl World {
             self.totals.once_executed += 1;
         }
         self.note(|| format!("place {place} executes {} as {deed:?}", assignment.key));
+        let event = |what| ScheduledEvent::Child { place, token, generation, what };
         if let Some(ms) = deed.acts_after_ms {
-            self.schedule_after(
-                ms,
-                ScheduledEvent::Child { place, token, generation, what: ChildEvent::Act },
-            );
+            self.schedule_after(ms, event(ChildEvent::Act));
         }
-        self.schedule_after(
-            deed.lasts_ms,
-            ScheduledEvent::Child { place, token, generation, what: ChildEvent::Exit },
-        );
+        self.schedule_after(deed.lasts_ms, event(ChildEvent::Exit));
         self.places[place].children.insert(token, Child { generation, assignment, deed, slipped });
         self.fire_trigger(Trigger::Executing, Some(place));
         self.plan_interrupt(place, token);
@@ -187,8 +180,7 @@ impl World {
     fn plan_interrupt(&mut self, place: usize, token: u64) {
         let lease_ns = self.lease_ns(place);
         let Some(supervisor) = self.places[place].supervisors.get(&token) else { return };
-        let lease = supervisor.lapses_at_ns(lease_ns);
-        let next_ns = lease.into_iter().chain([supervisor.until_ns]).min().unwrap_or(u64::MAX);
+        let next_ns = supervisor.lapses_at_ns(lease_ns).unwrap_or(u64::MAX).min(supervisor.until_ns);
         let ms = self.when_boot_ns(place, next_ns).saturating_sub(self.now).clamp(1, 1000);
         self.schedule_supervisor(place, token, ms, Phase::Interrupt);
     }
@@ -223,26 +215,23 @@ impl World {
     }
 
     pub(super) fn handle_child_event(&mut self, place: usize, token: u64, generation: u64, what: ChildEvent) {
-        let Some(child) =
-            self.places[place].children.get(&token).filter(|child| child.generation == generation)
-        else {
-            return;
-        };
+        let child = self.places[place].children.get(&token).filter(|child| child.generation == generation);
+        let Some(exit) = child.map(|child| child.deed.exit) else { return };
         match what {
             ChildEvent::Act => self.apply_effect(place, token),
+            ChildEvent::Exit if exit == Some(0) && self.become_ready(place, token) => {}
             ChildEvent::Exit => {
-                let exit = child.deed.exit;
-                if exit == Some(0) && self.become_ready(place, token) {
-                    return;
-                }
-                self.places[place].children.remove(&token);
-                let ended = exit.map_or(ActionEnd::Signalled, ActionEnd::Exited);
-                let keeps = self.places[place].supervisors.get_mut(&token);
-                if let Some(supervisor) = keeps.filter(|one| one.generation == generation && !one.ending) {
-                    supervisor.ending = true;
-                    self.write_exit(place, token, ended);
-                }
+                self.end_child(place, token, exit.map_or(ActionEnd::Signalled, ActionEnd::Exited))
             }
+        }
+    }
+
+    /// Ends the process of a step. Its supervisor records the end, unless it is dead or is ending the action itself.
+    fn end_child(&mut self, place: usize, token: u64, ended: ActionEnd) {
+        let Some(child) = self.places[place].children.remove(&token) else { return };
+        let supervisor = self.places[place].supervisors.get(&token);
+        if supervisor.is_some_and(|one| one.generation == child.generation && !one.ending) {
+            self.write_exit(place, token, ended);
         }
     }
 
@@ -274,7 +263,7 @@ impl World {
             folder.exit = Some(report);
             folder.exit_unsynced = has_agent;
         }
-        self.mark_finished_while_cut(place, token);
+        self.mark_finished_while_cut(place);
         self.end_supervisor(place, token);
         self.fire_trigger(Trigger::Exited, Some(place));
     }
@@ -296,12 +285,9 @@ impl World {
     }
 
     pub(crate) fn kill_child(&mut self, place: usize, token: u64) {
-        let Some(child) = self.places[place].children.remove(&token) else { return };
-        self.note(|| format!("the process of {token} in place {place} is killed"));
-        let keeps = self.places[place].supervisors.get_mut(&token);
-        if let Some(supervisor) = keeps.filter(|one| one.generation == child.generation && !one.ending) {
-            supervisor.ending = true;
-            self.write_exit(place, token, ActionEnd::Signalled);
+        if self.places[place].children.contains_key(&token) {
+            self.note(|| format!("the process of {token} in place {place} is killed"));
+            self.end_child(place, token, ActionEnd::Signalled);
         }
     }
 
@@ -311,10 +297,8 @@ impl World {
             let machine = self.places[place].machine;
             let (all, agent) = (whom == Frozen::Machine(machine), whom == Frozen::Agent(place));
             let host = &mut self.places[place];
-            if (all || agent) && host.process.is_some() {
-                if let Some(process) = &mut host.process {
-                    process.frozen_begin = true;
-                }
+            if let Some(process) = host.process.as_mut().filter(|_| all || agent) {
+                process.frozen_begin = true;
                 if !host.children.is_empty() {
                     self.marks.hit(if all { Mark::Z04 } else { Mark::Z03 });
                 }
@@ -350,6 +334,5 @@ fn report(of: &Assignment, ended: &ActionEnd) -> Report {
         (true, Action::Command(_) | Action::Call(_)) if exit_code.is_none() => Outcome::Unknown,
         _ => outcome,
     };
-    let outputs = BTreeMap::new();
-    Report { exit_code, outputs, probe: of.probe, ..Report::bare(of.key.clone(), outcome, reason) }
+    Report { exit_code, probe: of.probe, ..Report::bare(of.key.clone(), outcome, reason) }
 }

@@ -11,9 +11,8 @@ use crate::sabotage::Sabotage;
 impl World {
     pub(super) fn launch(&mut self, place: usize, assignment: Assignment) {
         let token = assignment.key.token;
-        let key = assignment.key.clone();
         if self.places[place].supervisors.contains_key(&token) {
-            return self.prevent_start_because(place, key, "its supervisor could not be started");
+            return self.prevent_start(place, assignment.key, "its supervisor could not be started");
         }
         let folder = self.places[place].disk.folders.entry(token).or_default();
         folder.assignment = Some(assignment.clone());
@@ -34,11 +33,7 @@ impl World {
         }
     }
 
-    pub(super) fn prevent_start(&mut self, place: usize, key: Key) {
-        self.prevent_start_because(place, key, "its supervisor ended before the action started");
-    }
-
-    fn prevent_start_because(&mut self, place: usize, key: Key, reason: &str) {
+    pub(super) fn prevent_start(&mut self, place: usize, key: Key, reason: &str) {
         let token = key.token;
         if self.report_if_supervised(place, token) {
             return;
@@ -48,7 +43,7 @@ impl World {
             return self.schedule_agent_event(place, 500, AgentEvent::Inspect(token));
         }
         folder.start_prevented = true;
-        self.report_end(place, Report::bare(key, Outcome::NotStarted, reason));
+        self.apply_event(place, Event::Ended(Report::bare(key, Outcome::NotStarted, reason)));
     }
 
     pub(super) fn sweep(&mut self, place: usize, key: Key) {
@@ -61,7 +56,7 @@ impl World {
         let folder = self.places[place].disk.folders.entry(key.token).or_default();
         folder.start_prevented = true;
         let reason = "its supervisor died while it ran; what it left has been ended";
-        self.report_end(place, Report::bare(key, Outcome::Unknown, reason));
+        self.apply_event(place, Event::Ended(Report::bare(key, Outcome::Unknown, reason)));
     }
 
     /// Whether a supervisor still has the attempt. If so, the ledger is told that its lock is held.
@@ -76,8 +71,6 @@ impl World {
 
     pub(super) fn tell_to_end(&mut self, place: usize, token: u64, reason: String) {
         self.places[place].disk.folders.entry(token).or_default().stop = Some(reason);
-        if self.places[place].supervisors.contains_key(&token) {
-            self.schedule_supervisor(place, token, 1, Phase::Interrupt);
-        }
+        self.schedule_supervisor(place, token, 1, Phase::Interrupt);
     }
 }

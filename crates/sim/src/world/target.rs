@@ -103,22 +103,17 @@ fn has_keyword(assignment: &Assignment, word: &str) -> bool {
     }
 }
 
-/// The region that an action switches off, or of which a probe asks whether it is off.
-fn switched_off_region(assignment: &Assignment) -> Option<String> {
+/// The region of the command `WORD REGION`, which isolates it, or asks as a probe whether it is isolated.
+fn isolated_region(assignment: &Assignment, word: &str) -> Option<String> {
     match &assignment.action {
-        Action::Command(argv) if argv.first().is_some_and(|word| word == "switch") => argv.get(1).cloned(),
+        Action::Command(argv) if argv.first()? == word => argv.get(1).cloned(),
         _ => None,
     }
 }
 
 /// The region that an action cuts off from the targets of its run, or of which a probe asks whether it is; and the run.
 fn cut_off_key(assignment: &Assignment) -> Option<(String, String)> {
-    match &assignment.action {
-        Action::Command(argv) if argv.first().is_some_and(|word| word == "cut-off") => {
-            Some((argv.get(1)?.clone(), assignment.key.run.clone()))
-        }
-        _ => None,
-    }
+    Some((isolated_region(assignment, "cut-off")?, assignment.key.run.clone()))
 }
 
 /// Whether the assignment can take effect. Probes, waits and no-ops cannot.
@@ -144,70 +139,54 @@ impl World {
         };
         let is_long = ["long", "slow"].iter().any(|word| has_keyword(assignment, word));
         let earliest = if is_long { lasts_ms / 2 } else { 1 };
-        let at = Some(rng.u64(earliest..=lasts_ms.max(2) - 1));
+        let at = rng.u64(earliest..=lasts_ms.max(2) - 1);
         if !can_take_effect(assignment) {
             return Deed { acts_after_ms: None, lasts_ms: lasts_ms.min(2500), exit: Some(0) };
         }
         let failures = self.script.world.failures;
         let is_native = matches!(assignment.action, Action::Call(_));
-        match rng.u32(..100) {
+        let (acts, exit) = match rng.u32(..100) {
             // Two results that only native actions have: unknown, and provably nothing happened.
             roll if roll < failures && is_native && roll % 2 == 0 => match rng.bool() {
-                true => Deed {
-                    acts_after_ms: at.filter(|_| rng.bool()),
-                    lasts_ms,
-                    exit: Some(EXIT_OUTCOME_UNKNOWN),
-                },
-                false => Deed { acts_after_ms: None, lasts_ms, exit: Some(NOTHING_HAPPENED) },
+                true => (rng.bool(), Some(EXIT_OUTCOME_UNKNOWN)),
+                false => (false, Some(NOTHING_HAPPENED)),
             },
-            roll if roll < failures && has_keyword(assignment, "clean") => {
-                Deed { acts_after_ms: None, lasts_ms, exit: Some(NOTHING_HAPPENED) }
-            }
+            roll if roll < failures && has_keyword(assignment, "clean") => (false, Some(NOTHING_HAPPENED)),
             // A step that can neither be repeated nor probed fails only if nothing happened. Others can fail after an
             // effect.
-            roll if roll < failures => {
-                let half_done = !has_keyword(assignment, "n") && rng.u32(..3) == 0;
-                Deed { acts_after_ms: at.filter(|_| half_done), lasts_ms, exit: Some(1) }
-            }
-            roll if roll < failures + failures / 6 => {
-                Deed { acts_after_ms: at.filter(|_| rng.bool()), lasts_ms, exit: None }
-            }
-            roll => {
-                let three = has_keyword(assignment, "three") && roll % 2 == 0;
-                Deed { acts_after_ms: at, lasts_ms, exit: Some(if three { 3 } else { 0 }) }
-            }
-        }
+            roll if roll < failures => (!has_keyword(assignment, "n") && rng.u32(..3) == 0, Some(1)),
+            roll if roll < failures + failures / 6 => (rng.bool(), None),
+            roll if has_keyword(assignment, "three") && roll % 2 == 0 => (true, Some(3)),
+            _ => (true, Some(0)),
+        };
+        Deed { acts_after_ms: acts.then_some(at), lasts_ms, exit }
     }
 
     /// Lets the effect happen, unless a fenced target refuses it.
     pub(super) fn apply_effect(&mut self, place: usize, token: u64) {
-        let Some(child) = self.places[place].children.get(&token) else { return };
-        let assignment = child.assignment.clone();
-        let slipped = child.slipped;
+        let region = self.places[place].region.clone();
+        let Some(child) = self.places[place].children.get_mut(&token) else { return };
+        let (assignment, slipped) = (child.assignment.clone(), child.slipped);
         let (run, step) = (assignment.key.run.clone(), assignment.key.step.clone());
         let fenced = has_keyword(&assignment, "fenced");
         if fenced && !self.target.admits(&run, &step, token) {
-            if let Some(child) = self.places[place].children.get_mut(&token) {
-                child.deed.exit = Some(1);
-            }
+            child.deed.exit = Some(1);
             return self.note(|| format!("the target refuses token {token} for {run}/{step}"));
         }
-        let from = (self.places[place].region.clone(), run.clone());
-        if self.target.cut_off.get(&from).is_some_and(|newest| token < *newest) {
-            if let Some(child) = self.places[place].children.get_mut(&token) {
-                child.deed.exit = None;
-            }
+        if self.target.cut_off.get(&(region.clone(), run.clone())).is_some_and(|newest| token < *newest) {
+            child.deed.exit = None;
             return self.note(|| format!("the target accepts nothing from there: {run}/{step}"));
         }
         let undo = is_undo(&assignment);
         if !assignment.idempotent && self.target.count(&run, &step, undo) > 0 {
             self.totals.once_repeated += 1;
         }
-        if switched_off_region(&assignment).is_some() || cut_off_key(&assignment).is_some() {
+        let (switched, cut_off) = (isolated_region(&assignment, "switch"), cut_off_key(&assignment));
+        let isolates = switched.is_some() || cut_off.is_some();
+        if isolates {
             needless_isolation::check(self, &run);
         }
-        let (switched, cut_off) = (switched_off_region(&assignment), cut_off_key(&assignment));
-        if (switched.is_some() || cut_off.is_some()) && self.chance.percent(25, ("switch", token)) {
+        if isolates && self.chance.percent(25, ("switch", token)) {
             return self.note(|| format!("the switch accepts the request and does nothing: {run}/{step}"));
         }
         if let Some(region) = switched {
@@ -216,7 +195,7 @@ impl World {
         if let Some(cut_off) = cut_off {
             self.target.cut_off.insert(cut_off, token);
         }
-        let (region, idempotent) = (self.places[place].region.clone(), assignment.idempotent);
+        let idempotent = assignment.idempotent;
         let effect = Effect { run, step, undo, token, region, idempotent, slipped, fenced };
         self.note(|| format!("EFFECT {effect:?}"));
         self.target.effects.push(effect.clone());
@@ -227,7 +206,7 @@ impl World {
     /// Answers a probe with what the target has seen, or that it cannot tell.
     pub(super) fn answer_probe(&mut self, assignment: &Assignment) -> Outcome {
         let key = &assignment.key;
-        let is_isolated = switched_off_region(assignment).map(|region| self.is_off(&region));
+        let is_isolated = isolated_region(assignment, "switch").map(|region| self.is_off(&region));
         let is_isolated =
             is_isolated.or_else(|| Some(self.target.cut_off.contains_key(&cut_off_key(assignment)?)));
         match is_isolated {
@@ -241,8 +220,7 @@ impl World {
         let undo = is_undo(assignment);
         self.fire_trigger(Trigger::Asked, None);
         // A fenced target also remembers the tokens of probes.
-        let fences = self.target.fences.entry((key.run.clone(), key.step.clone())).or_default();
-        *fences = (*fences).max(key.token);
+        self.target.admits(&key.run, &key.step, key.token);
         let of = (key.run.clone(), key.step.clone(), undo);
         if self.is_sabotaged(Sabotage::RememberProbes)
             && let Some(remembered) = self.target.probe_answers.get(&of)
@@ -262,12 +240,11 @@ impl World {
     }
 
     /// Notes a step that ended while its agent was cut off from all members.
-    pub(super) fn mark_finished_while_cut(&mut self, place: usize, token: u64) {
+    pub(super) fn mark_finished_while_cut(&mut self, place: usize) {
         let cut = (0..self.members.len()).all(|member| {
             !self.links.is_uplink_open(place, member) && !self.links.is_downlink_open(place, member)
         });
         if cut {
-            self.law_state.finished_while_cut.insert(token);
             self.hit(Mark::P03);
         }
     }

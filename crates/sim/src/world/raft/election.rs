@@ -16,7 +16,7 @@ impl World {
         self.start_timer(member, timeout_ms, Timer::Election);
     }
 
-    pub(super) fn election_due(&mut self, member: usize) {
+    pub(crate) fn election_due(&mut self, member: usize) {
         let coordinator = &self.members[member];
         let silent = self.now.saturating_sub(coordinator.heard_at) >= coordinator.timeout_ms;
         if matches!(coordinator.role, Role::Leader { .. }) {

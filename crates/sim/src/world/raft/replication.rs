@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use baton_engine::Batch;
 
-use super::{Frame, HEARTBEAT_MS, LogEntry, Role, Timer};
+use super::{Append, Appended, Frame, HEARTBEAT_MS, LogEntry, Role, Timer};
 use crate::script::Trigger;
 use crate::world::World;
 
@@ -13,7 +13,7 @@ use crate::world::World;
 const QUORUM_LOSS_MS: u64 = 3000;
 
 impl World {
-    pub(super) fn heartbeat(&mut self, member: usize) {
+    pub(crate) fn heartbeat(&mut self, member: usize) {
         if !self.members[member].leads() {
             return;
         }
@@ -27,10 +27,15 @@ impl World {
     /// The latest time at which a quorum certainly still followed this leader.
     pub(crate) fn quorum_acked_at(&self, member: usize) -> u64 {
         let Role::Leader { acked_at, .. } = &self.members[member].role else { return 0 };
-        let mut acked: Vec<u64> = acked_at.clone();
-        acked[member] = self.now;
-        acked.sort_unstable();
-        acked[self.members.len() - self.majority()]
+        self.reached_by_majority(acked_at, member, self.now)
+    }
+
+    /// The highest of these values that a majority has reached, with `own` in the leader's place.
+    fn reached_by_majority<T: Copy + Ord>(&self, values: &[T], leader: usize, own: T) -> T {
+        let mut values = values.to_vec();
+        values[leader] = own;
+        values.sort_unstable();
+        values[self.members.len() - self.majority()]
     }
 
     pub(crate) fn replicate(&mut self, member: usize) {
@@ -38,7 +43,7 @@ impl World {
             let coordinator = &self.members[member];
             let Role::Leader { next, .. } = &coordinator.role else { return };
             let before = next[peer] - 1;
-            let frame = Frame::Append {
+            let append = Append {
                 term: coordinator.term,
                 before,
                 before_term: coordinator.term_at(before),
@@ -46,12 +51,12 @@ impl World {
                 commit: coordinator.commit,
                 sent_at: self.now,
             };
-            self.send_frame(member, peer, frame);
+            self.send_frame(member, peer, Frame::Append(append));
         }
     }
 
-    pub(super) fn on_append(&mut self, to: usize, from: usize, frame: Frame) {
-        let Frame::Append { term, before, before_term, entries, commit, sent_at } = frame else { return };
+    pub(super) fn on_append(&mut self, to: usize, from: usize, append: Append) {
+        let Append { term, before, before_term, entries, commit, sent_at } = append;
         if term >= self.members[to].term {
             self.observe_term(to, term);
             self.members[to].heard_at = self.now;
@@ -78,17 +83,12 @@ impl World {
         if let Some(matched) = matched {
             self.advance(to, commit.min(matched));
         }
-        self.send_frame(to, from, Frame::Appended { term: own_term, matched, length, sent_at });
+        self.send_frame(to, from, Frame::Appended(Appended { term: own_term, matched, length, sent_at }));
     }
 
-    pub(super) fn on_appended(
-        &mut self,
-        to: usize,
-        from: usize,
-        matched: Option<usize>,
-        length: usize,
-        sent_at: u64,
-    ) {
+    pub(super) fn on_appended(&mut self, to: usize, from: usize, appended: Appended) {
+        let Appended { term, matched, length, sent_at } = appended;
+        self.observe_term(to, term);
         let Role::Leader { next, matched: known, acked_at, .. } = &mut self.members[to].role else { return };
         match matched {
             Some(matched) => {
@@ -100,10 +100,7 @@ impl World {
         }
         let coordinator = &self.members[to];
         let Role::Leader { matched, .. } = &coordinator.role else { return };
-        let mut lengths = matched.clone();
-        lengths[to] = coordinator.log.len();
-        lengths.sort_unstable();
-        let most = lengths[self.members.len() - self.majority()];
+        let most = self.reached_by_majority(matched, to, coordinator.log.len());
         if most > 0 && coordinator.term_at(most) == coordinator.term {
             self.advance(to, most);
         }
@@ -136,9 +133,8 @@ impl World {
                 None => self.commit_entry(member, index, entry),
             }
         }
-        let now = self.now;
         let coordinator = &mut self.members[member];
-        (coordinator.commit, coordinator.applied_at) = (commit, now);
+        (coordinator.commit, coordinator.applied_at) = (commit, self.now);
         if let Role::Leader { first, .. } = coordinator.role
             && before < first
             && first <= commit
@@ -158,12 +154,9 @@ impl World {
                 leader_term.behind = Some(self.applied_log.state.clone());
             }
         }
-        let replies = match &entry.batch {
-            Some(batch) => self.applied_log.state.apply(index as u64, batch),
-            None => Vec::new(),
-        };
+        let replies = entry.batch.as_ref().map(|batch| self.applied_log.state.apply(index as u64, batch));
         self.applied_log.entries.push(Arc::clone(&entry));
-        self.applied_log.replies.push(replies);
+        self.applied_log.replies.push(replies.unwrap_or_default());
         if let Some(batch) = &entry.batch {
             self.totals.commands += batch.commands.len() as u64;
             crate::laws::after_apply(self, index, batch);
