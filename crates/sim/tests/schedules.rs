@@ -10,13 +10,9 @@ const HALVES: u64 = 2;
 #[test]
 fn no_law_is_broken_and_every_row_of_the_matrix_is_produced() {
     let part = SCHEDULES / HALVES;
-    let halves = (0..HALVES).map(|half| {
-        thread::spawn(move || {
-            // Violated invariants of the engine panic; they are reported below.
-            play_range(half * part..(half + 1) * part, None, 1)
-        })
-    });
-    let halves: Vec<_> = halves.collect();
+    // Violated invariants of the engine panic; they are reported below.
+    let play_half = |half| thread::spawn(move || play_range(half * part..(half + 1) * part, None, 1));
+    let halves: Vec<_> = (0..HALVES).map(play_half).collect();
     let mut whole = Summary::default();
     for half in halves {
         let half = half.join().expect("a range is played");
