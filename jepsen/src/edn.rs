@@ -4,44 +4,31 @@
 use std::fmt::Write as _;
 
 use anyhow::{Context as _, bail};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Number, Value};
 
 /// Encodes a value as one line of EDN.
 pub(crate) fn encode(value: &Value) -> String {
-    let mut text = String::new();
-    write(value, &mut text);
-    text
-}
-
-fn write(value: &Value, text: &mut String) {
     match value {
-        Value::Null => text.push_str("nil"),
-        Value::Bool(value) => text.push_str(if *value { "true" } else { "false" }),
-        Value::Number(value) => text.push_str(&value.to_string()),
-        Value::String(value) => write_string(value, text),
-        Value::Array(values) => {
-            text.push('[');
-            for (at, value) in values.iter().enumerate() {
-                text.push_str(if at == 0 { "" } else { " " });
-                write(value, text);
-            }
-            text.push(']');
-        }
+        Value::Null => "nil".into(),
+        Value::Bool(_) | Value::Number(_) => value.to_string(),
+        Value::String(value) => encode_string(value),
+        Value::Array(values) => format!("[{}]", values.iter().map(encode).collect::<Vec<_>>().join(" ")),
         Value::Object(map) => {
-            text.push('{');
-            for (at, (key, value)) in map.iter().enumerate() {
-                text.push_str(if at == 0 { "" } else { ", " });
-                write_key(key, text);
-                text.push(' ');
-                write(value, text);
-            }
-            text.push('}');
+            let entry = |(key, value): (&String, &Value)| format!("{} {}", encode_key(key), encode(value));
+            format!("{{{}}}", map.iter().map(entry).collect::<Vec<_>>().join(", "))
         }
     }
 }
 
-fn write_string(value: &str, text: &mut String) {
-    text.push('"');
+/// Encodes each item as one line.
+pub(crate) fn encode_lines(items: &[impl Serialize]) -> anyhow::Result<String> {
+    items.iter().map(|item| Ok(encode(&serde_json::to_value(item)?) + "\n")).collect()
+}
+
+fn encode_string(value: &str) -> String {
+    let mut text = String::from('"');
     for letter in value.chars() {
         match letter {
             '"' => text.push_str("\\\""),
@@ -55,20 +42,15 @@ fn write_string(value: &str, text: &mut String) {
             letter => text.push(letter),
         }
     }
-    text.push('"');
+    text + "\""
 }
 
-fn write_key(key: &str, text: &mut String) {
-    if is_symbol(key) {
-        text.push(':');
-        text.push_str(key);
-    } else {
-        write_string(key, text);
-    }
+fn encode_key(key: &str) -> String {
+    if is_symbol(key) { format!(":{key}") } else { encode_string(key) }
 }
 
 /// Whether a key can be written as a keyword.
-pub(crate) fn is_symbol(key: &str) -> bool {
+fn is_symbol(key: &str) -> bool {
     key.starts_with(|first: char| first.is_ascii_alphabetic())
         && key.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.?!*".contains(letter))
 }
@@ -84,6 +66,14 @@ pub(crate) fn read_all(text: &str) -> anyhow::Result<Vec<Value>> {
         values.push(reader.value().with_context(|| format!("not EDN, in line {}", reader.line()))?);
     }
     Ok(values)
+}
+
+/// The first value in a text.
+///
+/// # Errors
+/// If the text is not EDN, or the value is of another type.
+pub(crate) fn read_first<T: DeserializeOwned>(text: &str) -> anyhow::Result<T> {
+    Ok(serde_json::from_value(read_all(text)?.into_iter().next().unwrap_or_default())?)
 }
 
 struct Reader<'a> {
@@ -157,29 +147,25 @@ impl Reader<'_> {
     fn sequence(&mut self, end: char) -> anyhow::Result<Value> {
         self.at += 1;
         let mut values = Vec::new();
-        loop {
-            if self.skip_blank()? == Some(end) {
-                self.at += 1;
-                return Ok(Value::Array(values));
-            }
+        while self.skip_blank()? != Some(end) {
             values.push(self.value()?);
         }
+        self.at += 1;
+        Ok(Value::Array(values))
     }
 
     fn map(&mut self) -> anyhow::Result<Value> {
         self.at += 1;
         let mut map = Map::new();
-        loop {
-            if self.skip_blank()? == Some('}') {
-                self.at += 1;
-                return Ok(Value::Object(map));
-            }
+        while self.skip_blank()? != Some('}') {
             let key = match self.value()? {
                 Value::String(key) => key,
                 other => encode(&other),
             };
             map.insert(key, self.value()?);
         }
+        self.at += 1;
+        Ok(Value::Object(map))
     }
 
     fn string(&mut self) -> anyhow::Result<Value> {
@@ -229,10 +215,8 @@ impl Reader<'_> {
                 let digits = token.trim_end_matches(['N', 'M']);
                 let whole = digits.parse::<i64>().map(Number::from);
                 let number = whole.or_else(|_| digits.parse::<u64>().map(Number::from)).ok();
-                match number.or_else(|| Number::from_f64(digits.parse().ok()?)) {
-                    Some(number) => Value::Number(number),
-                    None => Value::String(token.to_owned()),
-                }
+                let number = number.or_else(|| Number::from_f64(digits.parse().ok()?));
+                number.map_or_else(|| token.into(), Value::Number)
             }
         })
     }

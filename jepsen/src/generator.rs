@@ -64,16 +64,6 @@ fn one_of_each_last(deck: &mut Vec<&Fault>) {
     deck.extend(firsts);
 }
 
-/// Encodes `plan.edn`.
-pub(crate) fn encode(rounds: &[Round]) -> anyhow::Result<String> {
-    let mut text = String::new();
-    for round in rounds {
-        text.push_str(&edn::encode(&serde_json::to_value(round)?));
-        text.push('\n');
-    }
-    Ok(text)
-}
-
 /// Reads `plan.edn`.
 ///
 /// # Errors
@@ -89,27 +79,29 @@ pub(crate) fn read(text: &str) -> anyhow::Result<Vec<Round>> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
     use crate::nemesis::{Nemesis, cards_of};
 
+    fn plan(seed: u64) -> Vec<Round> {
+        rounds(&cards_of(&Nemesis::all()), &mut fastrand::Rng::with_seed(seed))
+    }
+
     #[test]
     fn the_same_seed_gives_the_same_plan_and_it_is_read_as_it_was_written() {
-        let plan = |seed| rounds(&cards_of(&Nemesis::all()), &mut fastrand::Rng::with_seed(seed));
         assert_eq!(plan(7), plan(7));
         assert_ne!(plan(7), plan(8));
-        assert_eq!(read(&encode(&plan(7)).unwrap()).unwrap(), plan(7));
+        assert_eq!(read(&edn::encode_lines(&plan(7)).unwrap()).unwrap(), plan(7));
     }
 
     #[test]
     fn every_card_is_dealt_before_one_comes_again() {
         let cards: Vec<_> = cards_of(&Nemesis::all()).iter().map(|card| card.name).collect();
-        let dealt: Vec<_> = rounds(&cards_of(&Nemesis::all()), &mut fastrand::Rng::with_seed(1))
-            .into_iter()
-            .flat_map(|round| round.cards)
-            .collect();
-        let first: std::collections::BTreeSet<_> = dealt[..cards.len()].iter().map(String::as_str).collect();
+        let dealt: Vec<_> = plan(1).into_iter().flat_map(|round| round.cards).collect();
+        let first: BTreeSet<_> = dealt[..cards.len()].iter().map(String::as_str).collect();
         assert_eq!(first, cards.iter().copied().collect());
-        let nemeses: std::collections::BTreeSet<_> =
+        let nemeses: BTreeSet<_> =
             dealt[..2 * Nemesis::all().len()].iter().map(|name| name.split('/').next()).collect();
         assert_eq!(nemeses.len(), Nemesis::all().len());
     }

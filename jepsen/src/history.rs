@@ -119,9 +119,9 @@ impl Op {
         })
     }
 
-    /// The log index that its answer reflects.
-    pub(crate) fn revision(&self) -> Option<u64> {
-        self.value.get("revision")?.as_u64()
+    /// A number in its value.
+    pub(crate) fn number(&self, key: &str) -> Option<u64> {
+        self.value.get(key)?.as_u64()
     }
 
     /// A text in its value.
@@ -156,9 +156,7 @@ pub(crate) fn pairs(history: &[Op]) -> Vec<Pair<'_>> {
                 open.insert(op.process, pairs.len());
                 pairs.push(Pair { invoke: op, end: None });
             }
-            Kind::Info => {
-                open.remove(&op.process);
-            }
+            Kind::Info => drop(open.remove(&op.process)),
             Kind::Ok | Kind::Fail => {
                 if let Some(at) = open.remove(&op.process) {
                     pairs[at].end = Some(op);

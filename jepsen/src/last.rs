@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use baton_client::view::RunView;
 use baton_client::{Client, Error, Filter};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::edn;
 use crate::secured;
 
 /// The cluster's state at the end of a test.
@@ -96,6 +96,11 @@ pub(crate) struct Event {
 }
 
 impl Run {
+    /// A run without its events.
+    pub(crate) fn of(view: &RunView) -> serde_json::Result<Run> {
+        convert(view)
+    }
+
     pub(crate) fn has_ended(&self) -> bool {
         self.ended_at.is_some()
     }
@@ -134,14 +139,14 @@ pub(crate) async fn runs(client: &Client) -> Result<Vec<RunView>, Error> {
 pub(crate) async fn collect(client: &Client) -> anyhow::Result<FinalState> {
     let mut last = FinalState::default();
     for seen in runs(client).await? {
-        let mut run: Run = serde_json::from_value(serde_json::to_value(&seen)?)?;
+        let mut run = Run::of(&seen)?;
         run.events = events(client, &run.run).await?;
         last.runs.push(run);
     }
     let plans = client.list_plans(false).await?;
     last.plans = plans.plans.iter().map(|plan| (plan.plan.clone(), u64::from(plan.plan_version))).collect();
     for trigger in client.list_automations("trigger", None, false).await?.automations {
-        last.triggers.insert(trigger.name, serde_json::from_value(serde_json::to_value(trigger.firings)?)?);
+        last.triggers.insert(trigger.name, convert(trigger.firings)?);
     }
     for server in client.servers() {
         let alone = secured::connect(&[server])?;
@@ -163,25 +168,14 @@ async fn events(client: &Client, run: &str) -> anyhow::Result<Vec<Event>> {
     loop {
         let after = events.last().map_or(0, |event| event.sequence);
         let page = client.get_events(run, after, 1000, false).await?;
-        for event in &page.events {
-            events.push(serde_json::from_value(serde_json::to_value(event)?)?);
-        }
+        events.extend(convert::<Vec<Event>>(&page.events)?);
         if !page.more {
             return Ok(events);
         }
     }
 }
 
-/// Encodes `last.edn`.
-pub(crate) fn encode(last: &FinalState) -> anyhow::Result<String> {
-    Ok(edn::encode(&serde_json::to_value(last)?))
-}
-
-/// Reads `last.edn`.
-///
-/// # Errors
-/// If it is not EDN, or does not describe a final state.
-pub(crate) fn read(text: &str) -> anyhow::Result<FinalState> {
-    let value = edn::read_all(text)?.into_iter().next().unwrap_or_default();
-    Ok(serde_json::from_value(value)?)
+/// Keeps those fields of one of the client's views that the suite knows.
+fn convert<T: DeserializeOwned>(view: impl Serialize) -> serde_json::Result<T> {
+    serde_json::from_value(serde_json::to_value(view)?)
 }

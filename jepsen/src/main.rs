@@ -3,7 +3,7 @@
 //!
 //! | question | where it is answered |
 //! |---|---|
-//! | Which commands and flags are there? | `cli`; `profile` implements them |
+//! | Which commands and flags are there? | `cli`, `profile::args`; `profile` implements them |
 //! | What are the phases of one test? | `test` |
 //! | Which tests does CI run, and how many faults must they reach? | `profile::ci` |
 //! | What do clients request, and what do steps do? | `workload`, one file for each workload; `target` |
@@ -14,7 +14,7 @@
 //! | What must always hold? | `checker`, one file for each law |
 //! | How is a failing test shortened? | `profile::shrink` |
 //! | Would the checkers notice a bug? | `profile::sabotage` |
-//! | How is the report rendered? | `report` |
+//! | How is the report rendered? | `report`; `summary` counts |
 
 mod checker;
 mod cli;
@@ -30,6 +30,7 @@ mod report;
 mod sandbox;
 mod secured;
 mod store;
+mod summary;
 mod target;
 mod test;
 mod witness;
@@ -39,16 +40,14 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 
-use cli::{Arguments, Command, Profile};
+use cli::{Arguments, Command};
+use profile::Profile;
 
 fn main() -> ExitCode {
-    match run() {
-        Ok(code) => code,
-        Err(error) => {
-            eprintln!("the suite failed: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    run().unwrap_or_else(|error| {
+        eprintln!("the suite failed: {error:#}");
+        ExitCode::from(2)
+    })
 }
 
 fn run() -> anyhow::Result<ExitCode> {

@@ -28,17 +28,6 @@ pub(crate) struct Recorder {
     acknowledged_count: AtomicU64,
 }
 
-/// What is known of an operation when it is written down.
-#[derive(Debug, Clone)]
-pub(crate) struct Line<'a> {
-    pub(crate) kind: Kind,
-    pub(crate) process: Process,
-    pub(crate) f: &'a str,
-    pub(crate) value: Value,
-    pub(crate) node: Option<String>,
-    pub(crate) error: Option<String>,
-}
-
 impl Recorder {
     /// Begins a history; time counts from here.
     ///
@@ -79,29 +68,25 @@ impl Recorder {
         self.acknowledged_count.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn write(&self, line: Line<'_>) {
-        if line.f == "start" {
-            match line.kind {
+    /// Records an event of the nemesis.
+    pub(crate) fn note(&self, f: &str, value: Value) {
+        self.write(Kind::Info, Process::Nemesis, f, value, None);
+    }
+
+    pub(crate) fn write(&self, kind: Kind, process: Process, f: &str, value: Value, error: Option<String>) {
+        if f == "start" {
+            match kind {
                 Kind::Invoke => self.pending_starts.fetch_add(1, Ordering::Relaxed),
                 _ => self.pending_starts.fetch_sub(1, Ordering::Relaxed),
             };
         }
-        if line.kind == Kind::Ok && matches!(line.f, "start" | "decide" | "write") {
+        if kind == Kind::Ok && matches!(f, "start" | "decide" | "write") {
             self.acknowledged_count.fetch_add(1, Ordering::Relaxed);
         }
         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
         let (file, count) = &mut *written;
         // Read inside the lock, so that time never runs backwards in the file.
-        let op = Op {
-            index: *count,
-            time: self.now(),
-            kind: line.kind,
-            process: line.process,
-            f: line.f.to_owned(),
-            value: line.value,
-            node: line.node,
-            error: line.error,
-        };
+        let op = Op { index: *count, time: self.now(), kind, process, f: f.into(), value, node: None, error };
         *count += 1;
         // Checkers would judge a history with holes; it is better to have none.
         writeln!(file, "{}", op.line()).expect("the history can be written");

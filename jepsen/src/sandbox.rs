@@ -7,7 +7,7 @@ mod cgroup;
 
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::{Command, ExitCode};
+use std::process::{Command, ExitCode, Stdio};
 
 use anyhow::Context as _;
 
@@ -43,6 +43,13 @@ pub(crate) fn run_program(program: &str, arguments: &[&str]) -> anyhow::Result<S
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
     anyhow::bail!("{program} {}: {}", arguments.join(" "), stderr.trim())
+}
+
+/// Runs a command of `baton`. If it fails, the error contains `what` and its stderr.
+pub(crate) fn require_success(mut command: Command, what: &str) -> anyhow::Result<()> {
+    let output = command.stdin(Stdio::null()).output()?;
+    anyhow::ensure!(output.status.success(), "`{what}`: {}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(())
 }
 
 /// The reason why namespaces cannot be created, if there is one.

@@ -1,11 +1,13 @@
 //! Clusters with certificates: every node has one, and commands and clients act as the administrator.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::OnceLock;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use baton_client::{Client, Error};
+
+use crate::sandbox::require_success;
 
 static CERTS: OnceLock<Certs> = OnceLock::new();
 
@@ -28,16 +30,9 @@ pub(crate) fn prepare(binary: &Path, data: &Path, peers: &str) -> anyhow::Result
 
 impl Certs {
     fn make(&self, arguments: &[&str]) -> anyhow::Result<()> {
-        let output = Command::new(&self.binary)
-            .arg("cert")
-            .args(arguments)
-            .arg("--dir")
-            .arg(&self.dir)
-            .stdin(Stdio::null())
-            .output()?;
-        let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-        ensure!(output.status.success(), "`cert {}`: {stderr}", arguments.join(" "));
-        Ok(())
+        let mut command = Command::new(&self.binary);
+        command.arg("cert").args(arguments).arg("--dir").arg(&self.dir);
+        require_success(command, &format!("cert {}", arguments.join(" ")))
     }
 }
 
@@ -52,10 +47,7 @@ pub(crate) fn folder(
     address: &str,
 ) -> anyhow::Result<Option<PathBuf>> {
     let Some(certs) = CERTS.get() else { return Ok(None) };
-    let folder = match member {
-        Some(id) => certs.dir.join(id.to_string()),
-        None => certs.dir.join(name),
-    };
+    let folder = certs.dir.join(member.map_or(name.to_owned(), |id| id.to_string()));
     if !folder.exists() {
         match member {
             Some(id) => certs.make(&["add", &id.to_string(), "--address", address])?,

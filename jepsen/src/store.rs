@@ -10,7 +10,7 @@ use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
 use crate::checker::{Evidence, find_alarms};
-use crate::{edn, generator, history, last, witness};
+use crate::{edn, generator, history, witness};
 
 /// The settings of a test.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,15 +75,14 @@ impl Store {
 
     /// # Errors
     /// If it cannot be written.
-    pub(crate) fn write_test(&self, test: &Test) -> anyhow::Result<()> {
-        self.write("test.edn", &edn::encode(&serde_json::to_value(test)?))
+    pub(crate) fn write_edn(&self, name: &str, value: &impl Serialize) -> anyhow::Result<()> {
+        self.write(name, &edn::encode(&serde_json::to_value(value)?))
     }
 
     /// # Errors
     /// If it is not there or not understood.
     pub(crate) fn read_test(&self) -> anyhow::Result<Test> {
-        let value = edn::read_all(&self.read("test.edn")?)?.into_iter().next().unwrap_or_default();
-        Ok(serde_json::from_value(value)?)
+        edn::read_first(&self.read("test.edn")?)
     }
 
     /// # Errors
@@ -108,7 +107,7 @@ impl Store {
             evidence.witness = witness::read(&self.read("witness.edn")?)?;
         }
         if self.path("last.edn").exists() {
-            evidence.last = Some(last::read(&self.read("last.edn")?)?);
+            evidence.last = Some(edn::read_first(&self.read("last.edn")?)?);
         }
         for entry in fs::read_dir(self.path("logs")).into_iter().flatten().flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();

@@ -130,10 +130,9 @@ impl Effect {
     }
 
     fn file(&self, subject: &str) -> anyhow::Result<PathBuf> {
-        let name = if subject.is_empty() {
-            format!("run-{}", variable("BATON_RUN")?)
-        } else {
-            format!("subject-{subject}")
+        let name = match subject {
+            "" => format!("run-{}", variable("BATON_RUN")?),
+            _ => format!("subject-{subject}"),
         };
         Ok(self.witness.join(format!("{name}.jsonl")))
     }
@@ -150,8 +149,7 @@ impl Effect {
         let own = self.line("applied", &self.subject)?;
         let seen = witness::read_target(&self.file(&self.subject)?)?;
         let largest = seen.iter().filter(|line| line.what == "applied").map(|line| line.token).max();
-        let refused = largest.is_some_and(|largest| own.token < largest);
-        if refused {
+        if largest.is_some_and(|largest| own.token < largest) {
             self.record("refused", &self.subject)?;
             return Ok(REFUSED);
         }

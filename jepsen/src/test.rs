@@ -7,18 +7,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use baton_client::{Choice, Client, Decision, Origin, Resolution};
+use baton_client::{Client, Origin};
 use serde_json::{Value, json};
 
-use crate::checker::{self, Verdict};
+use crate::checker::{self, NamedVerdict};
 use crate::cluster::latency::Distance;
 use crate::cluster::switch::Switches;
 use crate::cluster::{Cluster, Layout, wait_until_ready};
+use crate::edn;
 use crate::generator::Round;
 use crate::history::{Kind, Process};
 use crate::last::{self, Run};
 use crate::nemesis::{self, Outcome, TestContext};
-use crate::recorder::{Line, Recorder};
+use crate::recorder::Recorder;
 use crate::sandbox::{Sandbox, faketime};
 use crate::secured;
 use crate::store::{Store, Test};
@@ -53,7 +54,7 @@ pub(crate) struct Setup {
 ///
 /// # Errors
 /// If the suite itself, not Baton, could not do its work.
-pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<Verdict>> {
+pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<NamedVerdict>> {
     let data = match setup.sandbox {
         Sandbox::Isolated => PathBuf::from("/run/jepsen"),
         Sandbox::Loopback(_) => store.path("data"),
@@ -71,8 +72,8 @@ pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<V
     };
     let recorder = Arc::new(Recorder::create(&store.path("history.edn"))?);
     setup.test.origin_ns = recorder.origin_ns();
-    store.write_test(&setup.test)?;
-    store.write("plan.edn", &crate::generator::encode(&setup.rounds)?)?;
+    store.write_edn("test.edn", &setup.test)?;
+    store.write("plan.edn", &edn::encode_lines(&setup.rounds)?)?;
 
     let cluster = Cluster::start(&layout, &setup.sandbox).context("the cluster cannot be started")?;
     let client = secured::connect(&cluster.servers())?;
@@ -90,24 +91,17 @@ pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<V
         stop: Arc::new(AtomicBool::new(false)),
     };
     for plan in setup.workloads.iter().flat_map(|workload| workload.plans(&world)) {
-        client
-            .register_plan(&plan, &Origin::new("jepsen"))
-            .await
-            .with_context(|| format!("a plan of the suite is refused:\n{plan}"))?;
+        let registered = client.register_plan(&plan, &Origin::new("jepsen")).await;
+        registered.with_context(|| format!("a plan of the suite is refused:\n{plan}"))?;
     }
     for trigger in setup.workloads.iter().flat_map(|workload| workload.triggers()) {
-        client
-            .register_automation("trigger", &trigger, &Origin::new("jepsen"))
-            .await
-            .with_context(|| format!("a trigger of the suite is refused:\n{trigger}"))?;
+        let registered = client.register_automation("trigger", &trigger, &Origin::new("jepsen")).await;
+        registered.with_context(|| format!("a trigger of the suite is refused:\n{trigger}"))?;
     }
     let clients = spawn_clients(&setup, &world, client.servers())?;
     let mut context = TestContext {
         cluster,
-        client: client
-            .clone()
-            .with_deadline(Duration::from_millis(600))
-            .with_attempt(Duration::from_millis(500)),
+        client: with_timeouts(client.clone(), 600, 500),
         recorder: Arc::clone(&recorder),
         random: fastrand::Rng::with_seed(setup.test.seed ^ 0x5eed),
         witness: store.path("witness"),
@@ -119,6 +113,7 @@ pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<V
         switches: Switches::new(store.path("witness")),
         reachability: BTreeMap::new(),
         deposed: None,
+        matched_agent: None,
     };
     let until = Instant::now() + Duration::from_millis(setup.test.time_limit_ms);
     inject_faults(&mut context, &setup.rounds, until).await?;
@@ -127,21 +122,24 @@ pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<V
     heal(&mut context, &client, agents, &world).await?;
     if !context.strangers.is_empty() {
         let gone = context.strangers.iter().filter(|stranger| !stranger.is_running()).count();
-        note(&recorder, "strangers", json!({"placed": context.strangers.len(), "gone": gone}));
+        recorder.note("strangers", json!({"placed": context.strangers.len(), "gone": gone}));
     }
     match last::collect(&client).await {
-        Ok(last) => store.write("last.edn", &last::encode(&last)?)?,
-        Err(error) => note(&recorder, "unanswered", json!({"why": error.to_string()})),
+        Ok(last) => store.write_edn("last.edn", &last)?,
+        Err(error) => recorder.note("unanswered", json!({"why": error.to_string()})),
     }
     drop(context);
     let seen = witness::gather(&store.path("witness"), recorder.origin_ns())?;
-    store.write("witness.edn", &witness::encode(&seen)?)?;
-    let evidence = store.evidence("history.edn")?;
-    Ok(checker::all(&evidence))
+    store.write("witness.edn", &edn::encode_lines(&seen)?)?;
+    Ok(checker::all(&store.evidence("history.edn")?))
+}
+
+fn with_timeouts(client: Client, deadline_ms: u64, attempt_ms: u64) -> Client {
+    client.with_deadline(Duration::from_millis(deadline_ms)).with_attempt(Duration::from_millis(attempt_ms))
 }
 
 fn with_test_timeouts(client: Client) -> Client {
-    client.with_deadline(Duration::from_secs(6)).with_attempt(Duration::from_millis(1200))
+    with_timeouts(client, 6000, 1200)
 }
 
 /// Starts the clients. Each tracks the leader separately, so that some keep asking a deposed leader.
@@ -190,13 +188,11 @@ async fn inject_faults(context: &mut TestContext, rounds: &[Round], until: Insta
 
 async fn inject_fault(context: &mut TestContext, name: &str) {
     let Some(card) = nemesis::card(name) else { return };
-    let (met, matched_agent) = nemesis::wait_for_trigger(context, card).await;
+    let met = nemesis::wait_for_trigger(context, card).await;
     let began = context.recorder.now();
-    let record = |recorder: &Recorder, kind, value| {
-        recorder.write(Line { kind, process: Process::Nemesis, f: "fault", value, node: None, error: None });
-    };
-    record(&context.recorder, Kind::Invoke, json!({"card": name, "on_state": met}));
-    let outcome = nemesis::install(context, card, matched_agent).await;
+    let value = json!({"card": name, "on_state": met});
+    context.recorder.write(Kind::Invoke, Process::Nemesis, "fault", value, None);
+    let outcome = nemesis::install(context, card).await;
     context.record_reachability();
     let (word, detail) = match outcome {
         Outcome::Installed(detail) => ("installed", detail),
@@ -206,11 +202,8 @@ async fn inject_fault(context: &mut TestContext, name: &str) {
     // A row counts only where the fault met the state that it waited for.
     let rows: &[&str] = if met && word == "installed" { card.rows } else { &[] };
     let took_ms = (context.recorder.now() - began) / 1_000_000;
-    record(
-        &context.recorder,
-        Kind::Info,
-        json!({"card": name, "outcome": word, "detail": detail, "rows": rows, "took_ms": took_ms}),
-    );
+    let value = json!({"card": name, "outcome": word, "detail": detail, "rows": rows, "took_ms": took_ms});
+    context.recorder.note("fault", value);
 }
 
 /// Waits until another coordinator leads, and records how long that took.
@@ -218,7 +211,7 @@ async fn measure_takeover(context: &mut TestContext, id: u64, since: Instant) {
     while since.elapsed() < TAKEOVER_TIMEOUT {
         if context.current_leader().await.is_some_and(|leader| leader != id) {
             let ms = since.elapsed().as_millis() as u64;
-            note(&context.recorder, "takeover", json!({"from": id, "ms": ms}));
+            context.recorder.note("takeover", json!({"from": id, "ms": ms}));
             return;
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -227,10 +220,10 @@ async fn measure_takeover(context: &mut TestContext, id: u64, since: Instant) {
 
 fn repair_all(context: &mut TestContext) -> anyhow::Result<()> {
     if let Some(network) = &context.cluster.network {
-        note(&context.recorder, "dropped", json!({"packets": network.dropped()?}));
+        context.recorder.note("dropped", json!({"packets": network.dropped()?}));
     }
     if let Some(packets) = context.cluster.delayed() {
-        note(&context.recorder, "delayed", json!({"packets": packets}));
+        context.recorder.note("delayed", json!({"packets": packets}));
     }
     while let Some(repair) = context.repairs.pop() {
         nemesis::repair(&mut context.cluster, repair)?;
@@ -238,7 +231,7 @@ fn repair_all(context: &mut TestContext) -> anyhow::Result<()> {
     }
     context.switches.broken = false;
     context.switches.turn_on(&mut context.cluster, Duration::ZERO)?;
-    note(&context.recorder, "healed", Value::Null);
+    context.recorder.note("healed", Value::Null);
     context.cluster.heal()
 }
 
@@ -251,7 +244,6 @@ async fn heal(
 ) -> anyhow::Result<()> {
     repair_all(context)?;
     nemesis::complete_upgrade(context)?;
-    let recorder = Arc::clone(&context.recorder);
     let mut ready = std::pin::pin!(wait_until_ready(client, agents, READY_TIMEOUT));
     // A run may still ask to turn a region off.
     let ready = loop {
@@ -262,27 +254,22 @@ async fn heal(
         context.switches.turn_on(&mut context.cluster, POWER_OFF_DURATION)?;
     };
     if let Err(error) = ready {
-        note(&recorder, "not-ready", json!({"why": error.to_string()}));
+        context.recorder.note("not-ready", json!({"why": error.to_string()}));
         return Ok(());
     }
     if context.from.is_some() {
         let version = finalize_upgrade(client).await?;
-        note(&recorder, "upgraded", json!({"version": version}));
+        context.recorder.note("upgraded", json!({"version": version}));
     }
-    note(&recorder, "ready", Value::Null);
+    context.recorder.note("ready", Value::Null);
     let began = Instant::now();
     let mut person = Session::new(world.clone(), fastrand::Rng::with_seed(1), 0);
     loop {
-        let runs: Vec<Run> = match last::runs(client).await {
-            Ok(runs) => runs
-                .iter()
-                .map(|run| serde_json::from_value(serde_json::to_value(run)?))
-                .collect::<Result<_, _>>()?,
-            Err(_) => Vec::new(),
-        };
+        let views = last::runs(client).await.unwrap_or_default();
+        let runs: Vec<Run> = views.iter().map(Run::of).collect::<Result<_, _>>()?;
         let settled = began.elapsed() > DOUBT_TIMEOUT;
         // A decision lets its run continue, so the runs must be checked again.
-        let moving = settled && resolve(&runs, &mut person).await;
+        let moving = settled && person.resolve_doubts(&runs).await;
         let open = runs.iter().filter(|run| !checker::is_decided(run)).count();
         if began.elapsed() > DECISION_TIMEOUT || (settled && !moving && open == 0 && !runs.is_empty()) {
             return Ok(());
@@ -304,30 +291,4 @@ async fn finalize_upgrade(client: &Client) -> anyhow::Result<u32> {
             Err(_) => tokio::time::sleep(Duration::from_millis(100)).await,
         }
     }
-}
-
-/// Does what a person would: checks the target, and resolves a step in doubt. Returns whether there was one.
-pub(crate) async fn resolve(runs: &[Run], person: &mut Session) -> bool {
-    let mut any = false;
-    for run in runs {
-        for step in run.steps.iter().filter(|step| step.status == "in_doubt") {
-            any = true;
-            let seen = witness::read_target(&person.world.witness.join(format!("run-{}.jsonl", run.run)))
-                .unwrap_or_default();
-            let happened = seen.iter().any(|line| {
-                line.step == step.step && line.direction == step.direction && line.what == "applied"
-            });
-            let (resolution, word) = match happened {
-                true => (Resolution::Succeeded, "resolve_succeeded"),
-                false => (Resolution::Failed, "resolve_failed"),
-            };
-            let decision = Decision::Step { step: step.step.clone(), choice: Choice::Resolve(resolution) };
-            person.decide(&run.run, &decision, word, Some(&step.step)).await;
-        }
-    }
-    any
-}
-
-fn note(recorder: &Recorder, f: &str, value: Value) {
-    recorder.write(Line { kind: Kind::Info, process: Process::Nemesis, f, value, node: None, error: None });
 }

@@ -47,12 +47,10 @@ impl WitnessLine {
     /// # Errors
     /// If a file operation fails.
     pub(crate) fn append(&self, path: &Path) -> anyhow::Result<()> {
-        let mut line = serde_json::to_string(self)?;
-        line.push('\n');
+        let line = serde_json::to_string(self)? + "\n";
         let mut file = fs::File::options().create(true).append(true).open(path)?;
         file.write_all(line.as_bytes())?;
-        file.sync_data()?;
-        Ok(())
+        Ok(file.sync_data()?)
     }
 }
 
@@ -86,16 +84,6 @@ pub(crate) fn gather(folder: &Path, origin_ns: u64) -> anyhow::Result<Vec<Witnes
         line.time = line.time.saturating_sub(origin_ns);
     }
     Ok(seen)
-}
-
-/// Encodes `witness.edn`.
-pub(crate) fn encode(seen: &[WitnessLine]) -> anyhow::Result<String> {
-    let mut text = String::new();
-    for line in seen {
-        text.push_str(&edn::encode(&serde_json::to_value(line)?));
-        text.push('\n');
-    }
-    Ok(text)
 }
 
 /// Reads `witness.edn`.

@@ -6,24 +6,22 @@ use super::{Evidence, Verdict};
 use crate::history::{Op, pairs};
 use crate::last::{FinalState, Run};
 
-const NAME: &str = "acknowledged";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let last = match evidence.last() {
         Ok(last) => last,
-        Err(why) => return Verdict::unknown(NAME, why),
+        Err(why) => return Verdict::unknown(why),
     };
     let runs: BTreeMap<&str, &Run> = last.runs.iter().map(|run| (&*run.run, run)).collect();
     let pairs = pairs(&evidence.history);
     let answers: Vec<&Op> = pairs.iter().filter_map(|pair| pair.ok()).collect();
     let lost = |op: &&Op| find_loss(op, &runs, last);
     let findings = answers.iter().filter_map(lost).collect();
-    Verdict::from_findings(NAME, format!("{} answers against {} runs", answers.len(), runs.len()), findings)
+    Verdict::from_findings(format!("{} answers against {} runs", answers.len(), runs.len()), findings)
 }
 
 fn find_loss(op: &Op, runs: &BTreeMap<&str, &Run>, last: &FinalState) -> Option<String> {
     if op.f == "write" {
-        let (key, version) = (op.text("key")?, op.value.get("version")?.as_u64()?);
+        let (key, version) = (op.text("key")?, op.number("version")?);
         let newest = last.plans.get(key).copied().unwrap_or(0);
         return (newest < version).then(|| {
             format!("version {version} of plan {key} was acknowledged, and {newest} is the newest")
@@ -66,7 +64,7 @@ mod tests {
     use serde_json::json;
 
     use super::super::Valid;
-    use super::super::fixtures::{history, run};
+    use super::super::fixtures::{call, history, run};
     use super::*;
 
     fn valid(history_text: &str, mut last: serde_json::Value) -> Valid {
@@ -77,9 +75,7 @@ mod tests {
     }
 
     fn ok(f: &str, value: &str) -> String {
-        format!(
-            "{{:type :invoke :process 1 :f :{f} :value {value}}} {{:type :ok :process 1 :f :{f} :value {value}}}"
-        )
+        call(1, f, (0, value), (1, value))
     }
 
     #[test]

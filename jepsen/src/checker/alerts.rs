@@ -8,13 +8,12 @@ use serde_json::Value;
 use super::{Evidence, Verdict};
 use crate::history::{Op, pairs};
 
-const NAME: &str = "alerts";
 /// How long after a run another one for the same service must wait, if the first held it back.
 const MIN_RUN_GAP_NS: u64 = 600_000_000_000;
 
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let mut runs = BTreeMap::<&str, Vec<&str>>::new();
-    for run in evidence.last.iter().flat_map(|last| &last.runs) {
+    for run in evidence.runs() {
         if let Some(alert) = run.params.get("alert") {
             runs.entry(alert).or_default().push(&run.run);
         }
@@ -31,7 +30,7 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
             findings.extend(find_early_start(evidence, op));
         }
     }
-    Verdict::from_findings(NAME, format!("{} alerts, {} led to a run", accepted.len(), runs.len()), findings)
+    Verdict::from_findings(format!("{} alerts, {} led to a run", accepted.len(), runs.len()), findings)
 }
 
 /// The actions that the trigger reported.
@@ -48,10 +47,7 @@ fn find_unexplained(op: &Op) -> Option<String> {
 
 /// A run that started although the trigger had reported that another run for the same service blocks it.
 fn find_early_start(evidence: &Evidence, op: &Op) -> Option<String> {
-    let service = |name: &str| {
-        let mut runs = evidence.last.iter().flat_map(|last| &last.runs);
-        runs.find(|run| run.run == name)?.params.get("service")
-    };
+    let service = |name: &str| evidence.runs().find(|run| run.run == name)?.params.get("service");
     let run = reported_actions(op).iter().find_map(|did| did["run"].as_str())?;
     let own = service(run)?;
     let mut reasons = reported_actions(op).iter().filter_map(|did| did["reason"].as_str());
@@ -63,18 +59,15 @@ fn find_early_start(evidence: &Evidence, op: &Op) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::super::Valid;
-    use super::super::fixtures::history;
+    use super::super::fixtures::{call, history};
     use super::*;
     use crate::last::{FinalState, Run};
 
     /// Checks an alert that fired for `seconds`, with the trigger's actions. Each run is given with its alert and its
     /// service.
     fn valid(seconds: u64, did: &str, runs: &[(&str, &str, &str)]) -> Valid {
-        let time = seconds * 1_000_000_000;
-        let text = format!(
-            "{{:type :invoke :time 0 :process 1 :f :alert}} \
-             {{:type :ok :time {time} :process 1 :f :alert :value {{:alert \"Down\" :did [{did}]}}}}"
-        );
+        let answer = format!("{{:alert \"Down\" :did [{did}]}}");
+        let text = call(1, "alert", (0, "nil"), (seconds * 1_000_000_000, &answer));
         let run = |(name, alert, service): &(&str, &str, &str)| {
             let params =
                 [("alert", alert), ("service", service)].map(|(key, value)| (key.into(), (*value).into()));

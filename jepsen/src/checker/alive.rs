@@ -1,19 +1,15 @@
 //! The matrix's P01: an agent is live only if messages pass in both directions. The leader gives up an agent that sends
 //! but receives nothing, so that others get the steps that it has not begun.
 
-use super::{Evidence, Verdict, recorded_faults};
+use super::{Evidence, FaultRecord, Verdict};
 use crate::nemesis::NOTE_DEAF_AGENT_LIVE;
 
-const NAME: &str = "alive";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    let unheard: Vec<_> = recorded_faults(&evidence.history)
-        .into_iter()
-        .filter(|fault| fault.card == "replies/agent-unheard" && fault.outcome == "installed")
-        .collect();
+    let is_unheard = |fault: &FaultRecord| fault.card == "replies/agent-unheard" && fault.is_installed();
+    let unheard: Vec<_> = evidence.faults().filter(is_unheard).collect();
     let wrong = unheard.iter().filter(|fault| fault.detail.ends_with(NOTE_DEAF_AGENT_LIVE));
     let findings = wrong.map(|fault| fault.detail.clone()).collect();
-    Verdict::from_findings(NAME, format!("{} agents that heard nothing", unheard.len()), findings)
+    Verdict::from_findings(format!("{} agents that heard nothing", unheard.len()), findings)
 }
 
 #[cfg(test)]

@@ -6,8 +6,6 @@ use std::collections::BTreeSet;
 use super::{Evidence, Verdict};
 use crate::witness::{Key, by_effect};
 
-const NAME: &str = "at-most-once";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let mut findings = Vec::new();
     let pardoned = retried_by_person(evidence);
@@ -17,22 +15,16 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
                 classes.contains(&*lines[0].class) && !pardoned.contains(&(key.0.clone(), key.1.clone()));
             if counted && lines.len() > 1 {
                 let tokens: Vec<_> = lines.iter().map(|line| line.token).collect();
-                findings.push(format!(
-                    "{} {what} {} times, with tokens {tokens:?}",
-                    format_key(&key),
-                    lines.len()
-                ));
+                let (effect, count) = (format_key(&key), lines.len());
+                findings.push(format!("{effect} {what} {count} times, with tokens {tokens:?}"));
             }
         }
     }
     findings.extend(succeeded_without_effect(evidence));
     let applied = by_effect(&evidence.witness, "applied");
     let once = applied.values().filter(|lines| lines[0].class != "I").count();
-    Verdict::from_findings(
-        NAME,
-        format!("{once} effects that must not be repeated, of {}", applied.len()),
-        findings,
-    )
+    let note = format!("{once} effects that must not be repeated, of {}", applied.len());
+    Verdict::from_findings(note, findings)
 }
 
 /// The steps that a person allowed to be retried.
@@ -43,15 +35,13 @@ fn retried_by_person(evidence: &Evidence) -> BTreeSet<(String, String)> {
 
 fn succeeded_without_effect(evidence: &Evidence) -> Vec<String> {
     let applied = by_effect(&evidence.witness, "applied");
-    let runs = evidence.last.iter().flat_map(|last| &last.runs);
-    let steps = runs.flat_map(|run| run.steps.iter().map(move |step| (run, step)));
     // A fenced target keeps its effects under its own name.
     let fenced = |run: &str, step: &str| {
         evidence.witness.iter().any(|line| {
             line.run == run && line.step == step && line.what == "applied" && !line.subject.is_empty()
         })
     };
-    let missing = steps.filter(|(run, step)| {
+    let missing = evidence.steps().filter(|(run, step)| {
         let key = (run.run.clone(), step.step.clone(), "do".to_owned());
         step.kind == "command"
             && step.status == "succeeded"
@@ -64,7 +54,7 @@ fn succeeded_without_effect(evidence: &Evidence) -> Vec<String> {
 }
 
 /// `run/step`, or the undo of it.
-pub(super) fn format_key((run, step, direction): &Key) -> String {
+fn format_key((run, step, direction): &Key) -> String {
     if direction == "undo" { format!("the undo of {run}/{step}") } else { format!("{run}/{step}") }
 }
 

@@ -5,8 +5,6 @@ use std::collections::BTreeMap;
 use super::{Evidence, Verdict};
 use crate::workload::CAPACITY;
 
-const NAME: &str = "capacity";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     // A step that never recorded its end died at an unknown time, so it holds its units only at the moment it began.
     let mut drawn: BTreeMap<(&str, &str, u64), (u64, u64)> = BTreeMap::new();
@@ -24,20 +22,18 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
             findings.push(format!("{} drew at once on a capacity of {CAPACITY}", names.join(", ")));
         }
     }
-    Verdict::from_findings(NAME, format!("{} draws, at most {most} at once", drawn.len()), findings)
+    Verdict::from_findings(format!("{} draws, at most {most} at once", drawn.len()), findings)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::super::Valid;
-    use super::super::fixtures::{evidence, run};
+    use super::super::fixtures::witnessed;
     use super::*;
 
     #[test]
     fn two_units_and_no_third() {
-        let valid = |lines: &str| check(&evidence(lines, run("failed", json!([])))).valid;
+        let valid = |lines: &str| check(&witnessed(lines)).valid;
         let two = "1 began r/a 1 resource-io\n5 ended r/a 1 resource-io\n2 began r/b 2 resource-io\n4 ended r/b 2 resource-io\n";
         assert_eq!(valid(&format!("{two}6 began r/c 3 resource-io")), Valid::True);
         assert_eq!(valid(&format!("{two}3 began r/c 3 resource-io")), Valid::False);

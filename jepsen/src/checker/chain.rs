@@ -4,59 +4,34 @@
 use std::collections::BTreeSet;
 
 use super::{Evidence, Verdict};
-use crate::last::Run;
-
-const NAME: &str = "timeline";
+use crate::last::{Event, Run};
 
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    let runs: Vec<_> = evidence.last.iter().flat_map(|last| &last.runs).collect();
-    let lines: usize = runs.iter().map(|run| run.events.len()).sum();
-    Verdict::from_findings(
-        NAME,
-        format!("{lines} lines"),
-        runs.iter().flat_map(|run| find_violations(run)).collect(),
-    )
+    let lines: usize = evidence.runs().map(|run| run.events.len()).sum();
+    Verdict::from_findings(format!("{lines} lines"), evidence.runs().flat_map(find_violations).collect())
 }
 
 fn find_violations(run: &Run) -> Vec<String> {
+    let Run { run: name, events, .. } = run;
     let mut findings = Vec::new();
-    for (event, expected) in run.events.iter().zip(1..) {
-        if event.sequence != expected {
-            findings.push(format!("{} has line {} where {expected} should be", run.run, event.sequence));
-            break;
-        }
+    let gap = events.iter().zip(1..).find(|(event, expected)| event.sequence != *expected);
+    if let Some((event, expected)) = gap {
+        findings.push(format!("{name} has line {} where {expected} should be", event.sequence));
     }
-    if let Some((_, event)) = run
-        .events
-        .iter()
-        .zip(run.events.iter().skip(1))
-        .find(|(before, after)| after.revision < before.revision)
-    {
-        findings.push(format!(
-            "line {} of {} has a smaller log index than the one before",
-            event.sequence, run.run
-        ));
+    let fall = events.array_windows().find(|[before, after]| after.revision < before.revision);
+    if let Some([_, Event { sequence, .. }]) = fall {
+        findings.push(format!("line {sequence} of {name} has a smaller log index than the one before"));
     }
-    let digests: BTreeSet<_> = run.events.iter().map(|event| &event.digest).collect();
-    if digests.len() < run.events.len() {
-        findings.push(format!("two lines of {} have the same digest", run.run));
+    let digests: BTreeSet<_> = events.iter().map(|event| &event.digest).collect();
+    if digests.len() < events.len() {
+        findings.push(format!("two lines of {name} have the same digest"));
     }
-    let granted = |step: &str| {
-        run.events
-            .iter()
-            .filter(|event| {
-                matches!(&*event.kind, "step_granted" | "attempt_adopted")
-                    && event.step.as_deref() == Some(step)
-            })
-            .count()
-    };
+    let is_grant = |event: &&Event| matches!(&*event.kind, "step_granted" | "attempt_adopted");
     for step in run.steps.iter().filter(|step| step.kind == "command") {
-        let (granted, shown) = (granted(&step.step), step.attempts.len());
+        let grants = events.iter().filter(is_grant).filter(|event| event.step.as_ref() == Some(&step.step));
+        let (granted, shown) = (grants.count(), step.attempts.len());
         if granted != shown {
-            findings.push(format!(
-                "{}/{} shows {shown} attempts, and its timeline {granted}",
-                run.run, step.step
-            ));
+            findings.push(format!("{name}/{} shows {shown} attempts, and its timeline {granted}", step.step));
         }
     }
     findings

@@ -3,26 +3,18 @@
 
 use std::collections::BTreeMap;
 
-use super::{Evidence, Verdict, recorded_faults};
+use super::{Evidence, Verdict};
 use crate::last::{Run, Step};
 
-const NAME: &str = "clocks";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    let fired: Vec<_> =
-        recorded_faults(&evidence.history).into_iter().filter(|fault| fault.outcome == "installed").collect();
+    let fired: Vec<_> = evidence.faults().filter(|fault| fault.is_installed()).collect();
     let others = fired.iter().filter(|fault| !fault.card.starts_with("clock/")).count();
     let note = format!("{} faults bent clocks, {others} did something else", fired.len() - others);
     if others > 0 || fired.is_empty() {
-        return Verdict::from_findings(NAME, note, Vec::new());
+        return Verdict::from_findings(note, Vec::new());
     }
-    let runs = evidence.last.iter().flat_map(|last| &last.runs);
-    let steps = runs.flat_map(|run| run.steps.iter().map(move |step| (run, step)));
-    Verdict::from_findings(
-        NAME,
-        note,
-        steps.filter_map(|(run, step)| find_repeated_attempt(run, step)).collect(),
-    )
+    let repeated = evidence.steps().filter_map(|(run, step)| find_repeated_attempt(run, step));
+    Verdict::from_findings(note, repeated.collect())
 }
 
 fn find_repeated_attempt(run: &Run, step: &Step) -> Option<String> {

@@ -1,18 +1,13 @@
 //! The matrix's A09: a copy of an agent, started beside it, is refused.
 
-use super::{Evidence, Verdict, recorded_faults};
+use super::{Evidence, Verdict};
 use crate::nemesis::NOTE_CLONE_ADMITTED;
 
-const NAME: &str = "clones";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    let clones: Vec<_> = recorded_faults(&evidence.history)
-        .into_iter()
-        .filter(|fault| fault.card == "data/clone/agent")
-        .collect();
+    let clones: Vec<_> = evidence.faults().filter(|fault| fault.card == "data/clone/agent").collect();
     let wrong = clones.iter().filter(|fault| fault.detail.ends_with(NOTE_CLONE_ADMITTED));
     let findings = wrong.map(|fault| fault.detail.clone()).collect();
-    Verdict::from_findings(NAME, format!("{} copies of agents", clones.len()), findings)
+    Verdict::from_findings(format!("{} copies of agents", clones.len()), findings)
 }
 
 #[cfg(test)]

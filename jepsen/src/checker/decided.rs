@@ -1,22 +1,17 @@
 //! P7, INV6: in a healed cluster every run has ended, or is parked with a reason.
 
 use super::{Evidence, Verdict};
-use crate::last::Run;
-
-const NAME: &str = "decided";
+use crate::last::{Run, Step};
 
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    if let Some(op) = evidence.history.iter().find(|op| op.f == "not-ready") {
+    if let Some(op) = evidence.ops("not-ready").next() {
         let why = op.text("why").unwrap_or_default();
-        return Verdict::from_findings(
-            NAME,
-            "",
-            vec![format!("everything was healed, and the cluster did not come back: {why}")],
-        );
+        let finding = format!("everything was healed, and the cluster did not come back: {why}");
+        return Verdict::from_findings("", vec![finding]);
     }
     let last = match evidence.last() {
         Ok(last) => last,
-        Err(why) => return Verdict::unknown(NAME, why),
+        Err(why) => return Verdict::unknown(why),
     };
     let ended = last.runs.iter().filter(|run| run.has_ended()).count();
     let wrong = last.runs.iter().filter(|run| !is_decided(run));
@@ -24,15 +19,14 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
         let open = run.steps.iter().filter(|step| {
             !matches!(&*step.status, "succeeded" | "waiting" | "skipped" | "undone" | "canceled")
         });
-        let open: Vec<_> = open
-            .map(|step| {
-                format!("{} {} ({})", step.step, step.status, step.reason.as_deref().unwrap_or("no reason"))
-            })
-            .collect();
+        let format_step = |step: &Step| {
+            format!("{} {} ({})", step.step, step.status, step.reason.as_deref().unwrap_or("no reason"))
+        };
+        let open: Vec<_> = open.map(format_step).collect();
         format!("{} is {} and moves no more: {}", run.run, run.status, open.join(", "))
     };
     let note = format!("{} runs: {ended} ended, {} parked", last.runs.len(), last.runs.len() - ended);
-    Verdict::from_findings(NAME, note, wrong.map(shown).collect())
+    Verdict::from_findings(note, wrong.map(shown).collect())
 }
 
 /// Whether the run has ended, or it or one of its steps waits for a person and gives a reason.
@@ -49,22 +43,18 @@ mod tests {
     use serde_json::json;
 
     use super::super::Valid;
-    use super::super::fixtures::{evidence, run};
+    use super::super::fixtures::{evidence, history, note, run};
     use super::*;
 
     #[test]
     fn a_run_that_hangs_is_found() {
         let valid = |status: &str, steps| check(&evidence("", run(status, steps))).valid;
         assert_eq!(valid("succeeded", json!([])), Valid::True);
-        assert_eq!(
-            valid("running", json!([{"step": "a", "status": "in_doubt", "reason": "nobody knows"}])),
-            Valid::True
-        );
+        let in_doubt = json!([{"step": "a", "status": "in_doubt", "reason": "nobody knows"}]);
+        assert_eq!(valid("running", in_doubt), Valid::True);
         assert_eq!(valid("running", json!([{"step": "a", "status": "running"}])), Valid::False);
         assert_eq!(check(&Evidence::default()).valid, Valid::Unknown);
-        let dead = super::super::fixtures::history(
-            "{:type :info :process :nemesis :f :not-ready :value {:why \"no leader\"}}",
-        );
+        let dead = history(&note(0, "not-ready", ":why \"no leader\""));
         assert_eq!(check(&dead).valid, Valid::False);
     }
 }

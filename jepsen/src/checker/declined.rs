@@ -4,8 +4,6 @@
 use super::{Evidence, Verdict};
 use crate::history::pairs;
 
-const NAME: &str = "declined";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let pairs = pairs(&evidence.history);
     let answers = pairs.iter().filter(|pair| pair.invoke.f == "decide").filter_map(|pair| pair.ok());
@@ -23,29 +21,25 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
             findings.push(format!("{trigger} began {} after a person canceled {}", runs[at - 1], runs[at]));
         }
     }
-    Verdict::from_findings(NAME, format!("{count} triggers were told no"), findings)
+    Verdict::from_findings(format!("{count} triggers were told no"), findings)
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::Valid;
-    use super::super::fixtures::history;
+    use super::super::fixtures::{call, history};
     use super::*;
     use crate::last::{FinalState, Firing};
 
     #[test]
     fn a_no_is_not_forgotten() {
         let valid = |runs: &[&str]| {
-            let value = ":value {:run \"a\" :decision \"cancel\"}";
-            let text =
-                ["invoke", "ok"].map(|kind| format!("{{:type :{kind} :process 1 :f :decide {value}}} "));
+            let cancel = "{:run \"a\" :decision \"cancel\"}";
+            let text = call(1, "decide", (0, cancel), (1, cancel));
             let firing = |run: &&str| Firing { run: Some((*run).into()), ..Firing::default() };
-            let firings = runs.iter().map(firing).collect();
-            let last = FinalState {
-                triggers: [("teams-east-lost".into(), firings)].into(),
-                ..FinalState::default()
-            };
-            check(&Evidence { last: Some(last), ..history(&text.concat()) }).valid
+            let triggers = [("teams-east-lost".into(), runs.iter().map(firing).collect())].into();
+            let last = Some(FinalState { triggers, ..FinalState::default() });
+            check(&Evidence { last, ..history(&text) }).valid
         };
         assert_eq!(valid(&["a", "before"]), Valid::True);
         assert_eq!(valid(&["after", "a"]), Valid::False);

@@ -1,8 +1,6 @@
 //! Losing coordinators causes no doubt: if no fault affected an agent, no step was ever in doubt.
 
-use super::{Evidence, Verdict, recorded_faults};
-
-const NAME: &str = "doubts";
+use super::{Evidence, Verdict};
 
 /// Whether a fault affects only coordinators.
 fn spares_agents(card: &str) -> bool {
@@ -15,19 +13,17 @@ fn spares_agents(card: &str) -> bool {
 }
 
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    let runs = evidence.last.iter().flat_map(|last| &last.runs);
-    let events = runs.flat_map(|run| run.events.iter().map(move |event| (run, event)));
+    let events = evidence.runs().flat_map(|run| run.events.iter().map(move |event| (run, event)));
     let doubts: Vec<_> = events.filter(|(_, event)| event.kind == "step_in_doubt").collect();
-    let touched: Vec<_> =
-        recorded_faults(&evidence.history).into_iter().filter(|fired| !spares_agents(&fired.card)).collect();
-    let note = format!("{} doubts; {} faults reached agents", doubts.len(), touched.len());
-    if !touched.is_empty() {
-        return Verdict::from_findings(NAME, note, Vec::new());
+    let touched = evidence.faults().filter(|fault| !spares_agents(&fault.card)).count();
+    let note = format!("{} doubts; {touched} faults reached agents", doubts.len());
+    if touched > 0 {
+        return Verdict::from_findings(note, Vec::new());
     }
     let shown = doubts
         .iter()
         .map(|(run, event)| format!("{}: {}, though only coordinators were hurt", run.run, event.text));
-    Verdict::from_findings(NAME, note, shown.collect())
+    Verdict::from_findings(note, shown.collect())
 }
 
 #[cfg(test)]
@@ -35,7 +31,7 @@ mod tests {
     use serde_json::json;
 
     use super::super::Valid;
-    use super::super::fixtures::{evidence, run};
+    use super::super::fixtures::{evidence, fault, run};
     use super::*;
 
     #[test]
@@ -43,9 +39,6 @@ mod tests {
         let mut last = run("running", json!([]));
         last["runs"][0]["events"] = json!([{"kind": "step_in_doubt", "text": "a is in doubt"}]);
         let mut evidence = evidence("", last);
-        let fault = |card: &str| {
-            crate::history::read(&format!("{{:type :info :process :nemesis :f :fault :value {{:card \"{card}\" :outcome \"installed\" :rows []}}}}")).unwrap()
-        };
         for (card, valid) in [
             ("leader/granted", Valid::False),
             ("pause/follower", Valid::False),
@@ -53,7 +46,7 @@ mod tests {
             ("kill/leaders-region", Valid::True),
             ("region/killed/leader-killed", Valid::True),
         ] {
-            evidence.history = fault(card);
+            evidence.history = fault(card, "").history;
             assert_eq!(check(&evidence).valid, valid, "{card}");
         }
     }

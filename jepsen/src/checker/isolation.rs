@@ -4,10 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Evidence, Verdict, recorded_faults};
+use super::{Evidence, Verdict};
 use crate::history::Op;
 
-const NAME: &str = "isolation";
 /// The names of the workloads' steps.
 const OLD_SIDE_STEPS: [&str; 2] = ["drain", "stop"];
 const PROMOTE_STEP: &str = "promote";
@@ -19,9 +18,8 @@ const MAX_ISOLATION_DELAY_NS: u64 = 5_000_000_000;
 const TRACKED_FAULTS: [&str; 3] = ["region/", "leader/", "restart/"];
 
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    let plans = evidence.last.iter().flat_map(|last| &last.runs);
     let moves = |plan: &str| plan.starts_with("isolation-") || plan.starts_with("teams-move-");
-    let runs: Vec<_> = plans.filter(|run| moves(&run.plan)).collect();
+    let runs: Vec<_> = evidence.runs().filter(|run| moves(&run.plan)).collect();
     let (mut findings, mut isolated) = (Vec::new(), Vec::new());
     for run in &runs {
         let of_run = || evidence.witness.iter().filter(|line| line.run == run.run && line.subject.is_empty());
@@ -32,19 +30,13 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
         };
         // An idempotent step may act late.
         let old = |step: &str, class: &str| OLD_SIDE_STEPS.contains(&step) && class != "I";
-        for late in of_run().filter(|line| old(&line.step, &line.class) && line.what == "applied") {
-            if late.time > promoted.time {
-                findings
-                    .push(format!("{}: {} took effect after {PROMOTE_STEP} had begun", run.run, late.step));
-            }
+        let applied = of_run().filter(|line| old(&line.step, &line.class) && line.what == "applied");
+        for late in applied.filter(|line| line.time > promoted.time) {
+            findings.push(format!("{}: {} took effect after {PROMOTE_STEP} had begun", run.run, late.step));
         }
     }
-    let turned_off = evidence.history.iter().filter(|op| op.f == "turned-off");
-    isolated.extend(turned_off.filter_map(|op| Some((op.text("region")?, op.time))));
-    if recorded_faults(&evidence.history)
-        .iter()
-        .all(|fault| TRACKED_FAULTS.iter().any(|known| fault.card.starts_with(known)))
-    {
+    isolated.extend(evidence.ops("turned-off").filter_map(|op| Some((op.text("region")?, op.time))));
+    if evidence.faults().all(|fault| TRACKED_FAULTS.iter().any(|known| fault.card.starts_with(known))) {
         let changes = reachability_changes(&evidence.history);
         let healthy = isolated.iter().filter(|(region, time)| !was_lost(&changes, region, *time));
         findings.extend(healthy.map(|(region, time)| {
@@ -57,13 +49,13 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
             format!("a trigger took {region} for lost after {} s, and it was not", time / 1_000_000_000)
         }));
     }
-    Verdict::from_findings(NAME, format!("{} runs, {} isolations", runs.len(), isolated.len()), findings)
+    Verdict::from_findings(format!("{} runs, {} isolations", runs.len(), isolated.len()), findings)
 }
 
 /// The region and time of each firing for a lost region. A firing that only asks, because it may be a restart, does not
 /// count.
 fn region_loss_firings(evidence: &Evidence) -> Vec<(&str, u64)> {
-    let since = |op: &Op| Some(op.value.get("wall_ms")?.as_u64()?.saturating_sub(op.time / 1_000_000));
+    let since = |op: &Op| Some(op.number("wall_ms")?.saturating_sub(op.time / 1_000_000));
     let Some(origin_ms) = evidence.history.iter().find_map(since) else { return Vec::new() };
     let mut fired = Vec::new();
     for (trigger, firings) in evidence.last.iter().flat_map(|last| &last.triggers) {
@@ -71,9 +63,8 @@ fn region_loss_firings(evidence: &Evidence) -> Vec<(&str, u64)> {
         for firing in firings.iter().filter(|firing| firing.result != "asked") {
             let at = firing.at.as_ref().and_then(|at| at.parse::<jiff::Timestamp>().ok());
             let at_ms = at.and_then(|at| u64::try_from(at.as_millisecond()).ok());
-            fired.extend(
-                region.zip(at_ms).map(|(region, ms)| (region, ms.saturating_sub(origin_ms) * 1_000_000)),
-            );
+            let time = at_ms.map(|ms| ms.saturating_sub(origin_ms) * 1_000_000);
+            fired.extend(region.zip(time));
         }
     }
     fired
@@ -124,7 +115,7 @@ fn was_lost(changes: &BTreeMap<&str, Vec<(u64, &str)>>, region: &str, time: u64)
 #[cfg(test)]
 mod tests {
     use super::super::Valid;
-    use super::super::fixtures::{evidence, history, run};
+    use super::super::fixtures::{evidence, history, note, run};
     use super::*;
 
     #[test]
@@ -142,15 +133,12 @@ mod tests {
     #[test]
     fn a_region_that_was_not_lost_is_not_isolated() {
         let valid = |card: &str, state: &str, seconds: u64| {
-            let note = |seconds: u64, f: &str, value: &str| {
-                let time = seconds * 1_000_000_000;
-                format!("{{:type :info :process :nemesis :time {time} :f :{f} :value {{{value}}}}} ")
-            };
+            const SECOND: u64 = 1_000_000_000;
             let text = [
-                note(1, "fault", &format!(":card \"{card}\" :outcome \"installed\"")),
-                note(1, "region", &format!(":region \"south\" :sight \"{state}\"")),
-                note(9, "region", ":region \"south\" :sight \"heard\""),
-                note(seconds, "turned-off", ":region \"south\""),
+                note(SECOND, "fault", &format!(":card \"{card}\" :outcome \"installed\"")),
+                note(SECOND, "region", &format!(":region \"south\" :sight \"{state}\"")),
+                note(9 * SECOND, "region", ":region \"south\" :sight \"heard\""),
+                note(seconds * SECOND, "turned-off", ":region \"south\""),
             ];
             check(&history(&text.concat())).valid
         };

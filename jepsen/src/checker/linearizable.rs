@@ -1,14 +1,13 @@
 //! P4: plans and runs are linearizable. Each is a separate register, and is searched separately.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 
 use serde_json::Value;
 
 use super::wgl::{Model, SearchResult, Timed, search};
 use super::{Evidence, Valid, Verdict};
 use crate::history::{Pair, pairs};
-
-const NAME: &str = "linearizable";
 
 /// Enough for thousands of operations, and small enough to finish in seconds.
 const MAX_SEARCH_STEPS: u64 = 20_000_000;
@@ -79,49 +78,37 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
     let keys = registers.len() + run_registers.len();
     let operations =
         registers.values().map(Vec::len).sum::<usize>() + run_registers.values().map(Vec::len).sum::<usize>();
-    let mut findings = Vec::new();
-    let mut gave_up = Vec::new();
-    let found = registers
-        .iter()
-        .map(|(key, ops)| (key, format_search_result(ops, &search(&Register, ops, MAX_SEARCH_STEPS))));
-    let found = found.chain(
-        run_registers
-            .iter()
-            .map(|(key, ops)| (key, format_search_result(ops, &search(&RunModel, ops, MAX_SEARCH_STEPS)))),
-    );
-    for (key, (valid, text)) in found {
-        match valid {
-            Valid::True => {}
-            Valid::False => findings.push(format!("{key}: {text}")),
-            Valid::Unknown => gave_up.push(format!("{key}: {text}")),
-        }
-    }
+    let (mut findings, mut gave_up) = (Vec::new(), Vec::new());
+    search_each(&Register, &registers, &mut findings, &mut gave_up);
+    search_each(&RunModel, &run_registers, &mut findings, &mut gave_up);
     let note = format!("{operations} operations on {keys} registers");
     if findings.is_empty() && !gave_up.is_empty() {
-        return Verdict { checker: NAME, valid: Valid::Unknown, note, findings: gave_up };
+        return Verdict { valid: Valid::Unknown, note, findings: gave_up };
     }
-    Verdict::from_findings(NAME, note, findings)
+    Verdict::from_findings(note, findings)
 }
 
-fn format_search_result<O: std::fmt::Debug>(ops: &[Timed<O>], found: &SearchResult) -> (Valid, String) {
-    match found {
-        SearchResult::Legal => (Valid::True, String::new()),
-        SearchResult::GaveUp => (
-            Valid::Unknown,
-            format!(
-                "no order was found or excluded in {MAX_SEARCH_STEPS} steps, of {} operations",
+/// Searches each register. Adds to `illegal` those that have no legal order, and to `gave_up` those that took too long.
+fn search_each<M: Model<Op: Debug>>(
+    model: &M,
+    registers: &OpsByKey<M::Op>,
+    illegal: &mut Vec<String>,
+    gave_up: &mut Vec<String>,
+) {
+    for (key, ops) in registers {
+        match search(model, ops, MAX_SEARCH_STEPS) {
+            SearchResult::Legal => {}
+            SearchResult::GaveUp => gave_up.push(format!(
+                "{key}: no order was found or excluded in {MAX_SEARCH_STEPS} steps, of {} operations",
                 ops.len()
-            ),
-        ),
-        SearchResult::Illegal { longest, stuck } => {
-            let next: Vec<_> = stuck.iter().take(5).map(|at| format!("{:?}", ops[*at])).collect();
-            (
-                Valid::False,
-                format!(
-                    "no order: after {longest} operations none of these can be next: {}",
-                    next.join("; ")
-                ),
-            )
+            )),
+            SearchResult::Illegal { longest, stuck } => {
+                let next: Vec<_> = stuck.iter().take(5).map(|at| format!("{:?}", ops[*at])).collect();
+                let next = next.join("; ");
+                illegal.push(format!(
+                    "{key}: no order: after {longest} operations none of these can be next: {next}"
+                ));
+            }
         }
     }
 }
@@ -191,33 +178,25 @@ fn push<O>(by_key: &mut OpsByKey<O>, key: String, pair: &Pair<'_>, op: O) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixtures::history;
+    use super::super::fixtures::{call, history};
     use super::*;
 
     /// Checks operations given as `(f, request, response)`, which do not overlap.
     fn valid(lines: &[(&str, &str, &str)]) -> Valid {
-        let line = |(at, (f, asked, answered)): (usize, &(&str, &str, &str))| {
-            let time = at * 10;
-            format!(
-                "{{:type :invoke :process 1 :f :{f} :value {asked} :time {time}}} {{:type :ok :process 1 :f :{f} :value {answered} :time {}}}",
-                time + 5
-            )
+        let line = |(&(f, asked, answered), time): (&(&str, &str, &str), u64)| {
+            call(1, f, (time, asked), (time + 5, answered))
         };
-        let text: Vec<_> = lines.iter().enumerate().map(line).collect();
-        check(&history(&text.join("\n"))).valid
+        check(&history(&lines.iter().zip((0..).step_by(10)).map(line).collect::<String>())).valid
     }
 
     #[test]
     fn two_swapped_reads_of_a_plan_are_seen() {
-        let write = |value: u8| ("write", "{}", format!("{{:key \"k\" :value {value}}}"));
-        let read = |value: u8| ("read-plan", "{}", format!("{{:key \"k\" :value {value}}}"));
-        let (w1, w2, r1, r2) = (write(1), write(2), read(1), read(2));
-        fn borrow<'a>(line: &'a (&'a str, &'a str, String)) -> (&'a str, &'a str, &'a str) {
-            (line.0, line.1, &line.2)
-        }
-        assert_eq!(valid(&[&w1, &r1, &w2, &r2].map(borrow)), Valid::True);
-        assert_eq!(valid(&[&w1, &r2, &w2, &r1].map(borrow)), Valid::False);
-        assert_eq!(valid(&[&w1, &w2, &r1].map(borrow)), Valid::False);
+        let (one, two) = ("{:key \"k\" :value 1}", "{:key \"k\" :value 2}");
+        let (w1, w2) = (("write", "{}", one), ("write", "{}", two));
+        let (r1, r2) = (("read-plan", "{}", one), ("read-plan", "{}", two));
+        assert_eq!(valid(&[w1, r1, w2, r2]), Valid::True);
+        assert_eq!(valid(&[w1, r2, w2, r1]), Valid::False);
+        assert_eq!(valid(&[w1, w2, r1]), Valid::False);
     }
 
     #[test]
@@ -232,14 +211,9 @@ mod tests {
 
     #[test]
     fn a_foreign_register_is_understood() {
-        assert_eq!(
-            valid(&[("write", "3", "3"), ("cas", "[3 4]", "[3 4]"), ("read", "nil", "4")]),
-            Valid::True
-        );
-        assert_eq!(
-            valid(&[("write", "3", "3"), ("cas", "[3 4]", "[3 4]"), ("read", "nil", "3")]),
-            Valid::False
-        );
+        let (write, swap) = (("write", "3", "3"), ("cas", "[3 4]", "[3 4]"));
+        assert_eq!(valid(&[write, swap, ("read", "nil", "4")]), Valid::True);
+        assert_eq!(valid(&[write, swap, ("read", "nil", "3")]), Valid::False);
         assert_eq!(valid(&[("write", "[1 3]", "[1 3]"), ("read", "[2 nil]", "[2 nil]")]), Valid::True);
     }
 }

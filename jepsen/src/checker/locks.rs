@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 
 use super::{Evidence, Verdict};
 
-const NAME: &str = "locks";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let mut spans: BTreeMap<(&str, &str), (u64, u64)> = BTreeMap::new();
     for line in evidence.witness.iter().filter(|line| line.subject.starts_with("lock-")) {
@@ -25,24 +23,21 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
             _ => last = Some((lock, run, *to)),
         }
     }
-    Verdict::from_findings(NAME, format!("{} holders", spans.len()), findings)
+    Verdict::from_findings(format!("{} holders", spans.len()), findings)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::super::Valid;
-    use super::super::fixtures::{evidence, run};
+    use super::super::fixtures::witnessed;
     use super::*;
 
     #[test]
     fn one_holder_at_a_time() {
-        let valid = |lines: &str| check(&evidence(lines, run("failed", json!([])))).valid;
-        assert_eq!(
-            valid("1 began r/a 1 lock-x\n2 ended r/a 1 lock-x\n3 began s/a 2 lock-x\n4 ended s/a 2 lock-x"),
-            Valid::True
-        );
+        let valid = |lines: &str| check(&witnessed(lines)).valid;
+        let in_turn =
+            "1 began r/a 1 lock-x\n2 ended r/a 1 lock-x\n3 began s/a 2 lock-x\n4 ended s/a 2 lock-x";
+        assert_eq!(valid(in_turn), Valid::True);
         assert_eq!(valid("1 began r/a 1 lock-x\n3 ended r/b 1 lock-x\n2 began s/a 2 lock-x"), Valid::False);
         assert_eq!(valid("1 began r/a 1 lock-x\n3 ended r/b 1 lock-x\n2 began s/a 2 lock-y"), Valid::True);
     }

@@ -2,8 +2,6 @@
 
 use super::{Evidence, Verdict};
 
-const NAME: &str = "logs";
-
 /// Finds the log lines that report a panic or a broken invariant.
 pub(crate) fn alarms(node: &str, log: &str) -> Vec<String> {
     let is_alarm =
@@ -12,7 +10,7 @@ pub(crate) fn alarms(node: &str, log: &str) -> Vec<String> {
 }
 
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    Verdict::from_findings(NAME, "", evidence.alarms.clone())
+    Verdict::from_findings("", evidence.alarms.clone())
 }
 
 #[cfg(test)]

@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 
 use super::{Evidence, Verdict};
 
-const NAME: &str = "members";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let last = match evidence.last() {
         Ok(last) => last,
-        Err(why) => return Verdict::unknown(NAME, why),
+        Err(why) => return Verdict::unknown(why),
     };
     let mut by_run: BTreeMap<&str, BTreeMap<&str, Vec<&str>>> = BTreeMap::new();
     for (member, runs) in &last.members {
@@ -21,11 +19,8 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
     let wrong = by_run.iter().filter(|(_, digests)| digests.len() > 1);
     let findings =
         wrong.map(|(run, digests)| format!("the members do not agree about {run}: {digests:?}")).collect();
-    Verdict::from_findings(
-        NAME,
-        format!("{answered} of {} answered, about {} runs", last.members.len(), by_run.len()),
-        findings,
-    )
+    let note = format!("{answered} of {} answered, about {} runs", last.members.len(), by_run.len());
+    Verdict::from_findings(note, findings)
 }
 
 #[cfg(test)]

@@ -34,10 +34,10 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::history::Op;
-use crate::last::FinalState;
+use crate::last::{FinalState, Run, Step};
 use crate::witness::WitnessLine;
 
-pub(crate) use coverage::{FaultRecord, recorded_faults};
+pub(crate) use coverage::FaultRecord;
 pub(crate) use decided::is_decided;
 pub(crate) use logs::alarms as find_alarms;
 
@@ -58,13 +58,28 @@ pub(crate) struct Evidence {
 impl Evidence {
     /// The cluster's final state, or why it could not be read.
     fn last(&self) -> Result<&FinalState, String> {
-        let unanswered = || self.history.iter().find(|op| op.f == "unanswered")?.text("why");
-        self.last.as_ref().ok_or_else(|| {
-            format!(
-                "the cluster could not be asked at the end: {}",
-                unanswered().unwrap_or("nobody says why")
-            )
-        })
+        let why = || self.ops("unanswered").next().and_then(|op| op.text("why")).unwrap_or("nobody says why");
+        self.last.as_ref().ok_or_else(|| format!("the cluster could not be asked at the end: {}", why()))
+    }
+
+    /// The runs of the final state.
+    fn runs(&self) -> impl Iterator<Item = &Run> {
+        self.last.iter().flat_map(|last| &last.runs)
+    }
+
+    /// Their steps.
+    fn steps(&self) -> impl Iterator<Item = (&Run, &Step)> {
+        self.runs().flat_map(|run| run.steps.iter().map(move |step| (run, step)))
+    }
+
+    /// The lines of the history with this function.
+    pub(crate) fn ops(&self, f: &str) -> impl Iterator<Item = &Op> {
+        self.history.iter().filter(move |op| op.f == f)
+    }
+
+    /// All faults of the history.
+    pub(crate) fn faults(&self) -> impl Iterator<Item = FaultRecord> {
+        self.ops("fault").filter_map(FaultRecord::of)
     }
 }
 
@@ -79,7 +94,6 @@ pub(crate) enum Valid {
 /// The result of one checker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Verdict {
-    pub(crate) checker: &'static str,
     pub(crate) valid: Valid,
     /// A short description of what was checked.
     pub(crate) note: String,
@@ -108,61 +122,64 @@ impl Valid {
 
 impl Verdict {
     /// The verdict is true if there are no findings, and false otherwise.
-    fn from_findings(checker: &'static str, note: impl Into<String>, findings: Vec<String>) -> Verdict {
+    fn from_findings(note: impl Into<String>, findings: Vec<String>) -> Verdict {
         let valid = if findings.is_empty() { Valid::True } else { Valid::False };
-        Verdict { checker, valid, note: note.into(), findings }
+        Verdict { valid, note: note.into(), findings }
     }
 
-    fn unknown(checker: &'static str, why: impl Into<String>) -> Verdict {
-        Verdict { checker, valid: Valid::Unknown, note: String::new(), findings: vec![why.into()] }
+    fn unknown(why: impl Into<String>) -> Verdict {
+        Verdict { valid: Valid::Unknown, note: String::new(), findings: vec![why.into()] }
     }
 
-    pub(crate) fn value(&self) -> Value {
-        json!({"checker": self.checker, "valid": self.valid.as_str(), "note": self.note, "findings": self.findings})
+    pub(crate) fn value(&self, checker: &str) -> Value {
+        json!({"checker": checker, "valid": self.valid.as_str(), "note": self.note, "findings": self.findings})
     }
 }
+
+/// A verdict with the name of its checker.
+pub(crate) type NamedVerdict = (&'static str, Verdict);
 
 /// Checks one law.
 type Checker = fn(&Evidence) -> Verdict;
 
-/// All checkers, in the order of the report.
-const CHECKERS: [Checker; 25] = [
-    at_most_once::check,
-    acknowledged::check,
-    one_run::check,
-    order::check,
-    undone::check,
-    tokens::check,
-    locks::check,
-    capacity::check,
-    linearizable::check,
-    revisions::check,
-    decided::check,
-    doubts::check,
-    isolation::check,
-    sides::check,
-    alerts::check,
-    declined::check,
-    members::check,
-    chain::check,
-    lost_data::check,
-    alive::check,
-    clocks::check,
-    clones::check,
-    strangers::check,
-    logs::check,
-    coverage::check,
+/// All checkers with their names, in the order of the report.
+const CHECKERS: [(&str, Checker); 25] = [
+    ("at-most-once", at_most_once::check),
+    ("acknowledged", acknowledged::check),
+    ("one-run", one_run::check),
+    ("order", order::check),
+    ("undone", undone::check),
+    ("tokens", tokens::check),
+    ("locks", locks::check),
+    ("capacity", capacity::check),
+    ("linearizable", linearizable::check),
+    ("revisions", revisions::check),
+    ("decided", decided::check),
+    ("doubts", doubts::check),
+    ("isolation", isolation::check),
+    ("sides", sides::check),
+    ("alerts", alerts::check),
+    ("declined", declined::check),
+    ("members", members::check),
+    ("timeline", chain::check),
+    ("lost-data", lost_data::check),
+    ("alive", alive::check),
+    ("clocks", clocks::check),
+    ("clones", clones::check),
+    ("strangers", strangers::check),
+    ("logs", logs::check),
+    ("faults", coverage::check),
 ];
 
 /// Runs all checkers.
-pub(crate) fn all(evidence: &Evidence) -> Vec<Verdict> {
+pub(crate) fn all(evidence: &Evidence) -> Vec<NamedVerdict> {
     let evidence = &restored::discount_lost_answers(evidence);
-    CHECKERS.iter().map(|check| check(evidence)).collect()
+    CHECKERS.iter().map(|(name, check)| (*name, check(evidence))).collect()
 }
 
 /// The worst result among the verdicts.
-pub(crate) fn overall(verdicts: &[Verdict]) -> Valid {
-    verdicts.iter().map(|verdict| verdict.valid).max().unwrap_or(Valid::Unknown)
+pub(crate) fn overall(verdicts: &[NamedVerdict]) -> Valid {
+    verdicts.iter().map(|(_, verdict)| verdict.valid).max().unwrap_or(Valid::Unknown)
 }
 
 #[cfg(test)]
@@ -176,10 +193,23 @@ pub(crate) mod fixtures {
         Evidence { history: crate::history::read(text).unwrap(), ..Evidence::default() }
     }
 
+    /// A line of the nemesis. `fields` are those of its value.
+    pub(crate) fn note(time: u64, f: &str, fields: &str) -> String {
+        format!("{{:type :info :process :nemesis :time {time} :f :{f} :value {{{fields}}}}} ")
+    }
+
+    /// The two lines of a request that was answered, with their times and values.
+    pub(crate) fn call(process: u8, f: &str, asked: (u64, &str), answered: (u64, &str)) -> String {
+        let line = |kind, (time, value)| {
+            format!("{{:type :{kind} :process {process} :time {time} :f :{f} :value {value}}} ")
+        };
+        line("invoke", asked) + &line("ok", answered)
+    }
+
     /// A history in which one fault was installed.
     pub(crate) fn fault(card: &str, detail: &str) -> Evidence {
-        let value = format!("{{:card \"{card}\" :outcome \"installed\" :detail \"{detail}\" :rows []}}");
-        history(&format!("{{:type :info :process :nemesis :f :fault :value {value}}}"))
+        let fields = format!(":card \"{card}\" :outcome \"installed\" :detail \"{detail}\" :rows []");
+        history(&note(0, "fault", &fields))
     }
 
     /// A line of a target: `time what run/step token`, for attempts that are numbered by their token.
@@ -208,6 +238,11 @@ pub(crate) mod fixtures {
             lines.lines().map(str::trim).filter(|line| !line.is_empty()).map(witness_line).collect();
         let last = serde_json::from_value(last).unwrap();
         Evidence { witness, last: Some(last), ..Evidence::default() }
+    }
+
+    /// A witness beside a failed run without steps.
+    pub(crate) fn witnessed(lines: &str) -> Evidence {
+        evidence(lines, run("failed", json!([])))
     }
 
     /// A final state with one run.

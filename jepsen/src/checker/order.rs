@@ -7,8 +7,6 @@ use super::{Evidence, Verdict};
 use crate::last::Run;
 use crate::witness::WitnessLine;
 
-const NAME: &str = "order";
-
 /// By step: when it first began, and when it first was done, in one direction.
 type Times = BTreeMap<(String, String), (Option<u64>, Option<u64>)>;
 
@@ -16,17 +14,15 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
     let (done, undone) = (times(&evidence.witness, "do"), times(&evidence.witness, "undo"));
     let mut findings = Vec::new();
     let mut edges = 0;
-    for run in evidence.last.iter().flat_map(|last| &last.runs) {
-        for step in &run.steps {
-            for needed in &step.needs {
-                let (step, needed) = (&*step.step, &**needed);
-                edges += 1;
-                findings.extend(too_early(run, &done, step, needed, "began before what it needs was done:"));
-                findings.extend(undone_too_early(run, &done, &undone, needed, step));
-            }
+    for (run, step) in evidence.steps() {
+        for needed in &step.needs {
+            edges += 1;
+            let sentence = "began before what it needs was done:";
+            findings.extend(too_early(run, &done, &step.step, needed, sentence));
+            findings.extend(undone_too_early(run, &done, &undone, needed, &step.step));
         }
     }
-    Verdict::from_findings(NAME, format!("{edges} edges"), findings)
+    Verdict::from_findings(format!("{edges} edges"), findings)
 }
 
 fn times(witness: &[WitnessLine], direction: &str) -> Times {
@@ -55,20 +51,11 @@ fn too_early(run: &Run, times: &Times, later: &str, earlier: &str, sentence: &st
     wrong.then(|| format!("{}/{later} {sentence} {earlier}", run.run))
 }
 
-/// Reports an undo of `needed` that began while `dependent` was done and not undone.
-fn undone_too_early(
-    run: &Run,
-    done: &Times,
-    undone: &Times,
-    needed: &str,
-    dependent: &str,
-) -> Option<String> {
-    let key = (run.run.clone(), dependent.to_owned());
-    done.get(&key)?.1?;
-    if !run.step(dependent)?.undoable {
-        return None;
-    }
-    too_early(run, undone, needed, dependent, "began to be undone before what depended on it was undone:")
+/// Reports an undo of `needed` that began while `step`, which needs it, was done and not undone.
+fn undone_too_early(run: &Run, done: &Times, undone: &Times, needed: &str, step: &str) -> Option<String> {
+    done.get(&(run.run.clone(), step.to_owned()))?.1?;
+    run.step(step).filter(|step| step.undoable)?;
+    too_early(run, undone, needed, step, "began to be undone before what depended on it was undone:")
 }
 
 #[cfg(test)]
@@ -94,14 +81,9 @@ mod tests {
     #[test]
     fn an_undo_waits_for_the_undo_of_what_came_after() {
         let done = "1 began r/a 1\n2 ended r/a 1\n3 began r/b 2\n4 ended r/b 2\n";
-        assert_eq!(
-            valid(&format!("{done}5 began r/undo:b 3\n6 ended r/undo:b 3\n7 began r/undo:a 4")),
-            Valid::True
-        );
-        assert_eq!(
-            valid(&format!("{done}5 began r/undo:b 3\n8 ended r/undo:b 3\n7 began r/undo:a 4")),
-            Valid::False
-        );
+        let undoing = format!("{done}5 began r/undo:b 3\n");
+        assert_eq!(valid(&format!("{undoing}6 ended r/undo:b 3\n7 began r/undo:a 4")), Valid::True);
+        assert_eq!(valid(&format!("{undoing}8 ended r/undo:b 3\n7 began r/undo:a 4")), Valid::False);
         assert_eq!(valid(&format!("{done}7 began r/undo:a 4")), Valid::False);
     }
 }

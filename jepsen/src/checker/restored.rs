@@ -41,22 +41,17 @@ fn lost_times(history: &[Op]) -> Vec<(u64, u64)> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixtures::history;
+    use super::super::fixtures::{call, history, note};
     use super::*;
 
     #[test]
     fn answers_between_a_backup_and_the_return_are_in_doubt() {
-        let ask = |process: u8, from: u8, to: u8| {
-            format!(
-                "{{:type :invoke :time {from} :process {process} :f :start}} {{:type :ok :time {to} :process {process} :f :start}} "
-            )
-        };
-        let note = |time: u8, f: &str| format!("{{:type :info :time {time} :process :nemesis :f :{f}}} ");
-        let text =
-            [ask(1, 1, 2), note(3, "backup"), ask(2, 4, 5), note(6, "restored"), ask(3, 7, 8)].concat();
-        let evidence = history(&text);
+        let ask = |process, from, to| call(process, "start", (from, "nil"), (to, "nil"));
+        let lines =
+            [ask(1, 1, 2), note(3, "backup", ""), ask(2, 4, 5), note(6, "restored", ""), ask(3, 7, 8)];
+        let evidence = history(&lines.concat());
         let known = discount_lost_answers(&evidence);
-        let kinds: Vec<_> = known.history.iter().filter(|op| op.f == "start").map(|op| op.kind).collect();
+        let kinds: Vec<_> = known.ops("start").map(|op| op.kind).collect();
         use Kind::{Info, Invoke, Ok};
         assert_eq!(kinds, [Invoke, Ok, Invoke, Info, Invoke, Ok]);
         let without = history(&ask(1, 1, 2));

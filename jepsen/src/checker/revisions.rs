@@ -6,12 +6,10 @@ use std::collections::BTreeSet;
 use super::{Evidence, Verdict};
 use crate::history::pairs;
 
-const NAME: &str = "revisions";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let pairs = pairs(&evidence.history);
     let answered: Vec<_> =
-        pairs.iter().filter_map(|pair| Some((pair, pair.ok()?, pair.ok()?.revision()?))).collect();
+        pairs.iter().filter_map(|pair| Some((pair, pair.ok()?, pair.ok()?.number("revision")?))).collect();
     let mut ends: Vec<_> = answered.iter().map(|(_, op, revision)| (op.time, *revision, op.index)).collect();
     ends.sort_unstable();
     let mut newest = ends.iter().peekable();
@@ -29,9 +27,8 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
             ));
         }
     }
-    let count = answered.len();
     findings.extend(versions(evidence));
-    Verdict::from_findings(NAME, format!("{count} answers"), findings)
+    Verdict::from_findings(format!("{} answers", answered.len()), findings)
 }
 
 fn versions(evidence: &Evidence) -> Vec<String> {
@@ -39,8 +36,7 @@ fn versions(evidence: &Evidence) -> Vec<String> {
     let mut findings = Vec::new();
     let pairs = pairs(&evidence.history);
     for op in pairs.iter().filter_map(|pair| pair.ok()).filter(|op| op.f == "write") {
-        let version = op.value.get("version").and_then(|version| version.as_u64());
-        let (Some(key), Some(version)) = (op.text("key"), version) else { continue };
+        let (Some(key), Some(version)) = (op.text("key"), op.number("version")) else { continue };
         if !given.insert((key, version)) {
             findings.push(format!("two registrations of {key} were told that they are version {version}"));
         }
@@ -61,11 +57,10 @@ mod tests {
     #[test]
     fn what_came_later_reflects_at_least_as_much() {
         let valid = |first: u8, second: u8| {
-            let text = line("invoke", 1, 1, 0)
-                + &line("ok", 1, 2, first)
-                + &line("invoke", 2, 3, 0)
-                + &line("ok", 2, 4, second);
-            check(&history(&text)).valid
+            let read = |process, time, revision| {
+                line("invoke", process, time, 0) + &line("ok", process, time + 1, revision)
+            };
+            check(&history(&(read(1, 1, first) + &read(2, 3, second)))).valid
         };
         assert_eq!(valid(5, 5), Valid::True);
         assert_eq!(valid(5, 4), Valid::False);

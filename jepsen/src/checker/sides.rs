@@ -5,17 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Evidence, Verdict};
 
-const NAME: &str = "sides";
 const MOVES: &str = "teams-move-";
 
 pub(super) fn check(evidence: &Evidence) -> Verdict {
-    let runs = evidence.last.iter().flat_map(|last| &last.runs);
-    let moves: BTreeMap<_, _> = runs
-        .filter_map(|run| {
-            let (from, to) = (run.params.get("from")?.as_str(), run.params.get("to")?.as_str());
-            Some((&*run.run, (run.plan.strip_prefix(MOVES)?, from, to)))
-        })
-        .collect();
+    let moves = evidence.runs().filter_map(|run| {
+        let (from, to) = (run.params.get("from")?.as_str(), run.params.get("to")?.as_str());
+        Some((&*run.run, (run.plan.strip_prefix(MOVES)?, from, to)))
+    });
+    let moves: BTreeMap<_, _> = moves.collect();
     let mut effects: Vec<_> = evidence.witness.iter().filter(|line| line.what == "applied").collect();
     effects.sort_by_key(|line| line.time);
     let mut open = BTreeMap::<&str, BTreeSet<&str>>::new();
@@ -37,7 +34,7 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
             _ => {}
         }
     }
-    Verdict::from_findings(NAME, format!("{} services, opened {opened} times", open.len()), findings)
+    Verdict::from_findings(format!("{} services, opened {opened} times", open.len()), findings)
 }
 
 #[cfg(test)]

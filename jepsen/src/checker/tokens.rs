@@ -7,8 +7,6 @@ use std::collections::BTreeMap;
 use super::{Evidence, Verdict};
 use crate::witness::WitnessLine;
 
-const NAME: &str = "tokens";
-
 /// The attempt that a line belongs to.
 fn attempt(line: &WitnessLine) -> (&str, &str, &str, u64) {
     (&line.run, &line.step, &line.direction, line.attempt)
@@ -43,29 +41,25 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
                     line.token, line.run, line.step, seen.run, seen.step
                 ))
             }
-            _ => {
-                newest.insert(target, line);
-            }
+            _ => drop(newest.insert(target, line)),
         }
     }
     let note = format!(
         "{} targets; {late} late starts of idempotent steps, {refused} refused by a fenced target",
         newest.len()
     );
-    Verdict::from_findings(NAME, note, findings)
+    Verdict::from_findings(note, findings)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::super::Valid;
-    use super::super::fixtures::{evidence, run};
+    use super::super::fixtures::witnessed;
     use super::*;
 
     #[test]
     fn tokens_never_fall() {
-        let valid = |lines: &str| check(&evidence(lines, run("failed", json!([])))).valid;
+        let valid = |lines: &str| check(&witnessed(lines)).valid;
         assert_eq!(valid("1 began r/a 7 - P\n2 began r/a 8 - P"), Valid::True);
         assert_eq!(valid("1 began r/a 8 - P\n2 began r/a 7 - P"), Valid::False);
         assert_eq!(valid("1 began r/a 8 - I\n2 began r/a 7 - I"), Valid::True);

@@ -3,13 +3,11 @@
 use super::{Evidence, Verdict};
 use crate::witness::by_effect;
 
-const NAME: &str = "undone";
-
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let applied = by_effect(&evidence.witness, "applied");
     let mut findings = Vec::new();
     let mut undone = 0;
-    for run in evidence.last.iter().flat_map(|last| &last.runs).filter(|run| run.status == "undone") {
+    for run in evidence.runs().filter(|run| run.status == "undone") {
         undone += 1;
         for step in run.steps.iter().filter(|step| step.undoable) {
             let there = |direction: &str| {
@@ -20,7 +18,7 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
             }
         }
     }
-    Verdict::from_findings(NAME, format!("{undone} runs"), findings)
+    Verdict::from_findings(format!("{undone} runs"), findings)
 }
 
 #[cfg(test)]

@@ -196,18 +196,18 @@ mod tests {
         search(&Register, &ops, 1_000_000)
     }
 
+    fn is_legal(ops: &[(Op, u64, Option<u64>)]) -> bool {
+        let result = search_register(ops);
+        assert_ne!(result, SearchResult::GaveUp);
+        result == SearchResult::Legal
+    }
+
     use Op::{Read, Write};
 
     #[test]
     fn overlapping_operations_may_go_either_way() {
-        assert_eq!(
-            search_register(&[(Write(1), 0, Some(10)), (Read(0), 1, Some(2)), (Read(1), 3, Some(4))]),
-            SearchResult::Legal
-        );
-        assert_eq!(
-            search_register(&[(Write(1), 0, Some(10)), (Write(2), 0, Some(10)), (Read(1), 11, Some(12))]),
-            SearchResult::Legal
-        );
+        assert!(is_legal(&[(Write(1), 0, Some(10)), (Read(0), 1, Some(2)), (Read(1), 3, Some(4))]));
+        assert!(is_legal(&[(Write(1), 0, Some(10)), (Write(2), 0, Some(10)), (Read(1), 11, Some(12))]));
     }
 
     #[test]
@@ -222,25 +222,16 @@ mod tests {
             [(Write(1), 0, Some(1)), (Read(1), 2, Some(3)), (Write(2), 4, Some(5)), (Read(2), 6, Some(7))];
         let swapped =
             [(Write(1), 0, Some(1)), (Read(2), 2, Some(3)), (Write(2), 4, Some(5)), (Read(1), 6, Some(7))];
-        assert_eq!(search_register(&legal), SearchResult::Legal);
-        assert!(matches!(search_register(&swapped), SearchResult::Illegal { .. }));
+        assert!(is_legal(&legal));
+        assert!(!is_legal(&swapped));
     }
 
     #[test]
     fn what_nobody_knows_the_end_of_may_happen_late_or_never() {
-        assert_eq!(
-            search_register(&[(Write(1), 0, None), (Read(0), 1, Some(2)), (Read(1), 3, Some(4))]),
-            SearchResult::Legal
-        );
-        assert_eq!(search_register(&[(Write(1), 0, None), (Read(0), 1, Some(2))]), SearchResult::Legal);
-        assert!(matches!(
-            search_register(&[(Write(1), 0, None), (Read(1), 1, Some(2)), (Read(0), 3, Some(4))]),
-            SearchResult::Illegal { .. }
-        ));
-        assert!(matches!(
-            search_register(&[(Write(1), 5, None), (Read(1), 1, Some(2))]),
-            SearchResult::Illegal { .. }
-        ));
+        assert!(is_legal(&[(Write(1), 0, None), (Read(0), 1, Some(2)), (Read(1), 3, Some(4))]));
+        assert!(is_legal(&[(Write(1), 0, None), (Read(0), 1, Some(2))]));
+        assert!(!is_legal(&[(Write(1), 0, None), (Read(1), 1, Some(2)), (Read(0), 3, Some(4))]));
+        assert!(!is_legal(&[(Write(1), 5, None), (Read(1), 1, Some(2))]));
     }
 
     /// Generates a legal history: the clients always overlap, and each operation takes effect at its own moment.
@@ -285,10 +276,8 @@ mod tests {
             let at = reads[seed as usize % reads.len()];
             // The very first value, that was overwritten long before.
             ops[at].op = Read(1);
-            assert!(
-                matches!(search(&Register, &ops, 50_000_000), SearchResult::Illegal { .. }),
-                "seed {seed}"
-            );
+            let result = search(&Register, &ops, 50_000_000);
+            assert!(matches!(result, SearchResult::Illegal { .. }), "seed {seed}");
         }
     }
 
@@ -329,11 +318,8 @@ mod tests {
                 }
             }
             let legal = is_legal_by_brute_force(&ops, 0, &mut (0..ops.len()).collect());
-            assert_eq!(
-                search(&Register, &ops, 1_000_000) == SearchResult::Legal,
-                legal,
-                "seed {seed}: {ops:?}"
-            );
+            let result = search(&Register, &ops, 1_000_000);
+            assert_eq!(result == SearchResult::Legal, legal, "seed {seed}: {ops:?}");
             judged[usize::from(legal)] += 1;
         }
         assert!(judged[0] > 40 && judged[1] > 40, "{judged:?}");

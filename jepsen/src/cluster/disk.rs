@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::os::fd::AsRawFd as _;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -141,6 +142,17 @@ impl Drop for FaultySyncs {
         let _ = self.strace.kill();
         let _ = self.strace.wait();
     }
+}
+
+/// Inverts one byte, if it still exists.
+pub(crate) fn flip_byte(file: &Path, at: u64) -> anyhow::Result<()> {
+    let Ok(open) = File::options().read(true).write(true).open(file) else { return Ok(()) };
+    let mut byte = [0];
+    if open.read_at(&mut byte, at)? == 1 {
+        open.write_all_at(&[!byte[0]], at)?;
+        open.sync_all()?;
+    }
+    Ok(())
 }
 
 fn text(path: &Path) -> &str {

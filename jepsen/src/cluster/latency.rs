@@ -2,10 +2,8 @@
 //! releases it. The queue is on the receiver's INPUT, because at the sender TCP's small queues would throttle the
 //! traffic. Packets of one sender stay in order.
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::ErrorKind;
 use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd as _;
 use std::sync::Arc;
@@ -33,7 +31,7 @@ pub(crate) struct Latency {
     threads: Vec<JoinHandle<()>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Shared {
     round_trip_ms: AtomicU64,
     jitter_ms: AtomicU64,
@@ -57,13 +55,8 @@ impl Latency {
     pub(crate) fn create(nodes: &[Node]) -> anyhow::Result<Option<Latency>> {
         let Some(tool) = TOOLS.into_iter().find(|tool| find_program(tool).is_some()) else { return Ok(None) };
         let region = |node: &Node| Some((host(node)?, node.region.clone()));
-        let shared = Arc::new(Shared {
-            round_trip_ms: AtomicU64::new(0),
-            jitter_ms: AtomicU64::new(0),
-            delayed: AtomicU64::new(0),
-            over: AtomicBool::new(false),
-            regions: nodes.iter().filter_map(region).collect(),
-        });
+        let regions = nodes.iter().filter_map(region).collect();
+        let shared = Arc::new(Shared { regions, ..Shared::default() });
         let mut latency = Latency { shared, threads: Vec::new() };
         for node in nodes {
             let network = File::open(format!("/run/netns/{}", node.name))?;
@@ -127,18 +120,12 @@ type Due = (Instant, u64);
 
 fn delay_packets(mut queue: Queue, own: &str, shared: &Shared) {
     let mut random = fastrand::Rng::new();
-    let mut waiting: BinaryHeap<Reverse<Due>> = BinaryHeap::new();
-    let mut packets: BTreeMap<u64, Message> = BTreeMap::new();
+    let mut waiting: BTreeMap<Due, Message> = BTreeMap::new();
     let mut last: BTreeMap<Ipv4Addr, Instant> = BTreeMap::new();
     let mut count = 0;
     while !shared.over.load(Ordering::Relaxed) {
-        loop {
-            let packet = match queue.recv() {
-                Ok(packet) => packet,
-                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                // The kernel drops what it cannot hand over, as wires do.
-                Err(_) => break,
-            };
+        // The kernel drops what it cannot hand over, as wires do.
+        while let Ok(packet) = queue.recv() {
             let sender = sender(packet.get_payload());
             let far = shared.regions.get(&sender).is_some_and(|region| region != own);
             let half_ms = if far { shared.one_way_ms(&mut random) } else { 0 };
@@ -146,21 +133,15 @@ fn delay_packets(mut queue: Queue, own: &str, shared: &Shared) {
             let due = Instant::now() + Duration::from_millis(half_ms);
             let due = last.get(&sender).map_or(due, |last| due.max(*last));
             last.insert(sender, due);
-            waiting.push(Reverse((due, count)));
-            packets.insert(count, packet);
+            waiting.insert((due, count), packet);
             count += 1;
         }
-        while let Some(Reverse((due, number))) = waiting.peek()
-            && *due <= Instant::now()
-        {
-            if let Some(packet) = packets.remove(number) {
-                release_packet(&mut queue, packet);
-            }
-            waiting.pop();
+        while let Some(first) = waiting.first_entry().filter(|first| first.key().0 <= Instant::now()) {
+            release_packet(&mut queue, first.remove());
         }
         thread::sleep(POLL_INTERVAL);
     }
-    packets.into_values().for_each(|packet| release_packet(&mut queue, packet));
+    waiting.into_values().for_each(|packet| release_packet(&mut queue, packet));
 }
 
 fn release_packet(queue: &mut Queue, mut packet: Message) {

@@ -10,7 +10,6 @@ pub(crate) mod stranger;
 pub(crate) mod switch;
 pub(crate) mod tree;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -70,8 +69,6 @@ pub(crate) struct Cluster {
     /// How far regions are from each other when nothing is wrong.
     pub(crate) distance: Distance,
     latency: Option<Latency>,
-    /// Nodes that a test has removed permanently.
-    pub(crate) removed: BTreeSet<String>,
 }
 
 impl Cluster {
@@ -82,12 +79,9 @@ impl Cluster {
     pub(crate) fn start(layout: &Layout, sandbox: &Sandbox) -> anyhow::Result<Cluster> {
         let isolated = *sandbox == Sandbox::Isolated;
         let nodes = nodes(layout, isolated)?;
-        let network = match isolated {
-            true => Some(Network::create(&nodes).context("the network cannot be made")?),
-            false => None,
-        };
-        let mut cluster =
-            Cluster { nodes, network, distance: layout.distance, latency: None, removed: BTreeSet::new() };
+        let network =
+            isolated.then(|| Network::create(&nodes)).transpose().context("the network cannot be made")?;
+        let mut cluster = Cluster { nodes, network, distance: layout.distance, latency: None };
         if layout.distance != Distance::default()
             && let Some(why) = cluster.set_distance(layout.distance)?
         {
@@ -140,7 +134,7 @@ impl Cluster {
     }
 
     pub(crate) fn members(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.iter().filter(|node| matches!(node.role, Role::Member(_)))
+        self.nodes.iter().filter(|node| node.is_member())
     }
 
     pub(crate) fn agents(&self) -> impl Iterator<Item = &Node> {
@@ -167,8 +161,17 @@ impl Cluster {
     /// How many other agents are running in an agent's region.
     pub(crate) fn count_other_agents_in_region(&self, agent: &str) -> usize {
         let region = &self.node(agent).region;
-        let others = self.agents().filter(|node| node.region == *region && node.name != agent);
-        others.filter(|node| node.pid().is_some()).count()
+        self.running_agents().filter(|node| node.region == *region && node.name != agent).count()
+    }
+
+    /// The agents whose process is there.
+    pub(crate) fn running_agents(&self) -> impl Iterator<Item = &Node> {
+        self.agents().filter(|node| node.pid().is_some())
+    }
+
+    /// The names of all nodes.
+    pub(crate) fn names(&self) -> Vec<String> {
+        self.nodes.iter().map(|node| node.name.clone()).collect()
     }
 
     /// The names of all nodes in a region.
@@ -184,9 +187,7 @@ impl Cluster {
         self.restore_network()?;
         for node in &mut self.nodes {
             node.thaw();
-            if !self.removed.contains(&node.name) && !node.is_running() {
-                node.start()?;
-            }
+            node.start_if_down()?;
         }
         Ok(())
     }
@@ -194,9 +195,7 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        for node in &mut self.nodes {
-            node.end();
-        }
+        self.nodes.iter_mut().for_each(Node::end);
     }
 }
 
@@ -245,18 +244,16 @@ fn nodes(layout: &Layout, isolated: bool) -> anyhow::Result<Vec<Node>> {
     let member = |(at, region): (usize, &&str)| {
         let (id, name) = (at as u64 + 1, format!("c{}", at + 1));
         let mut node = Node::new(layout, &name, region, Role::Member(id), &servers[at]);
-        node.arguments =
-            ["server", "--id", &id.to_string(), "--listen", &servers[at], "--peers", &peers.join(",")]
-                .map(String::from)
-                .to_vec();
-        node.arguments.extend(["--config".into(), path_string(&settings)]);
+        let (id, peers, settings) = (id.to_string(), peers.join(","), path_string(&settings));
+        let arguments =
+            ["server", "--id", &id, "--listen", &servers[at], "--peers", &peers, "--config", &settings];
+        node.arguments = arguments.map(String::from).into();
         node
     };
     let agent = |(at, (name, region)): (usize, &(&str, &str))| {
         let address = hosts.get(MEMBERS.len() + at).cloned().unwrap_or_default();
         let mut node = Node::new(layout, name, region, Role::Agent, &address);
-        node.arguments =
-            ["agent", "--name", name, "--servers", &servers.join(",")].map(String::from).to_vec();
+        node.arguments = ["agent", "--name", name, "--servers", &servers.join(",")].map(String::from).into();
         node
     };
     let members = MEMBERS.iter().enumerate().map(member);

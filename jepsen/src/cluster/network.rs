@@ -62,7 +62,7 @@ impl Network {
             let inside = format!("addr add {host}/24 dev eth0\nlink set eth0 up\nlink set lo up\n");
             run_with_stdin("ip", &["-n", name, "-batch", "-"], &inside)?;
         }
-        run_with_stdin("nft", &["-f", "-"], RULES)?;
+        apply_rules(RULES)?;
         Ok(Network { cut: RefCell::default() })
     }
 
@@ -104,7 +104,7 @@ impl Network {
     pub(crate) fn heal(&self) -> anyhow::Result<()> {
         self.cut.borrow_mut().clear();
         let sets = ["cut", "mute", "mute_to_clients"].map(|set| format!("flush set bridge jepsen {set}\n"));
-        run_with_stdin("nft", &["-f", "-"], &sets.concat())
+        apply_rules(&sets.concat())
     }
 
     /// Packets that were dropped so far.
@@ -127,11 +127,11 @@ fn add(set: &str, elements: Vec<String>) -> anyhow::Result<()> {
     if elements.is_empty() {
         return Ok(());
     }
-    run_with_stdin(
-        "nft",
-        &["-f", "-"],
-        &format!("add element bridge jepsen {set} {{ {} }}\n", elements.join(", ")),
-    )
+    apply_rules(&format!("add element bridge jepsen {set} {{ {} }}\n", elements.join(", ")))
+}
+
+fn apply_rules(rules: &str) -> anyhow::Result<()> {
+    run_with_stdin("nft", &["-f", "-"], rules)
 }
 
 /// The name of the bridge's end of a node's veth pair.

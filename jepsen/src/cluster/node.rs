@@ -11,6 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::disk::Disk;
 use super::{Layout, path_string, tree};
+use crate::sandbox::run_program;
 use crate::secured;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -100,11 +101,12 @@ impl Node {
         };
         std::fs::create_dir_all(&copy.place)?;
         std::fs::copy(self.boot_file(), copy.boot_file())?;
-        crate::sandbox::run_program(
-            "cp",
-            &["-a", &path_string(&self.data_dir()), &path_string(&copy.data_dir())],
-        )?;
+        run_program("cp", &["-a", &path_string(&self.data_dir()), &path_string(&copy.data_dir())])?;
         Ok(copy)
+    }
+
+    pub(crate) fn is_member(&self) -> bool {
+        matches!(self.role, Role::Member(_))
     }
 
     /// Where its process keeps its data.
@@ -156,16 +158,22 @@ impl Node {
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).env("NO_COLOR", "1");
         if let Some(library) = &self.faketime {
             command.env("LD_PRELOAD", library).env("FAKETIME_TIMESTAMP_FILE", self.clock_file());
-            command
-                .env("FAKETIME_NO_CACHE", "1")
-                .env("DONT_FAKE_MONOTONIC", "1")
-                .env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+            let flags = ["FAKETIME_NO_CACHE", "DONT_FAKE_MONOTONIC", "FAKETIME_DONT_FAKE_MONOTONIC"];
+            command.envs(flags.map(|flag| (flag, "1")));
         }
         let boot = matches!(self.role, Role::Agent).then(|| self.boot_file());
         enter_node(&mut command, self.network.as_ref(), boot.as_deref());
         let child = command.spawn().with_context(|| format!("{} cannot be started", self.name))?;
         (self.child, self.stopped_cleanly) = (Some(child), false);
         Ok(())
+    }
+
+    /// Starts its process, unless it runs.
+    ///
+    /// # Errors
+    /// If it cannot be started.
+    pub(crate) fn start_if_down(&mut self) -> anyhow::Result<()> {
+        if self.is_running() { Ok(()) } else { self.start() }
     }
 
     /// Configures the node as a new coordinator that joins the cluster at `address`.
@@ -195,14 +203,8 @@ impl Node {
 
     /// Whether its process is there.
     pub(crate) fn is_running(&mut self) -> bool {
-        match self.child.as_mut().map(Child::try_wait) {
-            Some(Ok(None)) => true,
-            Some(_) => {
-                self.child = None;
-                false
-            }
-            None => false,
-        }
+        self.child.take_if(|child| !matches!(child.try_wait(), Ok(None)));
+        self.child.is_some()
     }
 
     /// Whether its process runs, and is not frozen.
@@ -250,24 +252,25 @@ impl Node {
     /// Freezes it and everything that it started.
     pub(crate) fn freeze(&self) {
         self.signal(Signal::STOP);
-        if self.role == Role::Agent {
-            tree::signal_processes_of(&self.data_dir(), Signal::STOP);
-        }
+        self.signal_attempts(Signal::STOP);
     }
 
     /// Resumes a frozen node.
     pub(crate) fn thaw(&self) {
-        if self.role == Role::Agent {
-            tree::signal_processes_of(&self.data_dir(), Signal::CONT);
-        }
+        self.signal_attempts(Signal::CONT);
         self.signal(Signal::CONT);
     }
 
     /// Kills the node and its child processes when it is no longer needed.
     pub(crate) fn end(&mut self) {
         self.kill();
+        self.signal_attempts(Signal::KILL);
+    }
+
+    /// Sends a signal to the supervisors and steps of an agent.
+    pub(crate) fn signal_attempts(&self, signal: Signal) {
         if self.role == Role::Agent {
-            tree::signal_processes_of(&self.data_dir(), Signal::KILL);
+            tree::signal_processes_of(&self.data_dir(), signal);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Whether other regions can reach a region. This is derived from the injected faults, not from Baton's own view.
 
-use super::{Cluster, Node, Role};
+use super::{Cluster, Node};
 
 /// What can be known of a region from outside.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,10 +48,10 @@ impl Cluster {
             self.network.as_ref().is_none_or(|network| network.connects(&one.name, &other.name))
         };
         // If no coordinator could observe the region, it is treated as reachable.
-        let is_heard = |node: &&&Node| {
+        let is_heard = |node: &&Node| {
             node.is_awake() && (observers.is_empty() || observers.iter().any(|other| can_talk(node, other)))
         };
-        if inside.iter().any(|node| is_heard(&node)) {
+        if inside.iter().any(is_heard) {
             return Reachability::Heard;
         }
         let (stopped, vanished): (Vec<_>, Vec<_>) = inside.into_iter().partition(|node| node.stopped_cleanly);
@@ -59,11 +59,5 @@ impl Cluster {
         let machines = if self.network.is_some() { vanished.len() } else { vanished.len().min(1) };
         let several = machines > 1 || vanished.iter().any(|node| node.is_member());
         if vanished.len() > stopped.len() && several { Reachability::Lost } else { Reachability::Doubtful }
-    }
-}
-
-impl Node {
-    fn is_member(&self) -> bool {
-        matches!(self.role, Role::Member(_))
     }
 }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use super::Cluster;
+use super::{Cluster, Role};
 
 fn file(witness: &Path, region: &str, state: &str) -> PathBuf {
     witness.join("switch").join(format!("{region}.{state}"))
@@ -54,10 +54,9 @@ impl Switches {
             return Ok(Vec::new());
         }
         for region in &regions {
-            for node in cluster.nodes.iter_mut().filter(|node| node.region == *region) {
-                if node.role == super::Role::Agent {
-                    node.kill_host();
-                }
+            let agents = cluster.nodes.iter_mut().filter(|node| node.role == Role::Agent);
+            for agent in agents.filter(|node| node.region == *region) {
+                agent.kill_host();
             }
             fs::write(file(&self.witness, region, "off"), "")?;
             self.off.insert(region.clone(), Instant::now());
@@ -70,21 +69,13 @@ impl Switches {
     /// # Errors
     /// If an agent cannot be started.
     pub(crate) fn turn_on(&mut self, cluster: &mut Cluster, after: Duration) -> anyhow::Result<()> {
-        let due: Vec<_> = self
-            .off
-            .iter()
-            .filter(|(_, since)| since.elapsed() >= after)
-            .map(|(region, _)| region.clone())
-            .collect();
-        for region in due {
+        let due: Vec<_> = self.off.extract_if(.., |_, since| since.elapsed() >= after).collect();
+        for (region, _) in due {
             fs::remove_file(file(&self.witness, &region, "off"))?;
             // Requests that arrived meanwhile are fulfilled too.
             let _ = fs::remove_file(file(&self.witness, &region, "asked"));
-            self.off.remove(&region);
             for node in cluster.nodes.iter_mut().filter(|node| node.region == region) {
-                if !node.is_running() {
-                    node.start()?;
-                }
+                node.start_if_down()?;
             }
         }
         Ok(())

@@ -57,9 +57,9 @@ pub(crate) enum Stage {
 pub(crate) fn has_attempt(data_dir: &Path, stage: Stage) -> bool {
     let Ok(attempts) = std::fs::read_dir(data_dir.join("attempts")) else { return false };
     // A folder whose name is not a token belongs to no attempt.
-    let attempts =
+    let mut attempts =
         attempts.flatten().filter(|attempt| attempt.file_name().as_encoded_bytes()[0].is_ascii_digit());
-    attempts.into_iter().any(|attempt| stage_of(&attempt.path()) == Some(stage))
+    attempts.any(|attempt| stage_of(&attempt.path()) == Some(stage))
 }
 
 fn stage_of(attempt: &Path) -> Option<Stage> {

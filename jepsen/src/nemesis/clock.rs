@@ -21,8 +21,8 @@ pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::
     let offset = if card.name.ends_with("ahead") { "+3600" } else { "-3600" };
     let names = match card.name.split('/').nth(1) {
         Some("leader") => vec![context.leader().await?],
-        Some("agent") => vec![context.agent(None)?],
-        _ => context.cluster.nodes.iter().map(|node| node.name.clone()).collect(),
+        Some("agent") => vec![context.any_agent()?],
+        _ => context.cluster.names(),
     };
     for name in &names {
         if !context.cluster.node(name).set_clock(offset)? {

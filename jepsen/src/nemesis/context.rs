@@ -7,15 +7,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use baton_client::Client;
-use serde_json::Value;
+use serde_json::json;
 
 use super::repair::Repair;
-use crate::cluster::Cluster;
 use crate::cluster::reachability::Reachability;
 use crate::cluster::stranger::Stranger;
 use crate::cluster::switch::Switches;
-use crate::history::{Kind, Process};
-use crate::recorder::{Line, Recorder};
+use crate::cluster::{Cluster, Role};
+use crate::recorder::Recorder;
 
 /// The outcome of injecting a fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,6 +53,8 @@ pub(crate) struct TestContext {
     pub(crate) reachability: BTreeMap<String, Reachability>,
     /// The leader that the last fault targeted, and when. Set until the takeover has been measured.
     pub(crate) deposed: Option<(u64, Instant)>,
+    /// The agent that was in the state that the current fault waited for.
+    pub(crate) matched_agent: Option<String>,
 }
 
 /// How long a nemesis waits for a leader before it gives up on its card.
@@ -82,12 +83,6 @@ impl TestContext {
         }
     }
 
-    /// Records an event of the nemesis in the history.
-    pub(crate) fn note(&self, f: &str, value: Value) {
-        let process = Process::Nemesis;
-        self.recorder.write(Line { kind: Kind::Info, process, f, value, node: None, error: None });
-    }
-
     /// Records the regions whose reachability has changed.
     pub(crate) fn record_reachability(&mut self) {
         for region in self.cluster.regions() {
@@ -95,10 +90,8 @@ impl TestContext {
             if self.reachability.insert(region.clone(), current) != Some(current) {
                 // Triggers report their firing times in wall-clock time.
                 let wall_ms = jiff::Timestamp::now().as_millisecond();
-                self.note(
-                    "region",
-                    serde_json::json!({"region": region, "sight": current.as_str(), "wall_ms": wall_ms}),
-                );
+                let value = json!({"region": region, "sight": current.as_str(), "wall_ms": wall_ms});
+                self.recorder.note("region", value);
             }
         }
     }
@@ -112,7 +105,7 @@ impl TestContext {
         loop {
             self.record_reachability();
             for region in self.switches.apply_requests(&mut self.cluster)? {
-                self.note("turned-off", serde_json::json!({"region": region}));
+                self.recorder.note("turned-off", json!({"region": region}));
             }
             let left = until.saturating_duration_since(Instant::now());
             if left.is_zero() {
@@ -124,7 +117,7 @@ impl TestContext {
 
     /// Starts to measure the time until another coordinator leads.
     pub(crate) fn start_takeover_timer(&mut self, name: &str) {
-        if let crate::cluster::Role::Member(id) = self.cluster.node(name).role {
+        if let Role::Member(id) = self.cluster.node(name).role {
             self.deposed = Some((id, Instant::now()));
         }
     }
@@ -154,10 +147,33 @@ impl TestContext {
     ///
     /// # Errors
     /// If none runs.
-    pub(crate) fn agent(&mut self, matched_agent: Option<String>) -> anyhow::Result<String> {
-        let running: Vec<_> =
-            self.cluster.agents().filter(|node| node.pid().is_some()).map(|node| node.name.clone()).collect();
-        matched_agent.or_else(|| self.random.choice(running)).context("no agent runs")
+    pub(crate) fn agent(&mut self) -> anyhow::Result<String> {
+        self.matched_agent.clone().map_or_else(|| self.any_agent(), Ok)
+    }
+
+    /// A random agent, or an error if none runs.
+    pub(crate) fn any_agent(&mut self) -> anyhow::Result<String> {
+        let running: Vec<_> = self.cluster.running_agents().map(|node| node.name.clone()).collect();
+        self.random.choice(running).context("no agent runs")
+    }
+
+    /// The nodes that the second word of a card's name stands for. Any other word, such as `host`, means an agent.
+    ///
+    /// # Errors
+    /// If no such node runs.
+    pub(crate) async fn targets(&mut self, card: &str) -> anyhow::Result<Vec<String>> {
+        Ok(match card.split('/').nth(1) {
+            Some("leader") => vec![self.target_leader().await?],
+            Some("follower") => vec![self.follower().await?],
+            Some("majority") => self.majority(),
+            Some("coordinators") => self.members(),
+            Some("all") => self.cluster.names(),
+            Some("leaders-region") => {
+                let leader = self.target_leader().await?;
+                self.cluster.region(&self.cluster.node(&leader).region)
+            }
+            _ => vec![self.agent()?],
+        })
     }
 
     /// The names of all coordinators.

@@ -1,8 +1,7 @@
 //! Data that is lost or damaged: a member that comes back with an empty folder under its old id, one with a flipped byte,
 //! an agent without its journal.
 
-use std::fs::{self, File};
-use std::os::unix::fs::FileExt as _;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -11,6 +10,7 @@ use baton_client::Filter;
 
 use super::repair::Repair;
 use super::{Fault, Nemesis, Outcome, TestContext, Trigger};
+use crate::cluster::disk::flip_byte;
 use crate::cluster::tree::Stage;
 use crate::secured;
 
@@ -35,16 +35,12 @@ pub(crate) const CARDS: &[Fault] = &[
     card("data/wipe/agent", Trigger::Attempt(Stage::Executing), &["A08"]),
 ];
 
-pub(crate) async fn install(
-    context: &mut TestContext,
-    card: &Fault,
-    matched_agent: Option<String>,
-) -> anyhow::Result<Outcome> {
+pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
     match card.name {
         "data/wipe/follower" => wipe_member(context).await,
         "data/flip/follower" => flip_member(context).await,
-        "data/clone/agent" => clone_agent(context, matched_agent).await,
-        _ => wipe_agent(context, matched_agent),
+        "data/clone/agent" => clone_agent(context).await,
+        _ => wipe_agent(context),
     }
 }
 
@@ -81,7 +77,7 @@ async fn flip_member(context: &mut TestContext) -> anyhow::Result<Outcome> {
     let files = files(&data)?;
     let file = context.random.choice(files).context("it has no data")?;
     let at = context.random.u64(..fs::metadata(&file)?.len());
-    flip(&file, at)?;
+    flip_byte(&file, at)?;
     context.repairs.push(Repair::Byte { name: name.clone(), file: file.clone(), at });
     context.cluster.node_mut(&name).start()?;
     let place = file.strip_prefix(&data).unwrap_or(&file).display().to_string();
@@ -103,21 +99,10 @@ fn files(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// Inverts one byte, if it still exists.
-pub(crate) fn flip(file: &Path, at: u64) -> anyhow::Result<()> {
-    let Ok(open) = File::options().read(true).write(true).open(file) else { return Ok(()) };
-    let mut byte = [0];
-    if open.read_at(&mut byte, at)? == 1 {
-        open.write_all_at(&[!byte[0]], at)?;
-        open.sync_all()?;
-    }
-    Ok(())
-}
-
 /// Deletes an agent's journal. Its supervisors keep running, and the next agent must stop them before anything is
 /// repeated.
-fn wipe_agent(context: &mut TestContext, matched_agent: Option<String>) -> anyhow::Result<Outcome> {
-    let name = context.agent(matched_agent)?;
+fn wipe_agent(context: &mut TestContext) -> anyhow::Result<Outcome> {
+    let name = context.agent()?;
     let node = context.cluster.node_mut(&name);
     node.kill();
     fs::remove_file(node.data_dir().join("journal"))?;
@@ -127,8 +112,8 @@ fn wipe_agent(context: &mut TestContext, matched_agent: Option<String>) -> anyho
 }
 
 /// Copies a running agent's folder, and starts the copy next to the original.
-async fn clone_agent(context: &mut TestContext, matched_agent: Option<String>) -> anyhow::Result<Outcome> {
-    let name = context.agent(matched_agent)?;
+async fn clone_agent(context: &mut TestContext) -> anyhow::Result<Outcome> {
+    let name = context.agent()?;
     let mut copy = context.cluster.node(&name).copy()?;
     copy.start()?;
     let deadline = Instant::now() + Duration::from_secs(10);
@@ -137,14 +122,11 @@ async fn clone_agent(context: &mut TestContext, matched_agent: Option<String>) -
     while !log_contains(REFUSED) && copy.is_running() && Instant::now() < deadline {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
-    let became = match (log_contains(REFUSED), log_contains(WELCOMED)) {
-        (true, _) => Some("was refused"),
-        (false, true) => Some(NOTE_CLONE_ADMITTED),
-        (false, false) => None,
+    let outcome = match (log_contains(REFUSED), log_contains(WELCOMED)) {
+        (true, _) => Outcome::Installed(format!("the copy of {name} was refused")),
+        (false, true) => Outcome::Installed(format!("the copy of {name} {NOTE_CLONE_ADMITTED}")),
+        (false, false) => Outcome::Indeterminate(format!("nobody answered the copy of {name}")),
     };
     copy.end();
-    Ok(match became {
-        Some(became) => Outcome::Installed(format!("the copy of {name} {became}")),
-        None => Outcome::Indeterminate(format!("nobody answered the copy of {name}")),
-    })
+    Ok(outcome)
 }

@@ -6,7 +6,7 @@ use rustix::process::Signal;
 use super::repair::Repair;
 use super::{Fault, Nemesis, Outcome, TestContext, Trigger};
 use crate::cluster::stranger::Stranger;
-use crate::cluster::tree::{Stage, signal_processes_of};
+use crate::cluster::tree::Stage;
 
 const fn card(name: &'static str, when: Trigger, rows: &'static [&'static str]) -> Fault {
     Fault { name, nemesis: Nemesis::Kill, when, hold_ms: (400, 1200), rows }
@@ -28,22 +28,8 @@ pub(crate) const CARDS: &[Fault] = &[
     card("kill/all", Trigger::Attempt(Stage::Executing), &["A04", "G04"]),
 ];
 
-pub(crate) async fn install(
-    context: &mut TestContext,
-    card: &Fault,
-    matched_agent: Option<String>,
-) -> anyhow::Result<Outcome> {
-    let names = match card.name {
-        "kill/follower" => vec![context.follower().await?],
-        "kill/majority" => context.majority(),
-        "kill/coordinators" => context.members(),
-        "kill/all" => context.cluster.nodes.iter().map(|node| node.name.clone()).collect(),
-        "kill/leaders-region" => {
-            let leader = context.target_leader().await?;
-            context.cluster.region(&context.cluster.node(&leader).region)
-        }
-        _ => vec![context.agent(matched_agent)?],
-    };
+pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
+    let names = context.targets(card.name).await?;
     if card.name == "kill/host/pids-reused" {
         return reuse_pids(context, names).await;
     }
@@ -51,7 +37,7 @@ pub(crate) async fn install(
         let node = context.cluster.node_mut(name);
         match card.name {
             "kill/host/granted" | "kill/host/executing" | "kill/host/finished" => drop(node.kill_host()),
-            "kill/supervisor/executing" => drop(signal_processes_of(&node.data_dir(), Signal::KILL)),
+            "kill/supervisor/executing" => node.signal_attempts(Signal::KILL),
             _ => node.kill(),
         }
         context.repairs.push(Repair::Start(name.clone()));

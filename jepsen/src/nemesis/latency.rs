@@ -17,20 +17,15 @@ pub(crate) const CARDS: &[Fault] = &[
 ];
 
 pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
-    let distance = |round_trip_ms, jitter_ms| Distance { round_trip_ms, jitter_ms };
-    let distance = match card.name {
-        "latency/20ms" => distance(20, 0),
-        "latency/80ms" => distance(80, 0),
-        "latency/200ms" => distance(200, 0),
-        _ => distance(20, 160),
+    let (round_trip_ms, jitter_ms) = match card.name {
+        "latency/20ms" => (20, 0),
+        "latency/80ms" => (80, 0),
+        "latency/200ms" => (200, 0),
+        _ => (20, 160),
     };
-    if let Some(why) = context.cluster.set_distance(distance)? {
+    if let Some(why) = context.cluster.set_distance(Distance { round_trip_ms, jitter_ms })? {
         return Ok(Outcome::Skipped(why));
     }
     context.repairs.push(Repair::Connect);
-    Ok(Outcome::Installed(format!(
-        "{} to {} ms",
-        distance.round_trip_ms,
-        distance.round_trip_ms + distance.jitter_ms
-    )))
+    Ok(Outcome::Installed(format!("{round_trip_ms} to {} ms", round_trip_ms + jitter_ms)))
 }

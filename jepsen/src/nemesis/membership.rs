@@ -1,13 +1,12 @@
 //! Transfers the leadership and replaces members under load.
 
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
-
-use anyhow::ensure;
 
 use super::{Fault, Nemesis, Outcome, TestContext, Trigger};
 use crate::cluster::Role;
+use crate::sandbox::require_success;
 use crate::secured;
 
 const fn card(name: &'static str, rows: &'static [&'static str]) -> Fault {
@@ -79,10 +78,7 @@ pub(super) fn run_cluster_command(context: &TestContext, arguments: &[&str]) -> 
 /// `baton cluster …`
 pub(super) fn baton(binary: &Path, arguments: &[&str]) -> anyhow::Result<()> {
     let mut command = Command::new(binary);
-    command.arg("cluster").args(arguments).stdin(Stdio::null());
+    command.arg("cluster").args(arguments);
     command.envs(secured::administrator().map(|certs| ("BATON_CERTS", certs)));
-    let output = command.output()?;
-    let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-    ensure!(output.status.success(), "`cluster {}`: {stderr}", arguments.join(" "));
-    Ok(())
+    require_success(command, &format!("cluster {}", arguments.join(" ")))
 }

@@ -63,6 +63,9 @@ pub(crate) enum Nemesis {
     Restore,
 }
 
+/// The shortest and the longest duration.
+pub(crate) type Span = (u64, u64);
+
 /// One fault at one target at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Fault {
@@ -71,8 +74,8 @@ pub(crate) struct Fault {
     pub(crate) nemesis: Nemesis,
     /// When it fires.
     pub(crate) when: Trigger,
-    /// The shortest and the longest duration.
-    pub(crate) hold_ms: (u64, u64),
+    /// How long it lasts.
+    pub(crate) hold_ms: Span,
     /// The rows of the matrix that it tests.
     pub(crate) rows: &'static [&'static str],
 }
@@ -104,25 +107,9 @@ impl Nemesis {
         Self::EVERY.into_iter().filter(|nemesis| !is_asked_for(nemesis)).collect()
     }
 
-    /// Its name on the command line.
+    /// Its name on the command line, with which the names of its faults begin.
     pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Leader => "leader",
-            Self::Kill => "kill",
-            Self::Pause => "pause",
-            Self::Restart => "restart",
-            Self::Partition => "partition",
-            Self::Replies => "replies",
-            Self::Latency => "latency",
-            Self::Power => "power",
-            Self::Disk => "disk",
-            Self::Clock => "clock",
-            Self::Data => "data",
-            Self::Membership => "membership",
-            Self::Region => "region",
-            Self::Upgrade => "upgrade",
-            Self::Restore => "restore",
-        }
+        self.cards()[0].name.split('/').next().unwrap_or_default()
     }
 
     /// Its faults.
@@ -173,26 +160,22 @@ pub(crate) fn card(name: &str) -> Option<&'static Fault> {
 }
 
 /// Injects a fault. If a tool fails, that says nothing about Baton, so the outcome is indeterminate.
-pub(crate) async fn install(
-    context: &mut TestContext,
-    card: &Fault,
-    matched_agent: Option<String>,
-) -> Outcome {
+pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> Outcome {
     let installed = match card.nemesis {
         Nemesis::Leader => leader::install(context).await,
-        Nemesis::Kill => kill::install(context, card, matched_agent).await,
-        Nemesis::Pause => pause::install(context, card, matched_agent).await,
+        Nemesis::Kill => kill::install(context, card).await,
+        Nemesis::Pause => pause::install(context, card).await,
         Nemesis::Restart => restart::install(context, card).await,
-        Nemesis::Partition => partition::install(context, card, matched_agent).await,
-        Nemesis::Replies => replies::install(context, card, matched_agent).await,
+        Nemesis::Partition => partition::install(context, card).await,
+        Nemesis::Replies => replies::install(context, card).await,
         Nemesis::Latency => latency::install(context, card).await,
-        Nemesis::Power => power::install(context, card, matched_agent).await,
+        Nemesis::Power => power::install(context, card).await,
         Nemesis::Disk => disk::install(context, card).await,
         Nemesis::Clock => clock::install(context, card).await,
-        Nemesis::Data => data::install(context, card, matched_agent).await,
+        Nemesis::Data => data::install(context, card).await,
         Nemesis::Membership => membership::install(context, card).await,
         Nemesis::Region => region::install(context, card).await,
-        Nemesis::Upgrade => upgrade::install(context, card, matched_agent).await,
+        Nemesis::Upgrade => upgrade::install(context, card).await,
         Nemesis::Restore => restore::install(context).await,
     };
     installed.unwrap_or_else(|error| Outcome::Indeterminate(format!("{error:#}")))

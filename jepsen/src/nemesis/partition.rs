@@ -1,21 +1,16 @@
 //! Networks are cut, in both directions or in one.
 
 use super::repair::Repair;
-use super::{Fault, Nemesis, Outcome, TestContext, Trigger};
+use super::{Fault, Nemesis, Outcome, Span, TestContext, Trigger};
 use crate::cluster::tree::Stage;
 
-const fn card(
-    name: &'static str,
-    when: Trigger,
-    hold_ms: (u64, u64),
-    rows: &'static [&'static str],
-) -> Fault {
+const fn card(name: &'static str, when: Trigger, hold_ms: Span, rows: &'static [&'static str]) -> Fault {
     Fault { name, nemesis: Nemesis::Partition, when, hold_ms, rows }
 }
 
 /// Longer than a lease.
-const LONG: (u64, u64) = (1800, 2600);
-const SHORT: (u64, u64) = (700, 1500);
+const LONG: Span = (1800, 2600);
+const SHORT: Span = (700, 1500);
 const RUNNING: Trigger = Trigger::Attempt(Stage::Executing);
 const GRANTED: Trigger = Trigger::Attempt(Stage::Granted);
 
@@ -38,15 +33,11 @@ pub(crate) const CARDS: &[Fault] = &[
 
 type Pairs = Vec<(String, String)>;
 
-pub(crate) async fn install(
-    context: &mut TestContext,
-    card: &Fault,
-    matched_agent: Option<String>,
-) -> anyhow::Result<Outcome> {
+pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
     if context.cluster.network.is_none() {
         return Ok(Outcome::Skipped("the network is the machine's own: it needs namespaces".into()));
     }
-    let pairs = pairs(context, card.name, matched_agent).await?;
+    let pairs = pairs(context, card.name).await?;
     let network = context.cluster.network.as_ref().expect("it was there a moment ago");
     network.cut(&pairs)?;
     context.repairs.push(Repair::Connect);
@@ -54,58 +45,35 @@ pub(crate) async fn install(
     Ok(Outcome::Installed(shown.join(" ")))
 }
 
-async fn pairs(
-    context: &mut TestContext,
-    name: &str,
-    matched_agent: Option<String>,
-) -> anyhow::Result<Pairs> {
+async fn pairs(context: &mut TestContext, name: &str) -> anyhow::Result<Pairs> {
     let members = context.members();
-    let everyone: Vec<String> = context.cluster.nodes.iter().map(|node| node.name.clone()).collect();
-    let leader = context.leader().await?;
-    let others: Vec<String> = members.iter().filter(|name| **name != leader).cloned().collect();
-    let leader = vec![leader];
+    let everyone = context.cluster.names();
+    let leader = [context.leader().await?];
+    let others = without(&members, &leader);
+    if name.starts_with("partition/leader") {
+        context.start_takeover_timer(&leader[0]);
+    }
     Ok(match name {
-        "partition/halves" => {
-            let majority = context.majority();
-            both_ways(&majority, &without(&members, &majority))
-        }
-        "partition/leader-alone" => {
-            context.start_takeover_timer(&leader[0]);
-            both_ways(&leader, &without(&everyone, &leader))
-        }
-        "partition/leader-with-one" => {
-            context.start_takeover_timer(&leader[0]);
-            let pair = vec![leader[0].clone(), others[0].clone()];
-            both_ways(&pair, &without(&members, &pair))
-        }
-        "partition/leader-mute" => {
-            context.start_takeover_timer(&leader[0]);
-            one_way(&leader, &others)
-        }
-        "partition/leader-deaf" => {
-            context.start_takeover_timer(&leader[0]);
-            one_way(&others, &leader)
-        }
+        "partition/halves" => cut_off(&context.majority(), &members),
+        "partition/leader-alone" => cut_off(&leader, &everyone),
+        "partition/leader-with-one" => cut_off(&[leader[0].clone(), others[0].clone()], &members),
+        "partition/leader-mute" => one_way(&leader, &others),
+        "partition/leader-deaf" => one_way(&others, &leader),
         // Two halves that are connected only through one node in the middle.
         "partition/bridge" => both_ways(&members[..2], &members[3..]),
         // Each node receives only from the next two.
         "partition/ring" => ring(&members),
-        "partition/agent-hears-nothing" => one_way(&members, &[context.agent(matched_agent)?]),
+        "partition/agent-hears-nothing" => one_way(&members, &[context.agent()?]),
         "partition/agent-says-nothing" | "partition/agent-says-nothing/granted" => {
-            one_way(&[context.agent(matched_agent)?], &members)
+            one_way(&[context.agent()?], &members)
         }
-        "partition/agent-from-leader" => both_ways(&[context.agent(matched_agent)?], &leader),
-        "partition/agent-alone" => both_ways(&[context.agent(matched_agent)?], &members),
+        "partition/agent-from-leader" => both_ways(&[context.agent()?], &leader),
+        "partition/agent-alone" => both_ways(&[context.agent()?], &members),
         "partition/region" => {
-            let agent = context.agent(matched_agent)?;
-            let inside = context.cluster.region(&context.cluster.node(&agent).region);
-            both_ways(&inside, &without(&everyone, &inside))
+            let agent = context.agent()?;
+            cut_off(&context.cluster.region(&context.cluster.node(&agent).region), &everyone)
         }
-        _ => {
-            context.start_takeover_timer(&leader[0]);
-            let inside = context.cluster.region(&context.cluster.node(&leader[0]).region);
-            both_ways(&inside, &without(&everyone, &inside))
-        }
+        _ => cut_off(&context.cluster.region(&context.cluster.node(&leader[0]).region), &everyone),
     })
 }
 
@@ -117,6 +85,11 @@ pub(super) fn both_ways(here: &[String], there: &[String]) -> Pairs {
     [one_way(here, there), one_way(there, here)].concat()
 }
 
+/// Separates some nodes from the rest of `all`.
+fn cut_off(some: &[String], all: &[String]) -> Pairs {
+    both_ways(some, &without(all, some))
+}
+
 fn ring(members: &[String]) -> Pairs {
     let count = members.len();
     let apart = |from: usize, to: usize| {
@@ -124,10 +97,8 @@ fn ring(members: &[String]) -> Pairs {
         steps > 1 && steps < count - 1
     };
     let pairs = (0..count).flat_map(|from| (0..count).map(move |to| (from, to)));
-    pairs
-        .filter(|(from, to)| apart(*from, *to))
-        .map(|(from, to)| (members[from].clone(), members[to].clone()))
-        .collect()
+    let pairs = pairs.filter(|(from, to)| apart(*from, *to));
+    pairs.map(|(from, to)| (members[from].clone(), members[to].clone())).collect()
 }
 
 fn without(all: &[String], some: &[String]) -> Vec<String> {

@@ -4,7 +4,7 @@ use rustix::process::Signal;
 
 use super::repair::Repair;
 use super::{Fault, Nemesis, Outcome, TestContext, Trigger};
-use crate::cluster::tree::{Stage, signal_processes_of};
+use crate::cluster::tree::Stage;
 
 const fn card(name: &'static str, when: Trigger, rows: &'static [&'static str]) -> Fault {
     // The lease is 1.5 s, the longest election timeout 0.4 s.
@@ -21,31 +21,17 @@ pub(crate) const CARDS: &[Fault] = &[
     card("pause/supervisor/executing", Trigger::Attempt(Stage::Executing), &["Z02"]),
     card("pause/host/granted", Trigger::Attempt(Stage::Granted), &["Z02"]),
     card("pause/host/executing", Trigger::Attempt(Stage::Executing), &["Z04"]),
-    Fault {
-        when: Trigger::Unapplied,
-        hold_ms: (3600, 4600),
-        ..card("pause/host/unapplied", Trigger::Now, &["Z04"])
-    },
+    Fault { hold_ms: (3600, 4600), ..card("pause/host/unapplied", Trigger::Unapplied, &["Z04"]) },
     card("pause/all", Trigger::Attempt(Stage::Executing), &["Z04", "Z05"]),
 ];
 
-pub(crate) async fn install(
-    context: &mut TestContext,
-    card: &Fault,
-    matched_agent: Option<String>,
-) -> anyhow::Result<Outcome> {
-    let names = match card.name {
-        "pause/leader" | "pause/leader/granted" => vec![context.target_leader().await?],
-        "pause/follower" => vec![context.follower().await?],
-        "pause/majority" => context.majority(),
-        "pause/all" => context.cluster.nodes.iter().map(|node| node.name.clone()).collect(),
-        _ => vec![context.agent(matched_agent)?],
-    };
+pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
+    let names = context.targets(card.name).await?;
     for name in &names {
         let node = context.cluster.node(name);
         match card.name {
             "pause/agent/granted" | "pause/agent/executing" => node.signal(Signal::STOP),
-            "pause/supervisor/executing" => drop(signal_processes_of(&node.data_dir(), Signal::STOP)),
+            "pause/supervisor/executing" => node.signal_attempts(Signal::STOP),
             _ => node.freeze(),
         }
         context.repairs.push(Repair::Thaw(name.clone()));

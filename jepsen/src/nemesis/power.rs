@@ -32,30 +32,18 @@ pub(crate) const CARDS: &[Fault] = &[
     card("power/all", Trigger::Attempt(Stage::Executing), &["C03", "A05"]),
 ];
 
-pub(crate) async fn install(
-    context: &mut TestContext,
-    card: &Fault,
-    matched_agent: Option<String>,
-) -> anyhow::Result<Outcome> {
+pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
     if context.cluster.nodes.iter().any(|node| node.disk.is_none()) {
         return Ok(Outcome::Skipped("the disks are the machine's own: it needs namespaces".into()));
     }
     let mut faulty_syncs = Vec::new();
-    let names = match card.name {
-        "power/leader" => vec![context.target_leader().await?],
-        "power/follower" => vec![context.follower().await?],
-        "power/majority" => context.majority(),
-        "power/coordinators" => context.members(),
-        "power/coordinators/slow-sync" => {
-            if find_program("strace").is_none() {
-                return Ok(Outcome::Skipped("strace is not installed".into()));
-            }
-            faulty_syncs = slow_syncs(context).await?;
-            context.members()
+    if card.name == "power/coordinators/slow-sync" {
+        if find_program("strace").is_none() {
+            return Ok(Outcome::Skipped("strace is not installed".into()));
         }
-        "power/all" => context.cluster.nodes.iter().map(|node| node.name.clone()).collect(),
-        _ => vec![context.agent(matched_agent)?],
-    };
+        faulty_syncs = slow_syncs(context).await?;
+    }
+    let names = context.targets(card.name).await?;
     // Stop all nodes before killing the first, so that the power fails for all of them at once.
     for name in &names {
         context.cluster.node(name).freeze();

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::cluster::Cluster;
-use crate::cluster::disk::FaultySyncs;
+use crate::cluster::disk::{Disk, FaultySyncs, flip_byte};
 
 /// The action that reverts one fault.
 #[derive(Debug)]
@@ -33,32 +33,28 @@ pub(crate) enum Repair {
 /// # Errors
 /// If the system refuses: then the test cannot go on.
 pub(crate) fn repair(cluster: &mut Cluster, repair: Repair) -> anyhow::Result<()> {
-    match repair {
-        Repair::Start(name) => start(cluster, &name),
+    let name = match repair {
+        Repair::Connect => return cluster.restore_network(),
+        Repair::Clock(name) => return cluster.node(&name).set_clock("+0").map(drop),
         Repair::Thaw(name) => {
             cluster.node(&name).thaw();
-            Ok(())
+            return Ok(());
         }
-        Repair::Connect => cluster.restore_network(),
+        Repair::Start(name) => name,
         Repair::Power(name) => {
             let node = cluster.node(&name);
             node.new_boot()?;
-            if let Some(disk) = &node.disk {
-                disk.restore_power()?;
-            }
-            start(cluster, &name)
+            node.disk.iter().try_for_each(Disk::restore_power)?;
+            name
         }
         Repair::FreeSpace(name) => {
-            if let Some(disk) = &cluster.node(&name).disk {
-                disk.remove_filler();
-            }
-            start(cluster, &name)
+            cluster.node(&name).disk.iter().for_each(Disk::remove_filler);
+            name
         }
         Repair::Syncs(name, faulty_syncs) => {
             drop(faulty_syncs);
-            start(cluster, &name)
+            name
         }
-        Repair::Clock(name) => cluster.node(&name).set_clock("+0").map(|_| ()),
         Repair::Data { name, aside } => {
             let node = cluster.node_mut(&name);
             node.kill();
@@ -67,20 +63,16 @@ pub(crate) fn repair(cluster: &mut Cluster, repair: Repair) -> anyhow::Result<()
                 std::fs::remove_dir_all(&data)?;
             }
             std::fs::rename(&aside, &data)?;
-            start(cluster, &name)
+            name
         }
         Repair::Byte { name, file, at } => {
             // A running node was not damaged and has written since, so its current data must be kept.
             if cluster.node_mut(&name).is_running() {
                 return Ok(());
             }
-            super::data::flip(&file, at)?;
-            start(cluster, &name)
+            flip_byte(&file, at)?;
+            name
         }
-    }
-}
-
-fn start(cluster: &mut Cluster, name: &str) -> anyhow::Result<()> {
-    let node = cluster.node_mut(name);
-    if node.is_running() { Ok(()) } else { node.start() }
+    };
+    cluster.node_mut(&name).start_if_down()
 }

@@ -3,24 +3,19 @@
 use std::time::{Duration, Instant};
 
 use super::repair::Repair;
-use super::{Fault, Nemesis, Outcome, TestContext, Trigger};
+use super::{Fault, Nemesis, Outcome, Span, TestContext, Trigger};
 use crate::cluster::tree::Stage;
 
 /// The note for an agent that receives nothing and is still considered live.
 pub(crate) const NOTE_DEAF_AGENT_LIVE: &str = "hears nothing and counts as alive";
 
-const fn card(
-    name: &'static str,
-    when: Trigger,
-    hold_ms: (u64, u64),
-    rows: &'static [&'static str],
-) -> Fault {
+const fn card(name: &'static str, when: Trigger, hold_ms: Span, rows: &'static [&'static str]) -> Fault {
     Fault { name, nemesis: Nemesis::Replies, when, hold_ms, rows }
 }
 
-const SHORT: (u64, u64) = (500, 1500);
+const SHORT: Span = (500, 1500);
 /// Longer than a lease.
-const LONG: (u64, u64) = (2200, 2800);
+const LONG: Span = (2200, 2800);
 
 pub(crate) const CARDS: &[Fault] = &[
     card("replies/leader-to-clients", Trigger::Starting, SHORT, &["M01"]),
@@ -33,11 +28,7 @@ pub(crate) const CARDS: &[Fault] = &[
 /// Twice the time that an agent's last lease may last, on a busy machine.
 const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(9);
 
-pub(crate) async fn install(
-    context: &mut TestContext,
-    card: &Fault,
-    matched_agent: Option<String>,
-) -> anyhow::Result<Outcome> {
+pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
     if context.cluster.network.is_none() {
         return Ok(Outcome::Skipped("the network is the machine's own: it needs namespaces".into()));
     }
@@ -48,8 +39,8 @@ pub(crate) async fn install(
         "replies/followers-to-leader" => {
             (members.into_iter().filter(|name| *name != leader).collect(), vec![leader])
         }
-        "replies/agent-unheard" => (members, vec![context.agent(matched_agent)?]),
-        _ => (vec![leader], vec![context.agent(matched_agent)?]),
+        "replies/agent-unheard" => (members, vec![context.agent()?]),
+        _ => (vec![leader], vec![context.agent()?]),
     };
     let network = context.cluster.network.as_ref().expect("it was there a moment ago");
     context.repairs.push(Repair::Connect);

@@ -17,10 +17,8 @@ pub(crate) const CARDS: &[Fault] = &[
 
 pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
     let names = match card.name {
-        "restart/leader" => vec![context.target_leader().await?],
-        "restart/follower" => vec![context.follower().await?],
-        "restart/agent" => vec![context.agent(None)?],
-        _ => context.cluster.nodes.iter().map(|node| node.name.clone()).collect(),
+        "restart/agent" => vec![context.any_agent()?],
+        other => context.targets(other).await?,
     };
     for name in &names {
         context.cluster.node_mut(name).stop();

@@ -24,7 +24,7 @@ const LOST_PERIOD: Duration = Duration::from_millis(1500);
 pub(crate) async fn install(context: &mut TestContext) -> anyhow::Result<Outcome> {
     let backup = context.logs.with_file_name(format!("backup-{}", context.recorder.now()));
     let backup = backup.display().to_string();
-    context.note("backup", json!({}));
+    context.recorder.note("backup", json!({}));
     run_cluster_command(context, &["backup", &backup])?;
     tokio::time::sleep(LOST_PERIOD).await;
     let members = context.members();
@@ -40,11 +40,10 @@ pub(crate) async fn install(context: &mut TestContext) -> anyhow::Result<Outcome
         (node.data_dir().display().to_string(), node.region.clone(), node.address.clone());
     let target = ["--data-dir", &data, "--id", &id, "--region", &region, "--address", &address];
     super::membership::baton(&context.binary, &[&["restore", &backup][..], &target].concat())?;
-    let node = context.cluster.node_mut(&members[0]);
     node.set_first_member(old + members.len() as u64);
     node.start()?;
     retry_cluster_command(context, &["status"]).await?;
-    context.note("restored", json!({}));
+    context.recorder.note("restored", json!({}));
     for name in &members[1..] {
         add_member(context, name, &address).await?;
     }

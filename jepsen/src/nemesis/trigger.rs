@@ -25,29 +25,34 @@ pub(crate) enum Trigger {
 const CONDITION_TIMEOUT: Duration = Duration::from_millis(2500);
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Waits for the condition of a card. Returns whether it occurred, and at which agent.
-pub(crate) async fn wait_for_trigger(context: &TestContext, card: &Fault) -> (bool, Option<String>) {
+/// Waits for the condition of a card. Returns whether it occurred, and notes in the context at which agent.
+pub(crate) async fn wait_for_trigger(context: &mut TestContext, card: &Fault) -> bool {
     let deadline = Instant::now() + CONDITION_TIMEOUT;
     loop {
-        let agent = match card.when {
-            Trigger::Now => return (true, None),
-            Trigger::Starting if context.recorder.pending_starts() > 0 => return (true, None),
-            Trigger::Starting => None,
-            Trigger::Attempt(stage) => {
-                let mut agents = context.cluster.agents().filter(|node| node.pid().is_some());
-                agents.find(|node| has_attempt(&node.data_dir(), stage)).map(|node| node.name.clone())
-            }
-            Trigger::Applied => find_acting_agent(context, |step| step.applied && step.class == "N"),
-            Trigger::Unapplied => find_acting_agent(context, |step| !step.applied && step.class == "P")
-                .filter(|agent| context.cluster.count_other_agents_in_region(agent) > 0),
+        context.matched_agent = find_agent(context, card.when);
+        let is_met = match card.when {
+            Trigger::Now => true,
+            Trigger::Starting => context.recorder.pending_starts() > 0,
+            _ => context.matched_agent.is_some(),
         };
-        if agent.is_some() {
-            return (true, agent);
-        }
-        if Instant::now() > deadline {
-            return (false, None);
+        if is_met || Instant::now() > deadline {
+            return is_met;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Finds an agent that is in this state now.
+fn find_agent(context: &TestContext, when: Trigger) -> Option<String> {
+    match when {
+        Trigger::Now | Trigger::Starting => None,
+        Trigger::Attempt(stage) => {
+            let mut agents = context.cluster.running_agents();
+            agents.find(|node| has_attempt(&node.data_dir(), stage)).map(|node| node.name.clone())
+        }
+        Trigger::Applied => find_acting_agent(context, |step| step.applied && step.class == "N"),
+        Trigger::Unapplied => find_acting_agent(context, |step| !step.applied && step.class == "P")
+            .filter(|agent| context.cluster.count_other_agents_in_region(agent) > 0),
     }
 }
 
@@ -55,7 +60,7 @@ pub(crate) async fn wait_for_trigger(context: &TestContext, card: &Fault) -> (bo
 fn find_acting_agent(context: &TestContext, is_wanted: impl Fn(&Acting) -> bool) -> Option<String> {
     let steps = acting::now(&context.witness);
     let of = |step: &Acting| {
-        let mut agents = context.cluster.agents().filter(|node| node.pid().is_some());
+        let mut agents = context.cluster.running_agents();
         agents.find(|node| is_executing(&node.data_dir(), step.token)).map(|node| node.name.clone())
     };
     steps.iter().filter(|step| is_wanted(step)).find_map(of)

@@ -14,19 +14,11 @@ pub(crate) const CARDS: &[Fault] = &[
     card("upgrade/agent", Trigger::Attempt(Stage::Executing)),
 ];
 
-pub(crate) async fn install(
-    context: &mut TestContext,
-    card: &Fault,
-    matched_agent: Option<String>,
-) -> anyhow::Result<Outcome> {
+pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::Result<Outcome> {
     let Some(released) = context.from.clone() else {
         return Ok(Outcome::Skipped("there is no other program: name one with --from".into()));
     };
-    let name = match card.name {
-        "upgrade/leader" => context.target_leader().await?,
-        "upgrade/follower" => context.follower().await?,
-        _ => context.agent(matched_agent)?,
-    };
+    let name = context.targets(card.name).await?.remove(0);
     let node = context.cluster.node_mut(&name);
     let (next, word) = match node.binary == released {
         true => (context.binary.clone(), "today's"),

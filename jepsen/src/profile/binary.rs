@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, ensure};
 
-use crate::cli::PathArgs;
+use super::PathArgs;
 
 /// Returns the named binary, or else the one beside this program. Under cargo, that one is rebuilt first.
 ///

@@ -1,20 +1,18 @@
 //! The CI profile: several tests, each in its own process and namespaces. Together they must reach minimum counts,
 //! because a run with too few faults proves nothing.
 
-use std::path::Path;
-use std::process::{Command, ExitCode};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 
-use super::Summary;
+use super::scenario::{self, Scenario};
+use super::{PathArgs, TestArgs};
 use crate::checker::Valid;
-use crate::cli;
 use crate::nemesis::{self, Fault, Nemesis};
+use crate::summary::Summary;
 
-/// Name, workloads, nemeses, seconds.
-type Test<'a> = (&'a str, &'a str, &'a str, u64);
-
-const LEADER: Test = ("ci-leader", "effects,probed,undo,storm", "leader", 46);
-const PARTITION: Test = ("ci-partition", "effects,registers,fencing", "partition", 48);
-const TESTS: [Test; 7] = [
+const LEADER: Scenario = ("ci-leader", "effects,probed,undo,storm", "leader", 46);
+const PARTITION: Scenario = ("ci-partition", "effects,registers,fencing", "partition", 48);
+const TESTS: [Scenario; 7] = [
     LEADER,
     (
         "ci-kill",
@@ -30,7 +28,7 @@ const TESTS: [Test; 7] = [
 ];
 
 /// Runs only if a released binary is given. It uses the plans that both binaries support.
-const UPGRADE: Test = ("ci-upgrade", "effects,probed,undo", "upgrade,leader", 45);
+const UPGRADE: Scenario = ("ci-upgrade", "effects,probed,undo", "upgrade,leader", 45);
 
 /// The tests whose cluster has certificates. Unoptimised handshakes are too slow to kill enough leaders in time. The
 /// workload `races` needs several people, and a secured test has only one.
@@ -60,31 +58,30 @@ const ROWS: [&str; 37] = [
 ///
 /// # Errors
 /// If a test cannot be started.
-pub(crate) fn ci(flags: &cli::Test) -> anyhow::Result<ExitCode> {
-    let binary = super::binary::find(flags.place.binary.as_deref())?;
-    let mut sum = Summary::default();
-    let mut worst = Valid::True;
+pub(crate) fn ci(flags: &TestArgs) -> anyhow::Result<ExitCode> {
+    let mut series = Series::new(&flags.place)?;
     for test in TESTS {
-        worst = worst.max(run_one(test, flags, flags.seed, &binary, &mut sum)?);
+        series.run(test, flags.seed)?;
     }
     if flags.place.from.is_some() {
-        worst = worst.max(run_one(UPGRADE, flags, flags.seed, &binary, &mut sum)?);
+        series.run(UPGRADE, flags.seed)?;
     }
     for more in 1..=MAX_EXTRA_ROUNDS {
-        for (test, is_short) in
-            [(LEADER, sum.leader_kills < MIN_LEADER_KILLS), (PARTITION, sum.partitions < MIN_PARTITIONS)]
-        {
-            if is_short {
-                worst = worst.max(run_one(test, flags, flags.seed + more, &binary, &mut sum)?);
-            }
+        let (few_kills, few_partitions) =
+            (series.sum.leader_kills < MIN_LEADER_KILLS, series.sum.partitions < MIN_PARTITIONS);
+        if few_kills {
+            series.run(LEADER, flags.seed + more)?;
         }
-        let missed = missed_rows(&sum);
+        if few_partitions {
+            series.run(PARTITION, flags.seed + more)?;
+        }
+        let missed = missed_rows(&series.sum);
         if !missed.is_empty() {
             let cards = cards_of_rows(&missed).join(",");
-            let test = ("ci-missed", "effects,probed,undo", cards.as_str(), 30);
-            worst = worst.max(run_one(test, flags, flags.seed + more, &binary, &mut sum)?);
+            series.run(("ci-missed", "effects,probed,undo", &cards, 30), flags.seed + more)?;
         }
     }
+    let Series { sum, mut worst, .. } = series;
     println!("== all\n{sum}");
     for shortfall in shortfalls(&sum) {
         println!("not enough: {shortfall}");
@@ -95,59 +92,63 @@ pub(crate) fn ci(flags: &cli::Test) -> anyhow::Result<ExitCode> {
 }
 
 /// The automations of several teams while regions fail and return. The nemesis has more time than in CI.
-const REGIONS: Test = ("regions", "teams", "region", 110);
+const REGIONS: Scenario = ("regions", "teams", "region", 110);
 const MIN_REGION_CHANGES: u64 = 200;
 
 /// Runs tests with one seed after the other, until there were enough losses, returns and restarts of regions.
 ///
 /// # Errors
 /// If a test cannot be started.
-pub(crate) fn regions(flags: &cli::Test) -> anyhow::Result<ExitCode> {
-    let binary = super::binary::find(flags.place.binary.as_deref())?;
-    let mut sum = Summary::default();
-    let mut worst = Valid::True;
+pub(crate) fn regions(flags: &TestArgs) -> anyhow::Result<ExitCode> {
+    let mut series = Series::new(&flags.place)?;
+    let changes = |sum: &Summary| sum.lost + sum.returned + sum.restarted;
     for seed in flags.seed.. {
-        let before = sum.lost + sum.returned + sum.restarted;
-        worst = worst.max(run_one(REGIONS, flags, seed, &binary, &mut sum)?);
-        let now = sum.lost + sum.returned + sum.restarted;
-        if now >= MIN_REGION_CHANGES || now == before {
+        let before = changes(&series.sum);
+        series.run(REGIONS, seed)?;
+        if changes(&series.sum) >= MIN_REGION_CHANGES || changes(&series.sum) == before {
             break;
         }
     }
-    println!("== all\n{sum}\n{}", worst.as_str());
-    Ok(ExitCode::from(worst.exit_code()))
+    println!("== all\n{}\n{}", series.sum, series.worst.as_str());
+    Ok(ExitCode::from(series.worst.exit_code()))
 }
 
-/// Runs one test in a process of its own, and adds its numbers to the sum.
-fn run_one(
-    (name, workloads, nemeses, seconds): Test,
-    flags: &cli::Test,
-    seed: u64,
-    binary: &Path,
-    sum: &mut Summary,
-) -> anyhow::Result<Valid> {
-    println!("== {name}: {workloads} with {nemeses}");
-    let mut command = Command::new(std::env::current_exe()?);
-    command.args(["test", "--name", name, "--workload", workloads, "--nemesis", nemeses]);
-    command.args(["--time-limit", &format!("{seconds}s"), "--seed", &seed.to_string()]);
-    if SECURED.contains(&name) {
-        command.arg("--secure");
+/// Several tests, one after the other.
+struct Series<'a> {
+    place: &'a PathArgs,
+    binary: PathBuf,
+    sum: Summary,
+    worst: Valid,
+}
+
+impl Series<'_> {
+    fn new(place: &PathArgs) -> anyhow::Result<Series<'_>> {
+        let binary = super::binary::find(place.binary.as_deref())?;
+        Ok(Series { place, binary, sum: Summary::default(), worst: Valid::True })
     }
-    if let Some(from) = flags.place.from.as_ref().filter(|_| name == UPGRADE.0) {
-        command.arg("--from").arg(from);
+
+    /// Runs one test in a process of its own, and adds its numbers and its verdict.
+    fn run(&mut self, test: Scenario, seed: u64) -> anyhow::Result<()> {
+        let (name, workloads, nemeses, _) = test;
+        println!("== {name}: {workloads} with {nemeses}");
+        let mut command = scenario::command(test, seed, &self.binary, &self.place.store)?;
+        if SECURED.contains(&name) {
+            command.arg("--secure");
+        }
+        if let Some(from) = self.place.from.as_ref().filter(|_| name == UPGRADE.0) {
+            command.arg("--from").arg(from);
+        }
+        self.worst = self.worst.max(match command.status()?.code() {
+            Some(0) => Valid::True,
+            Some(1) => Valid::False,
+            _ => Valid::Unknown,
+        });
+        match results(&self.place.store.join(name)) {
+            Ok(summary) => self.sum.add(summary),
+            Err(error) => println!("{name} left no results: {error:#}"),
+        }
+        Ok(())
     }
-    let store = &flags.place.store;
-    command.arg("--binary").arg(binary).arg("--store").arg(store);
-    let valid = match command.status()?.code() {
-        Some(0) => Valid::True,
-        Some(1) => Valid::False,
-        _ => Valid::Unknown,
-    };
-    match results(&store.join(name)) {
-        Ok(summary) => sum.add(summary),
-        Err(error) => println!("{name} left no results: {error:#}"),
-    }
-    Ok(valid)
 }
 
 fn shortfalls(sum: &Summary) -> Vec<String> {

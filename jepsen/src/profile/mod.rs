@@ -1,41 +1,43 @@
 //! Implements the commands: one test, a replay, a check, shrinking, and the CI profile, which is several tests.
 
+mod args;
 mod binary;
 mod ci;
 mod sabotage;
+mod scenario;
 mod shrink;
-mod summary;
 mod tally;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
+use clap::ValueEnum as _;
 
-use crate::checker::{self, Valid, Verdict};
-use crate::cli::{self, PathArgs};
+use crate::checker::{self, NamedVerdict, Valid};
 use crate::sandbox::{self, Sandbox};
 use crate::store::{Store, Test};
+use crate::summary::Summary;
 use crate::test::Setup;
 use crate::workload::Workload;
 use crate::{edn, generator, nemesis, report};
 
+pub(crate) use args::{PathArgs, Profile, TestArgs};
 pub(crate) use ci::{ci, regions};
-pub(crate) use sabotage::{Sabotage, sabotage};
-pub(crate) use shrink::{Shrink, shrink};
-pub(crate) use summary::Summary;
-pub(crate) use tally::{Tally, tally};
+pub(crate) use sabotage::{SabotageArgs, sabotage};
+pub(crate) use shrink::{ShrinkArgs, shrink};
+pub(crate) use tally::{TallyArgs, tally};
 
 /// Runs one test with the given flags.
 ///
 /// # Errors
 /// If the suite itself could not do its work.
-pub(crate) fn run_one(flags: &cli::Test) -> anyhow::Result<ExitCode> {
+pub(crate) fn run_one(flags: &TestArgs) -> anyhow::Result<ExitCode> {
     let binary = binary::find(flags.place.binary.as_deref())?;
     let sandbox = sandbox::enter()?;
     let mut random = fastrand::Rng::with_seed(flags.seed);
     let (mut cards, insisted) = flags.cards();
-    if flags.profile == cli::Profile::Soak {
+    if flags.profile == Profile::Soak {
         cards = generator::swarm(&cards, &mut random);
     }
     let rounds = generator::rounds(&cards, &mut random);
@@ -44,7 +46,7 @@ pub(crate) fn run_one(flags: &cli::Test) -> anyhow::Result<ExitCode> {
     let test = Test {
         name: flags.name.clone(),
         seed: flags.seed,
-        workloads: workloads.iter().map(|workload| workload.name().to_owned()).collect(),
+        workloads: workloads.iter().map(|workload| workload.name()).collect(),
         nemeses: nemeses.clone(),
         insisted: if insisted { nemeses } else { Vec::new() },
         time_limit_ms: flags.time_limit.as_millis() as u64,
@@ -66,8 +68,7 @@ pub(crate) fn replay(folder: &Path, place: &PathArgs) -> anyhow::Result<ExitCode
     let (test, rounds) = (old.read_test()?, old.read_plan()?);
     let binary = binary::find(place.binary.as_deref())?;
     let sandbox = sandbox::enter()?;
-    let known = |name: &String| Workload::ALL.into_iter().find(|workload| workload.name() == name);
-    let workloads = test.workloads.iter().filter_map(known).collect();
+    let workloads = test.workloads.iter().filter_map(|name| Workload::from_str(name, false).ok()).collect();
     let from = binary::released(place)?;
     run_test(Setup { test, rounds, workloads, binary, from, sandbox }, place)
 }
@@ -90,11 +91,11 @@ fn run_test(mut setup: Setup, place: &PathArgs) -> anyhow::Result<ExitCode> {
 }
 
 /// Writes the verdicts and the report page, and prints the verdicts.
-fn conclude(store: &Store, verdicts: &[Verdict]) -> anyhow::Result<ExitCode> {
+fn conclude(store: &Store, verdicts: &[NamedVerdict]) -> anyhow::Result<ExitCode> {
     let evidence = store.evidence("history.edn")?;
     let overall = checker::overall(verdicts);
     let summary = Summary::of(&evidence);
-    let values: Vec<_> = verdicts.iter().map(Verdict::value).collect();
+    let values: Vec<_> = verdicts.iter().map(|(checker, verdict)| verdict.value(checker)).collect();
     let results = serde_json::json!({"valid": overall.as_str(), "checkers": values, "summary": serde_json::to_value(&summary)?});
     store.write("results.edn", &edn::encode(&results))?;
     let page = report::page(&store.read_test().unwrap_or_default(), &evidence, verdicts);
@@ -105,9 +106,9 @@ fn conclude(store: &Store, verdicts: &[Verdict]) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::from(overall.exit_code()))
 }
 
-fn print_verdicts(verdicts: &[Verdict]) {
-    for verdict in verdicts {
-        println!("  {:<8} {:<14} {}", verdict.valid.as_str(), verdict.checker, verdict.note);
+fn print_verdicts(verdicts: &[NamedVerdict]) {
+    for (checker, verdict) in verdicts {
+        println!("  {:<8} {checker:<14} {}", verdict.valid.as_str(), verdict.note);
         for finding in verdict.findings.iter().take(8) {
             println!("           {finding}");
         }
@@ -127,8 +128,7 @@ fn newest(folder: &Path) -> anyhow::Result<PathBuf> {
 
 /// Reads `results.edn` of a test.
 fn results_of(test: &Path) -> anyhow::Result<serde_json::Value> {
-    let text = std::fs::read_to_string(test.join("results.edn"))?;
-    Ok(edn::read_all(&text)?.into_iter().next().unwrap_or_default())
+    edn::read_first(&std::fs::read_to_string(test.join("results.edn"))?)
 }
 
 /// The laws that a test found broken. One that the suite could not finish has found none.
@@ -154,7 +154,7 @@ pub(crate) fn check(history: &Path) -> anyhow::Result<ExitCode> {
     let mut verdicts = checker::all(&evidence);
     if evidence.last.is_none() {
         // A history alone contains neither the cluster's final state nor the faults.
-        verdicts.retain(|verdict| verdict.valid != Valid::Unknown || verdict.checker == "linearizable");
+        verdicts.retain(|(checker, verdict)| verdict.valid != Valid::Unknown || *checker == "linearizable");
     }
     let overall = checker::overall(&verdicts);
     print_verdicts(&verdicts);

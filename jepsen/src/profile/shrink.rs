@@ -3,20 +3,20 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 
 use anyhow::ensure;
 
-use super::broken_laws;
-use crate::cli::PathArgs;
+use super::{PathArgs, broken_laws};
 use crate::edn;
-use crate::generator::{self, Round};
+use crate::generator::Round;
+use crate::history::{Kind, Op};
 use crate::store::{Store, Test};
 
 /// Flags of `shrink`.
 #[derive(Debug, Clone, clap::Args)]
-pub(crate) struct Shrink {
+pub(crate) struct ShrinkArgs {
     /// Its folder in the store
     #[arg(value_name = "STORE_DIR")]
     folder: PathBuf,
@@ -36,7 +36,7 @@ struct Candidate {
 }
 
 struct Shrinker<'a> {
-    flags: &'a Shrink,
+    flags: &'a ShrinkArgs,
     binary: PathBuf,
     test: Test,
     /// The laws that were broken.
@@ -56,7 +56,7 @@ const MIN_DURATION_MS: u64 = 2000;
 ///
 /// # Errors
 /// If the test broke no law, or the suite itself could not do its work.
-pub(crate) fn shrink(flags: &Shrink) -> anyhow::Result<ExitCode> {
+pub(crate) fn shrink(flags: &ShrinkArgs) -> anyhow::Result<ExitCode> {
     let old = Store { folder: flags.folder.clone() };
     let test = old.read_test()?;
     let wanted: BTreeSet<_> = broken_laws(&flags.folder)?.into_iter().collect();
@@ -86,12 +86,12 @@ pub(crate) fn shrink(flags: &Shrink) -> anyhow::Result<ExitCode> {
 }
 
 /// The start time of each round that ran, in milliseconds.
-fn round_start_times(history: &[crate::history::Op]) -> Vec<u64> {
+fn round_start_times(history: &[Op]) -> Vec<u64> {
     let mut begun = Vec::new();
     let mut first = true;
     for op in history {
         match (&*op.f, op.kind) {
-            ("fault", crate::history::Kind::Invoke) if first => {
+            ("fault", Kind::Invoke) if first => {
                 begun.push(op.time / 1_000_000);
                 first = false;
             }
@@ -103,8 +103,7 @@ fn round_start_times(history: &[crate::history::Op]) -> Vec<u64> {
 }
 
 impl Shrinker<'_> {
-    fn minimize(&mut self, whole: Candidate) -> anyhow::Result<Candidate> {
-        let mut minimal = whole;
+    fn minimize(&mut self, mut minimal: Candidate) -> anyhow::Result<Candidate> {
         let cards = split_rounds(&minimal.rounds);
         let with = |cards: &[Round], minimal: &Candidate| Candidate {
             rounds: cards.to_vec(),
@@ -113,12 +112,8 @@ impl Shrinker<'_> {
         };
         let cards = ddmin(cards, |cards| self.fails(&with(cards, &minimal)))?;
         minimal = with(&cards, &minimal);
-        let with = |workloads: &[String], minimal: &Candidate| Candidate {
-            workloads: workloads.to_vec(),
-            ..minimal.clone()
-        };
-        let workloads = ddmin(minimal.workloads.clone(), |workloads| self.fails(&with(workloads, &minimal)))?;
-        minimal = with(&workloads, &minimal);
+        let with = |workloads: &[String]| Candidate { workloads: workloads.to_vec(), ..minimal.clone() };
+        minimal.workloads = ddmin(minimal.workloads.clone(), |workloads| self.fails(&with(workloads)))?;
         while minimal.time_limit_ms / 2 >= MIN_DURATION_MS {
             let shorter = Candidate { time_limit_ms: minimal.time_limit_ms / 2, ..minimal.clone() };
             if !self.fails(&shorter)? {
@@ -148,17 +143,16 @@ impl Shrinker<'_> {
     /// Runs one test in its own process, and returns its folder.
     fn test(&mut self, candidate: &Candidate) -> anyhow::Result<PathBuf> {
         self.tests += 1;
-        println!(
-            "test {}: {} rounds, {}, {} s",
-            self.tests,
-            candidate.rounds.len(),
-            candidate.workloads.join(","),
-            candidate.time_limit_ms / 1000
-        );
+        let Candidate { rounds, workloads, time_limit_ms } = candidate.clone();
+        let seconds = time_limit_ms / 1000;
+        println!("test {}: {} rounds, {}, {seconds} s", self.tests, rounds.len(), workloads.join(","));
         let base = &self.flags.place.store;
         let name = format!("{}-shrunk", self.test.name);
         let case = base.join(&name).join("case");
-        write_case(&case, &Test { name: name.clone(), ..self.test.clone() }, candidate)?;
+        let test = Test { name: name.clone(), workloads, time_limit_ms, ..self.test.clone() };
+        fs::create_dir_all(&case)?;
+        fs::write(case.join("test.edn"), edn::encode(&serde_json::to_value(test)?))?;
+        fs::write(case.join("plan.edn"), edn::encode_lines(&rounds)?)?;
         let mut command = Command::new(std::env::current_exe()?);
         command.arg("replay").arg(&case).arg("--binary").arg(&self.binary).arg("--store").arg(base);
         command.stdout(Stdio::null()).stderr(Stdio::null()).status()?;
@@ -172,24 +166,10 @@ fn time_for(rounds: &[Round]) -> u64 {
     rounds.iter().map(|round| round.hold_ms + round.gap_ms + ROUND_MS).sum::<u64>() + AFTERWARDS_MS
 }
 
-fn write_case(folder: &Path, test: &Test, candidate: &Candidate) -> anyhow::Result<()> {
-    fs::create_dir_all(folder)?;
-    let test = Test {
-        workloads: candidate.workloads.clone(),
-        time_limit_ms: candidate.time_limit_ms,
-        ..test.clone()
-    };
-    fs::write(folder.join("test.edn"), edn::encode(&serde_json::to_value(test)?))?;
-    Ok(fs::write(folder.join("plan.edn"), generator::encode(&candidate.rounds)?)?)
-}
-
 /// Splits the rounds so that each has one fault.
 fn split_rounds(rounds: &[Round]) -> Vec<Round> {
-    let alone = |round: &Round| {
-        let round = round.clone();
-        round.cards.clone().into_iter().map(move |card| Round { cards: vec![card], ..round.clone() })
-    };
-    rounds.iter().flat_map(alone).collect()
+    let alone = |round: &Round, card: &String| Round { cards: vec![card.clone()], ..round.clone() };
+    rounds.iter().flat_map(|round| round.cards.iter().map(move |card| alone(round, card))).collect()
 }
 
 /// Zeller's delta debugging: repeatedly keeps a part, or all but a part, that still fails, until nothing can be
@@ -251,15 +231,9 @@ mod tests {
             )
         };
         let healed = "{:type :info :time 9 :process :nemesis :f :healed :value nil} ";
-        let text = [
-            fault(5, "invoke"),
-            fault(6, "info"),
-            fault(6, "invoke"),
-            fault(7, "info"),
-            healed.into(),
-            fault(20, "invoke"),
-        ];
-        assert_eq!(round_start_times(&crate::history::read(&text.concat()).unwrap()), [5, 20]);
+        let first = [fault(5, "invoke"), fault(6, "info"), fault(6, "invoke"), fault(7, "info")].concat();
+        let text = first + healed + &fault(20, "invoke");
+        assert_eq!(round_start_times(&crate::history::read(&text).unwrap()), [5, 20]);
         let round = Round { cards: vec!["a".into(), "b".into()], hold_ms: 1, gap_ms: 2 };
         assert_eq!(split_rounds(&[round]).len(), 2);
     }

@@ -6,8 +6,8 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 
-use super::Summary;
 use crate::edn;
+use crate::summary::Summary;
 
 const HEAD: &str = "# What the suite has been through\n\n\
 One line a soak (`scripts/soak`), added by itself. Hours are those in which clients and faults went on with real processes.\n\n\
@@ -16,7 +16,7 @@ One line a soak (`scripts/soak`), added by itself. Hours are those in which clie
 
 /// Flags of `tally`.
 #[derive(Debug, Clone, clap::Args)]
-pub(crate) struct Tally {
+pub(crate) struct TallyArgs {
     /// The results of all tests, one after the other
     #[arg(value_name = "RESULTS.edn")]
     results: PathBuf,
@@ -38,7 +38,7 @@ pub(crate) struct Tally {
 ///
 /// # Errors
 /// If the results are not understood, or the table cannot be written.
-pub(crate) fn tally(flags: &Tally) -> anyhow::Result<ExitCode> {
+pub(crate) fn tally(flags: &TallyArgs) -> anyhow::Result<ExitCode> {
     let text = fs::read_to_string(&flags.results)
         .with_context(|| format!("cannot read {}", flags.results.display()))?;
     let (mut sum, mut violations) = (Summary::default(), 0);
@@ -52,22 +52,15 @@ pub(crate) fn tally(flags: &Tally) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn line(flags: &Tally, sum: &Summary, violations: u64) -> String {
-    let faults: Vec<_> = sum.faults.iter().map(|(name, count)| format!("{count} {name}")).collect();
+fn line(flags: &TallyArgs, sum: &Summary, violations: u64) -> String {
     let day = jiff::Timestamp::now().strftime("%F");
+    let TallyArgs { commit, seeds, unknown, .. } = flags;
+    let Summary { leader_kills, once_steps, repeated, .. } = sum;
+    let (hours, faults) = (sum.seconds as f64 / 3600.0, sum.format_faults());
+    let [median, p99, most] = [50, 99, 100].map(|percent| sum.takeover_ms(percent));
     format!(
-        "| {day} | {} | {} | {:.2} | {} | {} | {} | {} | {}, {}, {} ms | {violations} | {} |\n",
-        flags.commit,
-        flags.seeds,
-        sum.seconds as f64 / 3600.0,
-        faults.join(", "),
-        sum.leader_kills,
-        sum.once_steps,
-        sum.repeated,
-        sum.takeover_ms(50),
-        sum.takeover_ms(99),
-        sum.takeover_ms(100),
-        flags.unknown
+        "| {day} | {commit} | {seeds} | {hours:.2} | {faults} | {leader_kills} | {once_steps} | {repeated} | \
+         {median}, {p99}, {most} ms | {violations} | {unknown} |\n"
     )
 }
 

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use crate::checker::Evidence;
+use crate::history::Kind;
 
 /// Room for the names of lanes, and the width of a picture.
 pub(super) const LEFT: f64 = 70.0;
@@ -44,21 +45,19 @@ impl Axis {
     /// The faults, from their installation until everything was taken back.
     pub(super) fn bands(self, evidence: &Evidence, height: f64) -> String {
         let mut bands = String::new();
-        let mut open: Vec<(u64, String)> = Vec::new();
+        let mut open: Vec<(u64, &str)> = Vec::new();
         for op in &evidence.history {
             match (&*op.f, op.text("outcome")) {
-                ("fault", Some("installed")) => {
-                    open.push((op.time, op.text("card").unwrap_or_default().to_owned()))
-                }
+                ("fault", Some("installed")) => open.push((op.time, op.text("card").unwrap_or_default())),
                 ("healed", _) => {
                     for (from, card) in open.drain(..) {
                         let (x, width) = (self.x(from), self.x(op.time) - self.x(from));
-                        let colour = colour_of(&card);
+                        let colour = colour_of(card);
                         let _ = write!(
                             bands,
                             "<rect x=\"{x:.1}\" y=\"0\" width=\"{:.1}\" height=\"{height:.0}\" fill=\"{colour}\" opacity=\".22\"><title>{}</title></rect>",
                             width.max(1.0),
-                            escape_html(&card)
+                            escape_html(card)
                         );
                     }
                 }
@@ -81,10 +80,10 @@ fn colour_of(card: &str) -> &'static str {
 }
 
 /// An operation's colour, by its end.
-pub(super) fn colour(kind: Option<crate::history::Kind>) -> &'static str {
+pub(super) fn colour(kind: Option<Kind>) -> &'static str {
     match kind {
-        Some(crate::history::Kind::Ok) => "#2f9e63",
-        Some(crate::history::Kind::Fail) => "#c77d1e",
+        Some(Kind::Ok) => "#2f9e63",
+        Some(Kind::Fail) => "#c77d1e",
         _ => "#c0392b",
     }
 }

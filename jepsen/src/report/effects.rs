@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use super::draw::escape_html;
-use crate::checker::{Evidence, recorded_faults};
+use crate::checker::Evidence;
 use crate::witness::{Key, WitnessLine};
 
 /// Rows of `engine/README.md`'s matrix.
@@ -12,8 +12,7 @@ const ROWS: [(&str, usize); 8] =
     [("M", 7), ("A", 10), ("P", 5), ("Z", 5), ("G", 4), ("C", 6), ("T", 1), ("U", 2)];
 
 pub(super) fn matrix(evidence: &Evidence) -> String {
-    let hit: BTreeSet<String> =
-        recorded_faults(&evidence.history).into_iter().flat_map(|fault| fault.rows).collect();
+    let hit: BTreeSet<String> = evidence.faults().flat_map(|fault| fault.rows).collect();
     let mut grid = String::from("<p class=\"grid\">");
     for (letter, count) in ROWS {
         for row in (1..=count).map(|number| format!("{letter}{number:02}")) {
@@ -39,17 +38,10 @@ pub(super) fn table(evidence: &Evidence) -> String {
         let tokens: BTreeSet<_> = lines.iter().map(|line| (line.attempt, line.token)).collect();
         let tokens: Vec<_> =
             tokens.iter().map(|(attempt, token)| format!("{attempt} with {token}")).collect();
-        let _ = write!(
-            rows,
-            "<tr><td>{}/{}<td>{direction}<td>{}<td>{}<td>{}<td>{}<td>{}",
-            escape_html(run),
-            escape_html(step),
-            lines[0].class,
-            count(lines, "began"),
-            count(lines, "applied"),
-            count(lines, "ended"),
-            tokens.join(", ")
-        );
+        let (run, step, class) = (escape_html(run), escape_html(step), &lines[0].class);
+        let [began, applied, ended] = ["began", "applied", "ended"].map(|what| count(lines, what));
+        let _ = write!(rows, "<tr><td>{run}/{step}<td>{direction}<td>{class}");
+        let _ = write!(rows, "<td>{began}<td>{applied}<td>{ended}<td>{}", tokens.join(", "));
     }
     format!(
         "<p>{plain} of {} effects are plain.</p><div class=\"scroll\"><table><tr><th>step<th>way<th>class<th>began<th>applied<th>ended<th>attempt with token{rows}</table></div>",

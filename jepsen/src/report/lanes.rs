@@ -29,12 +29,8 @@ pub(super) fn lanes(evidence: &Evidence) -> String {
         let (x, y) = (axis.x(pair.invoke.time), rows[&pair.invoke.process] as f64 * LANE);
         let width = if pair.end.is_some() { axis.x(end) - x } else { 6.0 };
         let latest = pair.end.unwrap_or(pair.invoke);
-        let title = format!(
-            "{} {} {}",
-            latest.f,
-            edn::encode(&latest.value),
-            latest.error.as_deref().unwrap_or_default()
-        );
+        let error = latest.error.as_deref().unwrap_or_default();
+        let title = format!("{} {} {error}", latest.f, edn::encode(&latest.value));
         let _ = write!(
             body,
             "<rect x=\"{x:.1}\" y=\"{y:.0}\" width=\"{:.1}\" height=\"{:.0}\" fill=\"{}\"><title>{}</title></rect>",
@@ -45,11 +41,9 @@ pub(super) fn lanes(evidence: &Evidence) -> String {
         );
     }
     body.push_str(&axis.ticks(height - 6.0));
-    let left_out = pairs.len().saturating_sub(MAX_OPERATIONS);
-    let note = if left_out > 0 {
-        format!("<p class=\"soft\">{left_out} later operations are in history.edn.</p>")
-    } else {
-        String::new()
+    let note = match pairs.len().saturating_sub(MAX_OPERATIONS) {
+        0 => String::new(),
+        left_out => format!("<p class=\"soft\">{left_out} later operations are in history.edn.</p>"),
     };
     format!("<div class=\"scroll\">{}</div>{note}", svg(height, &body))
 }

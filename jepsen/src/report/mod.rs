@@ -8,7 +8,7 @@ mod times;
 
 use std::fmt::Write as _;
 
-use crate::checker::{Evidence, Verdict, overall, recorded_faults};
+use crate::checker::{Evidence, FaultRecord, NamedVerdict, overall};
 use crate::store::Test;
 use draw::escape_html;
 
@@ -25,8 +25,29 @@ svg{width:100%;height:auto;display:block}svg text{font:11px system-ui,sans-serif
 .grid .hit{background:var(--good);color:var(--paper);border-color:var(--good)}
 ";
 
+/// Title, explanation, and the function that renders the content.
+type Section = (&'static str, &'static str, fn(&Evidence) -> String);
+
+const SECTIONS: [Section; 7] = [
+    ("Takeovers", "From the fault at the leader until another one leads.", times::takeovers),
+    (
+        "Latency",
+        "Every answered operation; a mark below the line had no answer. Bands are faults, until they were taken back.",
+        times::latency,
+    ),
+    ("Availability", "Operations a second that were answered, refused, and left open.", times::rate),
+    ("Timeline", "One lane a process; colours are those of above.", lanes::lanes),
+    ("Faults", "", fault_table),
+    ("The matrix", "Rows that a fault has met in the state that it waited for.", effects::matrix),
+    (
+        "Effects",
+        "What the targets saw of every step that began more than once, or failed; and how many were plain.",
+        effects::table,
+    ),
+];
+
 /// The page.
-pub(crate) fn page(test: &Test, evidence: &Evidence, verdicts: &[Verdict]) -> String {
+pub(crate) fn page(test: &Test, evidence: &Evidence, verdicts: &[NamedVerdict]) -> String {
     let valid = overall(verdicts).as_str();
     let mut page = format!(
         "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\
@@ -44,72 +65,26 @@ pub(crate) fn page(test: &Test, evidence: &Evidence, verdicts: &[Verdict]) -> St
         escape_html(&test.again)
     );
     page.push_str(&verdict_table(verdicts));
-    section(
-        &mut page,
-        "Takeovers",
-        "From the fault at the leader until another one leads.",
-        &times::takeovers(evidence),
-    );
-    section(
-        &mut page,
-        "Latency",
-        "Every answered operation; a mark below the line had no answer. Bands are faults, until they were taken back.",
-        &times::latency(evidence),
-    );
-    section(
-        &mut page,
-        "Availability",
-        "Operations a second that were answered, refused, and left open.",
-        &times::rate(evidence),
-    );
-    section(
-        &mut page,
-        "Timeline",
-        "One lane a process; colours are those of above.",
-        &lanes::lanes(evidence),
-    );
-    section(&mut page, "Faults", "", &fault_table(evidence));
-    section(
-        &mut page,
-        "The matrix",
-        "Rows that a fault has met in the state that it waited for.",
-        &effects::matrix(evidence),
-    );
-    section(
-        &mut page,
-        "Effects",
-        "What the targets saw of every step that began more than once, or failed; and how many were plain.",
-        &effects::table(evidence),
-    );
-    page.push_str("</html>\n");
-    page
+    for (title, words, render) in SECTIONS {
+        let _ = write!(page, "<h2>{title}</h2><p class=\"soft\">{words}</p>\n{}\n", render(evidence));
+    }
+    page + "</html>\n"
 }
 
-fn section(page: &mut String, title: &str, words: &str, body: &str) {
-    let _ = write!(page, "<h2>{title}</h2><p class=\"soft\">{words}</p>\n{body}\n");
-}
-
-fn verdict_table(verdicts: &[Verdict]) -> String {
-    let row = |verdict: &Verdict| {
+fn verdict_table(verdicts: &[NamedVerdict]) -> String {
+    let row = |(checker, verdict): &NamedVerdict| {
         let valid = verdict.valid.as_str();
         let findings: String =
             verdict.findings.iter().take(30).map(|finding| format!("<br>{}", escape_html(finding))).collect();
-        format!(
-            "<tr><td class=\"{valid}\">{valid}<td>{}<td>{}{findings}",
-            verdict.checker,
-            escape_html(&verdict.note)
-        )
+        format!("<tr><td class=\"{valid}\">{valid}<td>{checker}<td>{}{findings}", escape_html(&verdict.note))
     };
     let rows: String = verdicts.iter().map(row).collect();
     format!("<h2>Laws</h2><table><tr><th>valid<th>law<th>looked at{rows}</table>\n")
 }
 
 fn fault_table(evidence: &Evidence) -> String {
-    let row = |fault: crate::checker::FaultRecord| {
-        let class = match &*fault.outcome {
-            "installed" => "",
-            _ => "unknown",
-        };
+    let row = |fault: FaultRecord| {
+        let class = if fault.is_installed() { "" } else { "unknown" };
         let seconds = fault.time as f64 / 1e9;
         format!(
             "<tr><td>{seconds:.1} s<td>{}<td class=\"{class}\">{}<td>{}<td>{}",
@@ -119,7 +94,7 @@ fn fault_table(evidence: &Evidence) -> String {
             fault.rows.join(" ")
         )
     };
-    let rows: String = recorded_faults(&evidence.history).into_iter().map(row).collect();
+    let rows: String = evidence.faults().map(row).collect();
     format!(
         "<div class=\"scroll\"><table><tr><th>at<th>fault<th>outcome<th>at whom<th>rows{rows}</table></div>"
     )

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::draw::{Axis, LEFT, WIDTH, colour, svg};
 use crate::checker::Evidence;
 use crate::history::{Kind, pairs};
-use crate::profile::Summary;
+use crate::summary::Summary;
 
 const HEIGHT: f64 = 220.0;
 
@@ -26,11 +26,8 @@ pub(super) fn latency(evidence: &Evidence) -> String {
     for pair in pairs(&evidence.history) {
         let took = pair.end.map(|op| (op.time - pair.invoke.time) as f64 / 1e6);
         let (x, y) = (axis.x(pair.invoke.time), took.map_or(HEIGHT - 26.0, y));
-        let _ = write!(
-            body,
-            "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"1.6\" fill=\"{}\"/>",
-            colour(pair.end.map(|op| op.kind))
-        );
+        let fill = colour(pair.end.map(|op| op.kind));
+        let _ = write!(body, "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"1.6\" fill=\"{fill}\"/>");
     }
     body.push_str(&axis.ticks(HEIGHT - 6.0));
     svg(HEIGHT, &body)
@@ -97,12 +94,5 @@ pub(super) fn takeovers(evidence: &Evidence) -> String {
             let _ = write!(body, "<text x=\"{x:.0}\" y=\"{:.0}\">{count}</text>", 104.0 - height);
         }
     }
-    let text = format!(
-        "<p>{} takeovers: median {} ms, p99 {} ms, longest {} ms</p>",
-        summary.takeovers_ms.len(),
-        summary.takeover_ms(50),
-        summary.takeover_ms(99),
-        summary.takeover_ms(100)
-    );
-    text + &svg(130.0, &body)
+    format!("<p>{}</p>{}", summary.format_takeovers(), svg(130.0, &body))
 }

@@ -53,8 +53,8 @@ fn read(text: &str) -> Option<Acting> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::checker::fixtures::witness_line;
     use super::*;
+    use crate::checker::fixtures::witness_line;
 
     #[test]
     fn a_step_acts_from_its_beginning_to_its_end() {

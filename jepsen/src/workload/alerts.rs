@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::{Session, WorkloadContext, teams};
+use super::{Session, WorkloadContext};
 
 const TRIGGER: &str = "teams-alert";
 const REGIONS: [&str; 4] = ["east", "west", "north", "south"];
@@ -36,7 +36,7 @@ pub(super) fn plan(world: &WorkloadContext) -> String {
 }
 
 pub(super) fn trigger() -> String {
-    teams::trigger(
+    super::trigger(
         TRIGGER,
         "{signal: {team: platform}}",
         "{plan: teams-restart, start: run, params: {region: \"${signal.region}\", service: \"${signal.service}\", alert: \
@@ -61,12 +61,8 @@ pub(super) async fn send(mut session: Session) {
         let name = format!("Down-{}-{count}", session.number);
         let mut draw = |all: &[&str]| all[random.usize(..all.len())].to_owned();
         let (region, service) = (draw(&REGIONS), draw(&SERVICES));
-        let labels = [
-            ("alertname", name.clone()),
-            ("team", "platform".into()),
-            ("region", region),
-            ("service", service),
-        ];
+        let team = "platform".into();
+        let labels = [("alertname", name.clone()), ("team", team), ("region", region), ("service", service)];
         // Sometimes the alert is never resolved.
         let lasts = match random.u8(..40) {
             0 => FOR_EVER,
@@ -77,7 +73,7 @@ pub(super) async fn send(mut session: Session) {
         let client = session.client();
         let asked = json!({"alert": alert.name});
         session.record_call("alert", asked, alert.fire_and_resolve(&client, &mut random), Value::clone).await;
-        session.pause(Duration::from_millis(300)).await;
+        tokio::time::sleep(Duration::from_millis(300)).await;
     }
 }
 
@@ -98,12 +94,8 @@ impl Alert {
         }
         let did = self.effects(client).await;
         let (over, asked) = (Timestamp::now(), Instant::now());
-        while !post(
-            &client.servers()[random.usize(..client.servers().len())],
-            &self.body(self.began, Some(over)),
-        )
-        .await
-        {
+        let (servers, resolved) = (client.servers(), self.body(self.began, Some(over)));
+        while !post(&servers[random.usize(..servers.len())], &resolved).await {
             if asked.elapsed() > ACCEPT_TIMEOUT {
                 return Err(Error::Other("no coordinator took the end of the alert".into()));
             }

@@ -1,6 +1,6 @@
 //! Runs of steps that must not be repeated, beside some that may, in a graph across all regions.
 
-use super::{Session, WorkloadContext, plan};
+use super::{WorkloadContext, plan};
 
 /// Four steps without a probe, in two shapes.
 pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
@@ -28,8 +28,4 @@ pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
         plan("effects-diamond", "  onFailure: continue\n", &diamond),
         plan("effects-wide", "  onFailure: continue\n", &wide),
     ]
-}
-
-pub(crate) async fn client(session: Session) {
-    session.run_plans(&["effects-diamond", "effects-wide"]).await;
 }

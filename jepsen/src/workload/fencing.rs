@@ -19,10 +19,6 @@ pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
 
 pub(crate) async fn client(mut session: Session) {
     while !session.is_over() {
-        let origin = session.origin();
-        match session.start(&graceful_start("fencing"), &origin).await {
-            Some(run) => session.follow(&run).await,
-            None => session.pause(std::time::Duration::from_millis(150)).await,
-        }
+        session.start_and_follow(&graceful_start("fencing")).await;
     }
 }

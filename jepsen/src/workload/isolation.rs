@@ -1,6 +1,6 @@
 //! Failovers that automatically turn the old region off once it is silent. One plan for each region that can be lost.
 
-use super::{Session, WorkloadContext, plan};
+use super::{WorkloadContext, plan};
 
 const MOVES: [(&str, &str); 3] = [("east", "west"), ("west", "north"), ("north", "east")];
 
@@ -32,8 +32,4 @@ pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
         plan(&format!("isolation-{from}"), spec, &steps)
     });
     moves.collect()
-}
-
-pub(crate) async fn client(session: Session) {
-    session.run_plans(&["isolation-east", "isolation-west", "isolation-north"]).await;
 }

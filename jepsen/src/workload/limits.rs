@@ -29,11 +29,6 @@ pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
 pub(crate) async fn client(mut session: Session) {
     while !session.is_over() {
         let plan = if session.random.bool() { "limits-lock" } else { "limits-draw" };
-        let origin = session.origin();
-        let start = baton_client::Start { queue: true, ..graceful_start(plan) };
-        match session.start(&start, &origin).await {
-            Some(run) => session.follow(&run).await,
-            None => session.pause(std::time::Duration::from_millis(150)).await,
-        }
+        session.start_and_follow(&baton_client::Start { queue: true, ..graceful_start(plan) }).await;
     }
 }

@@ -15,16 +15,17 @@ mod undo;
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use baton_client::Client;
+use clap::ValueEnum;
 
 use crate::recorder::Recorder;
 pub(crate) use limits::CAPACITY;
 pub(crate) use session::Session;
 
 /// What to ask.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Workload {
     /// Runs of non-idempotent and idempotent steps, counted at their targets
     Effects,
@@ -61,11 +62,6 @@ pub(crate) struct WorkloadContext {
 }
 
 impl WorkloadContext {
-    /// The safety phase is over: begin nothing new.
-    pub(crate) fn is_over(&self) -> bool {
-        self.stop.load(Ordering::Relaxed)
-    }
-
     /// A step's `command`, as a list in YAML; `class` is its repeat class.
     pub(crate) fn command(&self, what: &str, class: &str, busy_ms: u64, more: &[&str]) -> String {
         let (program, witness, busy) =
@@ -79,6 +75,14 @@ impl WorkloadContext {
     }
 }
 
+/// A trigger's text.
+fn trigger(name: &str, when: &str, then: &str, hold: &str) -> String {
+    format!(
+        "apiVersion: baton/v1\nkind: Trigger\nmetadata: {{name: {name}, owner: teams}}\nspec:\n  when: {when}\n  then: {then}\n  \
+         hold: {hold}\n"
+    )
+}
+
 /// A plan's text.
 pub(crate) fn plan(name: &str, spec: &str, steps: &[String]) -> String {
     let steps: String = steps.iter().map(|step| format!("    - {step}\n")).collect();
@@ -86,33 +90,9 @@ pub(crate) fn plan(name: &str, spec: &str, steps: &[String]) -> String {
 }
 
 impl Workload {
-    pub(crate) const ALL: [Workload; 10] = [
-        Self::Effects,
-        Self::Probed,
-        Self::Undo,
-        Self::Races,
-        Self::Limits,
-        Self::Fencing,
-        Self::Registers,
-        Self::Storm,
-        Self::Isolation,
-        Self::Teams,
-    ];
-
     /// Its name on the command line.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Effects => "effects",
-            Self::Probed => "probed",
-            Self::Undo => "undo",
-            Self::Races => "races",
-            Self::Limits => "limits",
-            Self::Fencing => "fencing",
-            Self::Registers => "registers",
-            Self::Storm => "storm",
-            Self::Isolation => "isolation",
-            Self::Teams => "teams",
-        }
+    pub(crate) fn name(self) -> String {
+        self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 
     /// The plans that must be there before it begins.
@@ -159,15 +139,17 @@ impl Workload {
     /// Runs one client until the test is over.
     pub(crate) async fn client(self, session: Session) {
         match self {
-            Self::Effects => effects::client(session).await,
-            Self::Probed => probed::client(session).await,
-            Self::Undo => undo::client(session).await,
+            Self::Effects => session.run_plans(&["effects-diamond", "effects-wide"]).await,
+            Self::Probed => session.run_plans(&["probed"]).await,
+            Self::Undo => session.run_plans(&["undo"]).await,
             Self::Races => races::client(session).await,
             Self::Limits => limits::client(session).await,
             Self::Fencing => fencing::client(session).await,
             Self::Registers => registers::client(session).await,
             Self::Storm => storm::client(session).await,
-            Self::Isolation => isolation::client(session).await,
+            Self::Isolation => {
+                session.run_plans(&["isolation-east", "isolation-west", "isolation-north"]).await
+            }
             Self::Teams => teams::client(session).await,
         }
     }

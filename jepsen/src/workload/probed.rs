@@ -1,7 +1,7 @@
 //! Steps that must not be repeated and have a probe. Each takes effect halfway through, so that a crash can come before
 //! or after the effect.
 
-use super::{Session, WorkloadContext, plan};
+use super::{WorkloadContext, plan};
 
 /// A chain with a fork.
 pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
@@ -20,8 +20,4 @@ pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
         step("announce", "promote, demote", "west", 100),
     ];
     vec![plan("probed", "  onFailure: pause\n", &steps)]
-}
-
-pub(crate) async fn client(session: Session) {
-    session.run_plans(&["probed"]).await;
 }

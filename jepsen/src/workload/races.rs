@@ -1,7 +1,6 @@
 //! Several people decide about the same run at once. The first decision in the log wins, and the others are refused.
 
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
 use baton_client::{Choice, Decision};
 
@@ -30,26 +29,21 @@ pub(crate) async fn client(mut session: Session) {
             let run = NEWEST.lock().unwrap_or_else(PoisonError::into_inner).clone();
             let Some(run) = run else { break };
             decide_something(&mut session, &run).await;
-            let pause = session.random.u64(5..120);
-            session.pause(Duration::from_millis(pause)).await;
+            session.pause(5..120).await;
         }
-        let pause = session.random.u64(50..300);
-        session.pause(Duration::from_millis(pause)).await;
+        session.pause(50..300).await;
     }
 }
 
 async fn decide_something(session: &mut Session, run: &str) {
     let go = |choice| Decision::Step { step: "go".into(), choice };
-    let (decision, word, step) = match session.random.u8(..10) {
-        0..=2 => (go(Choice::Approve), "approve", Some("go")),
-        3 => (go(Choice::Decline), "decline", Some("go")),
-        4 => (Decision::Cancel { undo: false }, "cancel", None),
-        5..=6 => (Decision::Pause, "pause", None),
-        7..=8 => (Decision::Resume, "resume", None),
-        _ => {
-            session.read(run).await;
-            return;
-        }
+    let (decision, word) = match session.random.u8(..10) {
+        0..=2 => (go(Choice::Approve), "approve"),
+        3 => (go(Choice::Decline), "decline"),
+        4 => (Decision::Cancel { undo: false }, "cancel"),
+        5..=6 => (Decision::Pause, "pause"),
+        7..=8 => (Decision::Resume, "resume"),
+        _ => return drop(session.read(run).await),
     };
-    session.decide(run, &decision, word, step).await;
+    session.decide(run, &decision, word).await;
 }

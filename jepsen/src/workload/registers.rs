@@ -2,7 +2,6 @@
 //! one that people pause, resume and cancel. Both are read in between, and each must behave as one copy does.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use baton_client::Decision;
 use baton_client::view::{Plan, Registration};
@@ -29,8 +28,7 @@ pub(crate) async fn client(mut session: Session) {
         } else {
             on_run(&mut session).await;
         }
-        let pause = session.random.u64(5..40);
-        session.pause(Duration::from_millis(pause)).await;
+        session.pause(5..40).await;
     }
 }
 
@@ -41,14 +39,8 @@ async fn on_plan(session: &mut Session) {
         let value = WRITTEN.fetch_add(1, Ordering::Relaxed) + 1;
         let (text, origin) = (text(&key, value), session.origin());
         let answer = |made: &Registration| json!({"version": made.plan_version, "revision": made.revision});
-        session
-            .record_call(
-                "write",
-                json!({"key": key, "value": value}),
-                client.register_plan(&text, &origin),
-                answer,
-            )
-            .await;
+        let asked = json!({"key": key, "value": value});
+        session.record_call("write", asked, client.register_plan(&text, &origin), answer).await;
     } else {
         let read = |plan: &Plan| json!({"value": value_in(&plan.source), "version": plan.summary.plan_version, "revision": plan.revision});
         session.record_call("read-plan", json!({"key": key}), client.get_plan(&key, None, false), read).await;
@@ -71,12 +63,9 @@ async fn on_run(session: &mut Session) {
         0..=2 => (Decision::Pause, "pause"),
         3..=5 => (Decision::Resume, "resume"),
         6 if session.random.u8(..6) == 0 => (Decision::Cancel { undo: false }, "cancel"),
-        _ => {
-            session.read(&run).await;
-            return;
-        }
+        _ => return drop(session.read(&run).await),
     };
-    session.decide(&run, &decision, word, None).await;
+    session.decide(&run, &decision, word).await;
 }
 
 /// Returns the current run, and starts a new one at intervals.

@@ -1,15 +1,18 @@
 //! One client. It sends requests, and records them and their outcomes in the history.
 
-use std::future::Future;
+use std::ops::Range;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use baton_client::view::RunView;
-use baton_client::{Client, Decision, Error, Origin, Start};
+use baton_client::view::{DecisionResult, RunView, StartedRun};
+use baton_client::{Choice, Client, Decision, Error, Origin, Resolution, Start};
 use serde_json::{Value, json};
+use tokio::time::sleep;
 
 use super::WorkloadContext;
 use crate::history::{Kind, Process};
-use crate::recorder::Line;
+use crate::last::Run;
+use crate::witness;
 
 /// How long a client follows one run before it turns to the next.
 const FOLLOW_TIMEOUT: Duration = Duration::from_secs(12);
@@ -24,33 +27,25 @@ pub(crate) struct Session {
     /// Which of the workload's clients it is: 0, 1, …
     pub(crate) number: usize,
     process: u64,
-    client: Client,
 }
 
 impl Session {
     pub(crate) fn new(world: WorkloadContext, random: fastrand::Rng, number: usize) -> Session {
         let process = world.recorder.new_process();
-        // A client of its own, with connections of its own, as different people have.
-        let client = world.client.clone();
-        Session { world, random, number, process, client }
+        Session { world, random, number, process }
     }
 
     pub(crate) fn client(&self) -> Client {
-        self.client.clone()
+        self.world.client.clone()
     }
 
+    /// The safety phase is over: begin nothing new.
     pub(crate) fn is_over(&self) -> bool {
-        self.world.is_over()
-    }
-
-    /// The operator's name, as recorded in the timeline.
-    pub(crate) fn operator(&self) -> String {
-        format!("p{}", self.process)
+        self.world.stop.load(Ordering::Relaxed)
     }
 
     fn write(&self, kind: Kind, f: &str, value: Value, error: Option<String>) {
-        let process = Process::Client(self.process);
-        self.world.recorder.write(Line { kind, process, f, value, node: None, error });
+        self.world.recorder.write(kind, Process::Client(self.process), f, value, error);
     }
 
     /// Sends a request, and records it together with the answer as `answer` formats it.
@@ -88,7 +83,7 @@ impl Session {
     pub(crate) async fn start(&mut self, start: &Start, origin: &Origin) -> Option<String> {
         let client = self.client();
         let asked = json!({"plan": start.plan, "request": origin.request_id});
-        let answer = |started: &baton_client::view::StartedRun| json!({"run": started.run, "revision": started.revision});
+        let answer = |started: &StartedRun| json!({"run": started.run, "revision": started.revision});
         let started = self.record_call("start", asked, client.start_run(start, origin), answer).await?;
         Some(started.run)
     }
@@ -102,7 +97,7 @@ impl Session {
     /// The operator, with a request id that is derived from the seed.
     pub(crate) fn origin(&mut self) -> Origin {
         let request_id = format!("{:032x}", self.random.u128(..));
-        Origin { request_id, operator: self.operator(), roles: Vec::new() }
+        Origin { request_id, operator: format!("p{}", self.process), roles: Vec::new() }
     }
 
     /// Reads a run.
@@ -113,25 +108,43 @@ impl Session {
     }
 
     /// Decides about a run.
-    pub(crate) async fn decide(
-        &mut self,
-        run: &str,
-        decision: &Decision,
-        word: &str,
-        step: Option<&str>,
-    ) -> Option<String> {
+    pub(crate) async fn decide(&mut self, run: &str, decision: &Decision, word: &str) {
+        let step = if let Decision::Step { step, .. } = decision { Some(step) } else { None };
         let (client, origin) = (self.client(), self.origin());
         let asked = json!({"run": run, "step": step, "decision": word, "operator": origin.operator, "request": origin.request_id});
         let call = client.decide(decision, run, "jepsen", &origin);
-        let answer = |decided: &baton_client::view::DecisionResult| json!({"status": decided.status, "revision": decided.revision});
-        self.record_call("decide", asked, call, answer).await.map(|decided| decided.status)
+        let answer =
+            |decided: &DecisionResult| json!({"status": decided.status, "revision": decided.revision});
+        self.record_call("decide", asked, call, answer).await;
+    }
+
+    /// Does what a person would: checks the target, and resolves a step in doubt. Returns whether there was one.
+    pub(crate) async fn resolve_doubts(&mut self, runs: &[Run]) -> bool {
+        let mut any = false;
+        for run in runs {
+            for step in run.steps.iter().filter(|step| step.status == "in_doubt") {
+                any = true;
+                let target = self.world.witness.join(format!("run-{}.jsonl", run.run));
+                let happened = witness::read_target(&target).unwrap_or_default().iter().any(|line| {
+                    line.step == step.step && line.direction == step.direction && line.what == "applied"
+                });
+                let (resolution, word) = match happened {
+                    true => (Resolution::Succeeded, "resolve_succeeded"),
+                    false => (Resolution::Failed, "resolve_failed"),
+                };
+                let decision =
+                    Decision::Step { step: step.step.clone(), choice: Choice::Resolve(resolution) };
+                self.decide(&run.run, &decision, word).await;
+            }
+        }
+        any
     }
 
     /// Polls a run until it has ended or needs a person, or until the timeout.
     pub(crate) async fn follow(&mut self, run: &str) {
         let began = Instant::now();
         while began.elapsed() < FOLLOW_TIMEOUT && !self.is_over() {
-            self.pause(POLL_INTERVAL).await;
+            sleep(POLL_INTERVAL).await;
             if let Some(seen) = self.read(run).await
                 && (seen.has_ended() || seen.needs_operator)
             {
@@ -140,18 +153,25 @@ impl Session {
         }
     }
 
-    pub(crate) async fn pause(&mut self, time: Duration) {
-        tokio::time::sleep(time).await;
+    /// Starts a run and follows it. Pauses if the start fails.
+    pub(crate) async fn start_and_follow(&mut self, start: &Start) {
+        let origin = self.origin();
+        match self.start(start, &origin).await {
+            Some(run) => self.follow(&run).await,
+            None => sleep(POLL_INTERVAL).await,
+        }
+    }
+
+    /// Pauses for a random number of milliseconds.
+    pub(crate) async fn pause(&mut self, ms: Range<u64>) {
+        sleep(Duration::from_millis(self.random.u64(ms))).await;
     }
 
     /// Starts runs of a plan, one after the other.
     pub(crate) async fn run_plans(mut self, plans: &[&str]) {
         while !self.is_over() {
             let plan = plans[self.random.usize(..plans.len())];
-            match self.start_plan(plan).await {
-                Some(run) => self.follow(&run).await,
-                None => self.pause(POLL_INTERVAL).await,
-            }
+            self.start_and_follow(&graceful_start(plan)).await;
         }
     }
 }

@@ -35,6 +35,6 @@ pub(crate) async fn client(mut session: Session) {
         let origin = session.origin();
         let start = graceful_start(if number % SHORT == 0 { "wide" } else { "storm" });
         futures::future::join(session.start(&start, &origin), twin.start(&start, &origin)).await;
-        session.pause(Duration::from_millis(100)).await;
+        tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }

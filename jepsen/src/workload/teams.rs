@@ -6,7 +6,7 @@ use std::time::Duration;
 use baton_client::{Decision, Start};
 
 use super::session::graceful_start;
-use super::{Session, WorkloadContext, alerts, plan};
+use super::{Session, WorkloadContext, alerts, plan, trigger};
 use crate::last::{self, Run};
 
 /// Regions without a coordinator: one with two machines, and one with a single machine.
@@ -83,20 +83,15 @@ fn move_plan(world: &WorkloadContext, home: &str, isolation: Isolation) -> Strin
 
 /// A step in each region that must not be repeated, without a probe and with one.
 fn payment_plan(world: &WorkloadContext, name: &str, regions: &[&str]) -> String {
-    let (charge, book, probe) = (
-        world.command("effect", "N", 900, &[]),
-        world.command("late", "P", 900, &[]),
-        world.command("probe", "P", 0, &[]),
-    );
+    let (charge, book) = (world.command("effect", "N", 900, &[]), world.command("late", "P", 900, &[]));
+    let probe = world.command("probe", "P", 0, &[]);
     let steps = regions.iter().flat_map(|region| {
-        let step = |what: &str, needs: &str, more: &str| {
-            format!(
-                "{{name: {what}-{region}, needs: [{needs}], region: {region}, idempotent: false, {more}}}"
-            )
+        let step = |what: &str, more: &str| {
+            format!("{{name: {what}-{region}, needs: [], region: {region}, idempotent: false, {more}}}")
         };
         [
-            step("charge", "", &format!("command: {charge}")),
-            step("book", "", &format!("command: {book}, probe: {{command: {probe}, timeout: 5s}}")),
+            step("charge", &format!("command: {charge}")),
+            step("book", &format!("command: {book}, probe: {{command: {probe}, timeout: 5s}}")),
         ]
     });
     plan(&format!("teams-pay-{name}"), "  onFailure: continue\n", &steps.collect::<Vec<_>>())
@@ -112,14 +107,6 @@ pub(crate) fn triggers() -> Vec<String> {
         )
     });
     lost.chain([alerts::trigger()]).collect()
-}
-
-/// A trigger's text.
-pub(super) fn trigger(name: &str, when: &str, then: &str, hold: &str) -> String {
-    format!(
-        "apiVersion: baton/v1\nkind: Trigger\nmetadata: {{name: {name}, owner: teams}}\nspec:\n  when: {when}\n  then: {then}\n  \
-         hold: {hold}\n"
-    )
 }
 
 pub(crate) async fn client(session: Session) {
@@ -141,7 +128,7 @@ async fn move_services(mut session: Session) {
         if let Some(run) = session.start(&start, &origin).await {
             session.follow(&run).await;
         }
-        session.pause(MOVE_INTERVAL).await;
+        tokio::time::sleep(MOVE_INTERVAL).await;
         answer_questions(&mut session).await;
     }
 }
@@ -150,11 +137,11 @@ async fn move_services(mut session: Session) {
 /// the next loss.
 async fn answer_questions(session: &mut Session) {
     let Ok(runs) = last::runs(&session.client()).await else { return };
-    let open = runs.iter().filter(|run| !run.has_ended()).filter_map(|run| serde_json::to_value(run).ok());
-    let mut runs: Vec<Run> = open.filter_map(|run| serde_json::from_value(run).ok()).collect();
+    let open = runs.iter().filter(|run| !run.has_ended());
+    let mut runs: Vec<Run> = open.filter_map(|run| Run::of(run).ok()).collect();
     for run in runs.iter().filter(|run| run.status == "paused" && run.operator.starts_with("trigger ")) {
-        session.decide(&run.run, &Decision::Cancel { undo: false }, "cancel", None).await;
+        session.decide(&run.run, &Decision::Cancel { undo: false }, "cancel").await;
     }
     runs.iter_mut().for_each(|run| run.steps.retain(|step| step.step == "isolate"));
-    crate::test::resolve(&runs, session).await;
+    session.resolve_doubts(&runs).await;
 }

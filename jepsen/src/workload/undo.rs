@@ -1,6 +1,6 @@
 //! Runs whose last step fails, so that everything is undone in reverse order of the graph.
 
-use super::{Session, WorkloadContext, plan};
+use super::{WorkloadContext, plan};
 
 /// Undos of every class: idempotent, probed, and neither.
 pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
@@ -30,8 +30,4 @@ pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
         format!("{{name: fails, needs: [top], region: north, idempotent: false, command: {fails}}}"),
     ];
     vec![plan("undo", "  onFailure: undo\n", &steps)]
-}
-
-pub(crate) async fn client(session: Session) {
-    session.run_plans(&["undo"]).await;
 }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checker::{Evidence, recorded_faults};
+use crate::checker::Evidence;
 use crate::history::pairs;
 use crate::witness::by_effect;
 
@@ -46,8 +46,13 @@ pub(crate) struct Summary {
 impl Summary {
     /// Counts the evidence of one test.
     pub(crate) fn of(evidence: &Evidence) -> Summary {
+        let pairs = pairs(&evidence.history);
+        let alerts = pairs.iter().filter(|pair| pair.invoke.f == "alert" && pair.ok().is_some());
         let mut summary = Summary {
-            operations: pairs(&evidence.history).len() as u64,
+            operations: pairs.len() as u64,
+            turned_off: evidence.ops("turned-off").count() as u64,
+            alerts: alerts.count() as u64,
+            takeovers_ms: evidence.ops("takeover").filter_map(|op| op.number("ms")).collect(),
             runs: evidence.last.as_ref().map_or(0, |last| last.runs.len() as u64),
             seconds: evidence.history.last().map_or(0, |op| op.time / 1_000_000_000),
             ..Summary::default()
@@ -56,33 +61,22 @@ impl Summary {
             summary.once_steps += 1;
             summary.repeated += u64::from(lines.len() > 1);
         }
-        for fault in recorded_faults(&evidence.history) {
-            let nemesis = fault.card.split('/').next().unwrap_or_default().to_owned();
-            match &*fault.outcome {
-                "installed" => *summary.faults.entry(nemesis.clone()).or_default() += 1,
-                "skipped" => drop(summary.skipped.insert(format!("{}: {}", fault.card, fault.detail))),
-                _ => continue,
-            }
-            if fault.outcome == "installed" {
-                let kills_leader = nemesis == "leader"
-                    || fault.card == "kill/leaders-region"
-                    || fault.card == "kill/coordinators"
-                    || fault.card == "kill/all"
-                    || fault.card == "power/leader";
-                summary.leader_kills += u64::from(kills_leader);
+        for fault in evidence.faults() {
+            if fault.outcome == "skipped" {
+                summary.skipped.insert(format!("{}: {}", fault.card, fault.detail));
+            } else if fault.is_installed() {
+                let nemesis = fault.nemesis();
+                *summary.faults.entry(nemesis.to_owned()).or_default() += 1;
+                let with_leader = ["kill/leaders-region", "kill/coordinators", "kill/all", "power/leader"];
+                summary.leader_kills += u64::from(nemesis == "leader" || with_leader.contains(&&*fault.card));
                 summary.partitions += u64::from(nemesis == "partition");
                 summary.power_cuts += u64::from(nemesis == "power");
                 summary.restarted += u64::from(fault.card.starts_with("region/restarted"));
                 summary.rows.extend(fault.rows);
             }
         }
-        summary.turned_off = evidence.history.iter().filter(|op| op.f == "turned-off").count() as u64;
-        summary.alerts = pairs(&evidence.history)
-            .iter()
-            .filter(|pair| pair.invoke.f == "alert" && pair.ok().is_some())
-            .count() as u64;
         let mut gone = BTreeSet::new();
-        for op in evidence.history.iter().filter(|op| op.f == "region") {
+        for op in evidence.ops("region") {
             match op.text("sight") {
                 Some("heard") => summary.returned += u64::from(gone.remove(&op.text("region"))),
                 _ => summary.lost += u64::from(gone.insert(op.text("region"))),
@@ -90,8 +84,6 @@ impl Summary {
         }
         summary.lost = summary.lost.saturating_sub(summary.restarted);
         summary.returned = summary.returned.saturating_sub(summary.restarted);
-        let takeovers = evidence.history.iter().filter(|op| op.f == "takeover");
-        summary.takeovers_ms = takeovers.filter_map(|op| op.value.get("ms")?.as_u64()).collect();
         summary.takeovers_ms.sort_unstable();
         summary
     }
@@ -125,37 +117,31 @@ impl Summary {
         let at = (self.takeovers_ms.len() * percent).div_ceil(100).saturating_sub(1);
         self.takeovers_ms.get(at).copied().unwrap_or(0)
     }
+
+    pub(crate) fn format_takeovers(&self) -> String {
+        let [median, p99, most] = [50, 99, 100].map(|percent| self.takeover_ms(percent));
+        format!("{} takeovers: median {median} ms, p99 {p99} ms, longest {most} ms", self.takeovers_ms.len())
+    }
+
+    pub(crate) fn format_faults(&self) -> String {
+        self.faults.iter().map(|(name, count)| format!("{count} {name}")).collect::<Vec<_>>().join(", ")
+    }
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{} operations, {} runs in {} s", self.operations, self.runs, self.seconds)?;
         writeln!(f, "{} effects that must not be repeated, {} repeated", self.once_steps, self.repeated)?;
-        let faults: Vec<_> = self.faults.iter().map(|(name, count)| format!("{count} {name}")).collect();
-        writeln!(f, "faults: {}", faults.join(", "))?;
-        writeln!(
-            f,
-            "{} leader kills, {} partitions, {} power cuts, {} regions turned off",
-            self.leader_kills, self.partitions, self.power_cuts, self.turned_off
-        )?;
-        writeln!(
-            f,
-            "regions: {} lost, {} returned, {} restarted; {} alerts",
-            self.lost, self.returned, self.restarted, self.alerts
-        )?;
-        let (count, most) = (self.takeovers_ms.len(), self.takeover_ms(100));
-        writeln!(
-            f,
-            "{count} takeovers: median {} ms, p99 {} ms, longest {most} ms",
-            self.takeover_ms(50),
-            self.takeover_ms(99)
-        )?;
+        writeln!(f, "faults: {}", self.format_faults())?;
+        let Summary { leader_kills, partitions, power_cuts, turned_off, .. } = self;
+        write!(f, "{leader_kills} leader kills, {partitions} partitions, {power_cuts} power cuts, ")?;
+        writeln!(f, "{turned_off} regions turned off")?;
+        let Summary { lost, returned, restarted, alerts, .. } = self;
+        writeln!(f, "regions: {lost} lost, {returned} returned, {restarted} restarted; {alerts} alerts")?;
+        writeln!(f, "{}", self.format_takeovers())?;
         let rows: Vec<_> = self.rows.iter().map(String::as_str).collect();
         write!(f, "rows of the matrix: {}", rows.join(" "))?;
-        for skipped in &self.skipped {
-            write!(f, "\nskipped {skipped}")?;
-        }
-        Ok(())
+        self.skipped.iter().try_for_each(|skipped| write!(f, "\nskipped {skipped}"))
     }
 }
 
