@@ -5,15 +5,9 @@ use std::collections::BTreeSet;
 
 use baton_plan::plan::Action;
 
-use crate::log::command::Choice;
-use crate::log::event::{Event, TimelineEntry};
-use crate::log::outcome::{Direction, Outcome};
-use crate::log::run_status::RunStatus;
+use crate::log::{Choice, Direction, Event, Outcome, RunStatus, TimelineEntry};
 use crate::state::agents::index_free_slots;
-use crate::state::plans::Plans;
-use crate::state::run::Run;
-use crate::state::step::{Attempt, Status, StepState};
-use crate::state::{State, scope};
+use crate::state::{Attempt, Plans, Run, State, Status, StepState, scope};
 
 /// A violated invariant, as a sentence.
 pub type Violation = String;
@@ -58,9 +52,7 @@ fn check_run(state: &State, run: &Run) -> Result<(), Violation> {
 
 /// The steps that a step needs, within its plan.
 fn needs<'a>(run: &'a Run, plans: &'a Plans, index: usize) -> impl Iterator<Item = usize> + 'a {
-    let first = run.frames[run.steps[index].origin.frame].first;
-    let of_item = run.steps[index].origin.item.is_some();
-    scope::step(run, plans, index).needs.iter().filter(move |_| !of_item).map(move |need| first + need)
+    scope::needs(run, plans, index).filter(move |_| run.steps[index].origin.item.is_none())
 }
 
 /// Whether a person let steps be done again, and this one has not begun since.
@@ -79,12 +71,8 @@ pub fn needs_are_respected(run: &Run, plans: &Plans) -> Result<(), Violation> {
         let name = || scope::name(run, plans, index);
         let unmet = needs(run, plans, index).filter(|need| !run.steps[*need].done).count();
         if unmet != state.unmet {
-            return Err(format!(
-                "{}/{}: {unmet} needs are unmet, the state says {}",
-                run.id,
-                name(),
-                state.unmet
-            ));
+            let stored = state.unmet;
+            return Err(format!("{}/{}: {unmet} needs are unmet, the state says {stored}", run.id, name()));
         }
         // An attempt that was taken back before it began did nothing (R2).
         let counts = |attempt: &Attempt| attempt.begun.is_some() || attempt.is_under_way();
@@ -126,11 +114,10 @@ pub fn undo_in_reverse_order(run: &Run, plans: &Plans) -> Result<(), Violation> 
             let earlier =
                 run.steps[need].attempts.last().is_some_and(|last| last.direction == Direction::Undo);
             if earlier && run.undoing.contains(&index) {
+                let [need, step] = [need, index].map(|index| scope::name(run, plans, index));
                 return Err(format!(
-                    "{}: {} is undone before {} is ({})",
+                    "{}: {need} is undone before {step} is ({})",
                     run.id,
-                    scope::name(run, plans, need),
-                    scope::name(run, plans, index),
                     state.status.word()
                 ));
             }
@@ -144,11 +131,8 @@ pub fn at_most_one_attempt_may_act(run: &Run, plans: &Plans) -> Result<(), Viola
     for (index, state) in run.steps.iter().enumerate() {
         let earlier = state.attempts.split_last().map_or(&[][..], |(_, earlier)| earlier);
         if let Some(attempt) = earlier.iter().find(|attempt| attempt.is_under_way()) {
-            let name = scope::name(run, plans, index);
-            return Err(format!(
-                "{}/{name}: attempt {} is under way beside a later one",
-                run.id, attempt.number
-            ));
+            let (name, number) = (scope::name(run, plans, index), attempt.number);
+            return Err(format!("{}/{name}: attempt {number} is under way beside a later one", run.id));
         }
     }
     Ok(())
@@ -178,10 +162,8 @@ pub fn no_second_attempt_without_proof(run: &Run, plans: &Plans) -> Result<(), V
                 || attempt.outcome == Some(Outcome::Failed)
                 || ((attempt.gone || work.fenced) && work.probe.is_some());
             if same && !work.idempotent && !proven && !is_decided {
-                return Err(format!(
-                    "{}/{name}: attempt {} was followed without proof",
-                    run.id, attempt.number
-                ));
+                let number = attempt.number;
+                return Err(format!("{}/{name}: attempt {number} was followed without proof", run.id));
             }
         }
     }
@@ -218,9 +200,8 @@ pub fn ended_means_settled(run: &Run) -> Result<(), Violation> {
 /// The run's sets of open and ready steps agree with the steps.
 pub fn sets_mirror_statuses(run: &Run) -> Result<(), Violation> {
     let open: BTreeSet<_> = (0..run.steps.len()).filter(|index| run.steps[*index].status.is_open()).collect();
-    let ready: BTreeSet<_> = (0..run.steps.len())
-        .filter(|index| run.steps[*index].status == Status::Waiting && run.steps[*index].unmet == 0)
-        .collect();
+    let ready: BTreeSet<_> =
+        run.steps_in(Status::Waiting).filter(|index| run.steps[*index].unmet == 0).collect();
     let listed: BTreeSet<_> = run.ready.iter().map(|(_, index)| *index).collect();
     if open != run.open {
         return Err(format!("{}: open steps are {open:?}, listed {:?}", run.id, run.open));
@@ -233,18 +214,12 @@ pub fn sets_mirror_statuses(run: &Run) -> Result<(), Violation> {
 
 /// An agent holds an attempt exactly while it is under way, unless the agent has a new journal.
 pub fn open_attempts_are_held(state: &State, run: &Run) -> Result<(), Violation> {
-    for step in &run.steps {
-        for attempt in &step.attempts {
-            let agent = state.agents.by_name.get(&attempt.instance.agent);
-            let same_journal = agent.filter(|agent| agent.join.instance == *attempt.instance);
-            let held = same_journal.is_some_and(|agent| agent.open.contains_key(&attempt.token));
-            let expected = attempt.is_under_way() && same_journal.is_some();
-            if held != expected {
-                return Err(format!(
-                    "{}: token {} held: {held}, expected: {expected}",
-                    run.id, attempt.token
-                ));
-            }
+    for attempt in run.steps.iter().flat_map(|step| &step.attempts) {
+        let (same_journal, token) = (state.agents.instance(&attempt.instance), attempt.token);
+        let held = same_journal.is_some_and(|agent| agent.open.contains_key(&token));
+        let expected = attempt.is_under_way() && same_journal.is_some();
+        if held != expected {
+            return Err(format!("{}: token {token} held: {held}, expected: {expected}", run.id));
         }
     }
     Ok(())

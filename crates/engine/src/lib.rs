@@ -17,6 +17,7 @@
 //!
 //! | question | where it is answered |
 //! |---|---|
+//! | Which commands exist, and from which cluster version? | `log/command`; their parts and answers in the folder of that name |
 //! | Which changes can a run make, and when? | `schedule/transition`; `settle` applies them after every command |
 //! | May this step begin, and on which agent? | `schedule/grant`, `availability`, `assign` |
 //! | How is a run named, and when is a start refused? | `apply/start_run` |

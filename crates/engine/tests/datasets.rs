@@ -1,13 +1,13 @@
 //! What Baton says about the copies of a dataset, before and after the loss of their home.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use baton_engine::command::{ContactUpdate, Mode, Request};
 use baton_engine::datasets::{Measurement, Promotion};
 use baton_engine::view::data::CopyStatus;
 use baton_engine::{Batch, Command, Stamp, State};
 use baton_plan::stored::{NEWEST, Since};
-use baton_plan::{Automation, builtin, check, check_automation, review_dataset, review_promotions};
+use baton_plan::{Automation, Finding, builtin, check, check_automation, review_dataset, review_promotions};
 
 const START_MS: i64 = 1_700_000_000_000;
 const DATASET: &str = "{apiVersion: baton/v1, kind: Dataset, metadata: {name: orders}, spec: {home: east, objectives: {rpo: 5s}, copies: {
@@ -40,7 +40,7 @@ impl Cluster {
     }
 
     fn request(&self) -> Request {
-        Request { id: format!("request-{}", self.index), operator: "ana".into(), roles: Vec::new() }
+        Request::new(&format!("request-{}", self.index), "ana")
     }
 
     fn wall_ms(&self) -> i64 {
@@ -56,11 +56,8 @@ impl Cluster {
 
     fn register(&mut self, source: &str) {
         let automation = Box::new(check_automation(source, builtin()).expect("a valid file"));
-        self.apply(Command::RegisterAutomation {
-            request: self.request(),
-            automation,
-            source: source.into(),
-        });
+        let (request, source) = (self.request(), source.into());
+        self.apply(Command::RegisterAutomation { request, automation, source });
     }
 
     /// The command that records these outputs, such as `behind_ms=4 sync=t`. `fails` is a probe that fails.
@@ -70,19 +67,11 @@ impl Cluster {
             pairs.map(|pair| pair.map(|(name, value)| (name.to_owned(), value.to_owned()))).collect();
         let copy = self.state.copy("orders", region).expect("a copy");
         let mut state = Box::new(copy.recorded().cloned().unwrap_or_default());
-        let measurement = Measurement {
-            wall_ms: self.wall_ms(),
-            outputs,
-            home_error: None,
-            home_heard_wall_ms: self.home_heard_wall_ms,
-        };
+        let (wall_ms, home_heard_wall_ms) = (self.wall_ms(), self.home_heard_wall_ms);
+        let measurement = Measurement { wall_ms, outputs, home_error: None, home_heard_wall_ms };
         state.add(&measurement, copy.copy.by, copy.home_lost_wall_ms);
-        Command::RecordCopy {
-            data: "orders".into(),
-            copy: region.into(),
-            generation: copy.state.generation,
-            state,
-        }
+        let generation = copy.state.generation;
+        Command::RecordCopy { data: "orders".into(), copy: region.into(), generation, state }
     }
 
     fn measure(&mut self, region: &str, outputs: &str) -> CopyStatus {
@@ -96,8 +85,7 @@ impl Cluster {
 
     fn lose_east(&mut self, ago_ms: u64) {
         let unanswered_ms = BTreeMap::from([("west".to_owned(), ago_ms)]);
-        let update =
-            ContactUpdate { heard_by: BTreeSet::new(), unanswered_ms, coordinators: Since::default() };
+        let update = ContactUpdate { unanswered_ms, ..ContactUpdate::default() };
         self.apply(Command::ObserveRegions { seen: BTreeMap::from([("east".to_owned(), update)]) });
     }
 
@@ -255,11 +243,8 @@ fn only_news_and_one_value_a_minute_are_replicated() {
         (60_000, 4000, true),
     ] {
         cluster.time_ms = time_ms;
-        let Command::RecordCopy { state, .. } =
-            cluster.measurement("west", &format!("behind_ms={behind_ms}"))
-        else {
-            unreachable!()
-        };
+        let command = cluster.measurement("west", &format!("behind_ms={behind_ms}"));
+        let Command::RecordCopy { state, .. } = command else { unreachable!() };
         let copy = cluster.state.copy("orders", "west").expect("a copy");
         assert_eq!(copy.needs_record(&state, cluster.wall_ms()), is_news, "{time_ms} {behind_ms}");
     }
@@ -306,6 +291,12 @@ fn a_plan_risks_what_its_copy_would_lose() {
     assert_eq!(risk("moon", "east"), (None, 1));
 }
 
+/// What a review finds about the promotions of this plan.
+fn review(source: &str) -> Vec<Finding> {
+    let Ok(Automation::Dataset(dataset)) = check_automation(DATASET, builtin()) else { panic!("{DATASET}") };
+    review_promotions(&check(source).expect("a valid plan").plan, &[dataset], source)
+}
+
 #[test]
 fn a_review_finds_objectives_that_a_copy_cannot_meet() {
     let codes = |dataset: &str, to: &str| {
@@ -324,25 +315,16 @@ fn a_review_finds_objectives_that_a_copy_cannot_meet() {
     assert_eq!(codes(&lossless, "west"), "B109");
     assert_eq!(codes(&lossless.replace("sync: true", "sync: false"), "near"), "B109 B109");
 
-    let Ok(Automation::Dataset(dataset)) = check_automation(DATASET, builtin()) else { panic!("{DATASET}") };
     for (rpo, findings) in [("5s", 0), ("30s", 1)] {
         let source = PLAN.replace("data: [orders]", &format!("data: [orders], objectives: {{rpo: {rpo}}}"));
-        let plan = check(&source).expect("a valid plan").plan;
-        assert_eq!(
-            review_promotions(&plan, std::slice::from_ref(&dataset), &source).len(),
-            findings,
-            "{rpo}"
-        );
+        assert_eq!(review(&source).len(), findings, "{rpo}");
     }
 }
 
 #[test]
 fn a_review_finds_a_condition_that_reads_a_missing_copy() {
-    let Ok(Automation::Dataset(dataset)) = check_automation(DATASET, builtin()) else { panic!("{DATASET}") };
     let helps = |gate: &str| {
-        let source = PLAN.replace("noop: {}", &format!("gate: '{gate}'"));
-        let plan = check(&source).expect("a valid plan").plan;
-        let findings = review_promotions(&plan, std::slice::from_ref(&dataset), &source);
+        let findings = review(&PLAN.replace("noop: {}", &format!("gate: '{gate}'")));
         Vec::from_iter(findings.into_iter().map(|finding| finding.help))
     };
     assert_eq!(helps("data.orders.wset.ready"), ["did you mean `west`?"]);

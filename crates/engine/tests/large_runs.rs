@@ -44,24 +44,16 @@ impl Two {
     }
 
     fn start(mut self, spec: &str, slots: u32) -> Two {
-        let two = &mut self;
-        two.apply(Command::BeginTerm { node: 1 });
+        self.apply(Command::BeginTerm { node: 1 });
         for region in REGIONS {
             let (instance, host, boot) = (instance(region), "h".into(), "b".into());
-            let labels = BTreeMap::new();
-            two.apply(Command::JoinAgent(Join {
-                instance,
-                region: region.into(),
-                host,
-                boot,
-                slots,
-                labels,
-            }));
+            let (region, labels) = (region.into(), BTreeMap::new());
+            self.apply(Command::JoinAgent(Join { instance, region, host, boot, slots, labels }));
         }
-        let plan = baton_plan::check(spec).expect("a plan").plan;
-        two.apply(Command::RegisterPlan { request: request("1"), plan: Box::new(plan), source: spec.into() });
-        two.apply(Command::StartRun {
-            request: request("2"),
+        let plan = Box::new(baton_plan::check(spec).expect("a plan").plan);
+        self.apply(Command::RegisterPlan { request: Request::new("1", "ana"), plan, source: spec.into() });
+        self.apply(Command::StartRun {
+            request: Request::new("2", "ana"),
             plan: "large".into(),
             version: None,
             params: BTreeMap::new(),
@@ -105,10 +97,6 @@ impl Two {
 
 fn instance(agent: &str) -> AgentInstance {
     AgentInstance { agent: agent.into(), incarnation: "1".into() }
-}
-
-fn request(id: &str) -> Request {
-    Request { id: id.into(), operator: "ana".into(), roles: Vec::new() }
 }
 
 fn plan(limits: &str, action: &str) -> String {
@@ -159,20 +147,14 @@ fn crowds() -> Vec<(&'static str, String, Vec<u32>)> {
     let item = "region: east, idempotent: true, command: ['true']";
     let each = format!("forEach: {{items: [{items}]");
     let draws = plan("  resources: {io: 5}\n", "draws: {io: 1}, command: [\"true\"]");
+    let limited = spec("", &format!("{{name: all, {item}, {each}, parallel: 3}}}}"));
+    let pauses = plan("", "command: [\"true\"], deadline: 1h, retry: {attempts: 2, backoff: 1m}");
     vec![
         ("a fan-out", spec("", &format!("{{name: all, {item}, {each}}}}}")), vec![1, 2, 3]),
-        (
-            "a limited fan-out",
-            spec("", &format!("{{name: all, {item}, {each}, parallel: 3}}}}")),
-            vec![1, 2, 3],
-        ),
+        ("a limited fan-out", limited, vec![1, 2, 3]),
         ("a resource", draws, vec![3]),
         ("a lock", plan("", "locks: [zone], noop: {}"), vec![3]),
-        (
-            "a pause",
-            plan("", "command: [\"true\"], deadline: 1h, retry: {attempts: 2, backoff: 1m}"),
-            vec![1, 2, 3],
-        ),
+        ("a pause", pauses, vec![1, 2, 3]),
     ]
 }
 

@@ -3,8 +3,7 @@
 
 use baton_plan::shell::quoted;
 
-use crate::log::command::{Answer, Reply};
-use crate::log::rejection::Rejection;
+use crate::log::{Answer, Rejection, Reply};
 use crate::state::access::{Access, Account};
 use crate::state::name_matching::normalize;
 
@@ -61,6 +60,7 @@ impl Access {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::state::access::Administrator;
 
     fn account(id: &str, name: &str) -> Account {
         Account { id: id.into(), name: name.into() }
@@ -90,10 +90,7 @@ mod tests {
     fn no_account_takes_the_name_of_an_invited_person_or_an_administrator() {
         let mut access = Access::default();
         access.reserve("person/pa");
-        access
-            .administrators
-            .0
-            .insert("person/ana".into(), crate::access::Administrator { made_s: 0, ends_s: 9 });
+        access.administrators.0.insert("person/ana".into(), Administrator { made_s: 0, ends_s: 9 });
         access.forget_accounts();
         assert_eq!((admitted(&mut access, "1", "Pa"), admitted(&mut access, "2", "ana")), (None, None));
         access.assign(&account("1", "pa"), 100);

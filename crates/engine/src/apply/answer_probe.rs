@@ -1,9 +1,6 @@
 //! Records the answer of a probe.
 
-use crate::log::command::{AgentInstance, Answer, AttemptKey, Reply};
-use crate::log::event::Event;
-use crate::log::outcome::ProbeAnswer;
-use crate::log::stamp::Moment;
+use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, ProbeAnswer, Reply};
 use crate::state::State;
 
 impl State {
@@ -29,15 +26,9 @@ impl State {
                 question.answer = Some(answer);
             }
             transition.agents.release(instance, key.token, at.index);
-            let step = transition.name(index);
-            let direction = transition.run.steps[index].direction;
-            transition.record(Event::ProbeAnswered {
-                direction,
-                step,
-                attempt: key.attempt,
-                answer,
-                reason: reason.to_owned(),
-            });
+            let (step, direction) = (transition.name(index), transition.direction(index));
+            let (attempt, reason) = (key.attempt, reason.to_owned());
+            transition.record(Event::ProbeAnswered { step, attempt, answer, reason, direction });
         });
         Ok(Answer::Recorded)
     }

@@ -2,8 +2,7 @@
 
 use baton_plan::since;
 
-use crate::log::command::{AdminAction, AgentChange, Answer, Command, Decision};
-use crate::log::stamp::Moment;
+use crate::log::{AdminAction, AgentChange, Answer, Command, Decision, Moment};
 use crate::state::State;
 use crate::state::access::{AccessChange, Account};
 use crate::state::audit::{AuditedCommand, MAX_RECORDS};
@@ -150,10 +149,8 @@ fn access(change: &AccessChange) -> (&'static str, String) {
         }
         AccessChange::Invite { invitation, .. } => ("invite", invitation.name.clone()),
         AccessChange::Accept { .. } => ("accept invitation", String::new()),
-        AccessChange::SetProvider(provider) => (
-            "set identity provider",
-            provider.as_ref().map_or_else(|| "none".to_owned(), |one| one.issuer.clone()),
-        ),
+        AccessChange::SetProvider(Some(provider)) => ("set identity provider", provider.issuer.clone()),
+        AccessChange::SetProvider(None) => ("set identity provider", "none".to_owned()),
         AccessChange::Admit(Account { id, name }) => ("admit account", format!("{id} as person/{name}")),
         AccessChange::Assign(Account { id, name }) => ("assign account", format!("{id} to person/{name}")),
         AccessChange::Recognize { name, .. } => ("use administrator's certificate", name.clone()),

@@ -1,9 +1,6 @@
 //! Decides whether an agent may begin an attempt.
 
-use crate::log::command::{AgentInstance, Answer, AttemptKey, Reply};
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Rejection, Reply};
 use crate::state::State;
 
 impl State {
@@ -11,19 +8,14 @@ impl State {
     pub(super) fn begin(&mut self, at: Moment, instance: &AgentInstance, key: &AttemptKey) -> Reply {
         let index = self.locate(key)?;
         let state = &self.runs[&key.run].steps[index];
-        let current = state.attempt().filter(|attempt| {
-            attempt.token == key.token
-                && *attempt.instance == *instance
-                && attempt.is_under_way()
-                && !attempt.lapsed
-        });
+        let granted = state.attempt().filter(|attempt| attempt.token == key.token);
+        let current = granted
+            .filter(|attempt| *attempt.instance == *instance && attempt.is_under_way() && !attempt.lapsed);
         if current.is_some_and(|attempt| self.reconciliation.withholds(&self.runs[&key.run], attempt)) {
             return Err(Rejection::NotCurrent(self.reconciliation.text()));
         }
         let Some(attempt) = current else {
-            let foreign = state
-                .attempt()
-                .is_some_and(|attempt| attempt.token == key.token && *attempt.instance != *instance);
+            let foreign = granted.is_some_and(|attempt| *attempt.instance != *instance);
             let why = if foreign { "is not this agent's" } else { "was taken back" };
             return Err(Rejection::NotCurrent(format!(
                 "attempt {} of step `{}` {why}; it must not begin",
@@ -31,13 +23,8 @@ impl State {
             )));
         };
         if attempt.begun.is_none() {
-            let event = Event::StepBegun {
-                direction: state.direction,
-                step: key.step.clone(),
-                attempt: key.attempt,
-                token: key.token,
-                agent: instance.agent.clone(),
-            };
+            let (step, agent, direction) = (key.step.clone(), instance.agent.clone(), state.direction);
+            let event = Event::StepBegun { step, attempt: key.attempt, token: key.token, agent, direction };
             self.transition(at, &key.run, |transition| {
                 if let Some(attempt) = transition.attempt(index) {
                     attempt.begun = Some(at);

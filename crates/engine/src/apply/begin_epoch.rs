@@ -1,9 +1,6 @@
 //! Begins a new epoch after a restore or a forced new cluster.
 
-use crate::log::command::{Answer, Cause, Reply};
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Cause, Event, Moment, Rejection, Reply};
 use crate::schedule::transition::Transition;
 use crate::state::reconciliation::Reconciliation;
 use crate::state::{State, epoch};
@@ -18,32 +15,18 @@ impl State {
         }
         let earlier = std::mem::take(&mut self.reconciliation);
         let agents = self.agents.by_name.values().map(|agent| agent.join.instance.clone());
-        let unheard = agents.map(|instance| (instance.agent, instance.incarnation)).collect();
+        let unreported = agents.map(|instance| (instance.agent, instance.incarnation)).collect();
         // Agents that an earlier epoch still waited for must also report its lost time.
-        let (before, runs) = match earlier.unreported.is_empty() {
-            true => (self.tokens, self.started),
-            false => (earlier.before, self.started),
-        };
-        let (evidence, blank) = (earlier.evidence, earlier.blank);
-        self.reconciliation = Reconciliation {
-            epoch,
-            before,
-            runs,
-            unreported: unheard,
-            evidence,
-            blank,
-            ..Reconciliation::default()
-        };
+        let before = if earlier.unreported.is_empty() { self.tokens } else { earlier.before };
+        let (runs, evidence, blank) = (self.started, earlier.evidence, earlier.blank);
+        self.reconciliation =
+            Reconciliation { epoch, before, runs, unreported, evidence, blank, ..Reconciliation::default() };
         self.tokens = epoch::base(epoch);
         let waits_for: Vec<_> = self.reconciliation.unreported.keys().cloned().collect();
-        let active: Vec<_> = self.active.iter().cloned().collect();
-        for run in active {
-            let event = Event::EpochBegan { epoch, cause, waits_for: waits_for.clone() };
-            self.transition(at, &run, |transition| {
-                transition.record(event);
-                transition.mark_attempts_begun();
-            });
-        }
+        self.transition_all(at, |transition| {
+            transition.record(Event::EpochBegan { epoch, cause, waits_for: waits_for.clone() });
+            transition.mark_attempts_begun();
+        });
         Ok(Answer::Done)
     }
 }

@@ -1,9 +1,6 @@
 //! Records a new leader.
 
-use crate::log::command::{Answer, Reply};
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Event, Moment, Rejection, Reply};
 use crate::state::{LeaderRecord, State};
 
 impl State {
@@ -13,13 +10,10 @@ impl State {
             return Err(Rejection::Deposed);
         }
         self.leader = LeaderRecord { node, term };
-        let active: Vec<_> = self.active.iter().cloned().collect();
-        for id in active {
-            self.transition(at, &id, |transition| {
-                transition.run.takeovers += 1;
-                transition.record(Event::RunTakenOver { node, term });
-            });
-        }
+        self.transition_all(at, |transition| {
+            transition.run.takeovers += 1;
+            transition.record(Event::RunTakenOver { node, term });
+        });
         Ok(Answer::Done)
     }
 }

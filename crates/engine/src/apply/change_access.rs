@@ -3,9 +3,7 @@
 use baton_plan::shell::quoted;
 use baton_plan::since;
 
-use crate::log::command::{Answer, Reply};
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Moment, Rejection, Reply};
 use crate::state::State;
 use crate::state::access::{AccessChange, IdentityProvider};
 

@@ -1,16 +1,11 @@
 //! Drains, resumes and removes agents.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use baton_plan::shell::quoted;
 
-use crate::log::command::{AgentChange, AgentInstance, Answer, Reply};
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{AgentChange, AgentInstance, Answer, Join, Moment, Rejection, Reply};
 use crate::schedule::transition::Transition;
 use crate::schedule::wake::WakeScope;
-use crate::state::State;
-use crate::state::agents::Agent;
+use crate::state::{Agent, State, scope};
 
 const AGENT_REMOVED_REASON: &str = "its agent was removed";
 
@@ -70,24 +65,18 @@ impl State {
             )));
         }
         let Some(agent) = self.agents.remove(name) else { return Ok(Answer::Done) };
-        let region = agent.join.region;
-        self.stop_awaiting_journals(name, &region);
-        let mut steps: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
-        for (run, index) in agent.open.into_values() {
-            steps.entry(run).or_default().insert(index);
-        }
-        for (run, steps) in steps {
+        let Join { instance, region, .. } = &agent.join;
+        self.stop_awaiting_journals(name, region);
+        for (run, steps) in agent.steps_by_run() {
             self.transition(at, &run, |transition| {
-                steps
-                    .into_iter()
-                    .for_each(|index| transition.handle_agent_removed(index, &agent.join.instance));
+                steps.into_iter().for_each(|index| transition.handle_agent_removed(index, instance));
             });
         }
-        if !self.agents.by_name.values().any(|other| other.join.region == region) {
+        if self.agents.in_region(region).next().is_none() {
             // If coordinators are there, the leader notes at once what they say.
-            self.contacts.0.by_region.remove(&region);
+            self.contacts.0.by_region.remove(region);
         }
-        self.judge_silence(&region);
+        self.judge_silence(region);
         self.finish_reconciliation(at);
         self.wake_waiting_runs(at, WakeScope::Anything);
         self.review_isolations(at);
@@ -100,7 +89,7 @@ impl State {
             let run = self.runs.get(id)?;
             let attempt = run.steps[*index].attempt()?;
             let may_act = attempt.is_under_way() && *attempt.instance == agent.join.instance;
-            may_act.then(|| format!("{id}/{}", crate::state::scope::name(run, &self.plans, *index)))
+            may_act.then(|| format!("{id}/{}", scope::name(run, &self.plans, *index)))
         });
         steps.take(MAX_NAMED_STEPS).collect()
     }

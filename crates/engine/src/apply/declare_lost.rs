@@ -6,18 +6,12 @@ use baton_plan::plan::StepIndex;
 use baton_plan::since;
 use baton_plan::stored::Since;
 
-use crate::log::command::{AgentInstance, Answer, Reply, Request};
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{AgentInstance, Answer, Event, Moment, Outcome, Rejection, Reply, Request};
 use crate::sabotage::{self, Bug};
 use crate::schedule::transition::Transition;
 use crate::schedule::wake::WakeScope;
-use crate::state::State;
-use crate::state::contacts::Isolation;
-use crate::state::contacts::Lost;
-use crate::state::step::{Attempt, Status};
+use crate::state::contacts::{Isolation, Lost};
+use crate::state::{Attempt, State, Status};
 
 /// How long a declaration also covers agents that were still live when it was made, milliseconds. That is much longer
 /// than a lease with its margin and an election. An agent that falls silent later is only silent.
@@ -55,16 +49,13 @@ impl State {
     /// Continues everything that waited for proof that nothing in the region can act any more.
     pub(super) fn apply_region_loss(&mut self, at: Moment, region: &str) {
         self.stop_awaiting_region(region);
-        let active: Vec<_> = self.active.iter().cloned().collect();
-        for run in active {
-            self.transition(at, &run, |transition| transition.handle_region_lost(region));
-        }
+        self.transition_all(at, |transition| transition.handle_region_lost(region));
         self.finish_reconciliation(at);
     }
 
     /// After a restore: stops waiting for the region's agents to report what they did in the lost time.
     fn stop_awaiting_region(&mut self, region: &str) {
-        let there = self.agents.by_name.values().filter(|agent| agent.join.region == region);
+        let there = self.agents.in_region(region);
         let names: Vec<_> = there.map(|agent| agent.join.instance.agent.clone()).collect();
         for name in names {
             self.stop_awaiting_journals(&name, region);
@@ -73,10 +64,9 @@ impl State {
 
     /// Refuses a region that no agent was ever in and no step needs: it is a typing error.
     fn require_known_region(&self, region: &str) -> Result<(), Rejection> {
-        let agents = self.agents.by_name.values().map(|agent| agent.join.region.as_str());
-        let runs = self.active.iter().flat_map(|id| &self.runs[id].steps);
+        let runs = self.active_runs().flat_map(|run| &run.steps);
         let asked = runs.filter_map(|state| state.region.as_deref());
-        let known: BTreeSet<_> = agents.chain(asked).collect();
+        let known: BTreeSet<_> = self.served().chain(asked).collect();
         if known.contains(region) {
             return Ok(());
         }
@@ -101,12 +91,9 @@ impl State {
         if self.version.0 >= since::OWN_ISOLATIONS {
             self.contacts.0.note_return(at, region, None);
         }
-        let active: Vec<_> = self.active.iter().cloned().collect();
-        for run in active {
-            let (region, operator) = (region.to_owned(), request.operator.clone());
-            let event = Event::RegionRestored { region, operator, reason: reason.to_owned() };
-            self.transition(at, &run, |transition| transition.record_new_region(event));
-        }
+        let (region, operator) = (region.to_owned(), request.operator.clone());
+        let event = Event::RegionRestored { region, operator, reason: reason.to_owned() };
+        self.transition_all(at, |transition| transition.record_new_region(event.clone()));
         self.wake_waiting_runs(at, WakeScope::Anything);
         if self.version.0 >= since::OWN_ISOLATIONS {
             self.watch_silence(at);
@@ -122,7 +109,7 @@ impl Transition<'_> {
         self.run.dirty_steps.forget();
         let (operator, reason, isolated_by) =
             (lost.operator.clone(), lost.reason.clone(), lost.isolated_by.0.clone());
-        let there = self.agents.by_name.values().filter(|agent| agent.live && agent.join.region == region);
+        let there = self.agents.in_region(region).filter(|agent| agent.live);
         let answering = there.map(|agent| agent.join.instance.agent.clone()).collect();
         let region_name = region.to_owned();
         self.record(match isolated_by {
@@ -131,8 +118,7 @@ impl Transition<'_> {
             }
             None => Event::RegionLost { region: region_name, operator, reason, answering },
         });
-        let open: Vec<_> = self.run.open.iter().copied().collect();
-        for index in open {
+        for index in self.run.open.clone() {
             self.forget_question_there(index, region);
             let attempt = self.run.steps[index].attempt().filter(|attempt| attempt.is_under_way());
             // An agent that still answers is not gone, whatever was declared: its lease must expire first. But an
@@ -154,8 +140,7 @@ impl Transition<'_> {
     }
 
     fn answers(&self, instance: &AgentInstance) -> bool {
-        let known = self.agents.by_name.get(&instance.agent);
-        known.is_some_and(|agent| agent.live && agent.join.instance == *instance)
+        self.agents.instance(instance).is_some_and(|agent| agent.live)
             && !sabotage::planted(Bug::LostWhileItAnswers)
     }
 
@@ -163,18 +148,15 @@ impl Transition<'_> {
     pub(super) fn end_attempt_if_region_lost(&mut self, index: StepIndex, instance: &AgentInstance) {
         let region = self.agents.by_name.get(&instance.agent).map(|agent| agent.join.region.clone());
         let Some(region) = region else { return };
-        let declared = self.lost.get(&region).map(|lost| lost.at.stamp.time_ms);
-        if declared
-            .is_some_and(|declared_ms| self.now_ms().saturating_sub(declared_ms) <= DECLARATION_HOLDS_MS)
-        {
+        let Some(lost) = self.lost.get(&region) else { return };
+        if self.now_ms().saturating_sub(lost.at.stamp.time_ms) <= DECLARATION_HOLDS_MS {
             self.end_attempt_in_lost_region(index, &region);
         }
     }
 
     /// Whether the agent is in the region, or was when it was last known.
     fn was_there(&self, index: StepIndex, instance: &AgentInstance, region: &str) -> bool {
-        let known = self.agents.by_name.get(&instance.agent).filter(|agent| agent.join.instance == *instance);
-        let place = known.map(|agent| agent.join.region.as_str());
+        let place = self.agents.instance(instance).map(|agent| agent.join.region.as_str());
         place.or(self.run.steps[index].region.as_deref()) == Some(region)
     }
 
@@ -182,11 +164,10 @@ impl Transition<'_> {
     /// questions that left the step in doubt.
     fn forget_question_there(&mut self, index: StepIndex, region: &str) {
         let state = &self.run.steps[index];
-        let Some(asked) = state.question.clone() else { return };
+        let Some(asked) = &state.question else { return };
         let in_doubt = state.status == Status::InDoubt;
         if (asked.answer.is_none() || in_doubt) && self.was_there(index, &asked.instance, region) {
-            self.state(index).question = None;
-            self.agents.release(&asked.instance, asked.token, self.at.index);
+            self.drop_question(index);
         }
     }
 
@@ -211,8 +192,7 @@ impl Transition<'_> {
             (attempt.number, AgentInstance::clone(&attempt.instance), attempt.token);
         self.end_attempt(index, Outcome::Unknown, Some(reason));
         self.agents.release(&instance, token, self.at.index);
-        let step = self.name(index);
-        let direction = self.run.steps[index].direction;
+        let (step, direction) = (self.name(index), self.direction(index));
         self.record(Event::AttemptLost { step, attempt: number, agent: instance.agent, direction });
     }
 }

@@ -1,13 +1,8 @@
 //! Applies the value that the leader computed for a step's `when`, gate or `success`.
 
-use crate::log::command::{Answer, AttemptResult, Reply, Subject};
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, AttemptResult, Event, Moment, Outcome, Reply, Subject};
 use crate::schedule::transition::Transition;
-use crate::state::step::{Status, StepState};
-use crate::state::{State, scope};
+use crate::state::{State, Status};
 
 impl State {
     /// Takes the value of a step's expression. The leader evaluates it outside of apply, and only the result is
@@ -21,8 +16,7 @@ impl State {
         result: &Result<bool, String>,
     ) -> Reply {
         let run = self.run(id)?;
-        let missing = || Rejection::NotFound(format!("run `{id}` has no step `{step}`"));
-        let index = scope::find(run, &self.plans, step).ok_or_else(missing)?;
+        let index = self.find_step(run, step)?;
         let state = &run.steps[index];
         let ready = state.status == Status::Waiting && state.unmet == 0;
         let awaited = match subject {
@@ -41,13 +35,12 @@ impl State {
                 let step = transition.name(index);
                 transition.record(Event::Evaluated { step, subject, value: *value });
             }
-            match subject {
-                Subject::Success(_) => transition.apply_success_value(index, result),
-                Subject::When => {
-                    transition.store_condition(index, result, |state, value| state.when = Some(value))
-                }
-                Subject::Gate => {
-                    transition.store_condition(index, result, |state, value| state.gate = Some(value))
+            match (subject, result) {
+                (Subject::Success(_), _) => transition.apply_success_value(index, result),
+                (Subject::When, Ok(value)) => transition.state(index).when = Some(*value),
+                (Subject::Gate, Ok(value)) => transition.state(index).gate = Some(*value),
+                (_, Err(why)) => {
+                    transition.fail(index, format!("its condition could not be evaluated: {why}"))
                 }
             }
         });
@@ -56,18 +49,6 @@ impl State {
 }
 
 impl Transition<'_> {
-    fn store_condition(
-        &mut self,
-        index: usize,
-        result: &Result<bool, String>,
-        keep: impl FnOnce(&mut StepState, bool),
-    ) {
-        match result {
-            Ok(value) => keep(self.state(index), *value),
-            Err(reason) => self.fail(index, format!("its condition could not be evaluated: {reason}")),
-        }
-    }
-
     /// Applies the value of `success` to an attempt that has ended. If it has no value, the outcome is unknown.
     fn apply_success_value(&mut self, index: usize, result: &Result<bool, String>) {
         let Some(ending) = self.state(index).awaiting_success.take() else { return };

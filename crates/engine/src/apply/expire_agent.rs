@@ -1,16 +1,11 @@
 //! Records that an agent's lease has expired, or that the agent is being stopped.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use baton_plan::since;
 
-use crate::log::command::{AgentInstance, Answer, Reply};
-use crate::log::event::Event;
-use crate::log::stamp::Moment;
+use crate::log::{AgentInstance, Answer, Event, Moment, Reply};
 use crate::schedule::transition::Transition;
 use crate::schedule::wake::WakeScope;
-use crate::state::State;
-use crate::state::doubt;
+use crate::state::{State, doubt};
 
 impl State {
     /// Records that an agent's lease has expired. This proves nothing about attempts that have begun (rule R5).
@@ -19,10 +14,7 @@ impl State {
         let Some(agent) = self.agents.instance(instance).filter(|agent| agent.live) else {
             return Ok(Answer::Done);
         };
-        let mut held: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
-        for (run, index) in agent.open.values().cloned() {
-            held.entry(run).or_default().insert(index);
-        }
+        let (held, region) = (agent.steps_by_run(), agent.join.region.clone());
         self.agents.change(&instance.agent, |agent| (agent.live, agent.since_ms) = (false, at.stamp.time_ms));
         self.agents.touched.0.insert(instance.agent.clone());
         // Take back everything that a run had with the agent before granting any of it elsewhere.
@@ -31,8 +23,6 @@ impl State {
                 steps.iter().for_each(|index| transition.handle_agent_lost(*index, instance))
             });
         }
-        let region = self.agents.by_name.get(&instance.agent).map(|agent| agent.join.region.clone());
-        let region = region.unwrap_or_default();
         self.judge_silence(&region);
         self.wake_waiting_runs(at, WakeScope::Anything);
         self.recheck_silence(at, &region);
@@ -52,8 +42,7 @@ impl State {
 
     /// Decides whether a silent region might not be lost. That matters once no agent there is live.
     pub(super) fn judge_silence(&mut self, region: &str) {
-        if self.version.0 < since::DOUBTED_SILENCE || self.agents.choose(|other| other == region, 0).is_some()
-        {
+        if self.version.0 < since::DOUBTED_SILENCE || self.agents.has_live_in(region) {
             return;
         }
         if !self.answers(region)
@@ -62,7 +51,7 @@ impl State {
             known.since_ms = None;
         }
         if let Some(contact) = self.contacts.0.by_region.get_mut(region) {
-            let agents = self.agents.by_name.values().filter(|agent| agent.join.region == region);
+            let agents = self.agents.in_region(region);
             // A person's declaration, or a confirmed isolation, leaves no doubt.
             let is_lost = self.lost.contains_key(region);
             contact.machines.0 = doubt::count_machines(agents.clone(), contact.coordinators.0);
@@ -89,8 +78,7 @@ impl Transition<'_> {
         }
         attempt.lapsed = true;
         let (number, agent) = (attempt.number, instance.agent.clone());
-        let step = self.name(index);
-        let direction = self.run.steps[index].direction;
+        let (step, direction) = (self.name(index), self.direction(index));
         self.record(Event::AttemptLapsed { step, attempt: number, agent, direction });
         self.end_attempt_if_region_lost(index, instance);
     }

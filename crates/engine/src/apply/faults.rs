@@ -3,12 +3,10 @@
 use baton_plan::native::FAULT_RESOURCE;
 use baton_plan::plan::StepIndex;
 
-use crate::log::stamp::Moment;
+use crate::log::Moment;
 use crate::schedule::transition::Transition;
 use crate::state::automations::is_unlisted;
-use crate::state::run::Run;
-use crate::state::step::{Attempt, Status};
-use crate::state::{State, scope};
+use crate::state::{Attempt, Run, State, Status, scope};
 
 /// Why no fault may run now.
 struct Ban {
@@ -41,8 +39,8 @@ impl State {
     }
 
     fn fault_ban(&self, at: Moment) -> Option<Ban> {
-        let reason = if let Some(off) = &self.automations.0.off {
-            format!("{} turned automation off: {}", off.operator, off.reason)
+        let reason = if let Some(reason) = self.automations.0.off_reason() {
+            reason
         } else if self.resources.by_name.get(FAULT_RESOURCE).is_some_and(|resource| resource.set == Some(0)) {
             format!("the capacity of `{FAULT_RESOURCE}` was set to 0")
         } else if let Some((region, _)) = self.contacts.0.by_region.iter().find(|(_, one)| one.is_silent) {

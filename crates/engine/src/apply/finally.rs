@@ -6,26 +6,20 @@ use baton_plan::plan::Plan;
 use baton_plan::since;
 
 use crate::apply::start_run::Start;
-use crate::log::command::{Answer, Request};
-use crate::log::event::Event;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
-use crate::state::State;
+use crate::log::{Answer, Event, Moment, Request, RunStatus};
 use crate::state::automations::{DRILL_PREFIX, FOLLOW_UP_PREFIX, is_part};
 use crate::state::forecast::Objective;
 use crate::state::readiness::Success;
-use crate::state::run::Run;
-use crate::state::scope;
-use crate::state::step::Status;
+use crate::state::{Run, State, Status, scope};
 
 /// Limits the texts about a failure that `finally` steps get, because each must fit into one argument of a command.
 const MAX_TEXT_BYTES: usize = 16 << 10;
+
 impl State {
     /// Starts the steps of `finally` for runs that this entry has ended. They are a run of their own: the locks are free by
     /// then, and nothing that they do can change how the run ended.
     pub(super) fn follow_ended_runs(&mut self, at: Moment) {
-        let touched: Vec<_> = self.touched.0.iter().cloned().collect();
-        for id in touched {
+        for id in self.touched.0.clone() {
             let Some(run) = self.runs.get(&id).filter(|run| run.ended == Some(at)).cloned() else { continue };
             let version = self.version_of(&run);
             self.note_outcome(&run, &version.plan, at);
@@ -40,27 +34,13 @@ impl State {
                 self.plans.get(&plan).map(|history| history.versions.as_slice()).unwrap_or_default();
             // A plan can have versions without `finally`, so its numbers differ from those of the plan.
             let Some(own) = versions.iter().rfind(|one| one.source == version.source) else { continue };
-            let request = Request {
-                id: format!("{plan}/{id}/{}", at.index),
-                operator: run.operator.clone(),
-                roles: Vec::new(),
-            };
+            let request = Request::new(&format!("{plan}/{id}/{}", at.index), &run.operator);
             // A person's request is random, so it also makes these requests unique among clusters.
             let salt = if run.salt.0.is_empty() { request.id.clone() } else { run.salt.0.clone() };
-            let start = Start {
-                request: &request,
-                plan: &plan,
-                version: Some(own.version),
-                params: &run.frames[0].params,
-                mode: run.mode,
-                drill: run.drill,
-                queue: false,
-                salt: &salt,
-                unattended: false,
-                question: None,
-                not_before_wall_ms: 0,
-                follows: self.outcome(&run, &own.plan),
-            };
+            let start = Start::new(&request, &plan, &run.frames[0].params, &salt);
+            let follows = self.outcome(&run, &own.plan);
+            let start =
+                Start { version: Some(own.version), mode: run.mode, drill: run.drill, follows, ..start };
             // Its parameters were good for the run, and it needs no locks.
             if let Ok(Answer::Started { run }) = self.start_run(at, &start) {
                 self.transition(at, &id, |transition| transition.record(Event::FinallyBegan { run }));
@@ -93,7 +73,7 @@ impl State {
 
     /// What the steps of `finally` know of the run, and of those of its steps about which they ask.
     fn outcome(&self, run: &Run, finally: &Plan) -> BTreeMap<String, String> {
-        let failed = (0..run.steps.len()).filter(|index| run.steps[*index].status == Status::Failed);
+        let failed = run.steps_in(Status::Failed);
         let failed: Vec<_> = failed.map(|index| scope::name(run, &self.plans, index)).collect();
         let (failed, reason) = (failed.join(","), run.reason.clone().unwrap_or_default());
         let (failed, reason) = match self.version.0 >= since::SHORTENED_TEXTS {
@@ -107,15 +87,13 @@ impl State {
             ("reason", reason),
             ("failed", failed),
         ];
-        let mut known: BTreeMap<_, _> =
-            told.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+        let mut known = BTreeMap::from(told.map(|(name, value)| (name.to_owned(), value)));
         for (step, state) in self.version_of(run).plan.steps.iter().zip(&run.steps) {
             if finally.may_refer_to(&step.name) {
                 known.insert(scope::ended_status(&step.name), state.status.word().to_owned());
-                let outputs = state.outputs.iter();
-                known.extend(
-                    outputs.map(|(key, value)| (scope::ended_output(&step.name, key), value.clone())),
-                );
+                for (key, value) in state.outputs.iter() {
+                    known.insert(scope::ended_output(&step.name, key), value.clone());
+                }
             }
         }
         known

@@ -5,17 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_plan::plan::StepIndex;
 use baton_plan::shell::quoted;
 use baton_plan::since;
-use baton_plan::stored::Since;
 
-use crate::log::command::{AgentInstance, Answer, Join, Reply};
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{AgentInstance, Answer, Event, Join, Moment, Outcome, Rejection, Reply};
 use crate::schedule::transition::Transition;
 use crate::schedule::wake::WakeScope;
-use crate::state::agents::Agent;
-use crate::state::{State, scope};
+use crate::state::{Agent, Attempt, State, scope};
 
 /// What an agent's join proves about earlier attempts under its name or from its journal.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,7 +41,7 @@ impl State {
             JoinKind::New => self.attempts_of_journal(join)?,
             JoinKind::Returned | JoinKind::NewJournal | JoinKind::Copy => Vec::new(),
         };
-        let (before, held) = self.store_agent(&name, kind, join, at);
+        let (before, held) = self.store_agent(kind, join, at);
         self.agents.turned_away.0.remove(&name);
         self.agents.change(&name, |agent| {
             for (run, index, token, kind) in &known_from_elsewhere {
@@ -84,15 +78,9 @@ impl State {
     }
 
     /// Stores the agent. Returns the name and journal that it had before, and what it held then.
-    fn store_agent(
-        &mut self,
-        name: &str,
-        kind: JoinKind,
-        join: &Join,
-        at: Moment,
-    ) -> (AgentInstance, HeldTokens) {
+    fn store_agent(&mut self, kind: JoinKind, join: &Join, at: Moment) -> (AgentInstance, HeldTokens) {
         let now_ms = at.stamp.time_ms;
-        let known = self.agents.change(name, |agent| {
+        let known = self.agents.change(&join.instance.agent, |agent| {
             agent.most_slots = agent.most_slots.max(join.slots);
             let held = agent.open.clone();
             let before = std::mem::replace(&mut agent.join, join.clone());
@@ -107,17 +95,7 @@ impl State {
             (before.instance, held)
         });
         known.unwrap_or_else(|| {
-            self.agents.add(Agent {
-                join: join.clone(),
-                live: true,
-                open: HeldTokens::default(),
-                since_ms: now_ms,
-                most_slots: join.slots,
-                changed: at.index,
-                reached: Since(0),
-                stopped_ms: Since(None),
-                drained: Since(false),
-            });
+            self.agents.add(Agent::new(join.clone(), at));
             (join.instance.clone(), HeldTokens::default())
         })
     }
@@ -127,8 +105,7 @@ impl State {
     /// attempts as ended (the matrix's A09). So it is refused while an attempt is open that must not be repeated.
     fn attempts_of_journal(&self, join: &Join) -> Result<Vec<(String, StepIndex, u64, JoinKind)>, Rejection> {
         let mut found = Vec::new();
-        for id in &self.active {
-            let run = &self.runs[id];
+        for run in self.active_runs() {
             for index in &run.open {
                 let attempt = run.steps[*index].attempt().filter(|attempt| attempt.is_under_way());
                 let Some(attempt) = attempt.filter(|attempt| *attempt.instance == join.instance) else {
@@ -138,11 +115,11 @@ impl State {
                 let kind = match *attempt.host == *join.host {
                     true => JoinKind::Returned,
                     false if !work.idempotent || work.strict => {
-                        return Err(copied_journal(join, id, &scope::name(run, &self.plans, *index)));
+                        return Err(copied_journal(join, &run.id, &scope::name(run, &self.plans, *index)));
                     }
                     false => JoinKind::Copy,
                 };
-                found.push((id.clone(), *index, attempt.token, kind));
+                found.push((run.id.clone(), *index, attempt.token, kind));
             }
         }
         Ok(found)
@@ -190,10 +167,8 @@ impl Transition<'_> {
             }
             JoinKind::Returned if attempt.lapsed => {
                 attempt.lapsed = false;
-                let status = self.open_status(index);
-                self.set_status(index, status, None);
-                let step = self.name(index);
-                let direction = self.run.steps[index].direction;
+                self.set_status(index, self.open_status(index), None);
+                let (step, direction) = (self.name(index), self.direction(index));
                 self.record(Event::AttemptReturned { step, attempt: number, agent, direction });
             }
             JoinKind::Returned => {}
@@ -204,8 +179,7 @@ impl Transition<'_> {
                 attempt.gone = true;
                 let reason = "its agent came back without its journal".to_owned();
                 self.end_attempt(index, Outcome::Unknown, Some(reason));
-                let step = self.name(index);
-                let direction = self.run.steps[index].direction;
+                let (step, direction) = (self.name(index), self.direction(index));
                 self.record(Event::AttemptGone { step, attempt: number, agent, direction });
             }
         }
@@ -217,14 +191,9 @@ impl Transition<'_> {
         let unanswered = state.question.as_ref().filter(|asked| asked.answer.is_none());
         let of_agent =
             unanswered.is_some_and(|asked| asked.instance == *instance) && kind != JoinKind::Returned;
-        let of_attempt = kind == JoinKind::Returned
-            && state
-                .attempt()
-                .is_some_and(|attempt| *attempt.instance == *instance && attempt.is_under_way());
-        if (of_agent || of_attempt)
-            && let Some(asked) = state.question.take()
-        {
-            self.agents.release(&asked.instance, asked.token, self.at.index);
+        let is_own = |attempt: &Attempt| *attempt.instance == *instance && attempt.is_under_way();
+        if of_agent || kind == JoinKind::Returned && state.attempt().is_some_and(is_own) {
+            self.drop_question(index);
         }
     }
 }

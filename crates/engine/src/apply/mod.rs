@@ -28,20 +28,19 @@ mod register_template;
 mod report;
 mod set_capacity;
 mod set_retention;
-pub(crate) mod start_run;
+mod start_run;
 mod tick;
 
-use std::collections::BTreeMap;
 use std::hash::Hash;
 
 use baton_plan::since;
 
-use crate::log::chain;
-use crate::log::command::{AdminAction, Answer, AttemptKey, Batch, Command, Reply, Request};
-use crate::log::rejection::Rejection;
-use crate::log::stamp::{Moment, Stamp};
+use self::start_run::Start;
+use crate::log::{
+    AdminAction, Answer, AttemptKey, Batch, Command, Moment, Rejection, Reply, Request, Stamp, chain,
+};
 use crate::state::requests::Receipt;
-use crate::state::{State, name_matching, scope};
+use crate::state::{State, name_matching};
 
 impl State {
     /// Applies one log entry; `index` is its position in the log.
@@ -104,24 +103,21 @@ impl State {
     }
 
     pub(crate) fn apply_command(&mut self, at: Moment, term: u64, command: &Command) -> Reply {
-        if let Command::BeginTerm { node } = command {
-            return self.begin_term(at, term, *node);
-        }
-        if let Command::BeginEpoch { epoch, cause } = command {
-            return self.begin_epoch(at, *epoch, *cause);
-        }
-        if let Command::Descend { from } = command {
-            self.ancestors.0.insert(from.clone());
-            return Ok(Answer::Done);
-        }
-        // A new cluster raises its version to the newest that its members know, before the first term begins.
-        let founding = matches!(command, Command::RaiseVersion { .. }) && self.leader.term == 0;
-        if term != self.leader.term && !founding {
+        let needs_leader = match command {
+            Command::BeginTerm { .. } | Command::BeginEpoch { .. } | Command::Descend { .. } => false,
+            // A new cluster raises its version to the newest that its members know, before the first term begins.
+            Command::RaiseVersion { .. } => self.leader.term != 0,
+            _ => true,
+        };
+        if needs_leader && term != self.leader.term {
             return Err(Rejection::Deposed);
         }
         match command {
-            Command::BeginTerm { .. } | Command::BeginEpoch { .. } | Command::Descend { .. } => {
-                unreachable!("taken care of above")
+            Command::BeginTerm { node } => self.begin_term(at, term, *node),
+            Command::BeginEpoch { epoch, cause } => self.begin_epoch(at, *epoch, *cause),
+            Command::Descend { from } => {
+                self.ancestors.0.insert(from.clone());
+                Ok(Answer::Done)
             }
             Command::RegisterPlan { request, plan, source } => {
                 self.apply_once(at, request, &("register", source), |state| {
@@ -145,20 +141,9 @@ impl State {
                 not_before_wall_ms,
             } => {
                 let (version, mode, drill, queue) = (*version, *mode, *drill, *queue);
-                let start = start_run::Start {
-                    request,
-                    plan,
-                    version,
-                    params,
-                    mode,
-                    drill,
-                    queue,
-                    salt: &salt.0,
-                    unattended: false,
-                    question: None,
-                    not_before_wall_ms: not_before_wall_ms.0,
-                    follows: BTreeMap::new(),
-                };
+                let (start, not_before_wall_ms) =
+                    (Start::new(request, plan, params, &salt.0), not_before_wall_ms.0);
+                let start = Start { version, mode, drill, queue, not_before_wall_ms, ..start };
                 let body = ("start", plan, version, params, mode, drill, queue);
                 self.apply_once(at, request, &body, |state| state.start_run(at, &start))
             }
@@ -287,33 +272,32 @@ impl State {
         body: &impl Hash,
         act: impl FnOnce(&mut State) -> Reply,
     ) -> Reply {
-        if request.id.is_empty() {
-            return Err(Rejection::Invalid(
-                "the request has no id; choose one that is new for each thing to be done".into(),
-            ));
-        }
         let digest = chain::digest(body);
-        match self.requests.receipt(&request.id) {
-            Some(receipt) if receipt.digest == digest => return Ok(receipt.answer),
-            Some(_) => {
-                return Err(Rejection::RequestReused(format!(
-                    "request id `{}` was used before for something else; nothing was done: send it under an id of its own",
-                    request.id
-                )));
-            }
-            None => {}
+        if let Some(reply) = self.reply_without_acting(&request.id, digest) {
+            return reply;
         }
         let answer = act(self)?;
-        let receipt = Receipt { digest, answer: answer.clone() };
-        self.requests.keep(&request.id, receipt, at.stamp.time_ms);
+        self.requests.keep(&request.id, Receipt { digest, answer: answer.clone() }, at.stamp.time_ms);
         Ok(answer)
+    }
+
+    /// The reply to a request whose id is missing or was used before.
+    fn reply_without_acting(&self, id: &str, digest: u64) -> Option<Reply> {
+        if id.is_empty() {
+            let why = "the request has no id; choose one that is new for each thing to be done";
+            return Some(Err(Rejection::Invalid(why.into())));
+        }
+        Some(match self.requests.receipt(id)? {
+            receipt if receipt.digest == digest => Ok(receipt.answer),
+            _ => Err(Rejection::RequestReused(format!(
+                "request id `{id}` was used before for something else; nothing was done: send it under an id of its own"
+            ))),
+        })
     }
 
     /// The index of the step that a key names.
     fn locate(&self, key: &AttemptKey) -> Result<usize, Rejection> {
-        let run = self.run(&key.run)?;
-        let missing = || Rejection::NotFound(format!("run `{}` has no step `{}`", key.run, key.step));
-        scope::find(run, &self.plans, &key.step).ok_or_else(missing)
+        self.find_step(self.run(&key.run)?, &key.step)
     }
 }
 

@@ -5,13 +5,10 @@ use std::collections::BTreeMap;
 use baton_plan::since;
 use baton_plan::stored::Since;
 
-use crate::log::command::{Answer, ContactUpdate, Reply};
-use crate::log::event::Event;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, ContactUpdate, Event, Moment, Reply, SYSTEM_OPERATOR};
 use crate::schedule::wake::WakeScope;
-use crate::state::State;
-use crate::state::contacts::Isolation;
-use crate::state::contacts::Lost;
+use crate::state::contacts::{Isolation, Lost};
+use crate::state::{Run, State};
 
 impl State {
     /// Records changes in which regions answer the coordinators. A silence counts from the first unanswered poll, but
@@ -30,12 +27,9 @@ impl State {
             self.mark_region_alive(at, &region);
         }
         seen.keys().for_each(|region| self.judge_silence(region));
-        let watches = |id: &&String| {
-            let run = &self.runs[*id];
-            run.makes_way.0.is_some() || self.version_of(run).plan.region_loss.0.is_some()
-        };
-        let watching: Vec<_> = self.active.iter().filter(watches).cloned().collect();
-        for id in watching {
+        let watches =
+            |run: &Run| run.makes_way.0.is_some() || self.version_of(run).plan.region_loss.0.is_some();
+        for id in self.active_ids(watches) {
             self.transition_and_wake(at, &id, |_| ());
         }
         self.watch_silence(at);
@@ -63,11 +57,8 @@ impl State {
         if self.version.0 >= since::OWN_ISOLATIONS {
             self.contacts.0.note_return(at, region, Some(&run));
         }
-        let active: Vec<_> = self.active.iter().cloned().collect();
-        for run in active {
-            let event = Event::RegionReturned { region: region.to_owned() };
-            self.transition(at, &run, |transition| transition.record_new_region(event));
-        }
+        let event = Event::RegionReturned { region: region.to_owned() };
+        self.transition_all(at, |transition| transition.record_new_region(event.clone()));
         self.wake_waiting_runs(at, WakeScope::Anything);
     }
 
@@ -76,8 +67,7 @@ impl State {
         if self.version.0 < since::OWN_ISOLATIONS {
             return;
         }
-        let unattended = self.active.iter().filter(|id| self.runs[*id].unattended.0);
-        for id in unattended.cloned().collect::<Vec<_>>() {
+        for id in self.active_ids(|run| run.unattended.0) {
             self.transition_and_wake(at, &id, |_| ());
         }
     }
@@ -91,7 +81,8 @@ impl State {
             }
             self.forget_return(&region);
             let reason = format!("step {} of {} isolated it", isolation.step, isolation.run);
-            let lost = Lost { operator: "Baton".into(), reason, at, isolated_by: Since(Some(isolation)) };
+            let lost =
+                Lost { operator: SYSTEM_OPERATOR.into(), reason, at, isolated_by: Since(Some(isolation)) };
             if stops_machines {
                 self.lost.insert(region.clone(), lost);
                 self.apply_region_loss(at, &region);

@@ -1,23 +1,18 @@
 //! Records an outage of all coordinators, and a person's answer to whether data was restored during it.
 
-use crate::log::command::{Answer, Cause, Reply};
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Cause, Event, Moment, Outcome, Rejection, Reply};
 use crate::sabotage::{self, Bug};
 use crate::schedule::transition::Transition;
 use crate::schedule::wake::WakeScope;
 use crate::state::reconciliation::Unconfirmed;
-use crate::state::step::Attempt;
-use crate::state::{State, epoch};
+use crate::state::{Attempt, State, epoch};
 
 impl State {
     /// Notes that nobody led for a while. Agents that do not return may have been stopped meanwhile, so their silence is no
     /// loss. If all machines may have been put back, steps that must not be repeated wait until a person has said so.
     pub(super) fn note_outage(&mut self, at: Moment, may_be_old: Option<i64>) -> Reply {
-        let live: Vec<_> = self.agents.by_name.values().filter(|agent| agent.live).collect();
-        let live: Vec<_> = live.into_iter().map(|agent| agent.join.instance.agent.clone()).collect();
+        let live = self.agents.by_name.values().filter(|agent| agent.live);
+        let live: Vec<_> = live.map(|agent| agent.join.instance.agent.clone()).collect();
         for name in live {
             self.agents.change(&name, |agent| agent.stopped_ms.0 = Some(at.stamp.time_ms));
         }
@@ -45,10 +40,7 @@ impl State {
             let agents = self.agents.by_name.values().map(|agent| &agent.join);
             let blank = agents.map(|join| (join.region.clone(), join.instance.clone())).collect();
             self.reconciliation.blank = blank;
-            let active: Vec<_> = self.active.iter().cloned().collect();
-            for run in active {
-                self.transition(at, &run, |transition| transition.doubt_attempts());
-            }
+            self.transition_all(at, |transition| transition.doubt_attempts());
         }
         self.continue_active_runs(at);
         Ok(Answer::Done)
@@ -60,10 +52,7 @@ impl State {
             agent.changed = at.index;
         }
         self.agents.touched.0 = self.agents.by_name.keys().cloned().collect();
-        let active: Vec<_> = self.active.iter().cloned().collect();
-        for run in active {
-            self.transition(at, &run, |_| ());
-        }
+        self.transition_all(at, |_| ());
         self.wake_waiting_runs(at, WakeScope::Anything);
     }
 }
@@ -71,8 +60,7 @@ impl State {
 impl Transition<'_> {
     /// Ends attempts that must not be repeated without an answer: the journal of their agent may be from before them.
     fn doubt_attempts(&mut self) {
-        let open: Vec<_> = self.run.open.iter().copied().collect();
-        for index in open {
+        for index in self.run.open.clone() {
             let is_under_way = self.run.steps[index].attempt().is_some_and(Attempt::is_under_way);
             if self.work(index).idempotent || !is_under_way || self.is_group(index) {
                 continue;
@@ -83,7 +71,7 @@ impl Transition<'_> {
             if let Some(attempt) = self.attempt(index) {
                 attempt.gone = true;
             }
-            let direction = self.run.steps[index].direction;
+            let direction = self.direction(index);
             let (outcome, exit_code) = (Outcome::Unknown, None);
             self.record(Event::AttemptEnded { step, attempt, outcome, exit_code, reason, direction });
         }

@@ -3,8 +3,7 @@
 use baton_plan::since;
 use baton_plan::stored::{FormatVersion, NEWEST};
 
-use crate::log::command::{Answer, Reply};
-use crate::log::rejection::Rejection;
+use crate::log::{Answer, Rejection, Reply};
 use crate::state::State;
 
 impl State {

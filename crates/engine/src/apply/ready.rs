@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::log::command::{AgentInstance, Answer, AttemptKey, Reply};
-use crate::log::stamp::Moment;
-use crate::state::step::{Attempt, Status};
-use crate::state::{State, scope};
+use crate::log::{AgentInstance, Answer, AttemptKey, Moment, Reply};
+use crate::state::{Attempt, State, Status, scope};
 
 impl State {
     /// Whether the attempt is not yet known to be ready. An agent repeats that message as long as the process runs.

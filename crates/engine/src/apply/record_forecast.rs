@@ -2,10 +2,7 @@
 
 use baton_plan::stored::Since;
 
-use crate::log::command::{Answer, Reply};
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Event, Moment, Rejection, Reply};
 use crate::state::State;
 use crate::state::forecast::{Forecast, Objective};
 
@@ -27,9 +24,8 @@ impl State {
     pub(super) fn warn_of_miss(&mut self, at: Moment, run: &str, expected_ms: u64) -> Reply {
         let known = self.run(run)?;
         let objective_ms = self.version_of(known).plan.recovery.rto_ms();
-        let missed = objective_ms.filter(|objective_ms| expected_ms > *objective_ms);
-        let (false, Objective::Open, Some(objective_ms)) =
-            (known.status.has_ended(), known.objective.0, missed)
+        let is_open = !known.status.has_ended() && known.objective.0 == Objective::Open;
+        let Some(objective_ms) = objective_ms.filter(|objective_ms| is_open && expected_ms > *objective_ms)
         else {
             return Err(Rejection::Refused(format!(
                 "the objective of run `{run}` is decided, or not at risk"

@@ -1,10 +1,6 @@
 //! Applies an agent's list of the attempts in its journal, after a restore.
 
-use crate::log::command::{AgentInstance, Answer, AttemptKey, Reply};
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Outcome, Rejection, Reply};
 use crate::schedule::transition::Transition;
 use crate::state::reconciliation::Evidence;
 use crate::state::{State, scope};
@@ -78,16 +74,11 @@ impl State {
         if self.reconciliation.evidence.get(&place).is_some_and(|known| known.token >= key.token) {
             return;
         }
-        let evidence = Evidence {
-            token: key.token,
-            instance: instance.clone(),
-            host: host.to_owned(),
-            held,
-            ending: None,
-        };
+        let (token, host) = (key.token, host.to_owned());
+        let evidence = Evidence { token, instance: instance.clone(), host, held, ending: None };
         self.reconciliation.evidence.insert(place, evidence);
         let (step, agent) = (key.step.clone(), instance.agent.clone());
-        let event = Event::EvidenceHeard { step, agent, token: key.token, held };
+        let event = Event::EvidenceHeard { step, agent, token, held };
         self.transition(at, &key.run, |transition| transition.record(event));
     }
 }
@@ -102,7 +93,7 @@ impl Transition<'_> {
         let (step, attempt) = self.end_attempt(index, Outcome::Unknown, Some(reason.clone()));
         self.agents.release(&instance, token, self.at.index);
         self.drop_question(index);
-        let direction = self.run.steps[index].direction;
+        let direction = self.direction(index);
         let (outcome, exit_code, reason) = (Outcome::Unknown, None, Some(reason));
         self.record(Event::AttemptEnded { step, attempt, outcome, exit_code, reason, direction });
     }

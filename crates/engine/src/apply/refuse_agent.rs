@@ -1,7 +1,6 @@
 //! Records that an agent was not admitted.
 
-use crate::log::command::{Answer, Reply};
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Moment, Reply};
 use crate::schedule::wake::WakeScope;
 use crate::state::State;
 use crate::state::agents::RefusedAgent;

@@ -4,11 +4,9 @@ use std::sync::Arc;
 
 use baton_plan::plan::Plan;
 
-use crate::log::command::{Answer, Reply, Request};
-use crate::log::stamp::Moment;
-use crate::state::State;
+use crate::log::{Answer, Moment, Reply, Request};
 use crate::state::automations::FOLLOW_UP_PREFIX;
-use crate::state::plans::PlanVersion;
+use crate::state::{PlanVersion, State};
 
 impl State {
     /// Keeps a checked plan as a new version, unless it is the same as the newest.

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use baton_plan::StepTemplate;
 
-use crate::log::command::{Answer, Reply, Request};
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Moment, Reply, Request};
 use crate::state::State;
 use crate::state::plans::TemplateVersion;
 

@@ -3,13 +3,11 @@
 use baton_plan::plan::StepIndex;
 use baton_plan::since;
 
-use crate::log::command::{AgentInstance, Answer, AttemptKey, AttemptResult, Reply};
-use crate::log::event::Event;
-use crate::log::outcome::{Direction, Outcome};
-use crate::log::stamp::Moment;
+use crate::log::{
+    AgentInstance, Answer, AttemptKey, AttemptResult, Direction, Event, Moment, Outcome, Reply,
+};
 use crate::schedule::transition::Transition;
-use crate::state::State;
-use crate::state::step::{Attempt, Status};
+use crate::state::{Attempt, State, Status};
 
 impl State {
     /// Takes the report of how an attempt ended. Reports are never dropped (rule R7): one about the current
@@ -27,11 +25,9 @@ impl State {
         let index = self.locate(key)?;
         let state = &self.runs[&key.run].steps[index];
         // An exit record can outlive its agent's journal, and still settle an attempt that is in doubt.
+        let is_known = ending.outcome.is_some_and(|reported| reported != Outcome::Unknown);
         let tells = |attempt: &Attempt| {
-            attempt.is_under_way() || {
-                attempt.outcome == Some(Outcome::Unknown)
-                    && ending.outcome.is_some_and(|reported| reported != Outcome::Unknown)
-            }
+            attempt.is_under_way() || attempt.outcome == Some(Outcome::Unknown) && is_known
         };
         let of_agent = |attempt: &Attempt| {
             attempt.token == key.token && attempt.instance.agent == instance.agent && tells(attempt)
@@ -78,7 +74,7 @@ impl Transition<'_> {
     pub(super) fn take_outcome(&mut self, index: StepIndex, outcome: Outcome, ending: &AttemptResult) {
         match outcome {
             Outcome::Succeeded => {
-                if self.run.steps[index].direction == Direction::Do {
+                if self.direction(index) == Direction::Do {
                     self.state(index).outputs = ending.outputs.clone().into();
                 }
                 match self.missing_outputs(index, ending) {
@@ -140,8 +136,7 @@ impl Transition<'_> {
             self.agents.note_reached_token(&instance, token);
         }
         self.agents.release(&instance, token, at.index);
-        let step = self.name(index);
-        let direction = self.run.steps[index].direction;
+        let (step, direction) = (self.name(index), self.direction(index));
         self.record(Event::AttemptEnded { step, attempt: number, outcome, exit_code, reason, direction });
     }
 
@@ -176,11 +171,8 @@ impl Transition<'_> {
         key: &AttemptKey,
         ending: &AttemptResult,
     ) {
-        let Some(attempt) =
-            self.run.steps[index].attempts.iter_mut().find(|attempt| attempt.token == key.token)
-        else {
-            return;
-        };
+        let mut attempts = self.run.steps[index].attempts.iter_mut();
+        let Some(attempt) = attempts.find(|attempt| attempt.token == key.token) else { return };
         if is_repeated(attempt, ending)
             || self.cluster_version >= since::OLD_JOURNAL_DETECTION && is_less_certain(attempt, ending)
         {
@@ -192,15 +184,9 @@ impl Transition<'_> {
         }
         let (number, direction) = (attempt.number, attempt.direction);
         self.state(index).changed = self.at.index;
-        let step = self.name(index);
-        self.record(Event::LateReport {
-            direction,
-            step,
-            attempt: number,
-            agent: instance.agent.clone(),
-            outcome: ending.outcome,
-            exit_code: ending.exit_code,
-        });
+        let (step, agent) = (self.name(index), instance.agent.clone());
+        let AttemptResult { outcome, exit_code, .. } = *ending;
+        self.record(Event::LateReport { step, attempt: number, agent, outcome, exit_code, direction });
     }
 }
 

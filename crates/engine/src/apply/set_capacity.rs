@@ -4,13 +4,9 @@ use std::collections::BTreeSet;
 
 use baton_plan::native::FAULT_RESOURCE;
 
-use crate::log::command::{Answer, Reply, Request};
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Event, Moment, Rejection, Reply, Request};
 use crate::schedule::wake::WakeScope;
-use crate::state::run::Run;
-use crate::state::{State, scope};
+use crate::state::{Run, State, scope};
 
 impl State {
     /// Sets a resource's capacity for the whole cluster. Units that are drawn stay drawn. The change is recorded in
@@ -32,9 +28,7 @@ impl State {
         if capacity.is_none() && resource.drawn.is_empty() {
             self.resources.by_name.remove(name);
         }
-        let concerned = self.active.iter().filter(|id| self.draws_on(&self.runs[*id], name));
-        let concerned: Vec<_> = concerned.cloned().collect();
-        for run in concerned {
+        for run in self.active_ids(|run| self.draws_on(run, name)) {
             let (resource, operator) = (name.to_owned(), request.operator.clone());
             let event = Event::CapacitySet { resource, capacity, operator, reason: reason.to_owned() };
             self.transition(at, &run, |transition| transition.record(event));
@@ -48,15 +42,12 @@ impl State {
         let newest = self.plans.values().filter_map(|history| history.versions.last());
         let declared = newest.flat_map(|version| &version.plan.resources).map(|one| one.name.as_str());
         let known: BTreeSet<_> = declared.chain(self.resources.by_name.keys().map(String::as_str)).collect();
-        let under_way = || self.active.iter().any(|id| self.draws_on(&self.runs[id], name));
+        let under_way = || self.active_runs().any(|run| self.draws_on(run, name));
         if known.contains(name) || name == FAULT_RESOURCE || under_way() {
             return Ok(());
         }
-        let known: Vec<_> = known.into_iter().collect();
-        Err(Rejection::NotFound(format!(
-            "no plan declares a resource `{name}`; the resources are: {}",
-            known.join(", ")
-        )))
+        let known = Vec::from_iter(known).join(", ");
+        Err(Rejection::NotFound(format!("no plan declares a resource `{name}`; the resources are: {known}")))
     }
 
     fn draws_on(&self, run: &Run, name: &str) -> bool {

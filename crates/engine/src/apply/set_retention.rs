@@ -1,7 +1,6 @@
 //! Sets how long ended runs are kept.
 
-use crate::log::command::{Answer, Reply};
-use crate::log::rejection::Rejection;
+use crate::log::{Answer, Rejection, Reply};
 use crate::state::State;
 use crate::state::retention::MIN_KEEP_MS;
 

@@ -1,31 +1,19 @@
 //! Starts a run: checks its parameters, names it, pins its child plans and takes its locks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use baton_plan::Plan;
-use baton_plan::params;
 use baton_plan::plan::Items;
-use baton_plan::since;
 use baton_plan::stored::Since;
+use baton_plan::{Plan, params, since};
 
-use crate::index::dirty_steps::DirtySteps;
-use crate::log::command::{Answer, Mode, Reply, Request};
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::{Moment, utc};
+use crate::log::{Answer, Event, Mode, Moment, Rejection, Reply, Request, RunStatus};
 use crate::schedule::fan_out::first_duplicate;
-use crate::schedule::group::MAX_NODES;
-use crate::state::State;
+use crate::schedule::group::{MAX_DEPTH, MAX_NODES};
+use crate::schedule::limits::delayed_start_reason;
 use crate::state::automations::is_part;
-use crate::state::locks::Owner;
-use crate::state::plans::PlanVersion;
-use crate::state::run::{Frame, Run};
 use crate::state::scope::LockScope;
-
-/// How deeply child plans can be nested.
-pub(crate) const MAX_DEPTH: usize = 8;
+use crate::state::{Frame, Owner, PlanVersion, Run, State};
 
 /// The fields of a `StartRun` command.
 pub(super) struct Start<'a> {
@@ -45,6 +33,31 @@ pub(super) struct Start<'a> {
     pub(super) not_before_wall_ms: i64,
     /// The outcome of the run that it follows, by the names of `run`.
     pub(super) follows: BTreeMap<String, String>,
+}
+
+impl<'a> Start<'a> {
+    /// A real, ungraceful run of the newest version that begins at once, or is refused.
+    pub(super) fn new(
+        request: &'a Request,
+        plan: &'a str,
+        params: &'a BTreeMap<String, String>,
+        salt: &'a str,
+    ) -> Start<'a> {
+        Start {
+            request,
+            plan,
+            version: None,
+            params,
+            mode: Mode::Ungraceful,
+            drill: false,
+            queue: false,
+            salt,
+            unattended: false,
+            question: None,
+            not_before_wall_ms: 0,
+            follows: BTreeMap::new(),
+        }
+    }
 }
 
 impl State {
@@ -90,11 +103,8 @@ impl State {
         match &start.question {
             None if is_early => {
                 (run.queued, run.not_before_wall_ms.0) = (true, start.not_before_wall_ms);
-                run.record(
-                    at,
-                    Event::RunQueued { reason: delayed_start_reason(start.not_before_wall_ms) },
-                    self.version.0,
-                );
+                let reason = delayed_start_reason(start.not_before_wall_ms);
+                run.record(at, Event::RunQueued { reason }, self.version.0);
             }
             None => {
                 let goes_first =
@@ -137,7 +147,7 @@ impl State {
             let mut frames = run.frames.iter().filter(|frame| !frame.ended && frame.plan == start.plan);
             !run.drill && run.operator != start.request.operator && frames.any(|frame| frame.params == params)
         };
-        if let Some(run) = self.active.iter().map(|id| &self.runs[id]).find(does_same) {
+        if let Some(run) = self.active_runs().find(does_same) {
             return Some((run.id.clone(), format!("{} does the same for {}", run.id, run.operator)));
         }
         if !needs_locks {
@@ -164,8 +174,7 @@ impl State {
                         plan.name
                     ))
                 };
-                let newest = self.plans.get(name).and_then(|history| history.versions.last());
-                let newest = newest.ok_or_else(missing)?;
+                let newest = self.newest_version(name).ok_or_else(missing)?;
                 if path.contains(name) || path.len() >= MAX_DEPTH {
                     let circle = path.join(" → ");
                     return Err(Rejection::Refused(format!(
@@ -297,11 +306,6 @@ pub(super) fn lock_of_drill(run: &str) -> String {
     format!("{DRILL_LOCK_PREFIX}{run}")
 }
 
-/// Why a run does not begin yet. The time is in UTC, as in every event.
-pub(crate) fn delayed_start_reason(wall_ms: i64) -> String {
-    format!("it begins at {}", utc(wall_ms))
-}
-
 /// Creates a run. Its frame has no steps yet.
 fn new_run(
     at: Moment,
@@ -310,52 +314,16 @@ fn new_run(
     id: String,
     params: BTreeMap<String, String>,
 ) -> Run {
-    let (plan, operator) = (start.plan.to_owned(), start.request.operator.clone());
-    let frame = Frame::new(plan.clone(), version.version, None, 0, params, at.stamp.time_ms);
     Run {
         id,
-        number: 0,
-        plan: plan.clone(),
+        plan: start.plan.to_owned(),
         version: version.version,
         mode: start.mode,
         drill: start.drill,
-        pins: BTreeMap::new(),
-        frames: vec![frame],
-        operator: operator.clone(),
-        status: RunStatus::Running,
-        reason: None,
-        paused_by: None,
-        exceptions: 0,
-        takeovers: 0,
+        frames: vec![Frame::new(start.plan.to_owned(), version.version, None, 0, params, at.stamp.time_ms)],
+        operator: start.request.operator.clone(),
         started: at,
-        ended: None,
-        locks: Vec::new(),
-        queued: false,
-        steps: Vec::new(),
-        named: BTreeMap::new(),
-        ready: BTreeSet::new(),
-        open: BTreeSet::new(),
-        undoing: BTreeSet::new(),
-        barriers: BTreeSet::new(),
-        alarm_ms: None,
-        timeline: Vec::new(),
         changed: at.index,
-        salt: Since::default(),
-        silent: Since::default(),
-        unattended: Since::default(),
-        expects_isolation: Since::default(),
-        told_of_need: Since::default(),
-        follows: Since::default(),
-        repeats: Since::default(),
-        not_before_wall_ms: Since::default(),
-        forecast: Since::default(),
-        objective: Since::default(),
-        blocks_itself: Since::default(),
-        makes_way: Since::default(),
-        awaits_drills: Since::default(),
-        outage_began_wall_ms: Since::default(),
-        promotions: Since::default(),
-        drill_checks: Since::default(),
-        dirty_steps: DirtySteps::default(),
+        ..Run::default()
     }
 }

@@ -2,19 +2,14 @@
 
 use baton_plan::since;
 
-use crate::log::command::{Answer, Reply};
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Moment, Reply};
 use crate::state::State;
 
 impl State {
     /// Continues every run that has reached a deadline.
     pub(super) fn tick(&mut self, at: Moment) -> Reply {
-        let due: Vec<_> = self
-            .alarms
-            .iter()
-            .take_while(|(time_ms, _)| *time_ms <= at.stamp.time_ms)
-            .map(|(_, id)| id.clone())
-            .collect();
+        let due = self.alarms.iter().take_while(|(time_ms, _)| *time_ms <= at.stamp.time_ms);
+        let due: Vec<_> = due.map(|(_, id)| id.clone()).collect();
         if self.version.0 < since::TURNS {
             due.iter().for_each(|id| self.transition_and_wake(at, id, |_| ()));
         } else {

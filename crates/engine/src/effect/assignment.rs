@@ -7,11 +7,9 @@ use baton_plan::since;
 
 use crate::effect::environment::environment;
 use crate::effect::{AgentAction, Assignment, Effect, render};
-use crate::log::command::AttemptKey;
+use crate::log::AttemptKey;
 use crate::schedule::deadline::deadline_ms;
-use crate::state::scope::RunScope;
-use crate::state::step::Attempt;
-use crate::state::{State, scope};
+use crate::state::{Attempt, RunScope, State, scope};
 
 impl State {
     /// The effects that an agent has not been told yet. `was_told` gets the token, and whether the effect is a stop. A
@@ -77,9 +75,7 @@ impl State {
                 && attempt.begun.is_some(),
         }))
     }
-}
 
-impl State {
     /// How long an agent may be without contact before it ends an attempt by itself. The run may isolate the region and
     /// do the step elsewhere, and the old attempt would otherwise act when the network returns. The step's probe then
     /// shows what the attempt had done.
@@ -91,8 +87,7 @@ impl State {
         }
         let loss = scope::version(run, plans, 0).plan.region_loss.0?;
         let region = run.steps[index].region.as_ref()?;
-        let isolates = |step| scope::isolates(run, plans, step).as_ref() == Some(region);
-        scope::isolating_steps(run, plans).into_iter().any(isolates).then_some(loss.after_ms)
+        scope::isolated_regions(run, plans).any(|isolated| isolated == *region).then_some(loss.after_ms)
     }
 }
 
@@ -130,13 +125,9 @@ pub(crate) fn question_assignment(scope: &RunScope<'_>) -> Option<Assignment> {
     let work = scope::work(run, plans, index);
     let (question, probe, attempt) = (state.question.as_ref()?, work.probe.as_ref()?, state.attempt()?);
     let call = render::call(&probe.command, |template| template.render(scope)).ok()?;
+    let step = scope::name(run, plans, index);
     Some(Assignment {
-        key: AttemptKey {
-            run: run.id.clone(),
-            step: scope::name(run, plans, index),
-            attempt: attempt.number,
-            token: question.token,
-        },
+        key: AttemptKey { run: run.id.clone(), step, attempt: attempt.number, token: question.token },
         probe: true,
         idempotent: true,
         action: AgentAction::Call(call),

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::effect::secrets;
-use crate::log::outcome::Direction;
-use crate::state::run::Run;
-use crate::state::scope::{RunScope, mode, mode_word, name, step};
-use crate::state::step::Attempt;
+use crate::log::Direction;
+use crate::state::scope::{mode, mode_word, name, needs, step};
+use crate::state::{Attempt, Run, RunScope};
 use crate::view::trace::{trace_id, trace_parent};
 
 /// The `BATON_…` variables of a step, except those that only its agent knows.
@@ -57,10 +56,8 @@ struct Output<'a> {
 /// could exceed the size limit of a process's environment.
 fn outputs<'a>(scope: &RunScope<'a>, direction: Direction) -> impl Iterator<Item = (String, Output<'a>)> {
     let RunScope { run, plans, index } = *scope;
-    let first = run.frames[run.steps[index].origin.frame].first;
-    let needs = step(run, plans, index).needs.iter().map(move |need| first + need);
     let own = (direction == Direction::Undo).then_some(index);
-    needs.chain(own).flat_map(move |source| {
+    needs(run, plans, index).chain(own).flat_map(move |source| {
         let step = step(run, plans, source).name.as_str();
         let outputs = run.steps[source].outputs.iter();
         outputs.map(move |(key, value)| {

@@ -6,13 +6,9 @@ use baton_plan::expression::{AnswerFacts, Expression, Facts, StepFacts};
 use baton_plan::plan::{Action, StepIndex};
 
 use crate::effect::Evaluation;
-use crate::log::command::Subject;
-use crate::log::run_status::RunStatus;
-use crate::state::State;
-use crate::state::plans::Plans;
-use crate::state::run::Run;
-use crate::state::scope::{self, RunScope, mode, mode_word, step, version};
-use crate::state::step::Status;
+use crate::log::{RunStatus, Subject};
+use crate::state::scope::{mode, mode_word, step, version};
+use crate::state::{Plans, Run, RunScope, State, Status, scope};
 
 impl State {
     /// All expressions that must be evaluated.
@@ -42,7 +38,7 @@ fn pending_expressions<'a>(
 ) -> impl Iterator<Item = (StepIndex, Subject, Expression)> + 'a {
     let going = run.status == RunStatus::Running && !run.queued;
     let ready = run.dirty_steps.without_value(&run.ready).filter(move |_| going);
-    let before = ready.filter_map(|index| expression_before_start(run, plans, index));
+    let before = ready.filter_map(|index| pending_when_or_gate(run, plans, index));
     let after = run.dirty_steps.open(&run.open).filter_map(|index| {
         let state = &run.steps[index];
         let (_, attempt) = (state.awaiting_success.as_ref()?, state.attempt()?);
@@ -52,8 +48,8 @@ fn pending_expressions<'a>(
     before.chain(after)
 }
 
-/// The expression that decides whether, or how, a ready step begins.
-fn expression_before_start(
+/// The `when` or the gate of a ready step, if it has no value yet. It decides whether, or how, the step begins.
+fn pending_when_or_gate(
     run: &Run,
     plans: &Plans,
     index: StepIndex,
@@ -90,11 +86,8 @@ pub(crate) fn facts(scope: &RunScope<'_>, subject: Subject) -> Facts {
     let known = if outside { run.frames[frame].params.clone() } else { scope.params() };
     let params = known.into_iter().filter_map(|(name, value)| Some((name.clone(), (kind(&name)?, value))));
     let first = run.frames[frame].first;
-    let steps = plan
-        .steps
-        .iter()
-        .zip(&run.steps[first..])
-        .filter(|(_, state)| state.status.is_settled() || state.is_holding());
+    let steps = plan.steps.iter().zip(&run.steps[first..]);
+    let steps = steps.filter(|(_, state)| state.status.is_settled() || state.is_holding());
     let steps = steps.map(|(step, state)| {
         let status = if state.is_holding() { Status::Succeeded } else { state.status };
         let facts = StepFacts { status: status.word().to_owned(), outputs: BTreeMap::clone(&state.outputs) };

@@ -14,7 +14,7 @@ use baton_plan::expression::{Expression, Facts};
 use baton_plan::native::Kind;
 
 pub use self::query::{Purpose, Query, QueryAnswer, Unanswered};
-use crate::log::command::{AttemptKey, Subject};
+use crate::log::{AttemptKey, Subject};
 
 /// An order to an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]

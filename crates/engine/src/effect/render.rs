@@ -8,8 +8,7 @@ use baton_plan::since;
 
 use crate::effect::environment::variable;
 use crate::effect::{AgentAction, Call};
-use crate::state::scope::RunScope;
-use crate::state::step::Status;
+use crate::state::{RunScope, Status};
 
 /// Runs its arguments as the user `$0`. That user cannot enter the agent's data directory, so it gets the files there as
 /// open descriptors.

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::log::command::AgentInstance;
+use crate::log::AgentInstance;
 
 /// An agent's name and journal, and its host.
 type Interned = (Arc<AgentInstance>, Arc<str>);

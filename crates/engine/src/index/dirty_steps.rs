@@ -13,8 +13,7 @@ use baton_plan::plan::StepIndex;
 
 pub use crate::index::queue::Rank;
 use crate::index::queue::{Queue, Shortage};
-use crate::state::run::Run;
-use crate::state::step::{Status, StepState};
+use crate::state::{Status, StepState};
 
 /// What to check; `None` means everything.
 #[derive(Debug, Clone, Default)]
@@ -77,24 +76,24 @@ impl DirtySteps {
         self.0.is_some()
     }
 
-    /// Starts to keep track. Everything of the run is checked once.
-    pub(crate) fn of(run: &Run) -> DirtySteps {
-        let doubtful = |index: &StepIndex| is_doubtful(run.steps[*index].status);
+    /// Starts to keep track of a run with these steps, sets of steps and number of frames. Everything is checked once.
+    pub(crate) fn new(
+        steps: &[StepState],
+        open: &BTreeSet<StepIndex>,
+        ready: &BTreeSet<Rank>,
+        undoing: &BTreeSet<StepIndex>,
+        frames: usize,
+    ) -> DirtySteps {
+        let doubtful = |index: &StepIndex| is_doubtful(steps[*index].status);
         DirtySteps(Some(Box::new(StepSets {
-            open: run.open.clone(),
-            ready: Queue::of(run.ready.iter().copied()),
-            undoing: Queue::of(run.undoing.iter().copied().map(undo_rank)),
-            attempted: run
-                .open
-                .iter()
-                .copied()
-                .filter(|index| run.steps[*index].current().is_some())
-                .collect(),
-            doubtful: run.open.iter().chain(&run.undoing).copied().filter(doubtful).collect(),
-            frames: (0..run.frames.len()).collect(),
-            timeouts: (0..run.frames.len()).map(|frame| (0, frame)).collect(),
-            settled_before: BTreeMap::new(),
-            foreign: BTreeSet::new(),
+            open: open.clone(),
+            ready: Queue::of(ready.iter().copied()),
+            undoing: Queue::of(undoing.iter().copied().map(undo_rank)),
+            attempted: open.iter().copied().filter(|index| steps[*index].current().is_some()).collect(),
+            doubtful: open.union(undoing).copied().filter(doubtful).collect(),
+            frames: (0..frames).collect(),
+            timeouts: (0..frames).map(|frame| (0, frame)).collect(),
+            ..StepSets::default()
         })))
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::log::command::SilentCoordinators;
+use crate::log::SilentCoordinators;
 use crate::state::contacts::ASKED_EVERY_MS;
 
 /// The pause between two polls of a member.
@@ -196,12 +196,12 @@ impl ContactTable {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
     const NOW: Duration = Duration::ZERO;
 
-    fn contact(region: &str, heard: bool, unanswered_ms: u64) -> RegionContact {
+    pub(crate) fn contact(region: &str, heard: bool, unanswered_ms: u64) -> RegionContact {
         RegionContact { region: region.into(), heard, unanswered_ms }
     }
 

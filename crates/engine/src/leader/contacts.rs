@@ -7,7 +7,7 @@ use baton_plan::since;
 
 use super::contact_table::{ContactReport, ContactTable};
 use super::outage::is_log_idle;
-use crate::log::command::{Command, ContactUpdate, SilentCoordinators};
+use crate::log::{Command, ContactUpdate, SilentCoordinators};
 use crate::state::State;
 
 /// How long a new leader waits before it calls [`next_command`]. It has asked the other members by then.
@@ -98,7 +98,7 @@ fn add_agent_contact(
 
 /// For how long no agent of the region has been heard.
 fn agent_silence(state: &State, region: &str, now_ms: u64) -> Duration {
-    let agents = state.agents.by_name.values().filter(|agent| agent.join.region == region);
+    let agents = state.agents.in_region(region);
     let last = agents.map(|agent| if agent.live { now_ms } else { agent.since_ms }).max();
     last.map_or(Duration::MAX, |last_ms| Duration::from_millis(now_ms.saturating_sub(last_ms)))
 }
@@ -123,15 +123,10 @@ fn is_change(state: &State, region: &str, update: &ContactUpdate) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::leader::contact_table::RegionContact;
+    use crate::leader::contact_table::tests::contact;
 
     #[test]
     fn a_region_is_heard_by_another_if_one_coordinator_there_hears_it() {
-        let contact = |region: &str, heard, unanswered_ms| RegionContact {
-            region: region.into(),
-            heard,
-            unanswered_ms,
-        };
         let reports = [
             ("west".to_owned(), vec![contact("east", false, 2000), contact("south", true, 0)]),
             ("west".to_owned(), vec![contact("east", true, 0)]),

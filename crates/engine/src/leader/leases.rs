@@ -8,11 +8,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use crate::log::command::AgentInstance;
+use crate::log::AgentInstance;
 use crate::state::State;
 
 /// One agent's lease.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 struct Lease {
     /// When the last renewal was answered; before the first one, when the agent connected.
     answered: Duration,
@@ -59,13 +59,7 @@ fn return_time(agents: usize) -> Duration {
 
 impl Lease {
     fn from(now: Duration) -> Lease {
-        Lease {
-            answered: now,
-            confirmed: now,
-            unconfirmed: VecDeque::new(),
-            pace: Duration::ZERO,
-            renewed: None,
-        }
+        Lease { answered: now, confirmed: now, ..Lease::default() }
     }
 }
 
@@ -426,11 +420,8 @@ mod tests {
         leases.shorten(&instance(), given + LEASE / 2);
         assert_eq!(leases.take_expired(start + LEASE + MARGIN, true).len(), 2_999);
         assert_eq!(leases.next_end(start), given + LEASE + MARGIN);
-        assert_eq!(
-            leases.take_expired(given + LEASE + MARGIN, true),
-            [instance()],
-            "the second time prolongs nothing"
-        );
+        let over = leases.take_expired(given + LEASE + MARGIN, true);
+        assert_eq!(over, [instance()], "the second time prolongs nothing");
     }
 
     #[test]
@@ -468,11 +459,8 @@ mod tests {
         assert_eq!([1, 600, 1200, 1500].map(pace_ms), [1000, 1000, 2000, 2500]);
         assert_eq!([3000, 10_000, usize::MAX].map(pace_ms), [2500, 2500, 2500]);
         let rare = LeaseConfig { renew: Duration::from_secs(2), ..config() };
-        assert_eq!(
-            rare.pace(600, true),
-            rare.renew,
-            "as often as the operator says where that is rare enough"
-        );
+        let pace = rare.pace(600, true);
+        assert_eq!(pace, rare.renew, "as often as the operator says where that is rare enough");
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use baton_plan::since;
 
-use crate::log::command::Command;
+use crate::log::Command;
 use crate::state::State;
 
 /// While somebody leads, the log's newest entry is never older than this.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::effect::Effect;
-use crate::log::command::{AgentInstance, AttemptKey, Command, Join};
+use crate::log::{AgentInstance, AttemptKey, Command, Join};
 use crate::state::State;
 
 /// How many tokens of ended attempts a session keeps before it removes them.

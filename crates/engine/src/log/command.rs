@@ -1,20 +1,28 @@
-//! The commands that the log can contain, and the answers to them.
+//! The commands that the log can contain, and the cluster version that each needs.
 //!
 //! The order of the variants is the format on disk: only append.
 
+mod agent;
+mod answer;
+mod observation;
+mod request;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::Automation;
 use baton_plan::automation::{Kind, NotificationEvent};
 use baton_plan::plan::Plan;
-use baton_plan::since;
 use baton_plan::stored::Since;
-use baton_plan::{StepTemplate, stored};
+use baton_plan::{Automation, StepTemplate, since, stored};
 use serde::{Deserialize, Serialize};
 
-use crate::log::footprint::Footprint;
-use crate::log::outcome::{Outcome, ProbeAnswer};
-use crate::log::rejection::Rejection;
+pub use self::agent::{AgentInstance, AttemptKey, AttemptResult, Join};
+pub use self::answer::{Answer, Reply};
+pub use self::observation::{ALERTMANAGER, ContactUpdate, Signal, SilentCoordinators};
+pub(crate) use self::request::SYSTEM_OPERATOR;
+pub use self::request::{
+    AdminAction, AgentChange, AutomationChange, Choice, Decision, Mode, Request, Resolution,
+};
+use crate::log::outcome::ProbeAnswer;
 use crate::log::stamp::Stamp;
 use crate::state::access::AccessChange;
 use crate::state::datasets::CopyState;
@@ -31,138 +39,6 @@ pub struct Batch {
     pub term: u64,
     /// The commands, applied in order.
     pub commands: Vec<Command>,
-}
-
-/// The answer to a command, or why it was rejected.
-pub type Reply = Result<Answer, Rejection>;
-
-/// Identifies a request. The same id with the same body gets the same answer without being carried out again; with
-/// another body it is an error.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Request {
-    /// Chosen by the client, unique for each thing that it wants done.
-    pub id: String,
-    /// Who asks, for the record.
-    pub operator: String,
-    /// The roles that the operator claims; approvals may require one. Names and roles are recorded, but not verified.
-    pub roles: Vec<String>,
-}
-
-/// The attempt, or its probe, that a message is about.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct AttemptKey {
-    /// The run.
-    pub run: String,
-    /// The step's name.
-    pub step: String,
-    /// Counted from 1.
-    pub attempt: u32,
-    /// The fencing token of the grant.
-    pub token: u64,
-}
-
-/// An agent and its journal.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct AgentInstance {
-    /// The agent's name.
-    pub agent: String,
-    /// Its journal's id.
-    pub incarnation: String,
-}
-
-/// How a run treats the side that it moves away from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Mode {
-    /// Both sides answer: a planned switchover.
-    Graceful,
-    /// The old side may be gone.
-    Ungraceful,
-}
-
-/// A person's decision about a step whose outcome is unknown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Resolution {
-    /// It took effect.
-    Succeeded,
-    /// It did not take effect, and must not be attempted again.
-    Failed,
-    /// It did not take effect, and must be attempted again.
-    Retry,
-}
-
-/// A person's decision about a run.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Decision {
-    /// Start nothing new; steps under way continue.
-    Pause,
-    /// Let a paused run continue.
-    Resume,
-    /// End the run: nothing new begins, and steps under way that may be repeated are stopped.
-    Cancel {
-        /// Also undo what was done.
-        undo: bool,
-    },
-    /// Undo what was done, in reverse order of the graph.
-    Undo,
-    /// Treat the old side as gone from now on, in the whole run or in one step.
-    Escalate {
-        /// The step's name; `None` means the whole run.
-        step: Option<String>,
-    },
-    /// A decision on one step.
-    Step {
-        /// The step's name.
-        step: String,
-        /// The decision.
-        choice: Choice,
-    },
-    /// Try a failed run again, from its current state. Since cluster version 2.
-    Reopen,
-}
-
-/// A person's decision about one step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Choice {
-    /// Agree to an approval.
-    Approve,
-    /// Refuse an approval, manual work, or to override a gate.
-    Decline,
-    /// Manual work is done; the reason gives the evidence.
-    Finish,
-    /// Pass a gate that does not hold.
-    Override,
-    /// Continue without the step, or without its undo.
-    Skip,
-    /// Attempt a failed step, or a failed undo, again. In a fan-out, only the failed items are repeated.
-    Retry,
-    /// Ask the probe of a step in doubt again.
-    Ask,
-    /// Say how a step ended that is in doubt or has failed.
-    Resolve(Resolution),
-    /// Do everything that was done for a failed step again, from the first step of its branch. Since cluster version 2.
-    Repeat {
-        /// Also what must not happen twice and cannot be undone: a person knows that it happens twice.
-        despite_effects: bool,
-    },
-}
-
-impl Choice {
-    /// The choice as people type it.
-    pub fn word(self) -> &'static str {
-        match self {
-            Choice::Approve => "approve",
-            Choice::Decline => "decline",
-            Choice::Finish => "finish",
-            Choice::Override => "override",
-            Choice::Skip => "skip",
-            Choice::Retry => "retry",
-            Choice::Ask => "ask",
-            Choice::Resolve(_) => "resolve",
-            Choice::Repeat { .. } => "repeat",
-        }
-    }
 }
 
 /// Everything that the log can ask of the state.
@@ -494,88 +370,6 @@ pub enum Command {
     },
 }
 
-/// What a person does to an agent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum AgentChange {
-    /// It ends the steps that it has, and takes no others until its process is started again.
-    Drain,
-    /// It takes steps again.
-    Resume,
-    /// It is gone for good, and so is everything that it left on its host.
-    Remove,
-}
-
-/// What people do that the state does not decide.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum AdminAction {
-    /// Added a coordinator.
-    AddMember(u64),
-    /// Gave a coordinator a vote.
-    PromoteMember(u64),
-    /// Removed a coordinator.
-    RemoveMember(u64),
-    /// Moved leadership to this coordinator.
-    TransferLeader(u64),
-    /// Finalized an upgrade to this cluster version.
-    FinalizeUpgrade(u32),
-    /// Made a backup.
-    Backup,
-    /// A call was refused, possibly several times since the audit last recorded it.
-    Refused {
-        /// The service and the method.
-        call: String,
-        /// How often.
-        times: u64,
-    },
-}
-
-/// What a person does to a trigger or a notification.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum AutomationChange {
-    /// It may act again.
-    Enable,
-    /// It stays, and does nothing.
-    Disable,
-    /// It is forgotten.
-    Delete,
-}
-
-/// The source of signals that Prometheus Alertmanager has sent.
-pub const ALERTMANAGER: &str = "alertmanager";
-
-/// Something that another system has noticed, such as an alert.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Signal {
-    /// What it is called.
-    pub name: String,
-    /// Its labels.
-    pub labels: BTreeMap<String, String>,
-    /// The system or the person that sent it.
-    pub source: String,
-    /// It says that something is over.
-    pub resolved: bool,
-}
-
-/// Who hears a region, and who asks it without an answer.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ContactUpdate {
-    /// Other regions whose coordinators hear it.
-    pub heard_by: BTreeSet<String>,
-    /// Other regions whose coordinators get no answer from there, each with how long it has asked, milliseconds.
-    pub unanswered_ms: BTreeMap<String, u64>,
-    /// The coordinators there that fell silent with it.
-    pub coordinators: Since<3, SilentCoordinators>,
-}
-
-/// How many coordinators of a region fell silent.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SilentCoordinators {
-    /// Somebody stopped them.
-    pub stopped: u32,
-    /// They fell silent without announcing a stop.
-    pub vanished: u32,
-}
-
 impl Command {
     /// The oldest cluster version that a member must know in order to read the command.
     pub fn needs_version(&self) -> u32 {
@@ -640,77 +434,4 @@ pub enum Subject {
     Gate,
     /// `success`: whether the attempt with this token succeeded.
     Success(u64),
-}
-
-/// What an agent says about itself when it joins.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Join {
-    /// Its name and journal.
-    pub instance: AgentInstance,
-    /// The region that it serves.
-    pub region: String,
-    /// Identifies the host. An agent that starts there under this name can find and end the processes of this one.
-    pub host: String,
-    /// The id of the host's current boot.
-    pub boot: String,
-    /// How many attempts it can run at once.
-    pub slots: u32,
-    /// Steps can want agents with certain labels.
-    pub labels: BTreeMap<String, String>,
-}
-
-/// What a report says about the end of an attempt.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AttemptResult {
-    /// The outcome; `None` says that the attempt never started and never will.
-    pub outcome: Option<Outcome>,
-    /// The exit code, if the process exited.
-    pub exit_code: Option<i32>,
-    /// The reason, for people: "timed out after 20s".
-    pub reason: String,
-    /// The `key=value` lines that it wrote to `BATON_OUTPUT`.
-    pub outputs: BTreeMap<String, String>,
-    /// The end of its standard output, limited in length.
-    pub stdout: String,
-    /// The end of its standard error, limited in length.
-    pub stderr: String,
-    /// Why some outputs that the step wrote are missing from `outputs`; `None` if all are there.
-    pub lacks: Since<2, Option<String>>,
-    /// What its processes used and waited for.
-    pub footprint: Since<3, Option<Box<Footprint>>>,
-}
-
-/// The answer to an accepted command.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
-    /// A plan or a template is registered.
-    Registered {
-        /// Its name.
-        name: String,
-        /// Its version.
-        version: u32,
-        /// It was the newest version already.
-        unchanged: bool,
-    },
-    /// A run was started.
-    Started {
-        /// Its id.
-        run: String,
-    },
-    /// A decision about a run was carried out.
-    Decided {
-        /// The run.
-        run: String,
-    },
-    /// The attempt may act.
-    Begun,
-    /// The report is recorded: the agent may forget the attempt.
-    Recorded,
-    /// Carried out; there is nothing to return.
-    Done,
-    /// An invitation was used.
-    Accepted {
-        /// Whom it names.
-        name: String,
-    },
 }

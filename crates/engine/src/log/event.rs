@@ -7,6 +7,7 @@ mod text;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::text::reason_suffix;
 use crate::log::chain;
 use crate::log::command::{Cause, Choice, Subject};
 use crate::log::outcome::{Direction, Outcome, ProbeAnswer};

@@ -8,3 +8,14 @@ pub mod outcome;
 pub mod rejection;
 pub mod run_status;
 pub mod stamp;
+
+pub(crate) use self::command::{
+    ALERTMANAGER, AdminAction, AgentChange, AgentInstance, Answer, AttemptKey, AttemptResult,
+    AutomationChange, Batch, Cause, Choice, Command, ContactUpdate, Decision, Join, Mode, Reply, Request,
+    Resolution, SYSTEM_OPERATOR, Signal, SilentCoordinators, Subject,
+};
+pub(crate) use self::event::{Event, TimelineEntry, reason_suffix};
+pub(crate) use self::outcome::{Direction, Outcome, ProbeAnswer};
+pub(crate) use self::rejection::Rejection;
+pub(crate) use self::run_status::RunStatus;
+pub(crate) use self::stamp::{Moment, Stamp};

@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 /// The status of a run. People see these words, see [`RunStatus::word`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum RunStatus {
     /// Steps are granted as they become ready, or the last ones are under way.
+    #[default]
     Running,
     /// Nothing new starts until an operator resumes the run.
     Paused,

@@ -23,26 +23,20 @@ impl Transition<'_> {
         let patience_ms = self.region_loss().map_or(ADVICE_AFTER_MS, |loss| loss.after_ms);
         let until_ms = absence.since_ms.saturating_add(patience_ms);
         let is_overdue = absence.is_overdue || until_ms <= now_ms;
-        if !is_overdue {
-            self.alarm_at(until_ms);
-        }
         if known.is_none() || absence.is_overdue != is_overdue {
             self.state(index).absence.0 = Some(Box::new(Absence { is_overdue, ..absence }));
         }
-        match is_overdue {
-            true => format!(
-                "{reason}, for more than {}: {}",
-                format(patience_ms),
-                self.advice_for_absence(region)
-            ),
-            false => reason,
+        if !is_overdue {
+            self.alarm_at(until_ms);
+            return reason;
         }
+        format!("{reason}, for more than {}: {}", format(patience_ms), self.advice_for_absence(region))
     }
 
     fn advice_for_absence(&self, region: &str) -> String {
         match self.lost.contains_key(region) {
             true => "start an agent in a region that is not lost".into(),
-            false if self.has_live_agent(region) => "start one there".into(),
+            false if self.agents.has_live_in(region) => "start one there".into(),
             false => format!(
                 "start one there; or, if nothing there can act any more, say so with `baton region declare-lost {region} \
                  --reason \"…\"`"

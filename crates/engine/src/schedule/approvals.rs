@@ -3,14 +3,13 @@
 use baton_plan::plan::{Action, Approval, Gate, StepIndex, TimeoutAnswer};
 use baton_plan::reference::Template;
 
-use crate::log::command::Request;
-use crate::log::event::Event;
+use crate::log::{Event, Request};
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
 use crate::state::name_matching::is_same_person;
 use crate::state::rare::MostlyEmpty;
-use crate::state::scope::RunScope;
-use crate::state::step::{Signoff, Status};
+use crate::state::step::Signoff;
+use crate::state::{RunScope, Status};
 
 impl Transition<'_> {
     /// Asks people. The question ends after the timeout, if there is one.
@@ -31,8 +30,7 @@ impl Transition<'_> {
             self.alarm_at(deadline_ms);
         }
         self.set_status(index, Status::AwaitingApproval, Some(question.clone()));
-        let step = self.name(index);
-        self.record(Event::PeopleAsked { step, question });
+        self.record(Event::PeopleAsked { step: self.name(index), question });
     }
 
     /// Passes a gate that holds. For one that does not, a person must override it.
@@ -60,16 +58,9 @@ impl Transition<'_> {
         state.approvals.push(Signoff { operator: operator.clone(), reason: reason.to_owned(), at });
         let given = state.approvals.len() as u32;
         let who: Vec<_> = state.approvals.iter().map(|signoff| signoff.operator.clone()).collect();
-        let step = self.name(index);
-        self.record(Event::StepApproved {
-            step,
-            operator,
-            roles: request.roles.clone(),
-            reason: reason.to_owned(),
-            given,
-            needed: approval.approvers,
-        });
-        if given >= approval.approvers {
+        let (step, roles, needed) = (self.name(index), request.roles.clone(), approval.approvers);
+        self.record(Event::StepApproved { step, operator, roles, reason: reason.to_owned(), given, needed });
+        if given >= needed {
             self.succeed(index, Some(format!("approved by {}", who.join(", "))));
         }
     }

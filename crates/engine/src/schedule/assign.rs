@@ -4,21 +4,15 @@ use baton_plan::params::is_region;
 use baton_plan::plan::StepIndex;
 use baton_plan::reference::Template;
 use baton_plan::since;
-use baton_plan::stored::Since;
 
 use crate::effect::environment::find_output_conflict;
-use crate::effect::render;
-use crate::effect::render::why_missing;
-use crate::log::command::AgentInstance;
-use crate::log::event::Event;
-use crate::log::outcome::Direction;
+use crate::effect::render::{self, why_missing};
+use crate::log::{AgentInstance, Direction, Event};
 use crate::sabotage::{self, Bug};
 use crate::schedule::blocker::Blocker;
 use crate::schedule::doubt::must_probe_first;
 use crate::schedule::transition::Transition;
-use crate::state::name_matching;
-use crate::state::scope::{OuterScope, RunScope};
-use crate::state::step::{Attempt, Status};
+use crate::state::{Attempt, OuterScope, RunScope, name_matching};
 
 impl Transition<'_> {
     /// Grants the step, or its undo, to an agent of its region.
@@ -26,42 +20,45 @@ impl Transition<'_> {
         match self.region(index) {
             Err(reason) => self.fail(index, reason),
             Ok(None) => self.succeed(index, None),
-            Ok(Some(region)) => {
-                if self.adopt_from_lost_time(index, &region)? {
-                    return Ok(());
-                }
-                if let Some(lost) = self.lost.get(&region)
-                    && !self.step(index).elsewhere
-                    && !sabotage::planted(Bug::AnyRegion)
-                {
-                    let reason = match &lost.isolated_by.0 {
-                        Some(_) => format!("region {region} is isolated"),
-                        None => format!("region {region} was declared lost by {}", lost.operator),
-                    };
-                    let is_needless = self.cluster_version >= since::SKIPPED_STOPS
-                        && self.step(index).only_stops.0
-                        && self.run.steps[index].direction == Direction::Do;
-                    match is_needless {
-                        true => self.skip(index, format!("{reason}, so this step has stopped nothing there")),
-                        false => self.fail(index, reason),
-                    }
-                    return Ok(());
-                }
-                if self.cluster_version >= since::TURNS {
-                    self.require_live_agent(index, &region)?;
-                    self.available().check_fan_out_limit(index)?;
-                }
-                self.available().check_limits(index, &region)?;
-                if must_probe_first(self.work(index), &self.run.steps[index]) {
-                    self.reopen_for_probe(index);
-                    return Ok(());
-                }
-                let instance = self.choose_free_agent(index, &region)?;
-                self.lock(index)?;
-                self.draw(index);
-                self.assign(index, instance, &region);
-            }
+            Ok(Some(region)) => self.grant_in_region(index, &region)?,
         }
+        Ok(())
+    }
+
+    fn grant_in_region(&mut self, index: StepIndex, region: &str) -> Result<(), Blocker> {
+        if self.adopt_from_lost_time(index, region)? {
+            return Ok(());
+        }
+        if let Some(lost) = self.lost.get(region)
+            && !self.step(index).elsewhere
+            && !sabotage::planted(Bug::AnyRegion)
+        {
+            let reason = match &lost.isolated_by.0 {
+                Some(_) => format!("region {region} is isolated"),
+                None => format!("region {region} was declared lost by {}", lost.operator),
+            };
+            let is_needless = self.cluster_version >= since::SKIPPED_STOPS
+                && self.step(index).only_stops.0
+                && self.direction(index) == Direction::Do;
+            match is_needless {
+                true => self.skip(index, format!("{reason}, so this step has stopped nothing there")),
+                false => self.fail(index, reason),
+            }
+            return Ok(());
+        }
+        if self.cluster_version >= since::TURNS {
+            self.require_live_agent(index, region)?;
+            self.available().check_fan_out_limit(index)?;
+        }
+        self.available().check_limits(index, region)?;
+        if must_probe_first(self.work(index), &self.run.steps[index]) {
+            self.reopen_for_probe(index);
+            return Ok(());
+        }
+        let instance = self.choose_free_agent(index, region)?;
+        self.lock(index)?;
+        self.draw(index);
+        self.assign(index, instance, region);
         Ok(())
     }
 
@@ -76,21 +73,18 @@ impl Transition<'_> {
         if self.cluster_version >= since::NAME_MATCHING {
             region = region.as_deref().map(name_matching::normalize);
         }
-        if let Some(performed) = render::agent_action(&work.action, fill) {
-            performed?;
-        }
+        render::agent_action(&work.action, fill).transpose()?;
         if let Some(probe) = &work.probe {
             render::call(&probe.command, fill)?;
         }
-        let doing = self.run.steps[index].direction == Direction::Do;
+        let doing = self.direction(index) == Direction::Do;
         if self.cluster_version >= since::OUTPUT_CHECKS
             && doing
             && let Some(why) = find_output_conflict(&scope)
         {
             return Err(why);
         }
-        if region.as_deref().is_some_and(|region| !is_region(region)) {
-            let region = region.unwrap_or_default();
+        if let Some(region) = region.as_deref().filter(|region| !is_region(region)) {
             return Err(format!(
                 "`{region}` is not the name of a region: use lower-case letters, digits and dashes"
             ));
@@ -138,11 +132,7 @@ impl Transition<'_> {
         let (number, direction) = (attempt.number, attempt.direction);
         let agent = instance.agent.clone();
         self.agents.hold(&instance, token, &self.run.id, index, self.at.index);
-        let next = match direction {
-            Direction::Do => Status::Running,
-            Direction::Undo => Status::Undoing,
-        };
-        self.set_status(index, next, None);
+        self.set_status(index, self.open_status(index), None);
         let step = self.name(index);
         let place = self.agents.by_name.get(&agent).map(|agent| agent.join.region.clone());
         let (elsewhere, region) = match place {
@@ -177,21 +167,7 @@ impl Transition<'_> {
             host,
             granted: at,
             begun: idempotent.then_some(at),
-            ended: None,
-            outcome: None,
-            exit_code: None,
-            reason: None,
-            stdout: String::new(),
-            stderr: String::new(),
-            lapsed: false,
-            gone: false,
-            stopping: false,
-            had_no_effect: false,
-            cut_short: false,
-            lacks_outputs: Since(false),
-            ready_ms: Since(None),
-            is_aborted: Since(false),
-            footprint: Since(None),
+            ..Attempt::default()
         });
         self.run.dirty_steps.mark_attempted(index);
         let attempts = &mut self.run.steps[index].attempts;

@@ -10,19 +10,15 @@ use baton_plan::since;
 
 use crate::effect::render::why_missing;
 use crate::index::queue::{Lack, Shortage};
-use crate::log::outcome::Direction;
+use crate::log::Direction;
 use crate::schedule::blocker::Blocker;
 use crate::schedule::wanted_agents::WantedAgents;
-use crate::state::State;
-use crate::state::agents::{Agent, Agents};
-use crate::state::locks::{Locks, Owner};
-use crate::state::plans::Plans;
+use crate::state::agents::Agents;
+use crate::state::locks::Locks;
 use crate::state::regions::LostRegions;
 use crate::state::resources::Resources;
-use crate::state::run::Run;
 use crate::state::scope::LockScope;
-use crate::state::scope::{self, OuterScope, RunScope};
-use crate::state::step::Status;
+use crate::state::{Agent, OuterScope, Owner, Plans, Run, RunScope, State, Status, scope};
 
 /// The stored reason of a step that waits for something shared. [`State::reason`] replaces it with what the step lacks
 /// now.
@@ -174,7 +170,7 @@ impl<'a> Availability<'a> {
 
     /// The reason why no live agent of the region takes the step.
     pub(crate) fn no_slot(&self, region: &str) -> Blocker {
-        let there = self.agents.by_name.values().filter(|agent| agent.live && agent.join.region == region);
+        let there = self.agents.in_region(region).filter(|agent| agent.live);
         match there.clone().count() > 0 && there.clone().all(Agent::is_drained) {
             true => Blocker::Drained(region.to_owned()),
             false => Blocker::Busy(region.to_owned()),
@@ -324,9 +320,8 @@ impl<'a> Availability<'a> {
         }
         let scope = RunScope { run: self.run, plans: self.plans, index };
         // If the name of a lock has no value, the step waits as if the lock were held.
-        let names: Result<Vec<_>, _> =
-            templates.iter().map(|template| template.render(&OuterScope(&scope))).collect();
-        let names = names.map(|names| [names, of_child].concat());
+        let names = templates.iter().map(|template| template.render(&OuterScope(&scope)));
+        let names = names.chain(of_child.into_iter().map(Ok)).collect::<Result<Vec<_>, _>>();
         let names = names.map_err(|missing| {
             let who = why_missing(&scope, &missing, self.cluster_version);
             Blocker::Held { who, by_itself: false, lacks: Lack::Time }

@@ -3,14 +3,13 @@
 use baton_plan::plan::{Action, StepIndex};
 use baton_plan::since;
 
-use crate::log::run_status::RunStatus;
+use crate::log::RunStatus;
 use crate::schedule::transition::Transition;
 
 impl Transition<'_> {
     /// Ends barriers once enough of the steps that they need are done, or can no longer be.
     pub(crate) fn check_barriers(&mut self) {
-        let barriers: Vec<_> = self.run.barriers.iter().copied().collect();
-        for index in barriers {
+        for index in self.run.barriers.clone() {
             if self.is_going_forward(index) && self.run.status == RunStatus::Running {
                 self.check_barrier(index);
             }
@@ -19,8 +18,7 @@ impl Transition<'_> {
 
     fn check_barrier(&mut self, index: StepIndex) {
         let Action::Barrier(barrier) = &self.step(index).work.action else { return };
-        let first = self.run.frames[self.run.steps[index].origin.frame].first;
-        let needs = || self.step(index).needs.iter().map(|need| &self.run.steps[first + need]);
+        let needs = || self.needs(index).map(|need| &self.run.steps[need]);
         let done = needs().filter(|need| need.done).count();
         let over = needs().filter(|need| !need.done && need.status.is_settled()).count();
         let all = needs().count();
@@ -41,7 +39,7 @@ impl Transition<'_> {
         let timeout_ms = self.duration_ms(index, timeout_ms);
         let Some(since_ms) = needs().filter_map(|need| need.ready_ms).min() else { return };
         // The time starts again with a plan that is tried again.
-        let began_ms = self.run.frames[self.run.steps[index].origin.frame].started_ms;
+        let began_ms = self.run.frame(index).started_ms;
         let since_ms =
             if self.cluster_version >= since::BARRIER_TIMEOUTS { since_ms.max(began_ms) } else { since_ms };
         let mut end_ms = since_ms + timeout_ms;

@@ -66,9 +66,7 @@ impl Blocker {
             Blocker::Limit { .. } => "the plan's limits are reached".into(),
             Blocker::Room(_) => "as many items are under way as `parallel` allows".into(),
             Blocker::Busy(region) => format!("every agent in {region} is busy"),
-            Blocker::Drained(region) => {
-                format!("every agent in {region} is drained or being stopped")
-            }
+            Blocker::Drained(region) => format!("every agent in {region} is drained or being stopped"),
             Blocker::NoLiveAgent(region) => format!("no agent in {region} is live"),
             Blocker::AgentRefused { region, agent, reason } => {
                 format!("no agent in {region} is live; {agent} came and was turned away: {reason}")

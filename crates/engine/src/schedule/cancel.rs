@@ -2,11 +2,9 @@
 
 use baton_plan::plan::StepIndex;
 
-use crate::log::event::Event;
-use crate::log::outcome::{Direction, Outcome};
-use crate::log::run_status::RunStatus;
+use crate::log::{Direction, Event, Outcome, RunStatus};
 use crate::schedule::transition::Transition;
-use crate::state::step::Status;
+use crate::state::Status;
 
 impl Transition<'_> {
     /// Pauses the run. Nothing new starts until an operator resumes it.
@@ -42,16 +40,14 @@ impl Transition<'_> {
             return;
         }
         self.release_step(index);
-        let reason = self.run.frames[self.run.steps[index].origin.frame].reason.clone();
+        let reason = self.run.frame(index).reason.clone();
         self.set_status(index, Status::Canceled, reason.or(self.run.reason.clone()));
-        let step = self.name(index);
-        self.record(Event::StepCanceled { step });
+        self.record(Event::StepCanceled { step: self.name(index) });
     }
 
     /// Takes back every attempt of a frame that has provably not started (rule R2).
     pub(crate) fn withdraw_unbegun(&mut self, frame: usize, reason: &str) {
-        let open: Vec<_> = self.run.open.iter().copied().collect();
-        for index in open {
+        for index in self.run.open.clone() {
             let state = &self.run.steps[index];
             let attempt = state.current().filter(|_| state.direction == Direction::Do);
             let unbegun = attempt.is_some_and(|attempt| attempt.is_under_way() && attempt.begun.is_none());
@@ -66,16 +62,12 @@ impl Transition<'_> {
         let (step, number) =
             self.end_attempt(index, Outcome::Failed, Some(format!("never started: {reason}")));
         self.mark_without_effect(index);
-        let direction = self.run.steps[index].direction;
+        let direction = self.direction(index);
         self.record(Event::AttemptWithdrawn { step, attempt: number, reason: reason.to_owned(), direction });
         self.release_step(index);
         self.unlock(index);
-        let next = match self.run.steps[index].direction {
-            Direction::Do => Status::Waiting,
-            Direction::Undo => Status::Undoing,
-        };
         self.state(index).idle = true;
-        self.set_status(index, next, None);
+        self.set_status(index, self.idle_status(index), None);
     }
 
     /// Notes that the newest attempt had no effect, so its probe need not be asked. This does not apply to idempotent

@@ -6,12 +6,10 @@ use baton_plan::plan::{Child, StepIndex};
 use baton_plan::reference::Template;
 
 use crate::effect::render::why_missing;
-use crate::log::event::Event;
+use crate::log::Event;
 use crate::schedule::group::MAX_NODES;
 use crate::schedule::transition::Transition;
-use crate::state::run::Frame;
-use crate::state::scope::{OuterScope, RunScope};
-use crate::state::step::Status;
+use crate::state::{Frame, OuterScope, RunScope, Status};
 
 impl Transition<'_> {
     /// Begins the child plan of a step.
@@ -21,8 +19,7 @@ impl Transition<'_> {
             Ok(frame) => {
                 let (plan, version) = (frame.plan.clone(), frame.version);
                 self.set_status(index, Status::Running, None);
-                let step = self.name(index);
-                self.record(Event::ChildBegan { step, plan, version });
+                self.record(Event::ChildBegan { step: self.name(index), plan, version });
                 self.add_frame(frame);
             }
         }
@@ -41,8 +38,7 @@ impl Transition<'_> {
         let mut given = BTreeMap::new();
         for (name, value) in &child.params {
             let why = |missing| why_missing(&scope, &missing, self.cluster_version);
-            let value = value.render(&scope).map_err(why)?;
-            given.insert(name.clone(), value);
+            given.insert(name.clone(), value.render(&scope).map_err(why)?);
         }
         let missing = || format!("there was no plan `{}` when the run began", child.plan);
         let version = *self.run.pins.get(&child.plan).ok_or_else(missing)?;

@@ -3,11 +3,9 @@
 use baton_plan::plan::StepIndex;
 use baton_plan::since;
 
-use crate::log::event::Event;
-use crate::log::run_status::RunStatus;
+use crate::log::{Event, RunStatus};
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
-use crate::state::step::Status;
+use crate::state::{Heading, Status};
 
 impl Transition<'_> {
     /// Ends every frame that has nothing open and nothing left to begin, the innermost first.
@@ -70,9 +68,8 @@ impl Transition<'_> {
     }
 
     fn has_moving_need(&self, index: StepIndex) -> bool {
-        let first = self.run.frames[self.run.steps[index].origin.frame].first;
-        let mut needs = self.step(index).needs.iter().map(|need| first + need);
-        needs.any(|need| !self.run.steps[need].status.is_settled() && self.run.steps[need].unmet == 0)
+        self.needs(index)
+            .any(|need| !self.run.steps[need].status.is_settled() && self.run.steps[need].unmet == 0)
     }
 
     /// The first of these steps that failed and is not optional. It still counts as failed if its branch was undone.
@@ -119,9 +116,8 @@ impl Transition<'_> {
 
     /// Names the undos that failed and were skipped, in the reason of an undone run.
     fn name_remaining_effects(&mut self) {
-        let left: Vec<_> = self.run.steps_in(Status::UndoFailed).collect();
-        if !left.is_empty() {
-            let names: Vec<_> = left.into_iter().map(|index| self.name(index)).collect();
+        let names: Vec<_> = self.run.steps_in(Status::UndoFailed).map(|index| self.name(index)).collect();
+        if !names.is_empty() {
             let why = self.run.reason.take().unwrap_or_default();
             self.run.reason = Some(format!("with exceptions, not undone: {}; {why}", names.join(", ")));
         }

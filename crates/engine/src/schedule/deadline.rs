@@ -3,11 +3,9 @@
 use baton_plan::duration::format;
 use baton_plan::plan::StepIndex;
 
-use crate::log::outcome::Direction;
+use crate::log::Direction;
 use crate::schedule::transition::Transition;
-use crate::state::plans::Plans;
-use crate::state::run::Run;
-use crate::state::scope;
+use crate::state::{Plans, Run, scope};
 
 /// Cluster time at which the time for a step is over. It counts from its first attempt; an undo has no deadline.
 pub(crate) fn deadline_ms(run: &Run, plans: &Plans, index: StepIndex) -> Option<u64> {
@@ -38,10 +36,8 @@ impl Transition<'_> {
         let stored = self.step(index).deadline_ms.0.unwrap_or_default();
         let whole = format(self.duration_ms(index, stored));
         let last = self.run.steps[index].reason.clone().map(|reason| format!("; before, {reason}"));
-        self.fail(
-            index,
-            format!("its deadline of {whole} does not allow another attempt{}", last.unwrap_or_default()),
-        );
+        let last = last.unwrap_or_default();
+        self.fail(index, format!("its deadline of {whole} does not allow another attempt{last}"));
         true
     }
 }

@@ -6,13 +6,11 @@
 use baton_plan::plan::{StepIndex, Work};
 use baton_plan::stored::Since;
 
-use crate::log::command::Resolution;
-use crate::log::event::Event;
-use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
-use crate::sabotage;
-use crate::sabotage::Bug;
+use crate::log::{Direction, Event, Outcome, ProbeAnswer, Resolution};
+use crate::sabotage::{self, Bug};
 use crate::schedule::transition::Transition;
-use crate::state::step::{Attempt, Question, Status, StepState};
+use crate::state::step::Question;
+use crate::state::{Attempt, Status, StepState};
 
 /// What to do about a doubt.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -121,17 +119,15 @@ impl Transition<'_> {
             return self.ask_again_later(index);
         }
         match verdict {
-            Verdict::Ask
-                if self.run.steps[index].not_before_ms > self.now_ms() && self.isolates(index).is_some() =>
-            {
-                self.alarm_at(self.run.steps[index].not_before_ms);
+            Verdict::Ask if state.not_before_ms > self.now_ms() && self.isolates(index).is_some() => {
+                self.alarm_at(state.not_before_ms);
             }
             Verdict::Ask => self.ask_probe(index),
             Verdict::Await => {}
             Verdict::Happened => {
                 self.end_attempt(index, Outcome::Unknown, None);
                 self.record_isolation(index);
-                let said = match self.run.steps[index].direction {
+                let said = match self.direction(index) {
                     Direction::Do => "its probe says that it happened",
                     Direction::Undo => "its probe says so",
                 };
@@ -186,24 +182,21 @@ impl Transition<'_> {
         };
         let instance = agent.join.instance.clone();
         let (token, asked_at) = (self.next_token(), Since(self.at.index));
-        let state = self.state(index);
+        let state = &self.run.steps[index];
         let gone = state.attempt().is_some_and(|attempt| attempt.gone);
         let number = state.attempts.len() as u32;
+        // An earlier question may still be open with another agent.
+        self.drop_question(index);
         let question =
             Question { token, instance: instance.clone(), asked_after_end: gone, answer: None, asked_at };
-        // An earlier question may still be open with another agent.
-        let earlier = state.question.replace(Box::new(question));
-        if let Some(earlier) = earlier {
-            self.agents.release(&earlier.instance, earlier.token, self.at.index);
-        }
+        self.state(index).question = Some(Box::new(question));
         self.agents.hold(&instance, token, &self.run.id, index, self.at.index);
-        let asking = match self.run.steps[index].direction {
+        let asking = match self.direction(index) {
             Direction::Do => "asking its probe whether it happened",
             Direction::Undo => "asking its probe whether it was undone",
         };
         self.set_status(index, Status::Probing, Some(asking.into()));
-        let step = self.name(index);
-        let direction = self.run.steps[index].direction;
+        let (step, direction) = (self.name(index), self.direction(index));
         self.record(Event::ProbeAsked { step, attempt: number, token, agent: instance.agent, direction });
     }
 
@@ -215,7 +208,7 @@ impl Transition<'_> {
         }
         self.set_status(index, Status::InDoubt, Some(reason.clone()));
         let (step, attempt) = (self.name(index), self.run.steps[index].attempts.len() as u32);
-        let direction = self.run.steps[index].direction;
+        let direction = self.direction(index);
         self.record(Event::StepInDoubt { step, attempt, reason, direction });
     }
 }

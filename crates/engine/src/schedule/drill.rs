@@ -1,13 +1,12 @@
 //! Ends a drill that a real run waits for, once the drill cannot continue without a person or an absent region.
 
+use std::collections::BTreeSet;
+
 use baton_plan::plan::StepIndex;
 
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
-use crate::log::run_status::RunStatus;
+use crate::log::{Event, Outcome, RunStatus};
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
-use crate::state::step::Status;
+use crate::state::{Heading, Status};
 use crate::view::summary::listed;
 
 impl Transition<'_> {
@@ -38,13 +37,11 @@ impl Transition<'_> {
             let has_undo = self.step(**index).undo.is_some();
             !self.is_group(**index) && (acted && has_undo || is_doubtful || state.may_have_acted())
         };
-        let left = open.iter().chain(&undoing).filter(stays).map(|index| self.name(*index));
-        let mut left: Vec<_> = left.collect();
-        left.sort();
-        left.dedup();
+        let left: BTreeSet<_> =
+            open.iter().chain(&undoing).filter(stays).map(|index| self.name(*index)).collect();
         let mut why = self.run.frames[0].reason.clone().unwrap_or_default();
         if !left.is_empty() {
-            why = format!("{why}; not undone: {}", listed(&left, ", "));
+            why = format!("{why}; not undone: {}", listed(&Vec::from_iter(left), ", "));
         }
         self.run.status = RunStatus::Running;
         self.set_heading(0, Heading::Failing, why.clone());
@@ -71,7 +68,7 @@ impl Transition<'_> {
         let region = state.region.clone().unwrap_or_default();
         let is_next = state.status == Status::Undoing && state.idle;
         if is_next {
-            return self.has_live_agent(&region);
+            return self.agents.has_live_in(&region);
         }
         is_known || is_asked || may_act && !self.is_given_up(&region)
     }
@@ -90,6 +87,6 @@ impl Transition<'_> {
             return false;
         }
         let is_isolated = self.run.makes_way.0.as_ref().is_some_and(|regions| regions.contains(region));
-        is_isolated && !self.has_live_agent(region)
+        is_isolated && !self.agents.has_live_in(region)
     }
 }

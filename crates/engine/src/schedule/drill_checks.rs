@@ -4,10 +4,9 @@ use baton_plan::automation::Drill;
 use baton_plan::duration::format;
 use baton_plan::plan::{Action, StepIndex};
 
-use crate::log::outcome::Outcome;
+use crate::log::Outcome;
 use crate::schedule::transition::Transition;
-use crate::state::run::{Heading, Run};
-use crate::state::step::Status;
+use crate::state::{Heading, Run, Status};
 
 /// A check of the steady state may be this late, in addition to its timeout. After that, the drill stops.
 const MAX_CHECK_DELAY_MS: u64 = 30_000;
@@ -69,11 +68,8 @@ impl Transition<'_> {
         if !is_step(Drill::EXPECT_STEP) && !is_step(Drill::RECOVERY_STEP) {
             return false;
         }
-        let (Some(checks), Action::WaitFor(wait_ms)) =
-            (self.run.drill_checks.0.clone(), &self.work(index).action)
-        else {
-            return false;
-        };
+        let Some(checks) = self.run.drill_checks.0.clone() else { return false };
+        let Action::WaitFor(wait_ms) = &self.work(index).action else { return false };
         let (plan, limit) = (checks.expected_plan.unwrap_or_default(), format(*wait_ms));
         let until_ms = self.run.steps[index].not_before_ms;
         match (checks.recovery, checks.outcome) {

@@ -2,29 +2,22 @@
 
 use baton_plan::plan::{OnFailure, StepIndex};
 
-use crate::log::event::Event;
-use crate::log::outcome::Direction;
-use crate::log::run_status::RunStatus;
+use crate::log::{Direction, Event, RunStatus};
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
-use crate::state::scope;
-use crate::state::step::Status;
+use crate::state::{Heading, Status, scope};
 
 impl Transition<'_> {
     /// Ends a step, or its undo, as failed for good. The plan says what that means for the run.
     pub fn fail(&mut self, index: StepIndex, reason: String) {
         self.release_step(index);
-        if self.run.steps[index].direction == Direction::Undo {
+        if self.direction(index) == Direction::Undo {
             return self.fail_undo(index, reason);
         }
         self.set_status(index, Status::Failed, Some(reason.clone()));
         let is_item = self.run.steps[index].origin.item.is_some();
         let (step, optional) = (self.name(index), scope::is_optional(self.run, self.plans, index));
-        self.record(Event::StepFailed {
-            step: step.clone(),
-            reason: reason.clone(),
-            optional: optional && !is_item,
-        });
+        let goes_on = optional && !is_item;
+        self.record(Event::StepFailed { step: step.clone(), reason: reason.clone(), optional: goes_on });
         // The failure of an item is judged when its whole fan-out ends.
         if is_item {
             return;

@@ -2,18 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::params;
 use baton_plan::plan::{Items, StepIndex};
 use baton_plan::reference::Template;
-use baton_plan::since;
+use baton_plan::{params, since};
 
 use crate::effect::render::why_missing;
-use crate::log::event::Event;
+use crate::log::Event;
 use crate::schedule::group::MAX_NODES;
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
-use crate::state::scope::{OuterScope, RunScope};
-use crate::state::step::{Origin, Status};
+use crate::state::{Heading, Origin, OuterScope, RunScope, Status};
 
 /// Items are limited in length, because each becomes part of a step's name.
 const MAX_ITEM_BYTES: usize = 200;
@@ -30,23 +27,18 @@ pub(crate) fn first_duplicate(items: &[String]) -> Option<&String> {
 impl Transition<'_> {
     /// Adds one member for each item of the list.
     pub(crate) fn fan_out(&mut self, index: StepIndex) {
-        match self.items(index) {
-            Err(reason) => self.fail(index, reason),
-            Ok(items) => {
-                let origin = self.run.steps[index].origin.clone();
-                self.set_status(index, Status::Running, None);
-                let step = self.name(index);
-                self.record(Event::StepFannedOut { step, items: items.clone() });
-                let members = items.into_iter().map(|item| Origin {
-                    parent: Some(index),
-                    item: Some(item),
-                    ..origin.clone()
-                });
-                let first = self.run.steps.len();
-                members.for_each(|origin| self.add_node(origin, 0));
-                self.state(index).members = first..self.run.steps.len();
-            }
+        let items = match self.items(index) {
+            Ok(items) => items,
+            Err(reason) => return self.fail(index, reason),
+        };
+        let Origin { frame, definition, .. } = self.run.steps[index].origin;
+        self.set_status(index, Status::Running, None);
+        self.record(Event::StepFannedOut { step: self.name(index), items: items.clone() });
+        let first = self.run.steps.len();
+        for item in items {
+            self.add_node(Origin { frame, definition, parent: Some(index), item: Some(item) }, 0);
         }
+        self.state(index).members = first..self.run.steps.len();
     }
 
     fn items(&self, index: StepIndex) -> Result<Vec<String>, String> {
@@ -63,9 +55,6 @@ impl Transition<'_> {
             let why = "its list is empty, so nothing would be done; where that may be, let a `when` leave the step out";
             return Err(why.into());
         }
-        let odd = |item: &&String| {
-            item.is_empty() || item.len() > MAX_ITEM_BYTES || item.chars().any(char::is_control)
-        };
         if let Some(item) = first_duplicate(&items) {
             return Err(match self.cluster_version {
                 ..since::TURNS => "its list names an item twice".into(),
@@ -89,7 +78,9 @@ impl Transition<'_> {
         if let Some(wanted) = wanted.filter(|wanted| *wanted as usize > items.len()) {
             return Err(format!("its list has {} items, and `atLeast` asks for {wanted}", items.len()));
         }
-        if items.iter().any(|item| odd(&item)) {
+        let is_odd =
+            |item: &str| item.is_empty() || item.len() > MAX_ITEM_BYTES || item.contains(char::is_control);
+        if items.iter().any(|item| is_odd(item)) {
             return Err(format!(
                 "an item of its list is empty, longer than {MAX_ITEM_BYTES} bytes, or has control characters"
             ));

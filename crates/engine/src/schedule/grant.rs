@@ -21,12 +21,7 @@ impl<'a> Transition<'a> {
         if self.ends_by_deadline(index, 0) {
             return Ok(());
         }
-        let state = &self.run.steps[index];
-        let wanted = match state.origin.item {
-            None => self.is_wanted(index)?,
-            Some(_) => self.is_selected_item(index)?,
-        };
-        if !wanted {
+        if !self.is_wanted(index)? {
             return Ok(());
         }
         if self.fans_out(index) {
@@ -63,33 +58,19 @@ impl<'a> Transition<'a> {
         self.cluster_version >= since::TURNS && self.available().is_done_by_agent(index)
     }
 
-    /// Whether the condition of the fan-out allows the item. If not, it is skipped.
-    fn is_selected_item(&mut self, index: StepIndex) -> Result<bool, Blocker> {
-        let has_condition = self.has_condition(index);
-        match self.run.steps[index].when {
-            None if has_condition => Err(Blocker::Condition),
-            Some(false) if has_condition => {
-                self.skip(index, "the condition leaves the item out".into());
-                Ok(false)
-            }
-            _ => Ok(true),
-        }
-    }
-
-    /// Whether the step's mode and condition allow it. If not, it is skipped.
+    /// Whether the step's mode and condition allow it, or the condition of its fan-out the item. If not, it is skipped.
     fn is_wanted(&mut self, index: StepIndex) -> Result<bool, Blocker> {
-        let step = self.step(index);
-        if !scope::is_in_mode(self.run, self.plans, index, self.cluster_version) {
-            self.skip(index, NOT_IN_THIS_MODE.into());
-            return Ok(false);
-        }
-        match (&step.when, self.run.steps[index].when) {
-            (Some(_), None) => Err(Blocker::Condition),
-            (Some(_), Some(false)) => {
-                self.skip(index, "its condition is false".into());
-                Ok(false)
-            }
-            _ => Ok(true),
-        }
+        let is_item = self.run.steps[index].origin.item.is_some();
+        let is_in_mode = is_item || scope::is_in_mode(self.run, self.plans, index, self.cluster_version);
+        let reason = match self.run.steps[index].when {
+            _ if !is_in_mode => NOT_IN_THIS_MODE,
+            _ if !self.has_condition(index) => return Ok(true),
+            None => return Err(Blocker::Condition),
+            Some(true) => return Ok(true),
+            Some(false) if is_item => "the condition leaves the item out",
+            Some(false) => "its condition is false",
+        };
+        self.skip(index, reason.into());
+        Ok(false)
     }
 }

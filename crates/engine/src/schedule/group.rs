@@ -4,11 +4,12 @@ use baton_plan::plan::{Action, StepIndex};
 use baton_plan::stored::Since;
 
 use crate::schedule::transition::Transition;
-use crate::state::run::{Frame, Heading};
-use crate::state::step::{Origin, Status, StepState};
+use crate::state::{Frame, Heading, Origin, Status, StepState};
 
 /// The most steps of a run, so that a long list in an output cannot fill a coordinator's memory.
 pub(crate) const MAX_NODES: usize = 50_000;
+/// How deeply child plans can be nested.
+pub(crate) const MAX_DEPTH: usize = 8;
 
 impl Transition<'_> {
     /// Adds a step that waits for `unmet` others. With none, it is ready at once.
@@ -28,8 +29,7 @@ impl Transition<'_> {
             self.run.barriers.insert(index);
         }
         if unmet == 0 {
-            let rank = self.rank(index);
-            self.mark_ready(rank);
+            self.mark_ready(self.rank(index));
         }
     }
 

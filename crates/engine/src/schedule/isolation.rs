@@ -2,20 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use baton_plan::plan::{RegionLoss, StepIndex};
+use baton_plan::plan::{RegionLoss, Setting, StepIndex};
 use baton_plan::since;
 
-use crate::log::command::Mode;
-use crate::log::event::Event;
-use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
+use crate::log::{Direction, Event, Mode, Outcome, ProbeAnswer, SYSTEM_OPERATOR};
 use crate::sabotage::{self, Bug};
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
 use crate::state::contacts::Isolation;
-use crate::state::regions;
-use crate::state::run::Heading;
-use crate::state::scope;
-use crate::state::step::{Attempt, Status};
+use crate::state::{Attempt, Heading, Status, regions, scope};
 
 /// How long after its agents' leases a region may be found silent. Coordinators must notice it, and may have to elect a
 /// leader first.
@@ -34,11 +29,7 @@ impl Transition<'_> {
     /// Whether the region has been silent for as long as the plan's `regionLoss` requires.
     pub(crate) fn is_silent(&self, region: &str) -> bool {
         let from_ms = self.region_loss().and_then(|loss| self.contacts.silent_from(region, loss));
-        from_ms.is_some_and(|from_ms| from_ms <= self.now_ms()) && !self.has_live_agent(region)
-    }
-
-    pub(super) fn has_live_agent(&self, region: &str) -> bool {
-        self.agents.choose(|other| other == region, 0).is_some()
+        from_ms.is_some_and(|from_ms| from_ms <= self.now_ms()) && !self.agents.has_live_in(region)
     }
 
     /// Notes which of the run's regions fell silent or are heard again. A run that was planned with both sides treats a
@@ -80,7 +71,7 @@ impl Transition<'_> {
         let steps = self.isolating_steps().into_iter().filter(|index| goes_on && self.may_be_needed(*index));
         let regions: BTreeSet<_> = steps.filter_map(|index| self.isolates(index)).collect();
         let left = |region: &String| {
-            let there = self.agents.by_name.values().filter(|agent| agent.join.region == *region);
+            let there = self.agents.in_region(region);
             there.map(|agent| if agent.live { u64::MAX } else { agent.since_ms }).max()
         };
         let left = regions.iter().filter_map(left).filter(|left_ms| *left_ms < u64::MAX).max();
@@ -99,10 +90,9 @@ impl Transition<'_> {
         if self.run.silent.0.contains(region) || self.run.dirty_steps.is_foreign(region) {
             return self.run.silent.0.contains(region);
         }
-        let isolates = |index: StepIndex| self.isolates(index).as_deref() == Some(region);
         let is_there = |index| regions::region(self.run, self.plans, index).as_deref() == Some(region);
-        let is_own =
-            self.isolating_steps().into_iter().any(isolates) || (0..self.run.steps.len()).any(is_there);
+        let is_own = scope::isolated_regions(self.run, self.plans).any(|isolated| isolated == region)
+            || (0..self.run.steps.len()).any(is_there);
         if !is_own {
             self.run.dirty_steps.mark_foreign(region);
         }
@@ -129,7 +119,7 @@ impl Transition<'_> {
         let own = self.isolating_steps().into_iter();
         let own = own.filter(|index| self.isolates(*index).as_deref() == Some(region));
         let mut own: Vec<_> = own.filter(|index| self.may_be_needed(*index)).collect();
-        if !own.is_empty() && !self.is_in_use(region) {
+        if !own.is_empty() && !self.regions_in_use().any(|used| used == region) {
             own.retain(|index| self.is_awaited(*index));
         }
         if own.is_empty() {
@@ -137,7 +127,7 @@ impl Transition<'_> {
         }
         if self.run.mode == Mode::Graceful {
             let reason = format!("region {region} is silent, and the plan can isolate it");
-            self.record(Event::Escalated { step: None, operator: "Baton".into(), reason });
+            self.record(Event::Escalated { step: None, operator: SYSTEM_OPERATOR.into(), reason });
             (self.run.mode, self.run.unattended.0) = (Mode::Ungraceful, true);
             self.follow_escalation(None);
         }
@@ -146,9 +136,7 @@ impl Transition<'_> {
                 continue;
             }
             self.run.unattended.0 = true;
-            self.state(index).when = None;
-            self.mark_left_to_do(index);
-            self.set_status(index, Status::Waiting, None);
+            self.take_back_skip(index);
         }
     }
 
@@ -160,10 +148,10 @@ impl Transition<'_> {
         state.status == Status::Waiting || state.status == Status::Skipped && left_out
     }
 
-    /// Whether a step of the run is under way in the region, or has still to begin there.
-    fn is_in_use(&self, region: &str) -> bool {
-        let mut left = (0..self.run.steps.len()).filter(|index| !self.run.steps[*index].status.is_settled());
-        left.any(|index| regions::region(self.run, self.plans, index).as_deref() == Some(region))
+    /// The regions of the steps that are under way, or have still to begin.
+    fn regions_in_use(&self) -> impl Iterator<Item = String> {
+        let left = (0..self.run.steps.len()).filter(|index| !self.run.steps[*index].status.is_settled());
+        left.filter_map(|index| regions::region(self.run, self.plans, index))
     }
 
     /// Whether a step that needs the isolation has still to begin. What has begun relies on another fence.
@@ -181,10 +169,7 @@ impl Transition<'_> {
     /// the run needs are available.
     pub(crate) fn check_isolation(&mut self, index: StepIndex) -> Result<IsolationCheck, Blocker> {
         let Some(region) = self.isolates(index) else { return Ok(IsolationCheck::Allowed) };
-        if self.run.drill
-            && self.run.steps[index].direction == Direction::Do
-            && !self.has_drill_variant(index)
-        {
+        if self.run.drill && self.direction(index) == Direction::Do && !self.has_drill_variant(index) {
             self.skip(index, format!("it isolates region {region}, which a drill does not do"));
             return Ok(IsolationCheck::Settled);
         }
@@ -227,8 +212,7 @@ impl Transition<'_> {
         let observers = &self.contacts.by_region.get(region)?.unanswered;
         let others_are_there =
             self.other_needed_regions(region).iter().all(|needed| observers.contains_key(needed));
-        let there = self.agents.by_name.values().filter(|agent| agent.join.region == region);
-        let end_ms = there.map(|agent| match agent.live {
+        let end_ms = self.agents.in_region(region).map(|agent| match agent.live {
             // Probably a lease that has not ended yet.
             true => silent_ms + NOTICED_WITHIN_MS,
             false if others_are_there => 0,
@@ -239,10 +223,7 @@ impl Transition<'_> {
 
     /// The other regions in which the run has steps left.
     fn other_needed_regions(&self, region: &str) -> BTreeSet<String> {
-        let open = |index: &StepIndex| !self.run.steps[*index].status.is_settled();
-        let left = (0..self.run.steps.len()).filter(open);
-        let needed = left.filter_map(|index| regions::region(self.run, self.plans, index));
-        needed.filter(|needed| needed != region).collect()
+        self.regions_in_use().filter(|needed| needed != region).collect()
     }
 
     /// What a person is asked before the region is isolated, if anything speaks against it.
@@ -278,8 +259,7 @@ impl Transition<'_> {
     }
 
     fn has_drill_variant(&self, index: StepIndex) -> bool {
-        let variants = &self.step(index).variants;
-        variants.iter().any(|variant| variant.setting == baton_plan::plan::Setting::Drill)
+        self.step(index).variants.iter().any(|variant| variant.setting == Setting::Drill)
     }
 
     /// Why the region must not be isolated without a person, if there is a reason.
@@ -294,7 +274,7 @@ impl Transition<'_> {
                 _ if self.cluster_version < since::OWN_ISOLATIONS => {
                     format!("region {region} is not silent any more")
                 }
-                _ if self.has_live_agent(region) => "an agent there is live".into(),
+                _ if self.agents.has_live_in(region) => "an agent there is live".into(),
                 _ if is_heard => "a coordinator hears it".into(),
                 Some(doubt) => doubt,
                 None => "it does not count as silent by the plan's `regionLoss`".into(),
@@ -313,7 +293,7 @@ impl Transition<'_> {
             return Some(format!("region {other} is being isolated already"));
         }
         let absent =
-            self.other_needed_regions(region).into_iter().find(|needed| !self.has_live_agent(needed))?;
+            self.other_needed_regions(region).into_iter().find(|needed| !self.agents.has_live_in(needed))?;
         Some(format!("no agent in {absent} is live, which the run needs afterwards"))
     }
 
@@ -355,7 +335,9 @@ impl Transition<'_> {
             Some(Some(answered)) => {
                 let region = self.isolates(index).unwrap_or_default();
                 let but = match answered {
-                    ProbeAnswer::Happened if self.has_live_agent(&region) => "an agent there is live still",
+                    ProbeAnswer::Happened if self.agents.has_live_in(&region) => {
+                        "an agent there is live still"
+                    }
                     ProbeAnswer::Happened => "an agent there has joined since the probe was asked",
                     _ => "its probe does not confirm it",
                 };
@@ -374,13 +356,13 @@ impl Transition<'_> {
     /// Whether the answer "it happened" still holds: since the probe was asked, no agent of the region has joined. Other
     /// steps need no such proof.
     pub(crate) fn proves_isolation(&self, index: StepIndex) -> bool {
-        if self.run.steps[index].direction == Direction::Undo || self.run.drill {
+        if self.direction(index) == Direction::Undo || self.run.drill {
             return true;
         }
         let Some(region) = self.isolates(index) else { return true };
         let asked_at = self.run.steps[index].question.as_ref().map_or(0, |asked| asked.asked_at.0);
         let joined_at = self.contacts.joined.get(&region).copied().unwrap_or(0);
-        asked_at > joined_at && !self.has_live_agent(&region)
+        asked_at > joined_at && !self.agents.has_live_in(&region)
     }
 
     pub(crate) fn ask_again_later(&mut self, index: StepIndex) {
@@ -392,7 +374,7 @@ impl Transition<'_> {
 
     /// The step's probe says that the region is isolated: the run may rely on it, and all runs if its machines are off.
     pub(crate) fn record_isolation(&mut self, index: StepIndex) {
-        if self.run.drill || self.run.steps[index].direction == Direction::Undo {
+        if self.run.drill || self.direction(index) == Direction::Undo {
             return;
         }
         if let Some(region) = self.isolates(index) {

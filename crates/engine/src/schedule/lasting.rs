@@ -8,13 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::StepIndex;
 
-use crate::log::command::AttemptResult;
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
-use crate::log::run_status::RunStatus;
+use crate::log::{AttemptResult, Event, Outcome, RunStatus};
 use crate::schedule::transition::Transition;
-use crate::state::scope;
-use crate::state::step::Status;
+use crate::state::{Status, scope};
 
 /// How long after the expiry of an agent's lease its supervisors have ended these processes: they wait for 30 s, and a
 /// process has 10 s to exit.
@@ -35,8 +31,7 @@ impl Transition<'_> {
         (state.outputs, state.reason) =
             (outputs.clone().into(), Some("it is ready, and keeps running".into()));
         let lasts_ms = scope::lasts_ms(self.run, self.plans, index).unwrap_or_default();
-        let step = self.name(index);
-        self.record(Event::StepReady { step, lasts_ms });
+        self.record(Event::StepReady { step: self.name(index), lasts_ms });
         self.mark_done(index);
     }
 
@@ -90,10 +85,8 @@ impl Transition<'_> {
             false => Some(ending.reason.clone()).filter(|reason| !reason.is_empty()),
         };
         if attempt.is_aborted.0 {
-            self.fail(
-                index,
-                format!("the fault was ended: {}", reason.as_deref().unwrap_or("it is forbidden")),
-            );
+            let reason = reason.as_deref().unwrap_or("it is forbidden");
+            self.fail(index, format!("the fault was ended: {reason}"));
         } else if is_stopping && !self.is_going_forward(index) && !self.has_served(index) {
             // If the run is continued, the step starts again for those that still need it.
             self.cancel_step(index);
@@ -106,10 +99,8 @@ impl Transition<'_> {
             self.state(index).outputs = outputs.into();
             self.succeed(index, reason);
         } else if is_ready {
-            self.fail(
-                index,
-                format!("it ended too early: {}", reason.as_deref().unwrap_or("its process failed")),
-            );
+            let reason = reason.as_deref().unwrap_or("its process failed");
+            self.fail(index, format!("it ended too early: {reason}"));
         } else {
             return false;
         }
@@ -147,7 +138,6 @@ impl Transition<'_> {
         if state.repeat_after_undo.0 || !state.done && self.run.status == RunStatus::Paused {
             return true;
         }
-        let first = self.run.frames[state.origin.frame].first;
         let (mut open, mut visited) = (vec![index], BTreeSet::new());
         while let Some(index) = open.pop() {
             let state = &self.run.steps[index];
@@ -156,7 +146,7 @@ impl Transition<'_> {
             }
             // A barrier can be passed without some of its needs.
             if state.status == Status::Waiting && !self.run.barriers.contains(&index) {
-                let needs = self.step(index).needs.iter().map(|need| first + need);
+                let needs = self.needs(index);
                 open.extend(needs.filter(|need| !self.run.steps[*need].done && visited.insert(*need)));
             }
         }

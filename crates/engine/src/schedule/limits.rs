@@ -5,15 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_plan::plan::StepIndex;
 use baton_plan::since;
 
-use crate::apply::start_run::delayed_start_reason;
-use crate::log::event::Event;
-use crate::log::run_status::RunStatus;
+use crate::log::stamp::utc;
+use crate::log::{Event, RunStatus};
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
+use crate::state::Heading;
 
 /// The longest wait before a delayed run checks the wall clock again.
 const RECHECK_MS: u64 = 600_000;
+
+/// Why a run does not begin yet. The time is in UTC, as in every event.
+pub(crate) fn delayed_start_reason(wall_ms: i64) -> String {
+    format!("it begins at {}", utc(wall_ms))
+}
 
 impl Transition<'_> {
     /// Gives a queued run its locks when all of them are free. True while it still waits.
@@ -35,13 +39,13 @@ impl Transition<'_> {
             // The wall clock may change, so a later time is looked at again after a while.
             let wait_ms = (due_ms - self.at.stamp.wall_ms).unsigned_abs().clamp(1, RECHECK_MS);
             self.alarm_at(self.now_ms() + wait_ms);
-            if self.run.status == RunStatus::Running && self.run.heading() == Heading::Through {
+            if self.run.is_on_course() {
                 self.run.reason = Some(delayed_start_reason(due_ms));
             }
             return true;
         }
         let owner = self.owner(None);
-        let going = self.run.status == RunStatus::Running && self.run.heading() == Heading::Through;
+        let going = self.run.is_on_course();
         let awaited = self.run.awaited_locks();
         let held = self.locks.blocker(self.cluster_version, &awaited, |holder| *holder == owner);
         if let Some((name, lock)) = held {
@@ -55,8 +59,7 @@ impl Transition<'_> {
         if going {
             self.run.reason = None;
         }
-        let locks = self.run.locks.clone();
-        self.record(Event::LocksTaken { locks });
+        self.record(Event::LocksTaken { locks: self.run.locks.clone() });
         false
     }
 

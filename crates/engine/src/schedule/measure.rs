@@ -3,10 +3,10 @@
 use baton_plan::plan::{Action, StepIndex};
 use baton_plan::since;
 
-use crate::log::outcome::Direction;
-use crate::log::stamp::Stamp;
+use crate::log::{Direction, Stamp};
 use crate::schedule::transition::Transition;
-use crate::state::step::{Span, Status};
+use crate::state::Status;
+use crate::state::step::Span;
 
 impl Transition<'_> {
     /// Notes the beginning or the end of such a step, whose status is now `next`.
@@ -47,9 +47,7 @@ impl Transition<'_> {
         if !matches!(self.work(index).action, Action::Barrier(_)) {
             return None;
         }
-        let first = self.run.frames[self.run.steps[index].origin.frame].first;
-        let needs = self.step(index).needs.iter().map(|need| &self.run.steps[first + need]);
-        let time_ms = needs.filter_map(|need| need.ready_ms).min()?;
+        let time_ms = self.needs(index).filter_map(|need| self.run.steps[need].ready_ms).min()?;
         let ago_ms = self.now_ms().saturating_sub(time_ms);
         Some(Stamp { time_ms, wall_ms: self.at.stamp.wall_ms - ago_ms.cast_signed() })
     }

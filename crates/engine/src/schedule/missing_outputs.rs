@@ -4,17 +4,14 @@
 use baton_plan::plan::StepIndex;
 use baton_plan::since;
 
-use crate::log::command::AttemptResult;
-use crate::log::outcome::{Direction, Outcome};
+use crate::log::{AttemptResult, Direction, Outcome};
 use crate::schedule::transition::Transition;
-use crate::state::scope;
-use crate::state::step::Status;
+use crate::state::{Status, scope};
 
 impl Transition<'_> {
     /// Why some of an attempt's outputs are missing, if anybody needs them. Nobody needs those of an undo.
     pub(crate) fn missing_outputs(&self, index: StepIndex, ending: &AttemptResult) -> Option<String> {
-        let counts =
-            self.cluster_version >= since::OUTPUT_CHECKS && self.run.steps[index].direction == Direction::Do;
+        let counts = self.cluster_version >= since::OUTPUT_CHECKS && self.direction(index) == Direction::Do;
         ending.lacks.0.clone().filter(|_| counts)
     }
 

@@ -2,10 +2,10 @@
 
 use baton_plan::since;
 
-use crate::log::event::Event;
+use crate::log::Event;
 use crate::schedule::transition::Transition;
+use crate::state::Status;
 use crate::state::forecast::Objective;
-use crate::state::step::Status;
 
 impl Transition<'_> {
     /// Decides about the objective once the recovery, or the time for it, is over.

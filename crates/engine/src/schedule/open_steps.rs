@@ -4,7 +4,7 @@ use baton_plan::plan::StepIndex;
 
 use crate::schedule::transition::Transition;
 use crate::state::reconciliation::is_withheld;
-use crate::state::step::{Attempt, Status};
+use crate::state::{Attempt, Status};
 
 impl Transition<'_> {
     /// Decides doubts, and ends waits and questions whose time is over. True if a free slot would help.

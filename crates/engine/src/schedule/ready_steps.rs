@@ -5,13 +5,11 @@ use baton_plan::since;
 
 use crate::index::dirty_steps::Rank;
 use crate::index::queue::{Lack, Shortage};
-use crate::log::event::Event;
-use crate::log::run_status::RunStatus;
+use crate::log::{Event, RunStatus};
 use crate::schedule::availability::WAITS_FOR_ITS_TURN;
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
-use crate::state::step::Status;
+use crate::state::{Heading, Status};
 
 impl Transition<'_> {
     /// Grants ready steps, the longest path to the end first. True if one lacks something that others can release.
@@ -145,8 +143,7 @@ impl Transition<'_> {
         if self.run.steps[index].reason.as_deref() != Some(text.as_str()) {
             self.state(index).reason = Some(text.clone());
             if blocker.is_absence() || matches!(blocker, Blocker::Held { .. } | Blocker::Reconciling(_)) {
-                let step = self.name(index);
-                let direction = self.run.steps[index].direction;
+                let (step, direction) = (self.name(index), self.direction(index));
                 let reason = if waits_for_turn { blocker.text() } else { text };
                 self.record(Event::StepHeldUp { step, reason, direction });
             }

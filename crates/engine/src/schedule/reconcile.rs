@@ -7,16 +7,12 @@
 
 use baton_plan::plan::StepIndex;
 
-use crate::log::command::{AgentInstance, AttemptKey, AttemptResult};
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
-use crate::log::stamp::Moment;
+use crate::log::{AgentInstance, AttemptKey, AttemptResult, Event, Moment, Outcome};
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
-use crate::state::State;
 use crate::state::epoch::base;
 use crate::state::reconciliation::{Evidence, is_withheld};
-use crate::state::step::{Attempt, Status};
+use crate::state::{Attempt, State, Status};
 
 impl State {
     /// Stops waiting for an agent's report, because a person said so or its journal is gone.
@@ -29,10 +25,9 @@ impl State {
 
     /// Continues everything that waited for journals, once all agents have reported.
     pub(crate) fn finish_reconciliation(&mut self, at: Moment) {
-        if !self.reconciliation.unreported.is_empty() {
-            return;
+        if self.reconciliation.unreported.is_empty() {
+            self.continue_active_runs(at);
         }
-        self.continue_active_runs(at);
     }
 
     /// Keeps the report of an attempt that only the agent knew. True if it was one.
@@ -114,11 +109,8 @@ impl Transition<'_> {
             // The lost cluster granted another attempt, so it must have known that this one had no effect.
             (attempt.had_no_effect, attempt.gone, attempt.lapsed) = (true, true, false);
         }
-        self.end_attempt(
-            index,
-            Outcome::Unknown,
-            Some("it was followed by another in the time that was lost".into()),
-        );
+        let reason = "it was followed by another in the time that was lost";
+        self.end_attempt(index, Outcome::Unknown, Some(reason.into()));
         self.release_step(index);
         let held = evidence.held;
         self.adopt(index, evidence, held);
@@ -149,9 +141,8 @@ impl Transition<'_> {
     /// An attempt that must be assumed, because an agent in the region will never report what it did. Only for steps
     /// that must not happen twice.
     fn assume_evidence(&mut self, index: StepIndex, region: &str) -> Option<Evidence> {
-        let granted_since = self.run.steps[index]
-            .attempt()
-            .is_some_and(|attempt| attempt.token > base(self.reconciliation.epoch));
+        let newest = self.run.steps[index].attempt();
+        let granted_since = newest.is_some_and(|attempt| attempt.token > base(self.reconciliation.epoch));
         if self.work(index).idempotent || granted_since {
             return None;
         }
@@ -165,8 +156,7 @@ impl Transition<'_> {
         let Evidence { token, instance, host, held, ending } = evidence;
         self.reconciliation.evidence.remove(&(self.run.id.clone(), self.name(index)));
         let at = self.at;
-        let live = self.agents.by_name.get(&instance.agent);
-        let live = live.is_some_and(|agent| agent.live && agent.join.instance == instance);
+        let live = self.agents.instance(&instance).is_some_and(|agent| agent.live);
         let attempt = self.new_attempt(index, token, &instance, &host);
         let (number, direction) = (attempt.number, attempt.direction);
         attempt.begun = Some(at);
@@ -174,13 +164,11 @@ impl Transition<'_> {
         if !awaited {
             (attempt.ended, attempt.outcome) = (Some(at), Some(Outcome::Unknown));
             attempt.reason = Some("it belongs to the time that was lost, and so does its end".into());
-        }
-        if awaited {
+        } else {
             self.agents.hold(&instance, token, &self.run.id, index, at.index);
             self.draw(index);
         }
-        let status = self.open_status(index);
-        self.set_status(index, status, None);
+        self.set_status(index, self.open_status(index), None);
         let (step, agent) = (self.name(index), instance.agent);
         self.record(Event::AttemptAdopted { step, attempt: number, token, agent, held, direction });
         if let Some(ending) = ending {

@@ -3,11 +3,9 @@
 
 use baton_plan::plan::StepIndex;
 
-use crate::log::event::Event;
-use crate::log::outcome::Direction;
+use crate::log::{Direction, Event};
 use crate::schedule::transition::Transition;
-use crate::state::run::{Heading, Run};
-use crate::state::step::{Status, StepState};
+use crate::state::{Heading, Run, Status, StepState};
 
 impl StepState {
     /// Notes that no effect of earlier attempts counts any more: they were undone, or a person knows that they happen
@@ -24,12 +22,9 @@ impl StepState {
 impl Run {
     /// Whether the step belonged to a group that has been repeated since: others have taken its place.
     pub fn is_replaced(&self, index: StepIndex) -> bool {
-        let holder = |index: StepIndex| {
-            let origin = &self.steps[index].origin;
-            origin.parent.or(self.frames[origin.frame].parent)
-        };
-        std::iter::successors(Some(index), |index| holder(*index))
-            .any(|index| holder(index).is_some_and(|holder| !self.steps[holder].members.contains(&index)))
+        let is_dropped =
+            |index| self.holder(index).is_some_and(|holder| !self.steps[holder].members.contains(&index));
+        self.chain(index).any(is_dropped)
     }
 }
 
@@ -51,10 +46,8 @@ impl Transition<'_> {
         while let Some(index) = open.pop() {
             let state = &self.run.steps[index];
             let acted = state.status == Status::Succeeded || state.may_have_acted();
-            let once = state
-                .attempts
-                .iter()
-                .any(|attempt| !attempt.idempotent && attempt.direction == Direction::Do);
+            let mut doings = state.attempts.iter().filter(|attempt| attempt.direction == Direction::Do);
+            let once = doings.any(|attempt| !attempt.idempotent);
             if state.members.is_empty() && acted && once && self.step(index).undo.is_none() {
                 found.push(index);
             }
@@ -112,8 +105,7 @@ impl Transition<'_> {
         self.run.repeats.0 = false;
         // Meanwhile the run, or a plan in it, may have turned to another end.
         let goes_on = |index: &StepIndex| {
-            let frame = |index: StepIndex| self.run.steps[index].origin.frame;
-            self.run.chain(*index).all(|index| self.run.frames[frame(index)].heading == Heading::Through)
+            self.run.chain(*index).all(|index| self.run.frame(index).heading == Heading::Through)
         };
         let (again, left): (Vec<_>, Vec<_>) = again.into_iter().partition(goes_on);
         left.into_iter().for_each(|index| self.state(index).repeat_after_undo.0 = false);
@@ -134,8 +126,7 @@ impl Transition<'_> {
 
     /// Gives a member of a repeated group the attempts of the one whose place it takes.
     pub(crate) fn inherit(&mut self, index: StepIndex, before: StepIndex) {
-        let state = self.state(before);
-        state.forget_effects();
+        self.state(before).forget_effects();
         self.state(index).attempts = std::mem::take(&mut self.state(before).attempts);
     }
 

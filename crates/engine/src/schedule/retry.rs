@@ -3,11 +3,9 @@
 use baton_plan::plan::StepIndex;
 use baton_plan::since;
 
-use crate::log::chain;
-use crate::log::event::Event;
-use crate::log::outcome::{Direction, Outcome};
+use crate::log::{Direction, Event, Outcome, chain};
 use crate::schedule::transition::Transition;
-use crate::state::step::{Attempt, Status};
+use crate::state::Attempt;
 
 /// How many attempts a step can lose before it counts as failed. Each loss was harmless, but a step that kills its host
 /// must not be repeated forever.
@@ -17,7 +15,7 @@ impl Transition<'_> {
     /// Schedules another attempt. After a failure it waits for the plan's backoff. After a first loss it starts at
     /// once, and after further losses with a growing pause.
     pub(crate) fn retry(&mut self, index: StepIndex, reason: String) {
-        let direction = self.run.steps[index].direction;
+        let direction = self.direction(index);
         if direction == Direction::Do && !self.is_going_forward(index) {
             return self.stop_retrying(index);
         }
@@ -42,15 +40,11 @@ impl Transition<'_> {
         let state = self.state(index);
         state.not_before_ms = now_ms + after_ms;
         (state.question, state.idle) = (None, true);
-        let status = match direction {
-            Direction::Do => Status::Waiting,
-            Direction::Undo => Status::Undoing,
-        };
         let until = match after_ms {
             0 => String::new(),
             after_ms => format!("; attempted again after {}", baton_plan::duration::format(after_ms)),
         };
-        self.set_status(index, status, Some(format!("{reason}{until}")));
+        self.set_status(index, self.idle_status(index), Some(format!("{reason}{until}")));
         self.record(Event::StepRetrying { step, attempt, after_ms, reason, direction });
     }
 
@@ -61,7 +55,7 @@ impl Transition<'_> {
             self.set_status(index, status, None);
         }
         let region = self.run.steps[index].region.clone().unwrap_or_default();
-        let is_busy = self.cluster_version < since::TURNS || self.has_live_agent(&region);
+        let is_busy = self.cluster_version < since::TURNS || self.agents.has_live_in(&region);
         let lacks = if is_busy { "has a free slot" } else { "is live" };
         let reason = format!("its agent is silent, and no other agent in {region} {lacks}");
         let reason = self.wait_for_agent(index, &region, reason);
@@ -70,7 +64,7 @@ impl Transition<'_> {
         }
         self.state(index).reason = Some(reason.clone());
         if self.run.steps[index].is_overdue() {
-            let (step, direction) = (self.name(index), self.run.steps[index].direction);
+            let (step, direction) = (self.name(index), self.direction(index));
             self.record(Event::StepHeldUp { step, reason, direction });
         }
     }

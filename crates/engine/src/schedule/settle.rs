@@ -2,6 +2,7 @@
 
 use crate::index::dirty_steps::DirtySteps;
 use crate::schedule::transition::Transition;
+use crate::state::Run;
 
 impl Transition<'_> {
     /// Lets the run continue as far as it can. True if it waits for something that other runs can release.
@@ -38,7 +39,8 @@ impl Transition<'_> {
     /// Keeps track of what must be checked. After a restore, that is everything each time.
     fn refresh_dirty_steps(&mut self) {
         if !self.run.dirty_steps.is_known() || !self.reconciliation.is_irrelevant_to(self.run) {
-            self.run.dirty_steps = DirtySteps::of(self.run);
+            let Run { steps, open, ready, undoing, frames, .. } = &*self.run;
+            self.run.dirty_steps = DirtySteps::new(steps, open, ready, undoing, frames.len());
         }
     }
 

@@ -2,12 +2,9 @@
 
 use baton_plan::plan::{OnFailure, StepIndex};
 
-use crate::log::event::Event;
-use crate::log::outcome::Outcome;
+use crate::log::{Event, Outcome};
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
-use crate::state::scope;
-use crate::state::step::Status;
+use crate::state::{Heading, Status, scope};
 
 impl Transition<'_> {
     /// Applies a plan's policy for failures when its timeout has expired.
@@ -53,7 +50,8 @@ impl Transition<'_> {
         let timeout_ms =
             plan.duration_ms(plan.timeout_ms.unwrap_or_default(), &self.run.frames[frame].params);
         self.run.frames[frame].timed_out = true;
-        let what = step_or_run(self.run.frames[frame].parent.map(|parent| self.name(parent)));
+        let parent = self.run.frames[frame].parent;
+        let what = parent.map_or_else(|| "the run".into(), |step| format!("step {}", self.name(step)));
         let why = format!("{what} took longer than {}", baton_plan::duration::format(timeout_ms));
         self.record(Event::TimeOver { reason: why.clone() });
         let policy = match plan.on_failure {
@@ -92,8 +90,7 @@ impl Transition<'_> {
         self.state(index).not_before_ms = until_ms;
         self.alarm_at(until_ms);
         self.set_status(index, Status::Running, None);
-        let step = self.name(index);
-        self.record(Event::WaitBegan { step, until_ms });
+        self.record(Event::WaitBegan { step: self.name(index), until_ms });
     }
 
     /// Ends a `wait` when its time is over.
@@ -114,8 +111,4 @@ impl Transition<'_> {
         let earlier = self.run.alarm_ms.map_or(time_ms, |alarm_ms| alarm_ms.min(time_ms));
         self.run.alarm_ms = Some(earlier);
     }
-}
-
-fn step_or_run(step: Option<String>) -> String {
-    step.map_or_else(|| "the run".into(), |step| format!("step {step}"))
 }

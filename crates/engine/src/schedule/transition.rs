@@ -5,22 +5,16 @@ use std::cmp::Reverse;
 use baton_plan::plan::{Retry, Step, StepIndex, Work};
 
 use crate::index::dirty_steps::Rank;
-use crate::log::command::AgentInstance;
-use crate::log::event::Event;
-use crate::log::outcome::{Direction, Outcome};
-use crate::log::stamp::Moment;
+use crate::log::{AgentInstance, Direction, Event, Moment, Outcome};
 use crate::schedule::availability::Availability;
 use crate::schedule::pass::Pass;
 use crate::state::agents::Agents;
 use crate::state::contacts::Contacts;
-use crate::state::locks::{Locks, Owner};
-use crate::state::plans::{PlanVersion, Plans};
+use crate::state::locks::Locks;
 use crate::state::reconciliation::Reconciliation;
 use crate::state::regions::LostRegions;
 use crate::state::resources::Resources;
-use crate::state::run::{Heading, Run};
-use crate::state::scope;
-use crate::state::step::{Attempt, Status, StepState};
+use crate::state::{Attempt, Heading, Owner, PlanVersion, Plans, Run, Status, StepState, scope};
 
 /// The parts of the state that are borrowed while one run changes.
 pub struct Transition<'a> {
@@ -69,6 +63,11 @@ impl<'a> Transition<'a> {
     /// The work of a step in its current direction.
     pub fn work(&self, index: StepIndex) -> &'a Work {
         scope::work(self.run, self.plans, index)
+    }
+
+    /// The steps that a step needs.
+    pub(crate) fn needs(&self, index: StepIndex) -> impl Iterator<Item = StepIndex> + use<'a> {
+        scope::needs(self.run, self.plans, index)
     }
 
     /// A duration in the plan of a step, in milliseconds.
@@ -123,6 +122,11 @@ impl<'a> Transition<'a> {
     /// Adds an event to the timeline.
     pub fn record(&mut self, event: Event) {
         self.run.record(self.at, event, self.cluster_version);
+    }
+
+    /// Whether a step is being done or undone.
+    pub(crate) fn direction(&self, index: StepIndex) -> Direction {
+        self.run.steps[index].direction
     }
 
     /// Grants a fencing token, which is larger than all earlier ones.
@@ -254,12 +258,11 @@ impl<'a> Transition<'a> {
     /// Ends a step, or its undo, with success.
     pub fn succeed(&mut self, index: StepIndex, reason: Option<String>) {
         self.release_step(index);
-        let step = self.name(index);
-        if self.run.steps[index].direction == Direction::Undo {
+        if self.direction(index) == Direction::Undo {
             return self.mark_undone(index, reason);
         }
         self.set_status(index, Status::Succeeded, reason.clone());
-        self.record(Event::StepSucceeded { step, reason });
+        self.record(Event::StepSucceeded { step: self.name(index), reason });
         self.mark_done(index);
     }
 
@@ -267,9 +270,15 @@ impl<'a> Transition<'a> {
     pub fn skip(&mut self, index: StepIndex, reason: String) {
         self.release_step(index);
         self.set_status(index, Status::Skipped, Some(reason.clone()));
-        let step = self.name(index);
-        self.record(Event::StepSkipped { step, reason });
+        self.record(Event::StepSkipped { step: self.name(index), reason });
         self.mark_done(index);
+    }
+
+    /// Takes back [`Self::skip`]: the step waits again, and its condition is evaluated anew.
+    pub(crate) fn take_back_skip(&mut self, index: StepIndex) {
+        self.state(index).when = None;
+        self.mark_left_to_do(index);
+        self.set_status(index, Status::Waiting, None);
     }
 
     /// Records the end of an attempt, unless it has one already. Returns the step's name and the attempt's number.
@@ -280,9 +289,7 @@ impl<'a> Transition<'a> {
         reason: Option<String>,
     ) -> (String, u32) {
         let (at, step) = (self.at, self.name(index));
-        let Some(attempt) = self.attempt(index) else {
-            return (step, 0);
-        };
+        let Some(attempt) = self.attempt(index) else { return (step, 0) };
         attempt.outcome = attempt.outcome.or(Some(outcome));
         attempt.ended = attempt.ended.or(Some(at));
         attempt.reason = reason.or(attempt.reason.take());
@@ -320,9 +327,17 @@ impl<'a> Transition<'a> {
         })
     }
 
+    /// The status of a step in its current direction between two attempts.
+    pub(crate) fn idle_status(&self, index: StepIndex) -> Status {
+        match self.direction(index) {
+            Direction::Do => Status::Waiting,
+            Direction::Undo => Status::Undoing,
+        }
+    }
+
     /// The status of a step in its current direction while an attempt is under way.
     pub(crate) fn open_status(&self, index: StepIndex) -> Status {
-        match self.run.steps[index].direction {
+        match self.direction(index) {
             Direction::Do => Status::Running,
             Direction::Undo => Status::Undoing,
         }

@@ -6,14 +6,11 @@ use baton_plan::plan::{Action, StepIndex};
 
 use crate::index::dirty_steps::{Rank, undo_rank};
 use crate::index::queue::Shortage;
-use crate::log::event::Event;
-use crate::log::outcome::{Direction, Outcome};
-use crate::log::run_status::RunStatus;
+use crate::log::{Direction, Event, Outcome, RunStatus};
 use crate::schedule::blocker::Blocker;
 use crate::schedule::ready_steps::is_scarcity;
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
-use crate::state::step::{Attempt, Status};
+use crate::state::{Attempt, Heading, Status};
 
 impl Transition<'_> {
     /// Undoes everything that a frame did. Nothing new starts in it.
@@ -47,8 +44,7 @@ impl Transition<'_> {
         let origin = self.run.steps[index].origin.clone();
         let first = self.run.frames[origin.frame].first;
         let branch = self.version(origin.frame).graph.branch_of(origin.definition);
-        let step = self.name(index);
-        self.record(Event::BranchUnwinding { step });
+        self.record(Event::BranchUnwinding { step: self.name(index) });
         branch.into_iter().for_each(|definition| self.mark_for_undo(first + definition));
     }
 
@@ -84,9 +80,7 @@ impl Transition<'_> {
         if self.run.undoing.is_empty() {
             return;
         }
-        let origin = &self.run.steps[index].origin;
-        let first = self.run.frames[origin.frame].first;
-        let needs = self.step(index).needs.iter().filter(|_| origin.item.is_none()).map(|need| first + need);
+        let needs = self.needs(index).filter(|_| self.run.steps[index].origin.item.is_none());
         let waiting: Vec<_> = needs.chain(self.run.chain(index).nth(1)).collect();
         for index in waiting.into_iter().filter(|index| self.run.undoing.contains(index)) {
             self.run.dirty_steps.undo_queue().into_iter().for_each(|queue| queue.add(undo_rank(index)));
@@ -198,8 +192,7 @@ impl Transition<'_> {
         (state.failures, state.losses, state.not_before_ms) = (0, 0, 0);
         (state.question, state.idle) = (None, true);
         self.set_status(index, Status::Undoing, None);
-        let step = self.name(index);
-        self.record(Event::UndoBegan { step });
+        self.record(Event::UndoBegan { step: self.name(index) });
     }
 
     /// Undoes a step in doubt if that is harmless. Its undo must be idempotent, and the old attempt must provably be
@@ -262,8 +255,7 @@ impl Transition<'_> {
                 members.for_each(|member| self.mark_for_undo(member));
                 self.state(index).direction = Direction::Undo;
                 self.set_status(index, Status::Undoing, None);
-                let step = self.name(index);
-                self.record(Event::UndoBegan { step });
+                self.record(Event::UndoBegan { step: self.name(index) });
             }
         }
         Ok(())
@@ -281,15 +273,13 @@ impl Transition<'_> {
     pub(crate) fn mark_undone(&mut self, index: StepIndex, reason: Option<String>) {
         self.set_status(index, Status::Undone, reason.clone());
         self.end_undo(index);
-        let step = self.name(index);
-        self.record(Event::StepUndone { step, reason });
+        self.record(Event::StepUndone { step: self.name(index), reason });
     }
 
     /// Records that the undo failed for good. Only a person can decide how the run continues.
     pub(crate) fn fail_undo(&mut self, index: StepIndex, reason: String) {
         self.set_status(index, Status::UndoFailed, Some(reason.clone()));
-        let step = self.name(index);
-        self.record(Event::UndoFailed { step, reason });
+        self.record(Event::UndoFailed { step: self.name(index), reason });
     }
 
     /// Marks the run as stuck while an undo waits for a person. If only a branch is being undone, the run is stuck only
@@ -315,12 +305,6 @@ impl Transition<'_> {
             _ => return,
         };
         self.run.status = next;
-        match first {
-            Some(index) => {
-                let step = self.name(index);
-                self.record(Event::RunStuck { step });
-            }
-            None => self.record(Event::RunUnstuck),
-        }
+        self.record(first.map_or(Event::RunUnstuck, |index| Event::RunStuck { step: self.name(index) }));
     }
 }

@@ -9,13 +9,11 @@ use baton_plan::since;
 use crate::effect::evaluation;
 use crate::index::queue::Lack;
 use crate::index::slot_waiters::{SlotRegion, SlotWaiters, Waiter};
-use crate::log::stamp::Moment;
+use crate::log::Moment;
 use crate::schedule::pass::Pass;
 use crate::schedule::transition::Transition;
-use crate::state::State;
 use crate::state::regions::lost_for;
-use crate::state::run::Run;
-use crate::state::step::Status;
+use crate::state::{Run, State, Status};
 
 /// What was released, which decides which runs to wake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,6 +64,13 @@ impl State {
         outcome
     }
 
+    /// Changes every active run.
+    pub(crate) fn transition_all(&mut self, at: Moment, act: impl Fn(&mut Transition<'_>)) {
+        for id in self.active.clone() {
+            self.transition(at, &id, &act);
+        }
+    }
+
     /// Changes one run, lets it settle, and updates the state's sets of waiting runs.
     pub(crate) fn transition<T>(
         &mut self,
@@ -73,6 +78,13 @@ impl State {
         id: &str,
         act: impl FnOnce(&mut Transition<'_>) -> T,
     ) -> T {
+        let (mut act, mut outcome) = (Some(act), None);
+        self.change_and_settle(at, id, &mut |transition| outcome = act.take().map(|act| act(transition)));
+        outcome.expect("the change is made exactly once")
+    }
+
+    /// The body of `transition`. It is not generic, so that it is compiled once and not for each caller.
+    fn change_and_settle(&mut self, at: Moment, id: &str, act: &mut dyn FnMut(&mut Transition<'_>)) {
         let Some(shared) = self.runs.get_mut(id) else {
             unreachable!("the run was looked up a moment ago");
         };
@@ -93,7 +105,7 @@ impl State {
             at,
             pass: Pass::default(),
         };
-        let outcome = act(&mut transition);
+        act(&mut transition);
         let is_blocked = transition.settle();
         let needs_evaluation = evaluation::needs_evaluation(transition.run, transition.plans);
         let (alarm, ended) = (run.alarm_ms, run.status.has_ended());
@@ -110,7 +122,6 @@ impl State {
         set_membership(&mut self.blocked, id, is_blocked);
         set_membership(&mut self.awaiting_evaluation, id, needs_evaluation);
         set_membership(&mut self.active, id, !ended);
-        outcome
     }
 
     /// Lets waiting runs continue, the oldest first, until nothing more is released.

@@ -6,7 +6,7 @@ use std::fmt;
 use baton_plan::plan::AgentChoice;
 use baton_plan::reference::Template;
 
-use crate::state::agents::Agent;
+use crate::state::Agent;
 
 /// The agents that a step wants, with references filled in.
 pub(crate) enum WantedAgents {

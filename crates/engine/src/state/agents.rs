@@ -1,6 +1,6 @@
 //! The agents that the cluster knows, and the attempts and probes that each one holds.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::StepIndex;
 use baton_plan::stored::Since;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::index::agent_interner::AgentInterner;
 use crate::index::free_slots::FreeSlots;
 use crate::index::touched::Touched;
-use crate::log::command::{AgentInstance, Join};
+use crate::log::{AgentInstance, Join, Moment};
 
 /// An agent. The log records only the expiry of its lease; the leader tracks the renewals in memory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,6 +45,30 @@ pub struct RefusedAgent {
 }
 
 impl Agent {
+    /// An agent that joins for the first time.
+    pub(crate) fn new(join: Join, at: Moment) -> Agent {
+        Agent {
+            most_slots: join.slots,
+            join,
+            live: true,
+            open: BTreeMap::new(),
+            since_ms: at.stamp.time_ms,
+            changed: at.index,
+            reached: Since(0),
+            stopped_ms: Since(None),
+            drained: Since(false),
+        }
+    }
+
+    /// The steps of which it holds an attempt or a probe, by run.
+    pub(crate) fn steps_by_run(&self) -> BTreeMap<String, BTreeSet<StepIndex>> {
+        let mut steps = BTreeMap::<_, BTreeSet<_>>::new();
+        for (run, index) in self.open.values() {
+            steps.entry(run.clone()).or_default().insert(*index);
+        }
+        steps
+    }
+
     /// Whether it gets no more attempts: a person drained it, or it is being stopped.
     pub fn is_drained(&self) -> bool {
         self.drained.0 || self.stopped_ms.0.is_some()
@@ -91,14 +115,7 @@ struct Written {
 impl From<Written> for Agents {
     fn from(Written { by_name, freed, turned_away }: Written) -> Agents {
         let free_slots = index_free_slots(by_name.values());
-        Agents {
-            by_name,
-            freed,
-            turned_away,
-            touched: Touched::default(),
-            free_slots,
-            interner: AgentInterner::default(),
-        }
+        Agents { by_name, freed, turned_away, free_slots, ..Agents::default() }
     }
 }
 
@@ -121,6 +138,16 @@ impl Agents {
     pub fn choose(&self, is_right: impl Fn(&str) -> bool, slots_needed: u32) -> Option<&Agent> {
         let (free, name) = self.free_slots.first(is_right)?;
         self.by_name.get(name).filter(|_| free >= slots_needed)
+    }
+
+    /// Whether an agent of the region is live.
+    pub(crate) fn has_live_in(&self, region: &str) -> bool {
+        self.choose(|other| other == region, 0).is_some()
+    }
+
+    /// The agents of a region, live or not.
+    pub(crate) fn in_region(&self, region: &str) -> impl Iterator<Item = &Agent> + Clone {
+        self.by_name.values().filter(move |agent| agent.join.region == region)
     }
 
     /// Adds an agent with a new name.
@@ -199,18 +226,7 @@ mod tests {
     fn agent(name: &str, region: &str, slots: u32) -> Agent {
         let instance = AgentInstance { agent: name.into(), incarnation: "1".into() };
         let (region, host, boot) = (region.into(), String::new(), String::new());
-        let join = Join { instance, region, host, boot, slots, labels: BTreeMap::new() };
-        Agent {
-            join,
-            live: true,
-            open: BTreeMap::new(),
-            since_ms: 0,
-            most_slots: slots,
-            changed: 0,
-            reached: Since(0),
-            stopped_ms: Since(None),
-            drained: Since(false),
-        }
+        Agent::new(Join { instance, region, host, boot, slots, labels: BTreeMap::new() }, Moment::default())
     }
 
     fn chosen(agents: &Agents, region: &str, slots: u32) -> Option<String> {
@@ -247,11 +263,8 @@ mod tests {
     fn stored_agents_are_chosen_in_the_same_order() {
         let mut agents = Agents::default();
         agents.add(agent("a", "east", 2));
-        let read = Agents::from(Written {
-            by_name: agents.by_name.clone(),
-            freed: agents.freed,
-            turned_away: Since::default(),
-        });
+        let Agents { by_name, freed, turned_away, .. } = agents.clone();
+        let read = Agents::from(Written { by_name, freed, turned_away });
         assert_eq!((&read, chosen(&read, "east", 1).as_deref()), (&agents, Some("a")));
     }
 }

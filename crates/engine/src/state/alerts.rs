@@ -23,7 +23,7 @@ const LATE_WITHIN_MS: u64 = 300_000;
 pub type Labels = BTreeMap<String, String>;
 
 /// An alert, or an event without an end.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alert {
     /// What came from whom.
     pub cause: String,
@@ -174,16 +174,13 @@ impl Alerts {
         let until_ms = now_ms + if is_event { EVENT_LASTS_MS } else { REPEATED_WITHIN_MS };
         self.by_labels.insert((Arc::clone(&labels), is_event, self.last));
         self.until.insert((until_ms, self.last));
-        let (cause, resolved_wall_ms, acted) = (cause.to_owned(), None, BTreeMap::new());
         let alert = Alert {
-            cause,
+            cause: cause.to_owned(),
             labels,
             is_event,
             heard_ms: now_ms,
             until_ms,
-            resolved_wall_ms,
-            acted,
-            began_wall_ms: None,
+            ..Alert::default()
         };
         self.by_number.insert(self.last, alert);
         AlertUpdate::Begins(self.last)
@@ -220,6 +217,7 @@ impl Alert {
 
 #[cfg(test)]
 mod tests {
+    use super::AlertUpdate::{Begins, Repeated, TooMany};
     use super::*;
 
     const MINUTE: u64 = 60_000;
@@ -228,46 +226,37 @@ mod tests {
         BTreeMap::from([("service".to_owned(), service.to_owned())])
     }
 
+    fn fire(alerts: &mut Alerts, now_ms: u64, service: &str, since_wall_ms: Option<i64>) -> AlertUpdate {
+        alerts.receive_firing(now_ms, &labels(service), "", since_wall_ms)
+    }
+
     #[test]
     fn an_alert_begins_once_until_it_is_resolved() {
-        let mut alerts = Alerts::default();
-        let shop = labels("shop");
-        assert_eq!(alerts.receive_firing(0, &shop, "", Some(12_500)), AlertUpdate::Begins(1));
-        assert_eq!(
-            alerts.receive_firing(1, &shop, "", Some(3_100)),
-            AlertUpdate::Repeated,
-            "its start was corrected"
-        );
-        assert_eq!(alerts.receive_firing(1, &labels("cart"), "", Some(3_100)), AlertUpdate::Begins(2));
-        alerts.resolve(MINUTE, &shop, "", Some(50_000));
+        let alerts = &mut Alerts::default();
+        assert_eq!(fire(alerts, 0, "shop", Some(12_500)), Begins(1));
+        assert_eq!(fire(alerts, 1, "shop", Some(3_100)), Repeated, "its start was corrected");
+        assert_eq!(fire(alerts, 1, "cart", Some(3_100)), Begins(2));
+        alerts.resolve(MINUTE, &labels("shop"), "", Some(50_000));
         assert!(alerts.firing(1, MINUTE).is_none() && alerts.firing(2, MINUTE).is_some());
-        assert_eq!(
-            alerts.receive_firing(2 * MINUTE, &shop, "", Some(3_100)),
-            AlertUpdate::Repeated,
-            "it is late"
-        );
-        assert_eq!(alerts.receive_firing(3 * MINUTE, &shop, "", Some(60_000)), AlertUpdate::Begins(1));
-        alerts.resolve(4 * MINUTE, &shop, "", Some(70_000));
-        assert_eq!(
-            alerts.receive_firing(10 * MINUTE, &shop, "", Some(3_100)),
-            AlertUpdate::Begins(1),
-            "no message is so late"
-        );
+        assert_eq!(fire(alerts, 2 * MINUTE, "shop", Some(3_100)), Repeated, "it is late");
+        assert_eq!(fire(alerts, 3 * MINUTE, "shop", Some(60_000)), Begins(1));
+        alerts.resolve(4 * MINUTE, &labels("shop"), "", Some(70_000));
+        assert_eq!(fire(alerts, 10 * MINUTE, "shop", Some(3_100)), Begins(1), "no message is so late");
     }
 
     #[test]
     fn an_end_that_comes_before_the_beginning_counts() {
-        let mut alerts = Alerts::default();
+        let alerts = &mut Alerts::default();
         alerts.resolve(0, &labels("shop"), "", Some(20));
-        assert_eq!(alerts.receive_firing(1, &labels("shop"), "", Some(10)), AlertUpdate::Repeated);
+        assert_eq!(fire(alerts, 1, "shop", Some(10)), Repeated);
     }
 
     #[test]
     fn an_event_is_an_alert_of_its_own_for_a_while() {
-        let mut alerts = Alerts::default();
-        assert_eq!(alerts.receive_firing(0, &labels("shop"), "", None), AlertUpdate::Begins(1));
-        assert_eq!(alerts.receive_firing(0, &labels("shop"), "", None), AlertUpdate::Begins(2));
-        assert_eq!(alerts.receive_firing(0, &labels("shop"), "", Some(1)), AlertUpdate::Begins(3));
+        let alerts = &mut Alerts::default();
+        assert_eq!(fire(alerts, 0, "shop", None), Begins(1));
+        assert_eq!(fire(alerts, 0, "shop", None), Begins(2));
+        assert_eq!(fire(alerts, 0, "shop", Some(1)), Begins(3));
         assert_eq!(alerts.all_firing(EVENT_LASTS_MS).count(), 1);
         alerts.resolve(1, &labels("shop"), "", None);
         assert_eq!(alerts.all_firing(2).count(), 0);
@@ -275,16 +264,13 @@ mod tests {
 
     #[test]
     fn forgetting_alerts_makes_room_for_new_ones() {
-        let mut alerts = Alerts::default();
+        let alerts = &mut Alerts::default();
         for number in 0..MAX_ALERTS {
-            alerts.receive_firing(0, &labels(&number.to_string()), "", Some(0));
+            fire(alerts, 0, &number.to_string(), Some(0));
         }
-        assert_eq!(alerts.receive_firing(1, &labels("shop"), "", Some(0)), AlertUpdate::TooMany);
-        assert_eq!(alerts.receive_firing(1, &labels("7"), "", Some(0)), AlertUpdate::Repeated);
-        assert!(matches!(
-            alerts.receive_firing(REPEATED_WITHIN_MS, &labels("shop"), "", Some(0)),
-            AlertUpdate::Begins(_)
-        ));
+        assert_eq!(fire(alerts, 1, "shop", Some(0)), TooMany);
+        assert_eq!(fire(alerts, 1, "7", Some(0)), Repeated);
+        assert!(matches!(fire(alerts, REPEATED_WITHIN_MS, "shop", Some(0)), Begins(_)));
         assert_eq!((alerts.by_number.len(), alerts.by_labels.len(), alerts.until.len()), (2, 2, 2));
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::log::command::{AttemptKey, Batch, Command};
+use crate::log::{AttemptKey, Batch, Command};
 use crate::state::State;
 use crate::state::run::Run;
 
@@ -22,7 +22,7 @@ impl State {
         let steps_of = |run: &str| self.runs.get(run).map_or(0, |run| run.steps.len());
         let reach = |command: &Command| match command {
             Command::StartRun { plan, .. } => {
-                let newest = self.plans.get(plan).and_then(|history| history.versions.last());
+                let newest = self.newest_version(plan);
                 newest.map_or(0, |version| version.plan.steps.len())
             }
             Command::BeginTerm { .. }

@@ -10,8 +10,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use crate::log::command::Request;
-use crate::log::stamp::Moment;
+use crate::log::{Moment, Request};
 
 /// How many records are kept here, before cluster version 3 and from then on. To keep more, export them.
 pub(crate) const MAX_RECORDS: [usize; 2] = [5000, 20_000];
@@ -77,18 +76,8 @@ impl AuditRecord {
     /// The digest that this record must have after one with the digest `before`.
     pub fn link(&self, before: &str) -> String {
         let Self { sequence, at, who, roles, what, about, reason, .. } = self;
-        link(
-            before,
-            &[
-                &sequence.to_string(),
-                &at.stamp.wall_ms.to_string(),
-                who,
-                &roles.join(","),
-                what,
-                about,
-                reason,
-            ],
-        )
+        let (sequence, wall_ms) = (sequence.to_string(), at.stamp.wall_ms.to_string());
+        link(before, &[&sequence, &wall_ms, who, &roles.join(","), what, about, reason])
     }
 }
 

@@ -6,13 +6,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use baton_plan::Automation;
-use baton_plan::automation::Kind;
+use baton_plan::automation::{Drill, Kind, Trigger, When};
 use baton_plan::stored::Since;
 use serde::{Deserialize, Serialize};
 
-use crate::log::command::Signal;
-use crate::log::stamp::Moment;
-use crate::state::alerts::Alerts;
+use crate::log::{Moment, Signal};
+use crate::state::alerts::{Alerts, Labels};
 use crate::state::datasets::DatasetState;
 use crate::state::held_starts::HeldStarts;
 
@@ -31,6 +30,15 @@ pub(crate) const WATCH_PREFIX: &str = "watch:";
 
 /// The prefix of the plans that hold the steps of `finally`.
 pub(crate) const FOLLOW_UP_PREFIX: &str = "finally:";
+
+/// The name under which the silence of a region is kept among the signals.
+pub(crate) const REGION_SILENT: &str = "region_silent";
+
+/// Whether a signal with these labels lets a trigger fire.
+pub(crate) fn matches_signal(when: &When, labels: &Labels) -> bool {
+    let When::Signal { labels: wanted } = when else { return false };
+    wanted.iter().all(|(label, value)| labels.get(label) == Some(value))
+}
 
 /// Whether a plan sends a notification. Such a plan may run in any region.
 pub(crate) fn is_notification(plan: &str) -> bool {
@@ -116,12 +124,53 @@ pub struct HeldReports {
 }
 
 impl Automations {
+    /// Keeps a signal for `trigger test`.
+    pub(crate) fn keep(&mut self, received: ReceivedSignal) {
+        self.signals.push_back(Arc::new(received));
+        if self.signals.len() > MAX_SIGNALS {
+            self.signals.pop_front();
+        }
+    }
+
+    /// Finds an automation by kind and name.
+    pub(crate) fn get(&self, kind: Kind, name: &str) -> Option<&Arc<Registered>> {
+        self.by_name.get(&(kind, name.to_owned()))
+    }
+
+    /// The same, for changing it.
+    pub(crate) fn get_mut(&mut self, kind: Kind, name: &str) -> Option<&mut Registered> {
+        self.by_name.get_mut(&(kind, name.to_owned())).map(Arc::make_mut)
+    }
+
+    /// All of one kind that are enabled, by name.
+    pub fn enabled(&self, kind: Kind) -> impl Iterator<Item = (&String, &Arc<Registered>)> {
+        let of_kind =
+            self.by_name.range((kind, String::new())..).take_while(move |((other, _), _)| *other == kind);
+        of_kind.filter(|(_, one)| one.disabled.is_none()).map(|((_, name), one)| (name, one))
+    }
+
+    /// The enabled drills that a signal with these labels stops, by name.
+    pub(crate) fn drills_stopped_by(&self, labels: &Labels) -> impl Iterator<Item = (&String, &Drill)> {
+        let drills = self.enabled(Kind::Drill).filter_map(|(name, one)| Some((name, one.drill()?)));
+        drills.filter(|(_, drill)| drill.is_stopped_by(labels))
+    }
+
+    /// Who turned automation off, and why. `None` while it is on.
+    pub(crate) fn off_reason(&self) -> Option<String> {
+        self.off.as_ref().map(|off| format!("{} turned automation off: {}", off.operator, off.reason))
+    }
+
+    /// Makes sure that the automations are looked at again at this cluster time, if there is one.
+    pub(crate) fn alarm_at(&mut self, time_ms: Option<u64>) {
+        self.alarm_ms = self.alarm_ms.into_iter().chain(time_ms).min();
+    }
+
     /// The plan whose roles apply to runs of this one. For a drill, that is the drilled plan. `None` if a role for all
     /// plans is needed.
     pub fn plan_behind(&self, plan: &str) -> Option<String> {
         let named = |kind: Kind, prefix: &str| {
             let name = plan.strip_prefix(prefix)?;
-            Some(self.by_name.get(&(kind, name.to_owned())).map(|one| &one.automation))
+            Some(self.get(kind, name).map(|one| &one.automation))
         };
         if let Some(followed) = plan.strip_prefix(FOLLOW_UP_PREFIX) {
             return Some(followed.to_owned());
@@ -140,12 +189,27 @@ impl Automations {
 
     /// The salt that makes the idempotency keys unique for a run that this automation starts now.
     pub(crate) fn salt(&self, kind: Kind, name: &str, at: Moment) -> String {
-        let own = self.by_name.get(&(kind, name.to_owned())).map_or("", |one| &one.salt);
+        let own = self.get(kind, name).map_or("", |one| &one.salt);
         format!("{own}/{}", at.index)
     }
 }
 
 impl Registered {
+    /// The file, if it is a trigger.
+    pub(crate) fn trigger(&self) -> Option<&Trigger> {
+        if let Automation::Trigger(trigger) = &self.automation { Some(trigger) } else { None }
+    }
+
+    /// The file, if it is a drill.
+    pub(crate) fn drill(&self) -> Option<&Drill> {
+        if let Automation::Drill(drill) = &self.automation { Some(drill) } else { None }
+    }
+
+    /// The run that it started last.
+    pub(crate) fn last_run(&self) -> Option<&str> {
+        self.firings.iter().rev().find_map(|firing| firing.result.run())
+    }
+
     /// Records a firing, and drops the oldest one beyond the limit.
     pub(crate) fn note(&mut self, firing: Firing) {
         self.firings.push_back(firing);
@@ -189,6 +253,13 @@ pub struct Firing {
     pub params: Since<3, BTreeMap<String, String>>,
     /// The end of the run. The run itself is archived by then.
     pub ended: Since<3, Option<FiringEnd>>,
+}
+
+impl Firing {
+    /// A firing without parameters, whose run has not ended.
+    pub(crate) fn new(at: Moment, cause: String, result: FiringResult) -> Firing {
+        Firing { at, cause, result, params: Since::default(), ended: Since::default() }
+    }
 }
 
 /// When and how the run of a trigger ended, cluster time in milliseconds.
@@ -250,21 +321,4 @@ pub struct ReceivedSignal {
     pub at: Moment,
     /// The signal.
     pub signal: Signal,
-}
-
-impl Automations {
-    /// Keeps a signal for `trigger test`.
-    pub(crate) fn keep(&mut self, received: ReceivedSignal) {
-        self.signals.push_back(Arc::new(received));
-        if self.signals.len() > MAX_SIGNALS {
-            self.signals.pop_front();
-        }
-    }
-
-    /// All of one kind that are enabled, by name.
-    pub fn enabled(&self, kind: Kind) -> impl Iterator<Item = (&String, &Arc<Registered>)> {
-        let of_kind =
-            self.by_name.range((kind, String::new())..).take_while(move |((other, _), _)| *other == kind);
-        of_kind.filter(|(_, one)| one.disabled.is_none()).map(|((_, name), one)| (name, one))
-    }
 }

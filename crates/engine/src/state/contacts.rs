@@ -8,8 +8,7 @@ use baton_plan::plan::RegionLoss;
 use baton_plan::stored::Since;
 use serde::{Deserialize, Serialize};
 
-use crate::log::command::{ContactUpdate, SilentCoordinators};
-use crate::log::stamp::Moment;
+use crate::log::{ContactUpdate, Moment, SilentCoordinators};
 use crate::state::doubt::Doubt;
 
 /// How often coordinators ask each other whether they are there. A region may have been alive for this long after its last answer.
@@ -175,7 +174,6 @@ mod tests {
         Contact {
             heard_by: heard_by.iter().map(ToString::to_string).collect(),
             unanswered: unanswered.iter().map(|(region, ms)| ((*region).to_owned(), *ms)).collect(),
-            is_silent: false,
             ..Contact::default()
         }
     }

@@ -18,7 +18,7 @@ const HEARD_WITHIN_MS: u64 = 2000;
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 
 /// The home of a dataset, and what is known of its copies.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DatasetState {
     /// The region that takes the writes.
     pub home: String,
@@ -120,11 +120,8 @@ impl CopyState {
     /// When the home's region was last heard, if its coordinators have been silent since `silent_wall_ms`.
     pub fn home_lost_wall_ms(&self, silent_wall_ms: Option<i64>) -> Option<i64> {
         let silent_ms = silent_wall_ms?;
-        Some(
-            self.home_heard_wall_ms
-                .filter(|heard_ms| *heard_ms > silent_ms + LAST_WRITE_MS)
-                .unwrap_or(silent_ms),
-        )
+        let heard_later = self.home_heard_wall_ms.filter(|heard_ms| *heard_ms > silent_ms + LAST_WRITE_MS);
+        Some(heard_later.unwrap_or(silent_ms))
     }
 
     /// Adds a measurement. `home_lost_wall_ms` is when the home's region was last heard, if it is gone.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::command::SilentCoordinators;
+use crate::log::SilentCoordinators;
 use crate::sabotage::{self, Bug};
 use crate::state::agents::Agent;
 
@@ -36,24 +36,17 @@ pub(crate) fn judge<'a>(
         return None;
     }
     let (last_ms, stopped, vanished) = split_recent(agents);
-    let mut is_about_number = false;
-    let reason = match vanished.as_slice() {
-        [] if stopped.is_empty() => "no agent was there".to_owned(),
-        _ if vanished.len() + coordinators.vanished as usize
-            <= stopped.len() + coordinators.stopped as usize =>
-        {
-            "processes there were stopped, and may come back".to_owned()
-        }
-        [] => "agents there were stopped, and may come back".to_owned(),
+    let are_half_stopped =
+        vanished.len() + coordinators.vanished as usize <= stopped.len() + coordinators.stopped as usize;
+    let (reason, is_about_number) = match vanished.as_slice() {
+        [] if stopped.is_empty() => ("no agent was there".to_owned(), false),
+        _ if are_half_stopped => ("processes there were stopped, and may come back".to_owned(), false),
+        [] => ("agents there were stopped, and may come back".to_owned(), false),
         _ if coordinators.vanished > 0 || count_boots(&vanished) > 1 => return None,
         [only] => {
-            is_about_number = true;
-            format!("only agent {} was there, and may have failed alone", only.join.instance.agent)
+            (format!("only agent {} was there, and may have failed alone", only.join.instance.agent), true)
         }
-        _ => {
-            is_about_number = true;
-            "all agents there were on one machine, which may have failed alone".to_owned()
-        }
+        _ => ("all agents there were on one machine, which may have failed alone".to_owned(), true),
     };
     let stopped_ms = stopped.iter().filter_map(|agent| agent.stopped_ms.0).max();
     Some(Doubt { reason, until_ms: stopped_ms.unwrap_or(last_ms) + RECENT_MS, is_about_number })
@@ -89,15 +82,13 @@ mod tests {
     use baton_plan::stored::Since;
 
     use super::*;
-    use crate::log::command::{AgentInstance, Join};
+    use crate::log::{AgentInstance, Join, Moment};
 
     fn agent(name: &str, boot: &str, since_ms: u64, stopped_ms: Option<u64>) -> Agent {
         let instance = AgentInstance { agent: name.into(), incarnation: "1".into() };
         let (region, host, labels) = ("east".into(), String::new(), BTreeMap::new());
         let join = Join { instance, region, host, boot: boot.into(), slots: 1, labels };
-        let (open, reached, stopped_ms) = (BTreeMap::new(), Since(0), Since(stopped_ms));
-        let drained = Since(false);
-        Agent { join, live: false, open, since_ms, most_slots: 1, changed: 0, reached, stopped_ms, drained }
+        Agent { live: false, since_ms, stopped_ms: Since(stopped_ms), ..Agent::new(join, Moment::default()) }
     }
 
     #[test]
@@ -108,10 +99,8 @@ mod tests {
         assert_eq!(judge([&one].into_iter(), lost), None);
         assert_eq!(judge([&one, &other].into_iter(), none), None);
         let alone = judge([&one].into_iter(), none).unwrap();
-        assert_eq!(
-            (alone.reason.as_str(), alone.until_ms),
-            ("only agent a was there, and may have failed alone", 300_009)
-        );
+        assert_eq!(alone.reason, "only agent a was there, and may have failed alone");
+        assert_eq!(alone.until_ms, 300_009);
         let beside = judge([&one, &beside].into_iter(), none).unwrap();
         assert!(beside.reason.contains("on one machine") && beside.is_about_number);
         assert_eq!(count_machines([&one, &other].into_iter(), none), 2);

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use baton_plan::plan::AgentChoice;
 use baton_plan::stored::Since;
 
-use crate::log::command::Join;
-use crate::log::stamp::Stamp;
+use crate::log::{Join, Stamp};
 use crate::state::State;
 use crate::state::agents::{Agent, Agents};
 use crate::state::locks::Locks;

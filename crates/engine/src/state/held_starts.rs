@@ -77,10 +77,9 @@ impl HeldStarts {
         let first = (from.clone(), String::new(), Condition::Silence);
         let found = self.order.range(first..).take_while(|(again, _, _)| again <= to);
         let found: Vec<_> = found.map(|(_, trigger, condition)| (trigger.clone(), *condition)).collect();
-        let taken = found.into_iter().filter_map(|(trigger, condition)| {
-            let start = self.remove(&trigger, condition)?;
-            Some((trigger, condition, start))
-        });
-        taken.collect()
+        let take = |(trigger, condition): (String, _)| {
+            self.remove(&trigger, condition).map(|start| (trigger, condition, start))
+        };
+        found.into_iter().filter_map(take).collect()
     }
 }

@@ -6,7 +6,7 @@ use baton_plan::plan::StepIndex;
 use baton_plan::since;
 use serde::{Deserialize, Serialize};
 
-use crate::log::stamp::Moment;
+use crate::log::Moment;
 use crate::state::name_matching;
 
 /// The holder of a lock: a run, from its start to its end, or one of its steps.

@@ -31,27 +31,32 @@ pub mod step;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use baton_plan::plan::StepIndex;
 use baton_plan::stored::{FormatVersion, Since};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::agents::Agent;
+pub(crate) use self::locks::Owner;
+pub(crate) use self::plans::{PlanVersion, Plans};
+pub(crate) use self::run::{Frame, Heading, Run};
+pub(crate) use self::scope::{OuterScope, RunScope};
+pub(crate) use self::step::{Attempt, Origin, Status, StepState};
 use crate::index::slot_waiters::SlotWaiters;
 use crate::index::touched::Touched;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Stamp;
+use crate::log::{Rejection, Stamp};
 use crate::state::access::Access;
 use crate::state::agents::Agents;
 use crate::state::audit::Audit;
 use crate::state::automations::Automations;
 use crate::state::contacts::Contacts;
 use crate::state::locks::Locks;
-use crate::state::plans::{PlanVersion, Plans, TemplateVersion};
+use crate::state::plans::TemplateVersion;
 use crate::state::readiness::Readiness;
 use crate::state::reconciliation::Reconciliation;
 use crate::state::regions::LostRegions;
 use crate::state::requests::Requests;
 use crate::state::resources::Resources;
 use crate::state::retention::Retention;
-use crate::state::run::Run;
 
 /// The leader, as recorded in the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,6 +149,27 @@ impl State {
     /// The rejection for an unknown run id.
     pub fn no_run(id: &str) -> Rejection {
         Rejection::NotFound(format!("there is no run `{id}`; `baton run list` shows them"))
+    }
+
+    /// The runs that have not ended, in the order of their ids.
+    pub(crate) fn active_runs(&self) -> impl Iterator<Item = &Arc<Run>> {
+        self.active.iter().map(|id| &self.runs[id])
+    }
+
+    /// The ids of the active runs that fulfil a condition.
+    pub(crate) fn active_ids(&self, condition: impl Fn(&Run) -> bool) -> Vec<String> {
+        self.active_runs().filter(|run| condition(run)).map(|run| run.id.clone()).collect()
+    }
+
+    /// Finds a step by its name in the run.
+    pub(crate) fn find_step(&self, run: &Run, step: &str) -> Result<StepIndex, Rejection> {
+        let missing = || Rejection::NotFound(format!("run `{}` has no step `{step}`", run.id));
+        scope::find(run, &self.plans, step).ok_or_else(missing)
+    }
+
+    /// The newest version of a plan.
+    pub(crate) fn newest_version(&self, plan: &str) -> Option<&Arc<PlanVersion>> {
+        self.plans.get(plan)?.version(None)
     }
 
     /// The plan version that a run was started with.

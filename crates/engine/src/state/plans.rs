@@ -9,7 +9,7 @@ use baton_plan::plan::{Plan, StepIndex};
 use baton_plan::stored::Since;
 use serde::{Deserialize, Serialize};
 
-use crate::log::stamp::Moment;
+use crate::log::Moment;
 
 /// One version of a plan, with its graph.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_plan::stored::Since;
 use serde::{Deserialize, Serialize};
 
-use crate::log::command::{AgentInstance, AttemptResult};
 use crate::log::stamp::utc;
+use crate::log::{AgentInstance, AttemptResult};
 use crate::state::epoch::base;
 use crate::state::run::Run;
 use crate::state::step::{Attempt, StepState};

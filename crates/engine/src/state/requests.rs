@@ -10,8 +10,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::chain;
-use crate::log::command::Answer;
+use crate::log::{Answer, chain};
 
 /// A receipt is dropped only when there are more than `MIN_RECEIPTS` and it is older than `MIN_RETENTION_MS`. A request that is repeated
 /// after that counts as new.
@@ -179,11 +178,8 @@ mod tests {
                 1 => Answer::Decided { run: format!("run-{number}") },
                 _ => Answer::Done,
             };
-            requests.keep(
-                &format!("request {number}"),
-                Receipt { digest: number as u64, answer },
-                number as u64,
-            );
+            let receipt = Receipt { digest: number as u64, answer };
+            requests.keep(&format!("request {number}"), receipt, number as u64);
         }
         requests
     }

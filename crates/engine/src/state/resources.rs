@@ -1,6 +1,6 @@
 //! Named capacities that steps draw on, across all runs of the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::{Draw, StepIndex};
 use serde::{Deserialize, Serialize};
@@ -48,10 +48,12 @@ impl Resources {
                     "it draws {units} of `{resource}`, whose capacity was set to {capacity}"
                 ));
             }
-            let holders: Vec<_> = known.into_iter().flat_map(|known| known.drawn.keys()).collect();
-            let runs: std::collections::BTreeSet<_> = holders.iter().map(|(run, _)| run.as_str()).collect();
-            let runs: Vec<_> = runs.into_iter().collect();
-            Some(format!("{drawn} of {capacity} `{resource}` are drawn by {}", runs.join(", ")))
+            let holders = known.into_iter().flat_map(|known| known.drawn.keys());
+            let runs: BTreeSet<_> = holders.map(|(run, _)| run.as_str()).collect();
+            Some(format!(
+                "{drawn} of {capacity} `{resource}` are drawn by {}",
+                Vec::from_iter(runs).join(", ")
+            ))
         })
     }
 

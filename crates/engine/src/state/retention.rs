@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::stamp::Moment;
+use crate::log::Moment;
 use crate::state::State;
 use crate::state::run::Run;
 

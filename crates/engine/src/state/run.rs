@@ -8,9 +8,7 @@ use baton_plan::stored::Since;
 use serde::{Deserialize, Serialize};
 
 use crate::index::dirty_steps::{DirtySteps, Rank};
-use crate::log::command::Mode;
-use crate::log::event::{Event, TimelineEntry};
-use crate::log::stamp::Moment;
+use crate::log::{Event, Mode, Moment, TimelineEntry};
 use crate::state::automations::is_notification;
 use crate::state::datasets::Promotion;
 use crate::state::drill_checks::DrillChecks;
@@ -21,9 +19,10 @@ use crate::state::step::{Status as StepStatus, StepState};
 pub use crate::log::run_status::RunStatus as Status;
 
 /// Which end the execution of a plan is heading for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Heading {
     /// To the end of the plan, step by step.
+    #[default]
     Through,
     /// To `failed`, as soon as nothing runs any more.
     Failing,
@@ -34,7 +33,7 @@ pub enum Heading {
 }
 
 /// The execution of one plan inside of a run: the run's own plan, or a child plan.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Frame {
     /// The plan's name.
     pub plan: String,
@@ -68,23 +67,12 @@ impl Frame {
         params: BTreeMap<String, String>,
         started_ms: u64,
     ) -> Frame {
-        Frame {
-            plan,
-            version,
-            parent,
-            first,
-            params,
-            heading: Heading::Through,
-            started_ms,
-            timed_out: false,
-            ended: false,
-            reason: None,
-        }
+        Frame { plan, version, parent, first, params, started_ms, ..Frame::default() }
     }
 }
 
 /// One execution of a plan version.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
     /// The plan's name and a number; after a restore, with the epoch in between.
     pub id: String,
@@ -276,6 +264,16 @@ impl Run {
         self.frames[0].heading
     }
 
+    /// Whether it is running, and heads for the end of its plan.
+    pub(crate) fn is_on_course(&self) -> bool {
+        self.status == Status::Running && self.heading() == Heading::Through
+    }
+
+    /// The frame whose plan defines a step.
+    pub(crate) fn frame(&self, index: StepIndex) -> &Frame {
+        &self.frames[self.steps[index].origin.frame]
+    }
+
     /// The status or, if the run heads for another end, "on its way to its end (canceled by ana)". Used in rejections.
     pub fn status_text(&self) -> String {
         match (self.status, self.heading(), &self.reason) {
@@ -296,7 +294,7 @@ impl Run {
     }
 
     /// What directly contains a step: the fan-out of an item, or the step that carries out its child plan.
-    fn holder(&self, index: StepIndex) -> Option<StepIndex> {
+    pub(crate) fn holder(&self, index: StepIndex) -> Option<StepIndex> {
         let origin = &self.steps[index].origin;
         origin.parent.or(self.frames[origin.frame].parent)
     }

@@ -8,8 +8,7 @@ use baton_plan::plan::{Action, Limits, Setting, Step, StepIndex, Work};
 use baton_plan::reference::{RunField, Scope};
 use baton_plan::since;
 
-use crate::log::command::Mode;
-use crate::log::outcome::Direction;
+use crate::log::{Direction, Mode};
 use crate::state::plans::{PlanVersion, Plans};
 use crate::state::run::Run;
 use crate::state::step::Status;
@@ -62,6 +61,11 @@ pub(crate) fn isolates(run: &Run, plans: &Plans, index: StepIndex) -> Option<Str
     step(run, plans, index).isolates.0.as_ref()?.render(&OuterScope(&scope)).ok()
 }
 
+/// The regions that the run can isolate, as far as they are known, in the order of the steps.
+pub(crate) fn isolated_regions(run: &Run, plans: &Plans) -> impl Iterator<Item = String> {
+    isolating_steps(run, plans).into_iter().filter_map(|index| isolates(run, plans, index))
+}
+
 /// The limits of the plan that a frame carries out.
 pub fn limits(run: &Run, plans: &Plans, frame: usize) -> Limits {
     let plan = &version(run, plans, frame).plan;
@@ -73,6 +77,16 @@ pub fn limits(run: &Run, plans: &Plans, frame: usize) -> Limits {
 pub fn step<'a>(run: &Run, plans: &'a Plans, index: StepIndex) -> &'a Step {
     let origin = &run.steps[index].origin;
     &version(run, plans, origin.frame).plan.steps[origin.definition]
+}
+
+/// The steps of the run that a step needs. An item has the needs of its fan-out.
+pub(crate) fn needs<'a>(
+    run: &Run,
+    plans: &'a Plans,
+    index: StepIndex,
+) -> impl Iterator<Item = StepIndex> + use<'a> {
+    let first = run.frame(index).first;
+    step(run, plans, index).needs.iter().map(move |need| first + need)
 }
 
 /// A step's name in the run: `promote`, `restore[shard-1]`, `move-db/promote`.
@@ -236,14 +250,7 @@ impl Scope for RunScope<'_> {
         if let Some(known) = self.run.follows.0.get(field.name()) {
             return known.clone();
         }
-        match field {
-            RunField::Status | RunField::Reason | RunField::Failed => String::new(),
-            RunField::Id => self.run.id.clone(),
-            RunField::Mode => mode_word(mode(self.run, self.index)).into(),
-            RunField::Drill => self.run.drill.to_string(),
-            RunField::Plan => self.run.plan.clone(),
-            RunField::Operator => self.run.operator.clone(),
-        }
+        run_field(self.run, mode(self.run, self.index), field)
     }
     fn output(&self, step: &str, key: &str) -> Option<String> {
         match self.local(step) {
@@ -270,6 +277,18 @@ pub fn mode_word(mode: Mode) -> &'static str {
     }
 }
 
+/// The value of a `${run.…}` reference in a run that has not ended.
+fn run_field(run: &Run, mode: Mode, field: RunField) -> String {
+    match field {
+        RunField::Id => run.id.clone(),
+        RunField::Mode => mode_word(mode).into(),
+        RunField::Drill => run.drill.to_string(),
+        RunField::Plan => run.plan.clone(),
+        RunField::Operator => run.operator.clone(),
+        RunField::Status | RunField::Reason | RunField::Failed => String::new(),
+    }
+}
+
 /// The scope for the names of a run's locks: its parameters and the run itself.
 pub(crate) struct LockScope<'a> {
     pub(crate) run: &'a Run,
@@ -281,14 +300,7 @@ impl Scope for LockScope<'_> {
         self.params.get(name).cloned()
     }
     fn run(&self, field: RunField) -> String {
-        match field {
-            RunField::Id => self.run.id.clone(),
-            RunField::Mode => mode_word(self.run.mode).into(),
-            RunField::Drill => self.run.drill.to_string(),
-            RunField::Plan => self.run.plan.clone(),
-            RunField::Operator => self.run.operator.clone(),
-            RunField::Status | RunField::Reason | RunField::Failed => String::new(),
-        }
+        run_field(self.run, self.run.mode, field)
     }
     fn output(&self, _step: &str, _key: &str) -> Option<String> {
         None

@@ -8,17 +8,17 @@ use baton_plan::plan::{Setting, StepIndex};
 use baton_plan::stored::Since;
 use serde::{Deserialize, Serialize};
 
-use crate::log::command::{AgentInstance, AttemptResult};
 use crate::log::footprint::Footprint;
-use crate::log::stamp::{Moment, Stamp};
+use crate::log::{AgentInstance, AttemptResult, Moment, Stamp};
 use crate::state::rare::MostlyEmpty;
 
 pub use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
 
 /// The status of a step. People see these words, see [`Status::word`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Status {
     /// Not granted: something it needs is missing, or it pauses between attempts.
+    #[default]
     Waiting,
     /// An attempt is granted or under way.
     Running,
@@ -116,7 +116,7 @@ impl Status {
 }
 
 /// One grant of a step, or of its undo, to one agent.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attempt {
     /// Counted from 1, across both directions.
     pub number: u32,
@@ -211,7 +211,7 @@ pub struct Signoff {
 
 /// Where a step of a run comes from. A run begins with the steps of its plan. A fan-out adds one for each item, and a
 /// child plan one for each of its steps.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     /// The frame whose plan defines it.
     pub frame: usize,
@@ -224,7 +224,7 @@ pub struct Origin {
 }
 
 /// The state of one step of one run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepState {
     /// Where it comes from.
     pub origin: Origin,
@@ -312,39 +312,7 @@ pub struct Absence {
 impl StepState {
     /// A waiting step with `unmet` needs that are not done.
     pub fn new(origin: Origin, unmet: usize, index: u64) -> StepState {
-        StepState {
-            origin,
-            status: Status::Waiting,
-            reason: None,
-            unmet,
-            done: false,
-            direction: Direction::Do,
-            variant: None,
-            escalated: false,
-            members: 0..0,
-            unwind: false,
-            cannot_begin: false,
-            idle: false,
-            gate: None,
-            awaiting_success: None,
-            approvals: MostlyEmpty::default(),
-            deadline_ms: None,
-            locks: MostlyEmpty::default(),
-            when: None,
-            not_before_ms: 0,
-            ready_ms: None,
-            region: None,
-            failures: 0,
-            losses: 0,
-            attempts: Vec::new(),
-            question: None,
-            outputs: MostlyEmpty::default(),
-            changed: index,
-            absence: Since(None),
-            first_ms: Since(None),
-            span: Since(None),
-            repeat_after_undo: Since(false),
-        }
+        StepState { origin, unmet, changed: index, ..StepState::default() }
     }
 
     /// Whether it has waited for an agent for so long that a person should know.

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::log::command::Mode;
-use crate::state::run::Run;
-use crate::state::{State, scope};
+use crate::log::Mode;
+use crate::state::{Run, State, scope};
 
 impl State {
     /// The regions that an ungraceful run isolates and that answer now. A person who starts such a run usually means another
@@ -21,14 +20,13 @@ impl State {
 
     /// Whether all live agents of the region are on one machine.
     pub fn is_on_single_machine(&self, region: &str) -> bool {
-        let there = self.agents.by_name.values().filter(|agent| agent.live && agent.join.region == region);
+        let there = self.agents.in_region(region).filter(|agent| agent.live);
         there.map(|agent| &agent.join.boot).collect::<BTreeSet<_>>().len() == 1
     }
 
     /// Whether somebody in the region is heard.
     pub(crate) fn answers(&self, region: &str) -> bool {
         let contact = self.contacts.0.by_region.get(region);
-        contact.is_some_and(|contact| !contact.heard_by.is_empty())
-            || self.agents.choose(|other| other == region, 0).is_some()
+        contact.is_some_and(|contact| !contact.heard_by.is_empty()) || self.agents.has_live_in(region)
     }
 }

@@ -1,18 +1,14 @@
 //! Describes a step that waits for a person: what is known, and what each possible decision would do.
 
-use baton_plan::plan::{Action, Approval, OnFailure, StepIndex};
+use baton_plan::plan::{Action, Approval, OnFailure, StepIndex, Work};
 use baton_plan::shell::quoted;
 use baton_plan::since;
 
 use crate::log::command::Resolution::{Failed, Retry, Succeeded};
-use crate::log::command::{Choice, Decision};
-use crate::log::outcome::Direction;
-use crate::log::run_status::RunStatus;
+use crate::log::{Choice, Decision, Direction, RunStatus};
 use crate::schedule::doubt::must_probe_first;
 use crate::state::locks::format_age;
-use crate::state::run::{Heading, Run};
-use crate::state::step::{Attempt, Status, StepState};
-use crate::state::{State, regions, scope};
+use crate::state::{Heading, Run, State, Status, StepState, regions, scope};
 
 /// Placeholder for the reason, quoted because a reason contains blanks.
 const REASON: &str = r#"--reason "…""#;
@@ -74,9 +70,7 @@ impl State {
         let question = question.flatten().map(|entry| entry.sequence);
         Some(Doubt { known: known.trim().to_owned(), choices, danger: advisor.danger(), question })
     }
-}
 
-impl State {
     /// The roles that the approval of a step asks for.
     pub fn approvers(&self, run: &Run, index: StepIndex) -> Vec<String> {
         match &scope::work(run, &self.plans, index).action {
@@ -110,6 +104,10 @@ impl StepAdvisor<'_> {
         &self.run.steps[self.index]
     }
 
+    fn work(&self) -> &Work {
+        scope::work(self.run, &self.state.plans, self.index)
+    }
+
     fn choice(&self, choice: Choice, effect: impl Into<String>) -> ChoiceText {
         let (verb, flags) = match choice {
             Choice::Finish => ("done", r#"--evidence "…""#.to_owned()),
@@ -125,10 +123,8 @@ impl StepAdvisor<'_> {
     }
 
     fn about_run(&self, decision: Decision, verb: &str, effect: &str) -> ChoiceText {
-        ChoiceText {
-            decision: Some(decision),
-            ..Self::other(format!("baton run {verb} {}", self.run.id), effect)
-        }
+        let command = format!("baton run {verb} {}", self.run.id);
+        ChoiceText { decision: Some(decision), command, effect: effect.into() }
     }
 
     fn other(command: String, effect: impl Into<String>) -> ChoiceText {
@@ -139,16 +135,11 @@ impl StepAdvisor<'_> {
     /// the old side: the steps that stop it protect those after them.
     fn danger(&self) -> Option<Danger> {
         let StepAdvisor { state, run, index, .. } = *self;
-        let isolated = scope::isolating_steps(run, &state.plans).into_iter();
-        let mut old_sides = isolated.filter_map(|index| scope::isolates(run, &state.plans, index));
+        let mut old_sides = scope::isolated_regions(run, &state.plans);
         let region_of = |index: StepIndex| regions::region(run, &state.plans, index);
         let name_of = |index: StepIndex| scope::name(run, &state.plans, index);
-        let needs = |step: StepIndex, need: StepIndex| {
-            let first = run.frames[run.steps[step].origin.frame].first;
-            scope::step(run, &state.plans, step).needs.iter().any(|other| first + other == need)
-        };
-        let next = (0..run.steps.len())
-            .find(|next| run.steps[*next].status == Status::Waiting && needs(*next, index));
+        let needs_it = |next: &StepIndex| scope::needs(run, &state.plans, *next).any(|need| need == index);
+        let next = run.steps_in(Status::Waiting).find(needs_it);
         let is_next = |next: StepIndex| format!("{} is next: ", name_of(next));
         let (region, unproven) = if self.step().direction == Direction::Undo {
             let elsewhere = old_sides.find(|region| region_of(index).as_ref() != Some(region))?;
@@ -229,27 +220,25 @@ impl StepAdvisor<'_> {
         if self.can_ask() {
             choices.push(self.choice(Choice::Retry, "its probe is asked again: that can only make it known"));
         }
-        self.add_region_choices(&mut choices);
+        choices.extend(self.region_choices());
         choices
     }
 
     /// Whether a live agent can ask the step's probe.
     fn can_ask(&self) -> bool {
-        let has_probe = scope::work(self.run, &self.state.plans, self.index).probe.is_some();
-        has_probe && self.state.has_agent_for(self.run, self.step().region.as_deref().unwrap_or_default())
+        self.work().probe.is_some()
+            && self.state.has_agent_for(self.run, self.step().region.as_deref().unwrap_or_default())
     }
 
     /// What `resolve` does for `succeeded`, `failed` and `retry`.
     fn effects(&self) -> (String, String, Option<String>) {
         let acting = self.step().attempt().filter(|attempt| !attempt.gone);
-        let fenced = scope::work(self.run, &self.state.plans, self.index).fenced;
-        let beware = |attempt: &Attempt| {
+        let beware = acting.filter(|_| !self.work().fenced).map_or_else(String::new, |attempt| {
+            let agent = &attempt.instance.agent;
             format!(
-                "; if a process that {} started still acts on it, it happens twice: be sure that none is left",
-                attempt.instance.agent
+                "; if a process that {agent} started still acts on it, it happens twice: be sure that none is left"
             )
-        };
-        let beware = acting.filter(|_| !fenced).map(beware).unwrap_or_default();
+        });
         let now = match self.can_ask() && self.state.version.0 >= since::PROBED_RESOLUTIONS {
             true => "now, unless its probe contradicts you",
             false => "now",
@@ -301,76 +290,62 @@ impl StepAdvisor<'_> {
         self.state.lost.get(region).is_some_and(|lost| lost.isolated_by.0.is_none())
     }
 
-    /// Adds the choices that concern the region where the step ran.
-    fn add_region_choices(&self, choices: &mut Vec<ChoiceText>) {
-        let Some(attempt) = self.step().attempt() else { return };
-        let agents = &self.state.agents;
-        let known = agents.by_name.get(&attempt.instance.agent);
-        let known = known.filter(|known| known.join.instance == *attempt.instance);
-        if let Some(agent) = known.filter(|known| !known.live && attempt.is_under_way()) {
-            choices.push(Self::other(
-                "baton agent list".into(),
-                format!(
-                    "shows whether {} is back: start it again where it was, with the data folder that it had; its \
-                     journal tells what became of the attempt",
-                    agent.join.instance.agent
-                ),
-            ));
+    /// The choices that concern the region where the step ran.
+    fn region_choices(&self) -> Vec<ChoiceText> {
+        let Some(attempt) = self.step().attempt() else { return Vec::new() };
+        let mut choices = Vec::new();
+        let is_silent = self.state.agents.instance(&attempt.instance).is_some_and(|known| !known.live);
+        if is_silent && attempt.is_under_way() {
+            let effect = format!(
+                "shows whether {} is back: start it again where it was, with the data folder that it had; its \
+                 journal tells what became of the attempt",
+                attempt.instance.agent
+            );
+            choices.push(Self::other("baton agent list".into(), effect));
         }
         let region = self.step().region.as_deref().unwrap_or_default();
-        let served = agents.choose(|other| other == region, 0).is_some();
-        let lost = self.is_declared_lost(region);
-        if lost {
-            choices.push(Self::other(
-                format!("baton region restore {region} {REASON}"),
-                format!("agents of {region} take part again, if there are any"),
-            ));
+        let declare_lost = format!("baton region declare-lost {region} {REASON}");
+        if self.is_declared_lost(region) {
+            let effect = format!("agents of {region} take part again, if there are any");
+            choices.push(Self::other(format!("baton region restore {region} {REASON}"), effect));
+            if attempt.lapsed {
+                let effect = "said once more, it holds for the agent that has fallen silent since";
+                choices.push(Self::other(declare_lost, effect));
+            }
+        } else if !self.state.agents.has_live_in(region) {
+            let shows = format!(
+                "shows whether {region} has an agent again: start one there, which can ask probes, and do what may be \
+                 done again"
+            );
+            let declares = format!(
+                "nothing in {region} can act any more: probes are asked from another region, and what may be \
+                 repeated is done there"
+            );
+            choices.extend([
+                Self::other("baton region list".into(), shows),
+                Self::other(declare_lost, declares),
+            ]);
         }
-        if lost && attempt.lapsed {
-            choices.push(Self::other(
-                format!("baton region declare-lost {region} {REASON}"),
-                "said once more, it holds for the agent that has fallen silent since",
-            ));
-        }
-        if !lost && !served {
-            choices.push(Self::other(
-                "baton region list".into(),
-                format!(
-                    "shows whether {region} has an agent again: start one there, which can ask probes, and do what may be \
-                     done again"
-                ),
-            ));
-            choices.push(Self::other(
-                format!("baton region declare-lost {region} {REASON}"),
-                format!(
-                    "nothing in {region} can act any more: probes are asked from another region, and what may be \
-                     repeated is done there"
-                ),
-            ));
-        }
+        choices
     }
 
     fn undo_failed_choices(&self) -> Vec<ChoiceText> {
-        let retry = match self.retry_probes_first() {
+        let retry = match must_probe_first(self.work(), self.step()) {
             true => {
                 "its probe is asked first; where it says that it was not undone, the undo is attempted again"
             }
             false => "the undo is attempted again, now",
         };
+        let skip = self.with_danger("its effect stays, and the rest is undone without it");
         let mut choices = vec![
             self.choice(Choice::Retry, retry),
             self.choice(Choice::Resolve(Succeeded), self.with_danger("it is undone: what it needed is next")),
-            self.choice(
-                Choice::Skip,
-                self.with_danger("its effect stays, and the rest is undone without it"),
-            ),
+            self.choice(Choice::Skip, skip),
         ];
         let region = self.step().region.as_deref().unwrap_or_default();
         if self.is_declared_lost(region) {
-            choices.push(Self::other(
-                format!("baton region restore {region} {REASON}"),
-                format!("agents of {region} take part again; retry the undo then"),
-            ));
+            let effect = format!("agents of {region} take part again; retry the undo then");
+            choices.push(Self::other(format!("baton region restore {region} {REASON}"), effect));
         }
         choices
     }
@@ -381,37 +356,26 @@ impl StepAdvisor<'_> {
             format!(" The time for it ends in {}.", format_age(deadline_ms.saturating_sub(self.now_ms)))
         });
         let until = until.unwrap_or_default();
-        match &scope::work(self.run, &self.state.plans, self.index).action {
-            Action::Gate(_) => (
-                format!("{question}.{until}"),
-                vec![
-                    self.choice(Choice::Override, "the gate passes although it does not hold"),
-                    self.choice(Choice::Decline, format!("the gate fails: {no}")),
-                ],
-            ),
-            Action::Manual(_) => (
-                format!("{question}{until}"),
-                vec![
-                    self.choice(Choice::Finish, "the work is done: the steps that need it go on"),
-                    self.choice(Choice::Decline, format!("it will not be done: {no}")),
-                ],
-            ),
-            Action::Approval(approval) => (
-                format!("{question} {}{until}", self.approvals(approval)),
-                vec![
-                    self.choice(Choice::Approve, "you agree"),
-                    self.choice(Choice::Decline, format!("you object; one objection is enough: {no}")),
-                ],
-            ),
+        let (known, yes, agreed, declined) = match &self.work().action {
+            Action::Gate(_) => {
+                let passes = "the gate passes although it does not hold";
+                (format!("{question}.{until}"), Choice::Override, passes, "the gate fails")
+            }
+            Action::Manual(_) => {
+                let done = "the work is done: the steps that need it go on";
+                (format!("{question}{until}"), Choice::Finish, done, "it will not be done")
+            }
+            Action::Approval(approval) => {
+                let known = format!("{question} {}{until}", self.approvals(approval));
+                (known, Choice::Approve, "you agree", "you object; one objection is enough")
+            }
             // Only a step that isolates a region asks before its action.
-            _ => (
-                question,
-                vec![
-                    self.choice(Choice::Approve, "the region is isolated, and the run goes on without it"),
-                    self.choice(Choice::Decline, format!("the region is not isolated: {no}")),
-                ],
-            ),
-        }
+            _ => {
+                let isolated = "the region is isolated, and the run goes on without it";
+                (question, Choice::Approve, isolated, "the region is not isolated")
+            }
+        };
+        (known, vec![self.choice(yes, agreed), self.choice(Choice::Decline, format!("{declined}: {no}"))])
     }
 
     /// How many people have approved, who, and who else may.
@@ -429,15 +393,9 @@ impl StepAdvisor<'_> {
         format!("{} of {} have approved{given}{roles}{other}.", who.len(), approval.approvers)
     }
 
-    /// Whether a retry asks the probe first.
-    fn retry_probes_first(&self) -> bool {
-        must_probe_first(scope::work(self.run, &self.state.plans, self.index), self.step())
-    }
-
     fn failed_choices(&self) -> Vec<ChoiceText> {
-        let once = !scope::work(self.run, &self.state.plans, self.index).idempotent;
-        let acted = once && !self.step().attempts.is_empty();
-        let retry = match (self.retry_probes_first(), acted) {
+        let acted = !self.work().idempotent && !self.step().attempts.is_empty();
+        let retry = match (must_probe_first(self.work(), self.step()), acted) {
             (true, _) => {
                 "its probe is asked first; where it says that it did not happen, it is attempted again, and the run goes on"
             }
@@ -446,13 +404,11 @@ impl StepAdvisor<'_> {
             }
             (false, false) => "it is attempted again, and the run goes on",
         };
+        let happened = self.with_danger("it happened after all: the run goes on");
         vec![
             self.choice(Choice::Retry, retry),
             self.choice(Choice::Skip, self.with_danger("the run goes on without it")),
-            self.choice(
-                Choice::Resolve(Succeeded),
-                self.with_danger("it happened after all: the run goes on"),
-            ),
+            self.choice(Choice::Resolve(Succeeded), happened),
             self.about_run(Decision::Undo, "undo", "what was done is undone, in reverse order"),
             self.about_run(Decision::Cancel { undo: false }, "cancel", "the run ends here"),
         ]

@@ -84,7 +84,7 @@ impl State {
     /// The file and the state of a dataset.
     pub fn dataset(&self, name: &str) -> Option<(&Dataset, &DatasetState)> {
         let state = self.automations.0.datasets.0.get(name)?;
-        match &self.automations.0.by_name.get(&(Kind::Dataset, name.to_owned()))?.automation {
+        match &self.automations.0.get(Kind::Dataset, name)?.automation {
             Automation::Dataset(dataset) => Some((dataset, state)),
             _ => None,
         }
@@ -274,10 +274,8 @@ impl CopyRef<'_> {
         let mut problems = Vec::new();
         if let Some(CopyProblem { what, next }) = &known.problem {
             let problem = self.problem(&format!("cannot take over: {what}"));
-            problems.push(CopyProblem {
-                next: if next.is_empty() { problem.next } else { next.clone() },
-                ..problem
-            });
+            let next = if next.is_empty() { problem.next } else { next.clone() };
+            problems.push(CopyProblem { next, what: problem.what });
         }
         let unmeasured = match &known.failure {
             Some((_, reason)) if known.problem.as_ref().is_some_and(|problem| problem.what == *reason) => {
@@ -296,10 +294,9 @@ impl CopyRef<'_> {
         {
             let until_ms = self.home_lost_wall_ms.or(status.measured_wall_ms).unwrap_or(now_wall_ms);
             if known.compared_wall_ms.is_none_or(|wall_ms| elapsed_ms(wall_ms, until_ms) > every_ms) {
-                let every = format(every_ms);
-                problems.push(
-                    self.problem(&format!("may have deleted rows: no comparison is newer than {every}")),
-                );
+                let stale =
+                    format!("may have deleted rows: no comparison is newer than {}", format(every_ms));
+                problems.push(self.problem(&stale));
             }
         }
         let made_ms =

@@ -3,9 +3,8 @@
 use baton_plan::plan::Plan;
 use baton_plan::since;
 
-use crate::log::event::Event;
-use crate::log::run_status::RunStatus;
-use crate::state::run::Run;
+use crate::log::{Event, RunStatus};
+use crate::state::Run;
 
 /// The duration of a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,10 +37,7 @@ impl Run {
             until_ms.saturating_sub(self.counts_from_ms()) + outages_ms
         };
         match stopped {
-            Some(record) => {
-                let ended_ms = record.at.stamp.time_ms;
-                Recovery { elapsed_ms: elapsed_ms(ended_ms), is_over: true }
-            }
+            Some(record) => Recovery { elapsed_ms: elapsed_ms(record.at.stamp.time_ms), is_over: true },
             None => Recovery {
                 elapsed_ms: elapsed_ms(self.ended.map_or(now_ms, |ended| ended.stamp.time_ms)),
                 is_over: stop.is_none() && self.status == RunStatus::Succeeded,

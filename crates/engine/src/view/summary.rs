@@ -4,15 +4,10 @@ use baton_plan::plan::StepIndex;
 use baton_plan::stored::Since;
 use serde::{Deserialize, Serialize};
 
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
 use crate::log::stamp::utc;
-use crate::state::State;
-use crate::state::plans::Plans;
+use crate::log::{Moment, RunStatus};
 use crate::state::reconciliation::waits_for_confirmation;
-use crate::state::run::{Heading, Run};
-use crate::state::scope;
-use crate::state::step::Status;
+use crate::state::{Heading, Plans, Run, State, Status, scope};
 
 /// A run as one line of a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -116,8 +111,7 @@ impl Run {
 
     /// Whether a step is under way, or could begin without a person.
     pub(crate) fn is_moving(&self) -> bool {
-        let through =
-            |index: StepIndex| self.frames[self.steps[index].origin.frame].heading == Heading::Through;
+        let through = |index: StepIndex| self.frame(index).heading == Heading::Through;
         let could = |index: StepIndex| through(index) && !self.steps[index].cannot_begin;
         self.is_working() || !self.blocks_itself.0 && self.ready.iter().any(|(_, index)| could(*index))
     }
@@ -203,15 +197,10 @@ impl State {
         let doubted = doubted.filter_map(|(region, contact)| Some((region, contact.doubt_for(witnesses)?)));
         let mut doubted = doubted.filter(|(_, doubt)| doubt.until_ms > now.time_ms).peekable();
         doubted.peek()?;
-        let steps = scope::isolating_steps(run, &self.plans).into_iter();
-        let regions: Vec<_> = steps.filter_map(|index| scope::isolates(run, &self.plans, index)).collect();
+        let regions: Vec<_> = scope::isolated_regions(run, &self.plans).collect();
         let (region, doubt) = doubted.find(|(region, _)| regions.contains(region))?;
-        let asks_ms = now.wall_ms.saturating_add_unsigned(doubt.until_ms - now.time_ms);
-        Some(format!(
-            "region {region} is silent, but {}: Baton waits, and asks at {}",
-            doubt.reason,
-            utc(asks_ms)
-        ))
+        let asks = utc(now.wall_ms.saturating_add_unsigned(doubt.until_ms - now.time_ms));
+        Some(format!("region {region} is silent, but {}: Baton waits, and asks at {asks}", doubt.reason))
     }
 
     /// The run as one line of a list, with what it waits for now.

@@ -3,7 +3,7 @@
 
 use sha2::{Digest as _, Sha256};
 
-use crate::state::run::Run;
+use crate::state::Run;
 
 /// The trace of a run, in hexadecimal. Runs of the first release have none, because their ids are not unique everywhere.
 pub fn trace_id(run: &Run) -> Option<String> {

@@ -6,15 +6,10 @@ use baton_plan::automation::{Trigger, When};
 use baton_plan::duration::format;
 use baton_plan::stored::Since;
 
-use crate::apply::automation::matches_signal;
-use crate::log::command::ALERTMANAGER;
+use crate::log::ALERTMANAGER;
 use crate::state::State;
-use crate::state::automations::{Firing, FiringResult, ReceivedSignal};
-
-/// The name under which the silence of a region is kept among the signals.
-pub(crate) const REGION_SILENT: &str = "region_silent";
-
-const DAY_MS: u64 = 24 * 3_600_000;
+use crate::state::automations::{Firing, FiringResult, REGION_SILENT, ReceivedSignal, matches_signal};
+use crate::state::retention::DAY_MS;
 
 impl State {
     /// What a trigger would have done with the signals since this wall time. Whether runs were under way is not known
@@ -50,13 +45,8 @@ impl State {
             } else {
                 FiringResult::Started(String::new())
             };
-            firings.push(Firing {
-                at: *at,
-                cause: format!("signal {} from {}", signal.name, signal.source),
-                result,
-                params: Since(given),
-                ended: Since::default(),
-            });
+            let cause = format!("signal {} from {}", signal.name, signal.source);
+            firings.push(Firing { params: Since(given), ..Firing::new(*at, cause, result) });
         }
         firings
     }

@@ -8,11 +8,9 @@ use baton_engine::command::{
     AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice, ContactUpdate,
     Decision, Join, Mode, Request, Resolution, Signal, SilentCoordinators, Subject,
 };
-use baton_engine::effect::{AgentAction, Call};
-use baton_engine::scope;
-use baton_engine::step::StepState;
-use baton_engine::step::{Outcome, ProbeAnswer};
-use baton_engine::{Answer, Batch, Command, Effect, Rejection, Stamp, State, invariants};
+use baton_engine::effect::{AgentAction, Assignment, Call};
+use baton_engine::step::{Outcome, ProbeAnswer, StepState};
+use baton_engine::{Answer, Batch, Command, Effect, Rejection, Stamp, State, invariants, scope};
 use baton_plan::automation::Kind;
 use baton_plan::stored::{FormatVersion, NEWEST, Since};
 
@@ -48,13 +46,9 @@ impl Script {
         let mut lines = script.lines().peekable();
         while let Some(line) = lines.next() {
             if line.starts_with('#') || line.is_empty() {
-                out.push_str(line);
-                out.push('\n');
-                continue;
+                let _ = writeln!(out, "{line}");
             }
-            let Some(command) = line.strip_prefix("> ") else {
-                continue;
-            };
+            let Some(command) = line.strip_prefix("> ") else { continue };
             let _ = writeln!(out, "> {command}");
             let mut body = String::new();
             while let Some(text) = lines.peek().and_then(|line| line.strip_prefix('|')) {
@@ -153,15 +147,9 @@ impl Script {
             "automation-on" => {
                 Command::SwitchAutomation { request: self.request(), off: false, reason: rest(1) }
             }
-            "disable" | "enable" | "delete" => {
-                let change = match words[0] {
-                    "disable" => AutomationChange::Disable,
-                    "enable" => AutomationChange::Enable,
-                    _ => AutomationChange::Delete,
-                };
-                let (request, name) = (self.request(), words[1].into());
-                Command::ChangeAutomation { request, kind: Kind::Trigger, name, change, reason: rest(2) }
-            }
+            "disable" => self.change_trigger(words[1], AutomationChange::Disable, rest(2)),
+            "enable" => self.change_trigger(words[1], AutomationChange::Enable, rest(2)),
+            "delete" => self.change_trigger(words[1], AutomationChange::Delete, rest(2)),
             // `signal NAME [since=MS] [resolved=yes] [spares=PLAN] LABEL=VALUE…`: with `since`, an alert that lasts until it is
             // resolved.
             "signal" => {
@@ -200,15 +188,9 @@ impl Script {
             "audit" => return self.audit(),
             "join" => self.join(&words),
             "stop" => Command::StopAgent { instance: self.instance(words[1]) },
-            "drain" | "resume-agent" | "remove" => {
-                let change = match words[0] {
-                    "drain" => AgentChange::Drain,
-                    "remove" => AgentChange::Remove,
-                    _ => AgentChange::Resume,
-                };
-                let (request, agent) = (self.request(), words[1].into());
-                Command::ChangeAgent { request, agent, change, reason: rest(2) }
-            }
+            "drain" => self.change_agent(words[1], AgentChange::Drain, rest(2)),
+            "resume-agent" => self.change_agent(words[1], AgentChange::Resume, rest(2)),
+            "remove" => self.change_agent(words[1], AgentChange::Remove, rest(2)),
             "outage" => Command::NoteOutage { may_be_old: (words.get(1) == Some(&"old")).then_some(0) },
             "confirm-data" => {
                 let (request, restored) = (self.request(), words[1] == "restored");
@@ -278,10 +260,8 @@ impl Script {
                 let mut lines = self.news();
                 match answer {
                     Answer::Registered { name, version, unchanged } => {
-                        lines.push(format!(
-                            "registered {name} version {version}{}",
-                            if unchanged { ", unchanged" } else { "" }
-                        ));
+                        let unchanged = if unchanged { ", unchanged" } else { "" };
+                        lines.push(format!("registered {name} version {version}{unchanged}"));
                     }
                     Answer::Started { run } => lines.push(format!("started {run}")),
                     Answer::Accepted { name } => lines.push(format!("{name} is let in")),
@@ -354,21 +334,21 @@ impl Script {
     fn request(&mut self) -> Request {
         self.requests += 1;
         let operator = if self.operator.is_empty() { "ana" } else { &self.operator };
-        Request {
-            id: format!("request-{}", self.requests),
-            operator: operator.into(),
-            roles: self.roles.clone(),
-        }
+        Request { roles: self.roles.clone(), ..Request::new(&format!("request-{}", self.requests), operator) }
     }
 
     fn decide(&mut self, run: &str, decision: Decision, reason: String) -> Command {
-        Command::Decide {
-            request: self.request(),
-            run: run.into(),
-            decision,
-            reason,
-            question: baton_plan::stored::Since(self.question.take()),
-        }
+        let (request, question) = (self.request(), Since(self.question.take()));
+        Command::Decide { request, run: run.into(), decision, reason, question }
+    }
+
+    fn change_trigger(&mut self, name: &str, change: AutomationChange, reason: String) -> Command {
+        let (request, name) = (self.request(), name.into());
+        Command::ChangeAutomation { request, kind: Kind::Trigger, name, change, reason }
+    }
+
+    fn change_agent(&mut self, agent: &str, change: AgentChange, reason: String) -> Command {
+        Command::ChangeAgent { request: self.request(), agent: agent.into(), change, reason }
     }
 
     fn choose(&mut self, at: &str, choice: Choice, reason: String) -> Command {
@@ -432,19 +412,15 @@ impl Script {
     }
 
     fn join(&mut self, words: &[&str]) -> Command {
-        let options = pairs(&words[3..]);
-        let option = |name: &str, default: &str| options.get(name).cloned().unwrap_or_else(|| default.into());
+        let mut labels = pairs(&words[3..]);
+        let mut option = |name: &str, default: &str| labels.remove(name).unwrap_or_else(|| default.into());
         let join = Join {
             instance: AgentInstance { agent: words[1].into(), incarnation: option("journal", "1") },
             region: words[2].into(),
             host: option("host", &format!("host-of-{}", words[1])),
             boot: option("boot", "1"),
             slots: number(&option("slots", "4")) as u32,
-            labels: options
-                .iter()
-                .filter(|(name, _)| !["journal", "host", "boot", "slots"].contains(&name.as_str()))
-                .map(|(name, value)| (name.clone(), value.clone()))
-                .collect(),
+            labels,
         };
         self.joins.insert(words[1].into(), join.clone());
         Command::JoinAgent(join)
@@ -538,25 +514,22 @@ impl Script {
 
     /// What an agent must not begin unless its journal proves that it only asked.
     fn sent_as_begun(&self, agent: &str) -> Vec<String> {
-        let effects = self.state.effects_for(agent, |_, _| false).into_iter();
-        let lines = effects.filter_map(|effect| match effect {
-            Effect::Assign(one) if one.begun => Some(format!("{}#{}", one.key.step, one.key.attempt)),
-            _ => None,
-        });
-        lines.collect()
+        let begun = self.assignments(agent).filter(|one| one.begun);
+        begun.map(|one| format!("{}#{}", one.key.step, one.key.attempt)).collect()
     }
 
     /// What an agent's attempts find in a variable.
     fn variable(&self, name: &str, agent: &str) -> Vec<String> {
+        let line = |one: Assignment| {
+            let value = one.environment.get(name).map_or("(not set)", String::as_str);
+            format!("{}#{}: {value}", one.key.step, one.key.attempt)
+        };
+        self.assignments(agent).map(line).collect()
+    }
+
+    fn assignments(&self, agent: &str) -> impl Iterator<Item = Assignment> {
         let effects = self.state.effects_for(agent, |_, _| false).into_iter();
-        let lines = effects.filter_map(|effect| match effect {
-            Effect::Assign(one) => {
-                let value = one.environment.get(name).map_or("(not set)", String::as_str);
-                Some(format!("{}#{}: {value}", one.key.step, one.key.attempt))
-            }
-            Effect::Stop { .. } => None,
-        });
-        lines.collect()
+        effects.filter_map(|effect| if let Effect::Assign(one) = effect { Some(one) } else { None })
     }
 
     fn recovery(&self, id: &str) -> String {
@@ -581,21 +554,14 @@ impl Script {
 
     fn show(&self, id: &str) -> Vec<String> {
         let run = &self.state.runs[id];
-        let mut lines = vec![format!(
-            "{} {}{}",
-            run.status.word(),
-            self.state.why(run).unwrap_or_default(),
-            if run.needs_operator() { " (needs an operator)" } else { "" }
-        )];
+        let needs = if run.needs_operator() { " (needs an operator)" } else { "" };
+        let mut lines =
+            vec![format!("{} {}{needs}", run.status.word(), self.state.why(run).unwrap_or_default())];
         for (index, state) in run.steps.iter().enumerate().filter(|(index, _)| !run.is_replaced(*index)) {
             let reason = self.state.reason(run, index);
             let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
-            lines.push(format!(
-                "{:<12} {:<10} attempts {}{reason}",
-                scope::name(run, &self.state.plans, index),
-                state.status.word(),
-                state.attempts.len()
-            ));
+            let (name, status) = (scope::name(run, &self.state.plans, index), state.status.word());
+            lines.push(format!("{name:<12} {status:<10} attempts {}{reason}", state.attempts.len()));
         }
         lines
     }
@@ -624,10 +590,7 @@ fn document(name: &str, spec: &str) -> String {
 
 /// `RUN` or `RUN/STEP`; a step's name may have more slashes.
 fn place(text: &str) -> (&str, Option<&str>) {
-    match text.split_once('/') {
-        Some((run, step)) => (run, Some(step)),
-        None => (text, None),
-    }
+    text.split_once('/').map_or((text, None), |(run, step)| (run, Some(step)))
 }
 
 fn kind(rejection: &Rejection) -> &'static str {

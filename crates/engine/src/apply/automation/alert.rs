@@ -1,20 +1,16 @@
 //! Tracks alerts as signals arrive, and fires each matching trigger once for each alert.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use baton_plan::Automation;
 use baton_plan::automation::{Kind, When};
 
-use crate::log::command::{ALERTMANAGER, Answer, Reply, Request, Signal};
-use crate::log::stamp::Moment;
+use super::fire::Cause;
+use crate::log::{ALERTMANAGER, Answer, Moment, Reply, Request, Signal};
 use crate::state::State;
 use crate::state::alerts::AlertUpdate;
-use crate::state::automations::{FiringResult, ReceivedSignal};
+use crate::state::automations::{FiringResult, ReceivedSignal, matches_signal};
 use crate::state::held_starts::Condition;
-
-use super::fire::Cause;
-use super::matches_signal;
 
 impl State {
     /// Applies a signal. Senders repeat an alert while it fires, so a known alert may arrive under a new request id,
@@ -118,29 +114,22 @@ impl State {
     }
 
     /// The enabled triggers that wait for a signal with these labels.
-    fn triggers_matching(&self, labels: &BTreeMap<String, String>) -> Vec<String> {
-        let waiting = self.automations.0.enabled(Kind::Trigger).filter(|(_, one)| match &one.automation {
-            Automation::Trigger(trigger) => matches_signal(&trigger.when, labels),
-            _ => false,
-        });
+    pub(super) fn triggers_matching(&self, labels: &BTreeMap<String, String>) -> Vec<String> {
+        let triggers = self.automations.0.enabled(Kind::Trigger);
+        let waiting =
+            triggers.filter(|(_, one)| one.trigger().is_some_and(|one| matches_signal(&one.when, labels)));
         waiting.map(|(name, _)| name.clone()).collect()
     }
 
     /// The plan that a trigger starts.
     fn plan_of(&self, trigger: &str) -> Option<String> {
-        match &self.registered(Kind::Trigger, trigger).ok()?.automation {
-            Automation::Trigger(trigger) => Some(trigger.then.plan.clone()),
-            _ => None,
-        }
+        Some(self.automations.0.get(Kind::Trigger, trigger)?.trigger()?.then.plan.clone())
     }
 
     /// The plans that triggers start for a signal with these labels, and those whose drills it stops.
     pub fn plans_affected_by(&self, labels: &BTreeMap<String, String>) -> BTreeSet<String> {
         let plans = self.triggers_matching(labels).into_iter().filter_map(|name| self.plan_of(&name));
-        let drills = self.automations.0.enabled(Kind::Drill).filter_map(|(_, one)| match &one.automation {
-            Automation::Drill(drill) if drill.is_stopped_by(labels) => Some(drill.target.clone()),
-            _ => None,
-        });
+        let drills = self.automations.0.drills_stopped_by(labels).map(|(_, drill)| drill.target.clone());
         plans.chain(drills).collect()
     }
 
@@ -167,8 +156,8 @@ impl State {
                 missed.map(|(number, _)| Condition::Alert(number)).collect()
             }
             When::Region { .. } if !one.has_fired && self.holds_for(at, &trigger.when) => {
-                if let Some(one) = self.automations.0.by_name.get_mut(&(Kind::Trigger, name.to_owned())) {
-                    Arc::make_mut(one).has_fired = true;
+                if let Some(one) = self.automations.0.get_mut(Kind::Trigger, name) {
+                    one.has_fired = true;
                 }
                 vec![Condition::Silence]
             }

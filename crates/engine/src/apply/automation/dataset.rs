@@ -1,6 +1,5 @@
 //! Keeps the measurements of datasets, and moves their homes.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use baton_plan::automation::NotificationEvent;
@@ -8,13 +7,9 @@ use baton_plan::dataset::{Dataset, RecoveredData};
 use baton_plan::plan::Action;
 
 use super::notify::NotificationMessage;
-use crate::log::command::{Answer, Reply};
-use crate::log::event::Event;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Event, Moment, Reply, RunStatus};
 use crate::state::datasets::{CopyState, DatasetState, Promotion};
-use crate::state::run::Run;
-use crate::state::{State, scope};
+use crate::state::{Run, State, scope};
 
 impl State {
     /// Prepares for a new or changed file. A home that a run has moved stays, unless the file names another one than before.
@@ -56,14 +51,12 @@ impl State {
         };
         if state.reported.insert(region.to_owned()) {
             let plans = self.plans_recovering(data);
+            let about = format!("{data}/{region}/{}", at.index);
             let message = NotificationMessage {
                 region: region.to_owned(),
                 reason: Vec::from_iter(problems.iter().map(|problem| problem.what.as_str())).join("; "),
                 next: first.next.clone(),
-                ..NotificationMessage::of(
-                    NotificationEvent::CopyBehind,
-                    &format!("{data}/{region}/{}", at.index),
-                )
+                ..NotificationMessage::of(NotificationEvent::CopyBehind, &about)
             };
             self.notify_selected(at, &message, |notification| {
                 notification.concerns(data) || plans.iter().any(|plan| notification.concerns(plan))
@@ -94,8 +87,7 @@ impl State {
         if self.automations.0.datasets.0.is_empty() {
             return;
         }
-        let touched: Vec<_> = self.touched.0.iter().cloned().collect();
-        for id in touched {
+        for id in self.touched.0.clone() {
             let Some(run) = self.runs.get(&id) else { continue };
             let moves =
                 self.recovered_by(run).filter_map(|(frame, data)| self.find_move(at, run, frame, data));
@@ -141,11 +133,6 @@ impl State {
 
 /// The state of a dataset with a new home. Values that were measured against the old home say nothing about it.
 fn unmeasured(at: Moment, home: &str, run: Option<&str>) -> DatasetState {
-    DatasetState {
-        home: home.to_owned(),
-        moved_by: run.map(|run| (run.to_owned(), at.stamp.wall_ms)),
-        generation: at.index,
-        copies: BTreeMap::new(),
-        reported: BTreeSet::new(),
-    }
+    let moved_by = run.map(|run| (run.to_owned(), at.stamp.wall_ms));
+    DatasetState { home: home.to_owned(), moved_by, generation: at.index, ..DatasetState::default() }
 }

@@ -3,22 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use baton_plan::Automation;
 use baton_plan::automation::{Drill, Kind, NotificationEvent};
-use baton_plan::since;
-use baton_plan::stored::Since;
-
-use crate::apply::start_run::{DRILL_LOCK_PREFIX, Start, lock_of_drill};
-use crate::log::command::{Answer, Mode, Request};
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
-use crate::sabotage::{self, Bug};
-use crate::state::automations::{DRILL_PREFIX, Firing, FiringResult};
-use crate::state::locks::Owner;
-use crate::state::run::Run;
-use crate::state::{State, scope};
+use baton_plan::{Automation, since};
 
 use super::notify::NotificationMessage;
+use crate::apply::start_run::{DRILL_LOCK_PREFIX, Start, lock_of_drill};
+use crate::log::{Answer, Mode, Moment, Rejection, Request};
+use crate::sabotage::{self, Bug};
+use crate::state::automations::{DRILL_PREFIX, Firing, FiringResult};
+use crate::state::{Owner, Run, State, scope};
 
 /// A drill that could not begin for this long is skipped until its next time.
 const MISSED_AFTER_MS: i64 = 600_000;
@@ -31,11 +24,7 @@ impl State {
     /// Refuses a drill that could not be carried out, or that would act in production unasked.
     pub(super) fn check_drill(&self, drill: &Drill) -> Result<(), Rejection> {
         let target = &drill.target;
-        let Some(version) = self.plans.get(target).and_then(|history| history.version(None)) else {
-            return Err(Rejection::NotFound(format!(
-                "there is no plan `{target}`; register it first, with `baton plan register FILE`"
-            )));
-        };
+        let version = self.require_plan(target)?;
         if let Some(expected) = drill.expected_plan.0.as_ref().filter(|plan| !self.plans.contains_key(*plan))
         {
             return Err(Rejection::NotFound(format!(
@@ -83,78 +72,47 @@ impl State {
 
     /// Starts one drill, or says why not. Returns the wall time of the next.
     fn begin_drill(&mut self, at: Moment, name: &str) -> i64 {
-        let place = (Kind::Drill, name.to_owned());
-        let Some(one) = self.automations.0.by_name.get(&place).cloned() else { return i64::MAX };
+        let Some(one) = self.automations.0.get(Kind::Drill, name).cloned() else { return i64::MAX };
         let Automation::Drill(drill) = &one.automation else { return i64::MAX };
         let wall_ms = at.stamp.wall_ms;
         let patience_ms = drill.between.0.map_or(MISSED_AFTER_MS, |hours| hours.length_ms());
         let is_missed = wall_ms - one.due_wall_ms > patience_ms || !drill.may_start_at(wall_ms);
-        let result = match &self.automations.0.off {
+        let result = match self.automations.0.off_reason() {
             _ if is_missed => FiringResult::Held("nobody led when its time came".into()),
-            Some(off) => {
-                FiringResult::Held(format!("{} turned automation off: {}", off.operator, off.reason))
-            }
+            Some(reason) => FiringResult::Held(reason),
             None => self.start_drill(at, name, drill),
         };
         let retry_ms = wall_ms + RETRY_INTERVAL_MS;
         let has_time = !is_missed && drill.between.0.is_some() && drill.may_start_at(retry_ms);
-        if let (FiringResult::Held(_), true, Some(one)) =
-            (&result, has_time, self.automations.0.by_name.get_mut(&place))
-        {
-            Arc::make_mut(one).due_wall_ms = retry_ms;
-            return retry_ms;
-        }
         if let FiringResult::Held(why) = &result {
+            if has_time && let Some(one) = self.automations.0.get_mut(Kind::Drill, name) {
+                one.due_wall_ms = retry_ms;
+                return retry_ms;
+            }
             let (plan, reason) = (drill.target.clone(), format!("drill {name} did not begin: {why}"));
             let next = format!("baton drill run {name}");
-            let notification = NotificationMessage {
-                plan,
-                reason,
-                next,
-                ..NotificationMessage::of(NotificationEvent::Held, &format!("{name}-{}", at.index))
-            };
-            self.notify(at, &notification);
+            let held = NotificationMessage::of(NotificationEvent::Held, &format!("{name}-{}", at.index));
+            self.notify(at, &NotificationMessage { plan, reason, next, ..held });
         }
         self.audit_start(at, &format!("drill {name}"), &result, "its time has come");
         let due_wall_ms = drill.next_start_ms(wall_ms).unwrap_or(i64::MAX);
-        if let Some(one) = self.automations.0.by_name.get_mut(&place) {
-            let one = Arc::make_mut(one);
+        if let Some(one) = self.automations.0.get_mut(Kind::Drill, name) {
             one.due_wall_ms = due_wall_ms;
-            one.note(Firing {
-                at,
-                cause: "its time has come".into(),
-                result,
-                params: Since::default(),
-                ended: Since::default(),
-            });
+            one.note(Firing::new(at, "its time has come".into(), result));
         }
         due_wall_ms
     }
 
     fn start_drill(&mut self, at: Moment, name: &str, drill: &Drill) -> FiringResult {
-        let target = &drill.target;
-        let mut active = self.active.iter().map(|id| &self.runs[id]);
-        if let Some(run) = active.find(|run| run.plan == *target && !run.drill) {
+        if let Some(run) = self.active_runs().find(|run| run.plan == drill.target && !run.drill) {
             return FiringResult::Held(format!("{} is a real run of the plan", run.id));
         }
-        let operator = format!("drill {name}");
-        let request = Request { id: format!("drill-{name}-{}", at.index), operator, roles: Vec::new() };
+        let request = Request::new(&format!("drill-{name}-{}", at.index), &format!("drill {name}"));
         let plan = format!("{DRILL_PREFIX}{name}");
         let salt = self.automations.0.salt(Kind::Drill, name, at);
-        let start = Start {
-            request: &request,
-            plan: &plan,
-            version: None,
-            params: &BTreeMap::new(),
-            mode: if drill.graceful { Mode::Graceful } else { Mode::Ungraceful },
-            drill: true,
-            queue: false,
-            salt: &salt,
-            unattended: false,
-            question: None,
-            not_before_wall_ms: 0,
-            follows: BTreeMap::new(),
-        };
+        let mode = if drill.graceful { Mode::Graceful } else { Mode::Ungraceful };
+        let params = BTreeMap::new();
+        let start = Start { mode, drill: true, ..Start::new(&request, &plan, &params, &salt) };
         match self.start_run(at, &start) {
             Ok(Answer::Started { run }) => FiringResult::Started(run),
             Ok(_) => FiringResult::Held("the run did not begin".into()),
@@ -189,14 +147,11 @@ impl State {
         labels: &BTreeMap<String, String>,
         spared_plans: &BTreeSet<String>,
     ) {
-        let stopped = self.automations.0.enabled(Kind::Drill).filter(|(_, one)| match &one.automation {
-            Automation::Drill(drill) => drill.is_stopped_by(labels) && !spared_plans.contains(&drill.target),
-            _ => false,
-        });
+        let stopped = self.automations.0.drills_stopped_by(labels);
+        let stopped = stopped.filter(|(_, drill)| !spared_plans.contains(&drill.target));
         let plans: Vec<_> = stopped.map(|(name, _)| format!("{DRILL_PREFIX}{name}")).collect();
-        let runs = self.active.iter().filter(|id| plans.contains(&self.runs[*id].plan));
-        let runs: Vec<_> = runs.cloned().collect();
-        self.stop_drills(at, &runs, "a signal stops the drill");
+        let runs = self.active_ids(|run| plans.contains(&run.plan));
+        runs.iter().for_each(|run| self.cancel_unasked(at, run, true, "a signal stops the drill"));
     }
 
     /// Refuses a drill while a real run of its plan is under way, because the drill's undos would take back what that run
@@ -209,7 +164,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let is_real =
             |run: &&Arc<Run>| !run.drill && run.is_due(at.stamp.wall_ms) && self.shares_plan(drill, run);
-        match self.active.iter().map(|id| &self.runs[id]).find(is_real) {
+        match self.active_runs().find(is_real) {
             None => Ok(()),
             Some(run) => Err(Rejection::Refused(format!(
                 "a drill of plan `{}` cannot {action}: {} is a real run of it; wait for its end with `baton run wait {}`",
@@ -242,9 +197,7 @@ impl State {
     /// there.
     pub(in crate::apply) fn notify_drills(&mut self, at: Moment, id: &str) {
         let Some(run) = self.runs.get(id).filter(|run| !run.awaits_drills.0.is_empty()) else { return };
-        let steps = scope::isolating_steps(run, &self.plans).into_iter();
-        let regions: BTreeSet<_> =
-            steps.filter_map(|index| scope::isolates(run, &self.plans, index)).collect();
+        let regions: BTreeSet<_> = scope::isolated_regions(run, &self.plans).collect();
         let drills = run.awaits_drills.0.iter().filter_map(|lock| lock.strip_prefix(DRILL_LOCK_PREFIX));
         let drills = drills.filter(|drill| self.active.contains(*drill));
         for drill in drills.map(str::to_owned).collect::<Vec<_>>() {
@@ -281,7 +234,8 @@ impl State {
                 });
             }
         }
-        self.stop_drills(at, &drills, &format!("a real run of {plan} begins"));
+        let why = format!("a real run of {plan} begins");
+        drills.iter().for_each(|drill| self.cancel_unasked(at, drill, true, &why));
         drills
     }
 
@@ -289,14 +243,6 @@ impl State {
     fn shares_plan(&self, drill: &Run, real: &Run) -> bool {
         let drilled = self.automations.0.plan_behind(&drill.plan);
         carries_out_plan(drill, &real.plan) || drilled.is_some_and(|plan| real.pins.contains_key(&plan))
-    }
-
-    fn stop_drills(&mut self, at: Moment, runs: &[String], why: &str) {
-        for run in runs {
-            let request = Request { id: String::new(), operator: "Baton".into(), roles: Vec::new() };
-            // This fails only if the run has ended already.
-            let _ = self.cancel_run(at, &request, run, true, why);
-        }
     }
 }
 

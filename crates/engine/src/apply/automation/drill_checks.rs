@@ -1,20 +1,16 @@
 //! Prepares the run of a registered drill, and tells it about the recovery that it expects.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use baton_plan::automation::{Drill, Kind};
 use baton_plan::{Automation, Plan};
 
 use super::fire::TRIGGER_PREFIX;
-use crate::log::rejection::Rejection;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
-use crate::state::State;
+use crate::log::{Moment, Rejection, RunStatus};
 use crate::state::automations::DRILL_PREFIX;
 use crate::state::drill_checks::DrillChecks;
 use crate::state::forecast::Objective;
-use crate::state::run::{Heading, Run};
+use crate::state::{Heading, Run, State};
 
 impl State {
     /// The checks for a run of this plan, if it carries out a drill that has any. Refuses a drill outside of its hours.
@@ -38,7 +34,7 @@ impl State {
             )));
         }
         let expected_plan = drill.expected_plan.0.clone();
-        let mut active = self.active.iter().map(|id| &self.runs[id]);
+        let mut active = self.active_runs();
         if let Some(run) = active.find(|run| !run.drill && expected_plan.as_ref() == Some(&run.plan)) {
             return Err(Rejection::Refused(format!(
                 "drill `{name}` cannot start: it expects a run of plan `{}`, and {id} has not ended; wait for its end with \
@@ -47,12 +43,8 @@ impl State {
                 id = run.id
             )));
         }
-        let checks = DrillChecks {
-            interval_ms: drill.check_interval_ms.0,
-            expected_plan,
-            recovery: None,
-            outcome: None,
-        };
+        let interval_ms = drill.check_interval_ms.0;
+        let checks = DrillChecks { interval_ms, expected_plan, recovery: None, outcome: None };
         Ok(has_checks.then(|| Box::new(checks)))
     }
 
@@ -66,9 +58,8 @@ impl State {
         if plan.name.starts_with(DRILL_PREFIX) {
             let mut turn = self.plans.get(&plan.name).map_or(0, |history| history.runs) as usize;
             for param in plan.params.iter().filter(|param| !param.choices.is_empty()) {
-                params
-                    .entry(param.name.clone())
-                    .or_insert_with(|| param.choices[turn % param.choices.len()].clone());
+                let choice = &param.choices[turn % param.choices.len()];
+                params.entry(param.name.clone()).or_insert_with(|| choice.clone());
                 turn /= param.choices.len();
             }
         }
@@ -109,8 +100,7 @@ impl State {
 
     /// The active runs whose checks fulfil a condition.
     fn drills_with(&self, condition: impl Fn(&DrillChecks) -> bool) -> Vec<String> {
-        let fulfils = |run: &&Arc<Run>| run.drill_checks.0.as_deref().is_some_and(&condition);
-        self.active.iter().map(|id| &self.runs[id]).filter(fulfils).map(|run| run.id.clone()).collect()
+        self.active_ids(|run| run.drill_checks.0.as_deref().is_some_and(&condition))
     }
 }
 

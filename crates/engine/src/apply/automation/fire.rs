@@ -3,26 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use baton_plan::Automation;
 use baton_plan::automation::{Kind, NotificationEvent, Start as How, Trigger, TriggerLimits, When};
 use baton_plan::duration::format;
 use baton_plan::plan::ParamKind;
 use baton_plan::shell::quoted;
 use baton_plan::signal_value::SignalValue;
-use baton_plan::since;
 use baton_plan::stored::Since;
+use baton_plan::{Automation, since};
 
+use super::notify::NotificationMessage;
 use crate::apply::start_run::Start;
-use crate::log::command::{Answer, Mode, Request};
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Mode, Moment, Request};
 use crate::state::State;
 use crate::state::audit::AuditedCommand;
 use crate::state::automations::{Firing, FiringEnd, FiringResult, Registered};
 use crate::state::held_starts::{Again, Condition};
+use crate::state::retention::DAY_MS;
 
-use super::notify::NotificationMessage;
-
-const DAY_MS: u64 = 24 * 3_600_000;
 /// A run may have solved the problem, and an alert is resolved only some time later.
 pub(super) const RESOLVED_WITHIN_MS: u64 = 600_000;
 
@@ -147,9 +144,8 @@ impl State {
         if let Some(run) = result.run().filter(|_| lasts).and_then(|run| self.runs.get_mut(run)) {
             Arc::make_mut(run).outage_began_wall_ms.0 = began_wall_ms;
         }
-        if let Some(one) = self.automations.0.by_name.get_mut(&(Kind::Trigger, name.to_owned())) {
-            let firing = Firing { at, cause: cause.clone(), result, params, ended: Since::default() };
-            let one = Arc::make_mut(one);
+        if let Some(one) = self.automations.0.get_mut(Kind::Trigger, name) {
+            let firing = Firing { params, ..Firing::new(at, cause.clone(), result) };
             if lasts { one.note_keeping_runs(firing) } else { one.note(firing) }
         }
         let about = match occasion {
@@ -160,16 +156,8 @@ impl State {
             _ => (!reason.is_empty()).then(|| format!("{name}-{}", at.index)),
         };
         if let Some(about) = about {
-            let plan = trigger.then.plan.clone();
-            self.notify(
-                at,
-                &NotificationMessage {
-                    plan,
-                    reason,
-                    next: command,
-                    ..NotificationMessage::of(occasion, &about)
-                },
-            );
+            let (plan, message) = (trigger.then.plan.clone(), NotificationMessage::of(occasion, &about));
+            self.notify(at, &NotificationMessage { plan, reason, next: command, ..message });
         }
     }
 
@@ -181,7 +169,7 @@ impl State {
             FiringResult::Held(_) | FiringResult::Watched => return,
         };
         if self.version.0 >= since::AUDITED_RESULTS {
-            let request = Request { id: String::new(), operator: operator.to_owned(), roles: Vec::new() };
+            let request = Request::new("", operator);
             self.audit(at, AuditedCommand { request: &request, what, about: run.clone(), reason: cause });
         }
     }
@@ -193,7 +181,7 @@ impl State {
         trigger: &Trigger,
         params: &BTreeMap<String, String>,
     ) -> Result<(), Obstacle> {
-        let newest = self.plans.get(&trigger.then.plan).and_then(|history| history.version(None));
+        let newest = self.newest_version(&trigger.then.plan);
         let kinds = newest.iter().flat_map(|version| &version.plan.params);
         let regions = kinds.filter(|param| param.kind == ParamKind::Region);
         let unknown = regions
@@ -220,8 +208,7 @@ impl State {
         one: &Registered,
         params: &BTreeMap<String, String>,
     ) -> Option<Obstacle> {
-        if let Some(off) = &self.automations.0.off {
-            let reason = format!("{} turned automation off: {}", off.operator, off.reason);
+        if let Some(reason) = self.automations.0.off_reason() {
             return Some(Obstacle { kind: ObstacleKind::Other, ..Obstacle::hold(reason) });
         }
         let TriggerLimits { after_ms, per_day, at_once, unless_silent_percent, .. } = &trigger.hold;
@@ -274,7 +261,10 @@ impl State {
             matches!(&one.automation, Automation::Trigger(other)
                 if other.then.plan == trigger.then.plan && other.about.name != trigger.about.name)
         };
-        let is_recent = |firing: &&Firing| matches!(firing.ended.0, Some(FiringEnd::Done(at_ms)) if at.stamp.time_ms < at_ms + RESOLVED_WITHIN_MS);
+        let is_recent = |firing: &&Firing| match firing.ended.0 {
+            Some(FiringEnd::Done(at_ms)) => at.stamp.time_ms < at_ms + RESOLVED_WITHIN_MS,
+            _ => false,
+        };
         let firings =
             self.automations.0.by_name.values().filter(starts_same_plan).flat_map(|one| &one.firings);
         firings.filter(is_recent).find(|firing| firing.params.0 == *params)?.result.run()
@@ -289,44 +279,25 @@ impl State {
         asks: bool,
     ) -> Result<FiringResult, Obstacle> {
         let name = &trigger.about.name;
-        let request = Request {
-            id: format!("trigger-{name}-{}", at.index),
-            operator: operator(trigger),
-            roles: Vec::new(),
-        };
+        let request = Request::new(&format!("trigger-{name}-{}", at.index), &operator(trigger));
         let doubt = match &trigger.when {
             When::Region { region, witnesses, .. } => self.contacts.0.doubt(region, witnesses.0),
             When::Signal { .. } | When::Probe { .. } | When::Returned { .. } => None,
         };
-        let question = match (trigger.then.start, asks, doubt) {
-            _ if let Some(run) = self.recent_run_of_another(at, trigger, params) => Some(format!(
-                "trigger {name} asks whether to begin: {cause}, but {run} has just run with the same parameters"
-            )),
-            (_, true, _) => Some(format!(
-                "trigger {name} asks whether to begin: {cause}, and something else came first, so the work may be done"
-            )),
-            (_, false, Some(doubt)) => {
-                Some(format!("trigger {name} asks whether to begin: {cause}, but {}", doubt.reason))
+        let but = match doubt {
+            _ if let Some(run) = self.recent_run_of_another(at, trigger, params) => {
+                Some(format!(", but {run} has just run with the same parameters"))
             }
-            (How::Ask, false, None) => Some(format!("trigger {name} asks whether to begin: {cause}")),
-            _ => None,
+            _ if asks => Some(", and something else came first, so the work may be done".to_owned()),
+            Some(doubt) => Some(format!(", but {}", doubt.reason)),
+            None => (trigger.then.start == How::Ask).then(String::new),
         };
+        let question = but.map(|but| format!("trigger {name} asks whether to begin: {cause}{but}"));
         let asked = question.is_some();
         let salt = self.automations.0.salt(Kind::Trigger, name, at);
-        let start = Start {
-            request: &request,
-            plan: &trigger.then.plan,
-            version: None,
-            params,
-            mode: if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful },
-            drill: false,
-            queue: asked,
-            salt: &salt,
-            unattended: true,
-            question,
-            not_before_wall_ms: 0,
-            follows: BTreeMap::new(),
-        };
+        let mode = if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful };
+        let start = Start::new(&request, &trigger.then.plan, params, &salt);
+        let start = Start { mode, queue: asked, unattended: true, question, ..start };
         if self.version.0 >= since::LASTING_CONDITIONS {
             // A run that only asks whether to begin holds no locks.
             let needs_locks = trigger.then.start == How::Run;

@@ -2,32 +2,23 @@
 
 use std::sync::Arc;
 
-use baton_plan::Automation;
 use baton_plan::automation::{Kind, NotificationEvent, When};
-use baton_plan::since;
-
-use crate::log::command::Request;
-use crate::log::event::Event;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
-use crate::sabotage::{self, Bug};
-use crate::state::State;
-use crate::state::alerts::REMEMBERED_MS;
-use crate::state::automations::{FiringEnd, FiringResult, HeldReports, Registered};
-use crate::state::held_starts::{Again, Condition, HeldStart};
-use crate::state::run::Run;
+use baton_plan::{Automation, since};
 
 use super::fire::{Cause, Obstacle, ObstacleKind, RESOLVED_WITHIN_MS, TRIGGER_PREFIX};
 use super::notify::NotificationMessage;
+use crate::log::{Event, Moment, RunStatus, SYSTEM_OPERATOR};
+use crate::sabotage::{self, Bug};
+use crate::state::alerts::REMEMBERED_MS;
+use crate::state::automations::{FiringEnd, FiringResult, HeldReports, Registered, matches_signal};
+use crate::state::held_starts::{Again, Condition, HeldStart};
+use crate::state::{Run, State};
 
 /// How soon an obstacle without a known end is checked again: for an alert, and for a silent region.
 const RECHECK_MS: u64 = 60_000;
 const QUICK_RECHECK_MS: u64 = 10_000;
 
 const DONE_MEANWHILE: &str = ". BEWARE: since then, ";
-
-/// The operator name under which Baton withdraws a question.
-const SYSTEM_OPERATOR: &str = "Baton";
 
 const HOUR_MS: u64 = 3_600_000;
 /// How many held starts of a trigger are reported singly in an hour.
@@ -80,9 +71,8 @@ impl State {
     }
 
     fn wake_for_held_starts(&mut self) {
-        let automations = &mut self.automations.0;
-        automations.alarm_ms =
-            automations.alarm_ms.into_iter().chain(automations.held_starts.0.next_ms()).min();
+        let next_ms = self.automations.0.held_starts.0.next_ms();
+        self.automations.0.alarm_at(next_ms);
     }
 
     /// Schedules the starts that waited for a run that this entry has ended.
@@ -124,9 +114,8 @@ impl State {
             Some(_) => FiringEnd::Declined(at_ms),
         };
         let Some(name) = run.operator.strip_prefix(TRIGGER_PREFIX) else { return };
-        let Some(one) = self.automations.0.by_name.get_mut(&(Kind::Trigger, name.to_owned())) else { return };
-        let mut firings = Arc::make_mut(one).firings.iter_mut();
-        if let Some(firing) = firings.find(|firing| firing.result.run() == Some(id)) {
+        let Some(one) = self.automations.0.get_mut(Kind::Trigger, name) else { return };
+        if let Some(firing) = one.firings.iter_mut().find(|firing| firing.result.run() == Some(id)) {
             firing.ended.0 = Some(end);
         }
     }
@@ -137,18 +126,15 @@ impl State {
         else {
             return;
         };
-        let is_automatic = |(kind, _): &(Kind, String)| *kind == Kind::Trigger;
-        let triggers = self.automations.0.by_name.iter().filter(|(key, _)| is_automatic(key));
+        let triggers = self.automations.0.by_name.iter().filter(|((kind, _), _)| *kind == Kind::Trigger);
         let runs = triggers.flat_map(|(_, one)| &one.firings).filter_map(|firing| firing.result.run());
         let is_same = |run: &Run| run.plan == done.plan && run.frames[0].params == done.frames[0].params;
         let open = runs.filter(|run| self.is_open_question(run) && is_same(&self.runs[*run]));
         for question in open.map(str::to_owned).collect::<Vec<_>>() {
             self.transition_and_wake(at, &question, |transition| {
                 let asked = transition.run.reason.as_deref().unwrap_or_default();
-                let reason = format!(
-                    "{}{DONE_MEANWHILE}{id} has done the same",
-                    asked.split(DONE_MEANWHILE).next().unwrap_or_default()
-                );
+                let asked = asked.split(DONE_MEANWHILE).next().unwrap_or_default();
+                let reason = format!("{asked}{DONE_MEANWHILE}{id} has done the same");
                 transition.run.reason = Some(reason.clone());
                 transition.record(Event::RunPaused { reason });
             });
@@ -158,9 +144,7 @@ impl State {
     /// Withdraws the question whether a run shall begin, because its reason is over.
     pub(super) fn withdraw_question(&mut self, at: Moment, run: &str, why: &str) {
         if self.is_open_question(run) {
-            let request = Request { id: String::new(), operator: SYSTEM_OPERATOR.into(), roles: Vec::new() };
-            // Somebody may have answered it in the meantime.
-            let _ = self.cancel_run(at, &request, run, false, why);
+            self.cancel_unasked(at, run, false, why);
         }
     }
 
@@ -244,7 +228,7 @@ impl State {
             (Condition::Alert(number), When::Signal { .. }) => {
                 let alert = self.automations.0.alerts.0.firing(number, at.stamp.time_ms)?;
                 let labels = (*alert.labels).clone();
-                super::matches_signal(when, &labels).then(|| Cause {
+                matches_signal(when, &labels).then(|| Cause {
                     text: alert.cause.clone(),
                     labels,
                     began_wall_ms: alert.began_wall_ms,
@@ -258,7 +242,7 @@ impl State {
     pub(super) fn is_silence_declined(&self, at: Moment, name: &str) -> bool {
         let Ok(one) = self.registered(Kind::Trigger, name) else { return false };
         let is_recent = |heard_ms: u64| at.stamp.time_ms.saturating_sub(heard_ms) < REMEMBERED_MS;
-        let last = one.firings.iter().rev().find_map(|firing| firing.result.run());
+        let last = one.last_run();
         one.heard_again_ms.0.is_some_and(is_recent) && last.is_some_and(|run| self.is_declined(name, run))
     }
 
@@ -268,15 +252,13 @@ impl State {
         let counted = triggers.filter(|(_, one)| one.held_reports.0.others > 0);
         let counted: Vec<_> = counted.map(|(name, _)| name.clone()).collect();
         let next = counted.iter().filter_map(|name| self.report_other_starts(at, name)).min();
-        let automations = &mut self.automations.0;
-        automations.alarm_ms = automations.alarm_ms.into_iter().chain(next).min();
+        self.automations.0.alarm_at(next);
     }
 
     /// Counts a start that was held back within an hour. `None` if people are told about it later, with others.
     pub(super) fn count_held(&mut self, at: Moment, name: &str) -> Option<u32> {
         self.report_other_starts(at, name);
-        let one = self.automations.0.by_name.get_mut(&(Kind::Trigger, name.to_owned()))?;
-        let reports = &mut Arc::make_mut(one).held_reports.0;
+        let reports = &mut self.automations.0.get_mut(Kind::Trigger, name)?.held_reports.0;
         if reports.told == 0 {
             reports.until_ms = at.stamp.time_ms + HOUR_MS;
         }
@@ -286,8 +268,7 @@ impl State {
         }
         reports.others += 1;
         let until_ms = reports.until_ms;
-        let automations = &mut self.automations.0;
-        automations.alarm_ms = automations.alarm_ms.into_iter().chain([until_ms]).min();
+        self.automations.0.alarm_at(Some(until_ms));
         None
     }
 
@@ -299,21 +280,13 @@ impl State {
         if told == 0 || until_ms > at.stamp.time_ms {
             return (others > 0).then_some(until_ms);
         }
-        let Automation::Trigger(trigger) = &one.automation else { return None };
-        let plan = trigger.then.plan.clone();
+        let plan = one.trigger()?.then.plan.clone();
         Arc::make_mut(one).held_reports.0 = HeldReports::default();
         if others > 0 {
             let reason = format!("trigger {name} held back {others} more starts within an hour");
             let next = format!("baton trigger show {name}");
-            self.notify(
-                at,
-                &NotificationMessage {
-                    plan,
-                    reason,
-                    next,
-                    ..NotificationMessage::of(NotificationEvent::Held, &format!("{name}-{}", at.index))
-                },
-            );
+            let held = NotificationMessage::of(NotificationEvent::Held, &format!("{name}-{}", at.index));
+            self.notify(at, &NotificationMessage { plan, reason, next, ..held });
         }
         None
     }

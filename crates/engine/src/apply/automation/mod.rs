@@ -13,5 +13,3 @@ mod signal;
 mod silence;
 mod switch;
 mod watch;
-
-pub(crate) use signal::matches_signal;

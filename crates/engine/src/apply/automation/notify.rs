@@ -7,18 +7,9 @@ use baton_plan::Automation;
 use baton_plan::automation::{Kind, Notification, NotificationEvent};
 
 use crate::apply::start_run::Start;
-use crate::log::command::{Mode, Request};
-use crate::log::event::{Event, TimelineEntry};
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
-use crate::state::State;
+use crate::log::{Event, Moment, Request, RunStatus, SYSTEM_OPERATOR, TimelineEntry};
 use crate::state::automations::{FOLLOW_UP_PREFIX, NOTIFICATION_PREFIX, is_unlisted};
-use crate::state::run::Run;
-
-/// The name of the plan that sends a notification.
-pub(super) fn plan_name(name: &str) -> String {
-    format!("{NOTIFICATION_PREFIX}{name}")
-}
+use crate::state::{Run, State};
 
 /// The content of a notification.
 #[derive(Debug, Clone)]
@@ -86,28 +77,12 @@ impl State {
                 ("reason", notice.reason.clone()),
                 ("next", notice.next.clone()),
             ];
-            let params: BTreeMap<_, _> =
-                params.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-            let request = Request { id: format!("{name}/{id}"), operator: "Baton".into(), roles: Vec::new() };
+            let params = BTreeMap::from(params.map(|(name, value)| (name.to_owned(), value)));
+            let plan = format!("{NOTIFICATION_PREFIX}{name}");
+            let request = Request::new(&format!("{name}/{id}"), SYSTEM_OPERATOR);
             let salt = self.automations.0.salt(Kind::Notification, &name, at);
             // A notification never holds anything up, so one that cannot start is left out.
-            let _ = self.start_run(
-                at,
-                &Start {
-                    request: &request,
-                    plan: &plan_name(&name),
-                    version: None,
-                    params: &params,
-                    mode: Mode::Ungraceful,
-                    drill: false,
-                    queue: false,
-                    salt: &salt,
-                    unattended: false,
-                    question: None,
-                    not_before_wall_ms: 0,
-                    follows: BTreeMap::new(),
-                },
-            );
+            let _ = self.start_run(at, &Start::new(&request, &plan, &params, &salt));
         }
     }
 
@@ -116,17 +91,14 @@ impl State {
         if self.automations.0.enabled(Kind::Notification).next().is_none() {
             return;
         }
-        let touched: Vec<_> = self.touched.0.iter().cloned().collect();
-        for id in touched {
+        for id in self.touched.0.clone() {
             let Some(run) = self.runs.get(&id).filter(|run| !is_unlisted(&run.plan)) else { continue };
             let mut notices = messages_for_new_events(run, at);
             let needs = run.needs_operator();
             if needs && !run.told_of_need.0 {
                 let reason = self.why(run).unwrap_or_default();
-                notices.push(NotificationMessage {
-                    reason,
-                    ..about(run, NotificationEvent::NeedsPerson, run.timeline.len() as u64)
-                });
+                let message = about(run, NotificationEvent::NeedsPerson, run.timeline.len() as u64);
+                notices.push(NotificationMessage { reason, ..message });
             }
             if let Some(run) = self.runs.get_mut(&id).filter(|run| run.told_of_need.0 != needs) {
                 Arc::make_mut(run).told_of_need.0 = needs;
@@ -156,23 +128,22 @@ fn messages_for_new_events(run: &Run, at: Moment) -> Vec<NotificationMessage> {
 }
 
 fn message_for_event(run: &Run, record: &TimelineEntry) -> Option<NotificationMessage> {
-    let (occasion, step) = match &record.event {
-        Event::StepInDoubt { step, .. } => (NotificationEvent::InDoubt, step.clone()),
-        Event::RunTakenOver { .. } => (NotificationEvent::Takeover, String::new()),
-        Event::RunEnded { status: RunStatus::Failed, .. } => (NotificationEvent::Failed, String::new()),
-        Event::RunEnded { status: RunStatus::Succeeded, .. } if run.plan.starts_with(FOLLOW_UP_PREFIX) => {
-            return None;
-        }
-        Event::RunEnded { status: RunStatus::Succeeded, .. } => (NotificationEvent::Succeeded, String::new()),
-        Event::RunEnded { status: RunStatus::Undone, .. } => (NotificationEvent::Undone, String::new()),
-        Event::ObjectiveAtRisk { .. } => (NotificationEvent::ObjectiveAtRisk, String::new()),
-        Event::ObjectiveMissed { .. } => (NotificationEvent::ObjectiveMissed, String::new()),
-        Event::DataMoved { loss_ms: Some(loss_ms), objective_ms: Some(objective_ms), .. }
-            if loss_ms > objective_ms =>
-        {
-            (NotificationEvent::ObjectiveMissed, String::new())
+    let occasion = match &record.event {
+        Event::StepInDoubt { .. } => NotificationEvent::InDoubt,
+        Event::RunTakenOver { .. } => NotificationEvent::Takeover,
+        Event::RunEnded { status, .. } => match status {
+            RunStatus::Failed => NotificationEvent::Failed,
+            RunStatus::Succeeded if !run.plan.starts_with(FOLLOW_UP_PREFIX) => NotificationEvent::Succeeded,
+            RunStatus::Undone => NotificationEvent::Undone,
+            _ => return None,
+        },
+        Event::ObjectiveAtRisk { .. } => NotificationEvent::ObjectiveAtRisk,
+        Event::ObjectiveMissed { .. } => NotificationEvent::ObjectiveMissed,
+        Event::DataMoved { loss_ms: Some(loss_ms), objective_ms: Some(most_ms), .. } if loss_ms > most_ms => {
+            NotificationEvent::ObjectiveMissed
         }
         _ => return None,
     };
+    let step = record.event.step().unwrap_or_default().to_owned();
     Some(NotificationMessage { step, reason: record.event.text(), ..about(run, occasion, record.sequence) })
 }

@@ -3,9 +3,7 @@
 use baton_plan::automation::NotificationEvent;
 
 use super::notify::NotificationMessage;
-use crate::log::command::{Answer, Reply};
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, Moment, Rejection, Reply};
 use crate::state::State;
 use crate::state::readiness::{CheckResult, Problem};
 
@@ -16,7 +14,7 @@ impl State {
         plan: &str,
         result: &CheckResult,
     ) -> Reply {
-        let newest = self.plans.get(plan).and_then(|history| history.version(None));
+        let newest = self.newest_version(plan);
         if newest.is_none_or(|newest| newest.version != result.version) {
             return Err(Rejection::Refused(format!("plan `{plan}` has changed since it was checked")));
         }

@@ -4,16 +4,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use baton_plan::automation::{Kind, Trigger, When};
-use baton_plan::since;
 use baton_plan::stored::Since;
-use baton_plan::{Automation, Plan};
+use baton_plan::{Automation, Plan, since};
 
-use crate::apply::automation::notify;
-use crate::log::command::{Answer, Reply, Request};
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
-use crate::state::State;
-use crate::state::automations::{DRILL_PREFIX, Registered, WATCH_PREFIX};
+use crate::log::{Answer, Moment, Rejection, Reply, Request};
+use crate::state::automations::{DRILL_PREFIX, NOTIFICATION_PREFIX, Registered, WATCH_PREFIX};
+use crate::state::{PlanVersion, State};
 
 /// The number of automations is limited, because many commands check each of them.
 const MAX_AUTOMATIONS: usize = 1000;
@@ -35,34 +31,32 @@ impl State {
                 "there are {MAX_AUTOMATIONS} triggers, notifications and drills, which is the most; delete one that is not needed"
             )));
         }
-        match automation {
+        // The plan that carries it out gets a name that no other plan can have.
+        let internal_plan = match automation {
             Automation::Trigger(trigger) => {
                 self.check_trigger(trigger)?;
                 self.end_watch(at, &name);
-                if let When::Probe { plan, .. } = &trigger.when {
-                    self.register_internal_plan(at, request, format!("{WATCH_PREFIX}{name}"), plan, source);
+                match &trigger.when {
+                    When::Probe { plan, .. } => Some((WATCH_PREFIX, Plan::clone(plan))),
+                    _ => None,
                 }
             }
             Automation::Notification(notification) => {
-                self.register_internal_plan(
-                    at,
-                    request,
-                    notify::plan_name(&notification.about.name),
-                    &notification.plan,
-                    source,
-                );
+                Some((NOTIFICATION_PREFIX, Plan::clone(&notification.plan)))
             }
-            Automation::Dataset(dataset) => self.register_dataset(at, dataset),
+            Automation::Dataset(dataset) => {
+                self.register_dataset(at, dataset);
+                None
+            }
             Automation::Drill(drill) => {
                 self.check_drill(drill)?;
-                self.register_internal_plan(
-                    at,
-                    request,
-                    format!("{DRILL_PREFIX}{}", drill.about.name),
-                    &drill.plan,
-                    source,
-                );
+                Some((DRILL_PREFIX, Plan::clone(&drill.plan)))
             }
+        };
+        if let Some((prefix, plan)) = internal_plan {
+            // A plan under a free name is never refused.
+            let _ =
+                self.register_plan(at, request, &Plan { name: format!("{prefix}{name}"), ..plan }, source);
         }
         let unchanged =
             known.as_ref().is_some_and(|known| known.source == source && known.automation == *automation);
@@ -101,16 +95,16 @@ impl State {
         Ok(Answer::Registered { name, version: 1, unchanged })
     }
 
+    /// The newest version of the plan that a trigger or a drill names.
+    pub(super) fn require_plan(&self, plan: &str) -> Result<&Arc<PlanVersion>, Rejection> {
+        let why = || format!("there is no plan `{plan}`; register it first, with `baton plan register FILE`");
+        self.newest_version(plan).ok_or_else(|| Rejection::NotFound(why()))
+    }
+
     /// Refuses a trigger that could never start its plan.
     fn check_trigger(&self, trigger: &Trigger) -> Result<(), Rejection> {
         let then = &trigger.then;
-        let newest = self.plans.get(&then.plan).and_then(|history| history.version(None));
-        let Some(version) = newest else {
-            let plan = &then.plan;
-            return Err(Rejection::NotFound(format!(
-                "there is no plan `{plan}`; register it first, with `baton plan register FILE`"
-            )));
-        };
+        let version = self.require_plan(&then.plan)?;
         // Labels are known only when a signal comes, so those parameters are checked then.
         let fixed = then.params.iter().filter(|(_, value)| !value.asks());
         let given = fixed.map(|(name, value)| (name.clone(), value.to_string())).collect();
@@ -131,23 +125,10 @@ impl State {
         }
     }
 
-    /// Registers the plan that carries out a notification or a drill, under a name that no other plan can have.
-    fn register_internal_plan(
-        &mut self,
-        at: Moment,
-        request: &Request,
-        name: String,
-        plan: &Plan,
-        source: &str,
-    ) {
-        // A plan under a free name is never refused.
-        let _ = self.register_plan(at, request, &Plan { name, ..plan.clone() }, source);
-    }
-
     /// Finds an automation by kind and name.
     pub(in crate::apply) fn registered(&self, kind: Kind, name: &str) -> Result<&Arc<Registered>, Rejection> {
         let (word, command) = (kind.word(), kind.command());
-        self.automations.0.by_name.get(&(kind, name.to_owned())).ok_or_else(|| {
+        self.automations.0.get(kind, name).ok_or_else(|| {
             Rejection::NotFound(format!("there is no {word} `{name}`; `baton {command} list` shows them"))
         })
     }

@@ -1,17 +1,12 @@
 //! Fires the triggers that match a signal, in cluster versions before `alert` took that over.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use baton_plan::Automation;
-use baton_plan::automation::{Kind, When};
-
-use crate::log::command::{Answer, Reply, Signal};
-use crate::log::stamp::Moment;
-use crate::state::State;
-use crate::state::automations::ReceivedSignal;
+use std::collections::BTreeSet;
 
 use super::alert::cause;
 use super::fire::Cause;
+use crate::log::{Answer, Moment, Reply, Signal};
+use crate::state::State;
+use crate::state::automations::ReceivedSignal;
 
 impl State {
     /// Keeps a signal, and lets the triggers fire that wait for it. The end of an alert starts nothing.
@@ -21,32 +16,11 @@ impl State {
             return Ok(Answer::Done);
         }
         self.stop_drills_by_signal(at, &signal.labels, &BTreeSet::new());
-        let waiting = self.automations.0.enabled(Kind::Trigger).filter(|(_, one)| match &one.automation {
-            Automation::Trigger(trigger) => matches_signal(&trigger.when, &signal.labels),
-            _ => false,
-        });
-        let names: Vec<_> = waiting.map(|(name, _)| name.clone()).collect();
-        for name in names {
-            self.fire(
-                at,
-                &name,
-                &Cause {
-                    text: cause(signal),
-                    labels: signal.labels.clone(),
-                    began_wall_ms: Some(at.stamp.wall_ms),
-                },
-            );
+        let (labels, began_wall_ms) = (signal.labels.clone(), Some(at.stamp.wall_ms));
+        let cause = Cause { text: cause(signal), labels, began_wall_ms };
+        for name in self.triggers_matching(&signal.labels) {
+            self.fire(at, &name, &cause);
         }
         Ok(Answer::Done)
-    }
-}
-
-/// Whether a signal with these labels lets a trigger fire.
-pub(crate) fn matches_signal(when: &When, labels: &BTreeMap<String, String>) -> bool {
-    match when {
-        When::Signal { labels: wanted } => {
-            wanted.iter().all(|(label, value)| labels.get(label) == Some(value))
-        }
-        When::Region { .. } | When::Probe { .. } | When::Returned { .. } => false,
     }
 }

@@ -3,22 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use baton_plan::Automation;
 use baton_plan::automation::{Kind, NotificationEvent, When};
 use baton_plan::plan::RegionLoss;
-use baton_plan::since;
 use baton_plan::stored::Since;
-
-use crate::log::command::Signal;
-use crate::log::stamp::Moment;
-use crate::state::State;
-use crate::state::automations::{ReceivedSignal, Registered};
-use crate::state::contacts::ASKED_EVERY_MS;
-use crate::state::held_starts::Condition;
-use crate::view::trigger_test::REGION_SILENT;
+use baton_plan::{Automation, since};
 
 use super::fire::Cause;
 use super::notify::NotificationMessage;
+use crate::log::{Moment, Signal};
+use crate::state::State;
+use crate::state::automations::{REGION_SILENT, ReceivedSignal, Registered};
+use crate::state::contacts::ASKED_EVERY_MS;
+use crate::state::held_starts::Condition;
 
 /// The silence after which people are notified.
 const SILENCE_TO_NOTIFY: RegionLoss = RegionLoss { after_ms: 10_000, agree: 2, witnesses: Since(None) };
@@ -73,28 +69,18 @@ impl State {
             };
             self.automations.0.keep(ReceivedSignal { at, signal });
             let next = "baton region list".to_owned();
-            self.notify(
-                at,
-                &NotificationMessage {
-                    region: region.clone(),
-                    reason,
-                    next,
-                    ..NotificationMessage::of(NotificationEvent::RegionSilent, &region)
-                },
-            );
+            let message = NotificationMessage::of(NotificationEvent::RegionSilent, &region);
+            self.notify(at, &NotificationMessage { region, reason, next, ..message });
         }
         for (name, region, fires) in due {
             if !fires && lasts {
-                let asked = self.registered(Kind::Trigger, &name).ok();
-                let asked =
-                    asked.and_then(|one| one.firings.iter().rev().find_map(|firing| firing.result.run()));
+                let asked = self.automations.0.get(Kind::Trigger, &name).and_then(|one| one.last_run());
                 if let Some(run) = asked.map(str::to_owned) {
                     let again = if self.is_about_return(&name) { "silent" } else { "heard" };
                     self.withdraw_question(at, &run, &format!("region {region} is {again} again"));
                 }
             }
-            if let Some(one) = self.automations.0.by_name.get_mut(&(Kind::Trigger, name.clone())) {
-                let one = Arc::make_mut(one);
+            if let Some(one) = self.automations.0.get_mut(Kind::Trigger, &name) {
                 one.has_fired = fires;
                 if !fires && lasts {
                     one.heard_again_ms.0 = Some(now_ms);
@@ -117,20 +103,12 @@ impl State {
 
     /// What a trigger about a region acts on.
     pub(super) fn cause_of(&self, at: Moment, trigger: &str, region: &str) -> Cause {
-        match self.is_about_return(trigger) {
-            true => {
-                let labels = BTreeMap::from([("region".to_owned(), region.to_owned())]);
-                Cause { text: format!("region {region} has returned"), labels, began_wall_ms: None }
-            }
-            false => {
-                let labels = self.labels_of_silence(at, region);
-                Cause {
-                    text: format!("region {region} is silent"),
-                    labels,
-                    began_wall_ms: Some(self.silence_began_ms(at, region)),
-                }
-            }
+        if self.is_about_return(trigger) {
+            let labels = BTreeMap::from([("region".to_owned(), region.to_owned())]);
+            return Cause { text: format!("region {region} has returned"), labels, began_wall_ms: None };
         }
+        let (labels, began_ms) = (self.labels_of_silence(at, region), self.silence_began_ms(at, region));
+        Cause { text: format!("region {region} is silent"), labels, began_wall_ms: Some(began_ms) }
     }
 
     /// Whether the condition that fired a trigger is over, so that it may fire again. A silence does not end when fewer
@@ -140,8 +118,7 @@ impl State {
         match when {
             When::Region { region, .. } => self.version.0 < since::LASTING_CONDITIONS || self.answers(region),
             When::Returned { region, .. } => {
-                let last = one.firings.iter().rev().find_map(|firing| firing.result.run());
-                !self.answers(region) && last.is_some_and(|run| self.is_open_question(run))
+                !self.answers(region) && one.last_run().is_some_and(|run| self.is_open_question(run))
             }
             When::Signal { .. } | When::Probe { .. } => false,
         }
@@ -213,6 +190,6 @@ impl State {
     /// The cluster time from which a region counts as silent. One with a live agent never does.
     pub(in crate::apply) fn silent_from(&self, region: &str, loss: RegionLoss) -> Option<u64> {
         let from_ms = self.contacts.0.silent_from(region, loss)?;
-        self.agents.choose(|other| other == region, 0).is_none().then_some(from_ms)
+        (!self.agents.has_live_in(region)).then_some(from_ms)
     }
 }

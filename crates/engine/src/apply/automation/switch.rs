@@ -5,9 +5,7 @@ use std::sync::Arc;
 use baton_plan::automation::Kind;
 use baton_plan::since;
 
-use crate::log::command::{Answer, AutomationChange, Reply, Request};
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Answer, AutomationChange, Moment, Rejection, Reply, Request};
 use crate::state::State;
 use crate::state::automations::DisabledBy;
 use crate::state::held_starts::Condition;
@@ -34,9 +32,8 @@ impl State {
         match change {
             AutomationChange::Delete => drop(self.automations.0.by_name.remove(&place)),
             AutomationChange::Enable | AutomationChange::Disable => {
-                if let Some(one) = self.automations.0.by_name.get_mut(&place) {
+                if let Some(one) = self.automations.0.by_name.get_mut(&place).map(Arc::make_mut) {
                     let disables = change == AutomationChange::Disable;
-                    let one = Arc::make_mut(one);
                     one.disabled = disables.then_some(disabled_by);
                     if self.version.0 >= since::LASTING_CONDITIONS && disables {
                         // The trigger asks about the dropped start when it is enabled again.

@@ -7,15 +7,11 @@ use baton_plan::Automation;
 use baton_plan::automation::{Kind, When};
 use baton_plan::plan::Action;
 
-use crate::apply::start_run::Start;
-use crate::log::command::{Mode, Request};
-use crate::log::stamp::Moment;
-use crate::state::State;
-use crate::state::automations::WATCH_PREFIX;
-use crate::state::run::{Heading, Run};
-use crate::state::step::Status;
-
 use super::fire::Cause;
+use crate::apply::start_run::Start;
+use crate::log::{Moment, Request, SYSTEM_OPERATOR};
+use crate::state::automations::WATCH_PREFIX;
+use crate::state::{Heading, Run, State, Status};
 
 /// After a trigger has fired, its probe is asked again no sooner than after this.
 const WATCH_INTERVAL_MS: u64 = 60_000;
@@ -27,21 +23,17 @@ impl State {
     /// Lets agents ask the probes of triggers. Each watch is a run of its own, so it survives the death of its agent and of
     /// the leader. Returns when to look again, in cluster time.
     pub(super) fn begin_watches(&mut self, at: Moment) -> Option<u64> {
-        let watched =
-            self.automations.0.enabled(Kind::Trigger).filter_map(|(name, one)| match &one.automation {
-                Automation::Trigger(trigger) => match &trigger.when {
-                    When::Probe { from, .. } => Some((name.clone(), from.clone(), one.due_wall_ms)),
-                    _ => None,
-                },
-                _ => None,
-            });
+        let watched = self.automations.0.enabled(Kind::Trigger).filter_map(|(name, one)| {
+            let When::Probe { from, .. } = &one.trigger()?.when else { return None };
+            Some((name.clone(), from.clone(), one.due_wall_ms))
+        });
         let watched: Vec<_> = watched.collect();
         let mut next: Option<u64> = None;
         for (name, from, due_wall_ms) in watched {
             let plan = format!("{WATCH_PREFIX}{name}");
             let wait_ms = u64::try_from(due_wall_ms - at.stamp.wall_ms).unwrap_or(0);
-            let mut active = self.active.iter().map(|id| &self.runs[id]);
-            let under_way = active.find(|run| run.plan == plan && run.heading() == Heading::Through);
+            let under_way =
+                self.active_runs().find(|run| run.plan == plan && run.heading() == Heading::Through);
             match under_way.map(|run| regions_where_probe_holds(run).is_empty()) {
                 Some(true) => continue,
                 Some(false) if wait_ms == 0 => self.end_watch(at, &name),
@@ -54,26 +46,11 @@ impl State {
                 next = Some(next.map_or(again_ms, |next_ms| next_ms.min(again_ms)));
                 continue;
             }
-            let regions = regions.into_iter().collect::<Vec<_>>().join(",");
-            let request =
-                Request { id: format!("{plan}/{}", at.index), operator: "Baton".into(), roles: Vec::new() };
+            let params = BTreeMap::from([("regions".to_owned(), Vec::from_iter(regions).join(","))]);
+            let request = Request::new(&format!("{plan}/{}", at.index), SYSTEM_OPERATOR);
             let salt = self.automations.0.salt(Kind::Trigger, &name, at);
-            let start = Start {
-                request: &request,
-                plan: &plan,
-                version: None,
-                params: &BTreeMap::from([("regions".to_owned(), regions)]),
-                mode: Mode::Ungraceful,
-                drill: false,
-                queue: false,
-                salt: &salt,
-                unattended: false,
-                question: None,
-                not_before_wall_ms: 0,
-                follows: BTreeMap::new(),
-            };
             // Its plan was checked with the trigger, and needs nothing that others could hold.
-            let _ = self.start_run(at, &start);
+            let _ = self.start_run(at, &Start::new(&request, &plan, &params, &salt));
         }
         next
     }
@@ -96,9 +73,9 @@ impl State {
             let pause_ms =
                 if agreed { trigger.hold.after_ms.max(WATCH_INTERVAL_MS) } else { AGREE_WITHIN_MS };
             if !held.is_empty() && (agreed || one.due_wall_ms <= at.stamp.wall_ms) {
-                let one = self.automations.0.by_name.get_mut(&(Kind::Trigger, name.clone()));
+                let one = self.automations.0.get_mut(Kind::Trigger, &name);
                 let due_wall_ms = at.stamp.wall_ms.saturating_add_unsigned(pause_ms);
-                one.into_iter().for_each(|one| Arc::make_mut(one).due_wall_ms = due_wall_ms);
+                one.into_iter().for_each(|one| one.due_wall_ms = due_wall_ms);
             }
             if agreed {
                 self.end_watch(at, &name);
@@ -117,11 +94,8 @@ impl State {
     /// Ends the watch of a trigger that has fired, was changed, or may not fire any more.
     pub(super) fn end_watch(&mut self, at: Moment, name: &str) {
         let plan = format!("{WATCH_PREFIX}{name}");
-        let runs: Vec<_> = self.active.iter().filter(|id| self.runs[*id].plan == plan).cloned().collect();
-        let request = Request { id: String::new(), operator: "Baton".into(), roles: Vec::new() };
-        for run in runs {
-            // This fails only if the run has ended already.
-            let _ = self.cancel_run(at, &request, &run, false, "the watch is over");
+        for run in self.active_ids(|run| run.plan == plan) {
+            self.cancel_unasked(at, &run, false, "the watch is over");
         }
     }
 }

@@ -1,16 +1,14 @@
 //! Applies a person's answer to an approval, manual work, a gate or an isolation, and checks who may give it.
 
-use baton_plan::plan::{Action, StepIndex};
+use baton_plan::plan::{Action, Approval, Manual, StepIndex};
 use baton_plan::shell::quoted;
 
-use crate::log::command::Choice;
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::schedule::transition::Transition;
-use crate::state::name_matching::{is_among, is_same_person};
-use crate::state::step::{Signoff, Status};
-
 use super::StepDecision;
+use crate::log::{Choice, Event, Rejection};
+use crate::schedule::transition::Transition;
+use crate::state::Status;
+use crate::state::name_matching::{is_among, is_same_person};
+use crate::state::step::Signoff;
 
 impl Transition<'_> {
     /// Takes a person's answer to an approval, to manual work, or to a gate that does not hold.
@@ -42,29 +40,26 @@ impl Transition<'_> {
                 self.require_role(decision, &approval.roles)?;
                 let (you, starter) = (&decision.request.operator, &self.run.operator);
                 if approval.two_person && is_same_person(self.cluster_version, you, starter) {
-                    let name = match you == starter {
-                        true => String::new(),
-                        false => format!(
+                    let mut why = "it takes two people, and you started the run".to_owned();
+                    if you != starter {
+                        why += &format!(
                             " as {starter}; if that was somebody else, say who you are with `--operator`"
-                        ),
-                    };
-                    return Err(
-                        decision.refused(&format!("it takes two people, and you started the run{name}"))
-                    );
+                        );
+                    }
+                    return Err(decision.refused(&why));
                 }
                 self.approve(index, approval, decision.request, decision.reason);
-            }
-            (Action::Approval(approval), Choice::Decline) => {
-                self.require_role(decision, &approval.roles)?;
-                self.decline(index, decision);
             }
             (Action::Manual(manual), Choice::Finish | Choice::Approve) => {
                 self.require_role(decision, &manual.roles)?;
                 self.record_decision(index, decision);
                 self.succeed(index, Some(decision.recorded_reason()));
             }
-            (Action::Manual(manual), Choice::Decline) => {
-                self.require_role(decision, &manual.roles)?;
+            (
+                Action::Approval(Approval { roles, .. }) | Action::Manual(Manual { roles, .. }),
+                Choice::Decline,
+            ) => {
+                self.require_role(decision, roles)?;
                 self.decline(index, decision);
             }
             (Action::Gate(_), Choice::Override) => {
@@ -116,21 +111,17 @@ impl Transition<'_> {
         let reason = state.reason.as_deref().map(|reason| format!(" ({reason})")).unwrap_or_default();
         match state.status {
             Status::Waiting => "it is not asked yet".into(),
-            Status::Failed => format!("it has failed already{reason}"),
-            Status::Succeeded => format!("it has succeeded already{reason}"),
+            Status::Failed | Status::Succeeded => format!("it has {} already{reason}", state.status.word()),
             status => format!("it is {} already{reason}", status.word()),
         }
     }
 
     fn require_role(&self, decision: &StepDecision<'_>, roles: &[String]) -> Result<(), Rejection> {
         let has = |role: &String| is_among(self.cluster_version, role, &decision.request.roles);
-        match roles.is_empty() || roles.iter().any(has) {
-            true => Ok(()),
-            false => {
-                let roles = roles.join(", ");
-                let next = "say yours with `--role`, or in a cluster with certificates have it granted by `baton access grant --person NAME --role ROLE`";
-                Err(decision.refused(&format!("it takes one of the roles {roles}; {next}")))
-            }
+        if roles.is_empty() || roles.iter().any(has) {
+            return Ok(());
         }
+        let next = "say yours with `--role`, or in a cluster with certificates have it granted by `baton access grant --person NAME --role ROLE`";
+        Err(decision.refused(&format!("it takes one of the roles {}; {next}", roles.join(", "))))
     }
 }

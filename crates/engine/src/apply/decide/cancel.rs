@@ -4,20 +4,16 @@ use baton_plan::plan::StepIndex;
 use baton_plan::since;
 
 use crate::apply::decided;
-use crate::log::command::{AgentInstance, Reply, Request};
-use crate::log::event::Event;
-use crate::log::outcome::Direction;
-use crate::log::rejection::Rejection;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
+use crate::log::{
+    AgentInstance, Direction, Event, Moment, Rejection, Reply, Request, RunStatus, SYSTEM_OPERATOR,
+    reason_suffix,
+};
 use crate::schedule::transition::Transition;
-use crate::state::State;
-use crate::state::run::Heading;
-use crate::state::step::{Attempt, Status};
+use crate::state::{Attempt, Heading, State, Status};
 
 impl State {
     /// Cancels a run. An attempt that has begun ends only when its agent proves it (rule R10).
-    pub(in crate::apply) fn cancel_run(
+    pub(super) fn cancel_run(
         &mut self,
         at: Moment,
         request: &Request,
@@ -44,12 +40,16 @@ impl State {
         self.transition_and_wake(at, id, |transition| transition.cancel(&request.operator, undo, reason));
         decided(id)
     }
+
+    /// Cancels a run by Baton's own decision, unless it has ended or is being undone already.
+    pub(in crate::apply) fn cancel_unasked(&mut self, at: Moment, id: &str, undo: bool, reason: &str) {
+        let _ = self.cancel_run(at, &Request::new("", SYSTEM_OPERATOR), id, undo, reason);
+    }
 }
 
 impl Transition<'_> {
     fn cancel(&mut self, operator: &str, undo: bool, reason: &str) {
-        let because = if reason.is_empty() { String::new() } else { format!(": {reason}") };
-        let why = format!("canceled by {operator}{because}");
+        let why = format!("canceled by {operator}{}", reason_suffix(reason));
         self.record(Event::RunCanceling { operator: operator.to_owned(), reason: reason.to_owned() });
         self.run.paused_by = None;
         if undo {
@@ -64,8 +64,7 @@ impl Transition<'_> {
 
     /// Stops the attempts that can safely be ended half-way.
     pub(crate) fn stop_open_attempts(&mut self) {
-        let open: Vec<_> = self.run.open.iter().copied().collect();
-        for index in open {
+        for index in self.run.open.clone() {
             // Nobody would know what it has done if it were ended half-way.
             let goes_on = self.cluster_version >= since::GRACEFUL_CANCEL
                 && !self.work(index).idempotent
@@ -89,18 +88,14 @@ impl Transition<'_> {
     /// Tells the agent to end the attempt, unless it was told before. Cancels a step that has no attempt.
     pub(crate) fn ask_to_stop(&mut self, index: StepIndex) {
         let status = self.run.steps[index].status;
-        let Some(attempt) = self.attempt(index) else {
-            return self.cancel_step(index);
-        };
+        let Some(attempt) = self.attempt(index) else { return self.cancel_step(index) };
         if status != Status::Running || !attempt.is_under_way() || attempt.stopping {
             return;
         }
         attempt.stopping = true;
-        let (number, agent, instance) =
-            (attempt.number, attempt.instance.agent.clone(), AgentInstance::clone(&attempt.instance));
+        let (attempt, instance) = (attempt.number, AgentInstance::clone(&attempt.instance));
         self.agents.touch(&instance, self.at.index);
-        let step = self.name(index);
-        let direction = self.run.steps[index].direction;
-        self.record(Event::StopAsked { step, attempt: number, agent, direction });
+        let (step, direction) = (self.name(index), self.direction(index));
+        self.record(Event::StopAsked { step, attempt, agent: instance.agent, direction });
     }
 }

@@ -4,17 +4,11 @@ use baton_plan::plan::{Setting, StepIndex};
 use baton_plan::since;
 
 use crate::apply::decided;
-use crate::log::command::{Mode, Reply, Request};
-use crate::log::event::Event;
-use crate::log::outcome::Direction;
-use crate::log::rejection::Rejection;
-use crate::log::stamp::Moment;
+use crate::log::{Direction, Event, Mode, Moment, Rejection, Reply, Request};
 use crate::sabotage::{self, Bug};
 use crate::schedule::grant::NOT_IN_THIS_MODE;
 use crate::schedule::transition::Transition;
-use crate::state::run::Run;
-use crate::state::step::Status;
-use crate::state::{State, scope};
+use crate::state::{Run, State, Status, scope};
 
 /// How conditions name the mode.
 const MODE_IN_CONDITIONS: &str = "run.mode";
@@ -34,11 +28,7 @@ impl State {
             let word = run.status.word();
             return Err(Rejection::Refused(format!("run `{id}` has ended already: {word}")));
         }
-        let found = step.map(|step| {
-            let missing = || Rejection::NotFound(format!("run `{id}` has no step `{step}`"));
-            scope::find(run, &self.plans, step).ok_or_else(missing)
-        });
-        let index = found.transpose()?;
+        let index = step.map(|step| self.find_step(run, step)).transpose()?;
         if run.mode == Mode::Ungraceful
             || index.is_some_and(|index| scope::mode(run, index) == Mode::Ungraceful)
         {
@@ -134,16 +124,13 @@ impl Transition<'_> {
                 || state.attempts.iter().any(|attempt| attempt.begun.is_some())
         };
         if let Some(begun) = self.dependents(index).find(|index| has_begun(*index)) {
-            let why = format!(
-                "it was left out before the run was escalated, and {} has begun without it",
-                self.name(begun)
-            );
+            let begun = self.name(begun);
+            let why =
+                format!("it was left out before the run was escalated, and {begun} has begun without it");
             self.state(index).reason = Some(why);
             return;
         }
-        self.state(index).when = None;
-        self.mark_left_to_do(index);
-        self.set_status(index, Status::Waiting, None);
+        self.take_back_skip(index);
     }
 
     fn differs_by_mode(&self, index: StepIndex) -> bool {

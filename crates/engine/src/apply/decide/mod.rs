@@ -17,18 +17,13 @@ use baton_plan::plan::StepIndex;
 use baton_plan::shell::quoted;
 use baton_plan::since;
 
-use crate::log::command::{Choice, Decision, Reply, Request, Resolution};
-use crate::log::event::Event;
-use crate::log::outcome::{Direction, Outcome};
-use crate::log::rejection::Rejection;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
-use crate::schedule::transition::Transition;
-use crate::state::run::Run;
-use crate::state::step::Status;
-use crate::state::{State, scope};
-
 use super::decided;
+use crate::log::{
+    Choice, Decision, Direction, Event, Moment, Outcome, Rejection, Reply, Request, Resolution, RunStatus,
+    reason_suffix,
+};
+use crate::schedule::transition::Transition;
+use crate::state::{Run, State, Status, scope};
 
 /// One person's decision about one step.
 #[derive(Clone, Copy)]
@@ -85,25 +80,18 @@ impl State {
 
     fn decide_step(&mut self, at: Moment, decision: &StepDecision<'_>) -> Reply {
         let run = self.run(decision.run)?;
-        let missing =
-            || Rejection::NotFound(format!("run `{}` has no step `{}`", decision.run, decision.step));
-        let index = scope::find(run, &self.plans, decision.step).ok_or_else(missing)?;
-        if run.is_replaced(index) {
-            return Err(decision.refused("what it belongs to is done again from its first step"));
-        }
+        let index = self.find_step(run, decision.step)?;
+        decision.refuse_if(run.is_replaced(index), "what it belongs to is done again from its first step")?;
         let repeats = matches!(decision.choice, Choice::Repeat { .. });
         let reopens = repeats && run.status == RunStatus::Failed;
         if reopens {
             self.check_reopenable(at, run)?;
         } else if run.status.has_ended() {
             let why = run.reason.as_deref().map(|reason| format!(" ({reason})")).unwrap_or_default();
-            let way_out = match run.status {
-                RunStatus::Failed
-                    if self.version.0 >= since::REOPENING && decision.choice == Choice::Retry =>
-                {
-                    format!("; `baton run retry {}` continues it", decision.run)
-                }
-                _ => String::new(),
+            let can_reopen = run.status == RunStatus::Failed && self.version.0 >= since::REOPENING;
+            let way_out = match can_reopen && decision.choice == Choice::Retry {
+                true => format!("; `baton run retry {}` continues it", decision.run),
+                false => String::new(),
             };
             let refusal =
                 decision.refused(&format!("the run has ended: {}{why}{way_out}", run.status.word()));
@@ -140,13 +128,11 @@ impl State {
 impl StepDecision<'_> {
     /// The reason to record for the step.
     fn recorded_reason(&self) -> String {
-        let because = if self.reason.is_empty() { String::new() } else { format!(": {}", self.reason) };
-        format!("{} says so{because}", self.request.operator)
+        format!("{} says so{}", self.request.operator, reason_suffix(self.reason))
     }
 
     fn operator_and_reason(&self) -> String {
-        let because = if self.reason.is_empty() { String::new() } else { format!(": {}", self.reason) };
-        format!("{}{because}", self.request.operator)
+        format!("{}{}", self.request.operator, reason_suffix(self.reason))
     }
 
     /// The refusal for a step in doubt: only `resolve` can settle it.
@@ -167,6 +153,10 @@ impl StepDecision<'_> {
         ))
     }
 
+    fn refuse_if(&self, is_refused: bool, why: &str) -> Result<(), Rejection> {
+        if is_refused { Err(self.refused(why)) } else { Ok(()) }
+    }
+
     fn refused(&self, why: &str) -> Rejection {
         let StepDecision { run, step, choice, .. } = self;
         Rejection::Refused(format!("cannot {} step `{step}` of run `{run}`: {why}", choice.word()))
@@ -181,10 +171,9 @@ fn name_earlier_decision(run: &Run, step: &str, refusal: Rejection) -> Rejection
         decides && event.step() == Some(step)
     });
     match (refusal, decisions.next()) {
-        (Rejection::Refused(why), Some(decision)) if !why.ends_with(')') => {
-            Rejection::Refused(format!("{why}; earlier, {}", decision.text()))
-        }
-        (Rejection::Refused(why), Some(decision)) if why.contains("the run has ended") => {
+        (Rejection::Refused(why), Some(decision))
+            if !why.ends_with(')') || why.contains("the run has ended") =>
+        {
             Rejection::Refused(format!("{why}; earlier, {}", decision.text()))
         }
         (refusal, _) => refusal,
@@ -194,7 +183,7 @@ fn name_earlier_decision(run: &Run, step: &str, refusal: Rejection) -> Rejection
 impl Transition<'_> {
     /// Records a decision about a step, before it is carried out.
     fn record_decision(&mut self, index: StepIndex, decision: &StepDecision<'_>) {
-        let (step, direction) = (self.name(index), self.run.steps[index].direction);
+        let (step, direction) = (self.name(index), self.direction(index));
         self.record(Event::StepDecided {
             direction,
             step,
@@ -248,7 +237,7 @@ impl Transition<'_> {
     /// Lets the step, or its undo, be attempted again at once.
     fn attempt_again(&mut self, index: StepIndex, reason_text: String) {
         self.release_step(index);
-        if self.run.steps[index].direction == Direction::Undo {
+        if self.direction(index) == Direction::Undo {
             let state = self.state(index);
             (state.failures, state.losses, state.not_before_ms) = (0, 0, 0);
             (state.question, state.idle) = (None, true);

@@ -1,12 +1,8 @@
 //! Applies `baton run pause`: stops starting new steps.
 
 use crate::apply::decided;
-use crate::log::command::{Reply, Request};
-use crate::log::rejection::Rejection;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
+use crate::log::{Moment, Rejection, Reply, Request, RunStatus, reason_suffix};
 use crate::state::State;
-use crate::state::run::Heading;
 
 impl State {
     /// Pauses a run: nothing new starts, and steps under way continue.
@@ -15,15 +11,13 @@ impl State {
         if run.status == RunStatus::Paused {
             return decided(id);
         }
-        if run.status != RunStatus::Running || run.heading() != Heading::Through {
+        if !run.is_on_course() {
             return Err(Rejection::Refused(format!(
                 "run `{id}` is {}; only a running one can be paused",
                 run.status_text()
             )));
         }
-        let operator = &request.operator;
-        let text =
-            if reason.is_empty() { format!("by {operator}") } else { format!("by {operator}: {reason}") };
+        let text = format!("by {}{}", request.operator, reason_suffix(reason));
         self.transition_and_wake(at, id, |transition| transition.pause(text));
         decided(id)
     }

@@ -3,24 +3,16 @@
 use baton_plan::since;
 
 use crate::apply::decided;
-use crate::log::command::{Reply, Request};
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
+use crate::log::{Event, Moment, Rejection, Reply, Request, RunStatus};
 use crate::schedule::transition::Transition;
-use crate::state::locks::Owner;
-use crate::state::plans::Plans;
-use crate::state::run::{Heading, Run};
-use crate::state::step::Status;
-use crate::state::{State, scope};
+use crate::state::{Owner, Plans, Run, State, Status, scope};
 use crate::view::summary::listed;
 
 impl State {
     /// Continues a run that has failed. Steps that are done stay done; failed and canceled ones start over.
     pub(super) fn reopen_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
         let run = self.run(id)?;
-        if run.status == RunStatus::Running && run.heading() == Heading::Through {
+        if run.is_on_course() {
             return decided(id);
         }
         if run.status != RunStatus::Failed {
@@ -46,13 +38,16 @@ impl State {
             self.require_no_real_run(at, run, "continue now")?;
         }
         require_no_failed_undo(run, &self.plans)?;
+        self.require_free_locks(at, run, "continue")
+    }
+
+    /// Refuses to bring an ended run back while another one holds its locks.
+    pub(super) fn require_free_locks(&self, at: Moment, run: &Run, action: &str) -> Result<(), Rejection> {
         let owner = Owner { run: run.id.clone(), step: None };
-        if let Some((name, lock)) = self.locks.blocker(self.version.0, &run.locks, |holder| *holder == owner)
-        {
-            let holder = lock.text_with_age(name, at.stamp.time_ms);
-            return Err(Rejection::Refused(format!("run `{}` cannot continue now: {holder}", run.id)));
-        }
-        Ok(())
+        let held = self.locks.blocker(self.version.0, &run.locks, |holder| *holder == owner);
+        let Some((name, lock)) = held else { return Ok(()) };
+        let holder = lock.text_with_age(name, at.stamp.time_ms);
+        Err(Rejection::Refused(format!("run `{}` cannot {action} now: {holder}", run.id)))
     }
 }
 
@@ -79,17 +74,14 @@ impl Transition<'_> {
 
 /// Refuses a run in which an undo failed, because only a person can know whether that step's effect remains.
 fn require_no_failed_undo(run: &Run, plans: &Plans) -> Result<(), Rejection> {
-    let failed = |index: &usize| run.steps[*index].status == Status::UndoFailed && !run.is_replaced(*index);
-    let undone: Vec<_> = (0..run.steps.len()).filter(failed).collect();
-    match undone.is_empty() {
-        true => Ok(()),
-        false => {
-            let names: Vec<_> = undone.into_iter().map(|index| scope::name(run, plans, index)).collect();
-            Err(Rejection::Refused(format!(
-                "run `{}` cannot continue, because an undo failed in it: {}; start the plan again",
-                run.id,
-                listed(&names, ", ")
-            )))
-        }
+    let failed = run.steps_in(Status::UndoFailed).filter(|index| !run.is_replaced(*index));
+    let names: Vec<_> = failed.map(|index| scope::name(run, plans, index)).collect();
+    if names.is_empty() {
+        return Ok(());
     }
+    Err(Rejection::Refused(format!(
+        "run `{}` cannot continue, because an undo failed in it: {}; start the plan again",
+        run.id,
+        listed(&names, ", ")
+    )))
 }

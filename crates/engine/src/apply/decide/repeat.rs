@@ -3,13 +3,11 @@
 use baton_plan::plan::StepIndex;
 use baton_plan::shell::quoted;
 
-use crate::log::outcome::Direction;
-use crate::log::rejection::Rejection;
-use crate::schedule::transition::Transition;
-use crate::state::step::Status;
-use crate::view::summary::listed;
-
 use super::StepDecision;
+use crate::log::{Direction, Rejection};
+use crate::schedule::transition::Transition;
+use crate::state::Status;
+use crate::view::summary::listed;
 
 impl Transition<'_> {
     /// Repeats a failed step and the steps that only it needs. For a child plan, that includes all of its steps. A run
@@ -23,10 +21,8 @@ impl Transition<'_> {
         let has_ended = self.run.status.has_ended();
         let state = &self.run.steps[index];
         if state.direction != Direction::Do || state.status != Status::Failed {
-            let why = format!(
-                "it is {}, and only a step that failed is repeated with its branch",
-                state.status.word()
-            );
+            let status = state.status.word();
+            let why = format!("it is {status}, and only a step that failed is repeated with its branch");
             return Err(decision.refused(&why));
         }
         match has_ended {

@@ -3,13 +3,10 @@
 use baton_plan::plan::StepIndex;
 use baton_plan::since;
 
-use crate::log::command::Resolution;
-use crate::log::outcome::Direction;
-use crate::log::rejection::Rejection;
-use crate::schedule::transition::Transition;
-use crate::state::step::Status;
-
 use super::StepDecision;
+use crate::log::{Direction, Rejection, Resolution};
+use crate::schedule::transition::Transition;
+use crate::state::Status;
 
 impl Transition<'_> {
     /// Applies a person's decision about a step that is in doubt or has failed.
@@ -54,8 +51,9 @@ impl Transition<'_> {
             return Ok(());
         }
         // If the step must be undone: a success still needs its undo, a failure does not.
+        let state = &self.run.steps[index];
         let unwinding =
-            self.run.steps[index].unwind && needs_undo_after(self.run.steps[index].direction, resolution);
+            state.unwind && state.direction == Direction::Do && resolution == Resolution::Succeeded;
         self.apply_resolution(index, resolution, decision.recorded_reason());
         if unwinding {
             self.await_undo(index);
@@ -74,8 +72,4 @@ impl Transition<'_> {
             && !state.lacks_outputs()
             && self.available().agent_for_step(index, region, 0).is_some()
     }
-}
-
-fn needs_undo_after(direction: Direction, resolution: Resolution) -> bool {
-    direction == Direction::Do && resolution == Resolution::Succeeded
 }

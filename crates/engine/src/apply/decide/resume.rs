@@ -4,15 +4,9 @@ use baton_plan::plan::{OnFailure, StepIndex};
 use baton_plan::shell::quoted;
 
 use crate::apply::decided;
-use crate::log::command::{Reply, Request};
-use crate::log::event::Event;
-use crate::log::rejection::Rejection;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
+use crate::log::{Event, Moment, Rejection, Reply, Request, RunStatus};
 use crate::schedule::transition::Transition;
-use crate::state::State;
-use crate::state::run::Heading;
-use crate::state::step::Status;
+use crate::state::{State, Status};
 
 impl State {
     /// Resumes a paused run. If a failure paused it, somebody must decide about that failure first: resuming would
@@ -20,8 +14,7 @@ impl State {
     pub(super) fn resume_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
         let run = self.run(id)?;
         // It continues already, or has succeeded: there is nothing to decide.
-        let goes_on = run.status == RunStatus::Running && run.heading() == Heading::Through;
-        if goes_on || run.status == RunStatus::Succeeded {
+        if run.is_on_course() || run.status == RunStatus::Succeeded {
             return decided(id);
         }
         if run.status != RunStatus::Paused {

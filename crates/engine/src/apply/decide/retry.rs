@@ -2,15 +2,11 @@
 
 use baton_plan::plan::StepIndex;
 
-use crate::log::command::Choice;
-use crate::log::outcome::Direction;
-use crate::log::rejection::Rejection;
+use super::StepDecision;
+use crate::log::{Choice, Direction, Rejection};
 use crate::schedule::doubt::must_probe_first;
 use crate::schedule::transition::Transition;
-use crate::state::run::Heading;
-use crate::state::step::Status;
-
-use super::StepDecision;
+use crate::state::{Heading, Status};
 
 impl Transition<'_> {
     /// Attempts a failed step again, or ends the pause before its next attempt. In a group, repeats the failed members.
@@ -82,13 +78,11 @@ impl Transition<'_> {
     /// Refuses the decision if no live agent can ask the step's probe.
     fn check_probe_agent(&self, index: StepIndex, decision: &StepDecision<'_>) -> Result<(), Rejection> {
         let region = self.run.steps[index].region.as_deref().unwrap_or_default();
-        match self.available().agent_for_step(index, region, 0) {
-            Some(_) => Ok(()),
-            None => {
-                let nobody = self.available().no_agent_for_step(index, region).text();
-                Err(decision.refused(&format!("nobody can ask its probe: {nobody}")))
-            }
+        if self.available().agent_for_step(index, region, 0).is_some() {
+            return Ok(());
         }
+        let nobody = self.available().no_agent_for_step(index, region).text();
+        Err(decision.refused(&format!("nobody can ask its probe: {nobody}")))
     }
 
     /// Refuses the decision if it could not change anything for the run.
@@ -98,10 +92,7 @@ impl Transition<'_> {
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
         self.check_still_needed(index, decision)?;
-        if !self.is_going_forward(index) {
-            return Err(decision.refused("what it belongs to is on its way to another end"));
-        }
-        Ok(())
+        decision.refuse_if(!self.is_going_forward(index), "what it belongs to is on its way to another end")
     }
 
     /// Refuses the decision if the run went on without the step.
@@ -110,10 +101,8 @@ impl Transition<'_> {
         index: StepIndex,
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
-        match self.run.chain(index).any(|index| self.run.steps[index].done) {
-            true => Err(decision.refused("the run went on without it")),
-            false => Ok(()),
-        }
+        let is_done = self.run.chain(index).any(|index| self.run.steps[index].done);
+        decision.refuse_if(is_done, "the run went on without it")
     }
 
     /// Refuses the decision if what was done for the step has been undone.
@@ -122,17 +111,13 @@ impl Transition<'_> {
         index: StepIndex,
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
-        match self.run.steps[index].unwind || self.branch_was_undone(index) {
-            true => Err(decision.refused("what was done for it is undone; start the run again")),
-            false => Ok(()),
-        }
+        let is_undone = self.run.steps[index].unwind || self.branch_was_undone(index);
+        decision.refuse_if(is_undone, "what was done for it is undone; start the run again")
     }
 
     /// Whether a step that this one needs is being undone, or has been.
     pub(super) fn depends_on_undone(&self, index: StepIndex) -> bool {
-        let first = self.run.frames[self.run.steps[index].origin.frame].first;
-        let mut needs = self.step(index).needs.iter().map(|need| &self.run.steps[first + need]);
-        needs.any(|need| need.direction == Direction::Undo)
+        self.needs(index).any(|need| self.direction(need) == Direction::Undo)
     }
 
     /// Refuses the decision if the failed undo has already been skipped.
@@ -141,20 +126,14 @@ impl Transition<'_> {
         index: StepIndex,
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
-        match self.run.undoing.contains(&index) {
-            true => Ok(()),
-            false => Err(decision.refused("its undo was left out already")),
-        }
+        decision.refuse_if(!self.run.undoing.contains(&index), "its undo was left out already")
     }
 
     /// Whether the step's plan, a step that it needs, or one of its members was undone.
     fn branch_was_undone(&self, index: StepIndex) -> bool {
-        let origin = &self.run.steps[index].origin;
-        let first = self.run.frames[origin.frame].first;
-        let needs = self.step(index).needs.iter().map(|need| first + need);
         let undone = |index: StepIndex| self.run.steps[index].status == Status::Undone;
         let unwound =
             self.frame_of(index).is_some_and(|frame| self.run.frames[frame].heading == Heading::Unwinding);
-        unwound || needs.chain(self.run.steps[index].members.clone()).any(undone)
+        unwound || self.needs(index).chain(self.run.steps[index].members.clone()).any(undone)
     }
 }

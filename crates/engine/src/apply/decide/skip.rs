@@ -2,12 +2,10 @@
 
 use baton_plan::plan::StepIndex;
 
-use crate::log::outcome::Direction;
-use crate::log::rejection::Rejection;
-use crate::schedule::transition::Transition;
-use crate::state::step::Status;
-
 use super::StepDecision;
+use crate::log::{Direction, Rejection};
+use crate::schedule::transition::Transition;
+use crate::state::Status;
 
 impl Transition<'_> {
     /// Lets the run continue without the step, or without its undo.
@@ -19,9 +17,7 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         match (state.status, state.direction) {
             (Status::Waiting | Status::Failed | Status::AwaitingApproval, Direction::Do) => {
-                if state.unwind {
-                    return Err(decision.refused("what was done for it is undone; start the run again"));
-                }
+                decision.refuse_if(state.unwind, "what was done for it is undone; start the run again")?;
                 self.check_decidable(index, decision)?;
                 self.record_decision(index, decision);
                 self.skip(index, decision.recorded_reason());
@@ -30,12 +26,8 @@ impl Transition<'_> {
                 self.require_open_undo(index, decision)?;
                 self.leave_not_undone(index, decision);
             }
-            (Status::InDoubt, _) if state.lacks_outputs() => {
-                return Err(decision.missing_outputs_refusal());
-            }
-            (Status::InDoubt, _) => {
-                return Err(decision.in_doubt_refusal());
-            }
+            (Status::InDoubt, _) if state.lacks_outputs() => return Err(decision.missing_outputs_refusal()),
+            (Status::InDoubt, _) => return Err(decision.in_doubt_refusal()),
             (status, _) => return Err(decision.refused(&format!("it is {}", status.word()))),
         }
         Ok(())

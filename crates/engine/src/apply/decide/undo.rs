@@ -3,15 +3,8 @@
 use baton_plan::since;
 
 use crate::apply::decided;
-use crate::log::command::{Reply, Request};
-use crate::log::rejection::Rejection;
-use crate::log::run_status::RunStatus;
-use crate::log::stamp::Moment;
-use crate::state::locks::Owner;
-use crate::state::plans::Plans;
-use crate::state::run::{Heading, Run};
-use crate::state::step::{Status, StepState};
-use crate::state::{State, scope};
+use crate::log::{Moment, Rejection, Reply, Request, RunStatus, reason_suffix};
+use crate::state::{Heading, Plans, Run, State, Status, StepState, scope};
 use crate::view::summary::listed;
 
 impl State {
@@ -20,9 +13,7 @@ impl State {
         let run = self.run(id)?;
         match run.status {
             RunStatus::Unwinding | RunStatus::Stuck => return decided(id),
-            RunStatus::Undone => {
-                return Err(Rejection::Refused(format!("run `{id}` was undone already")));
-            }
+            RunStatus::Undone => return Err(Rejection::Refused(format!("run `{id}` was undone already"))),
             _ => {}
         }
         if run.heading() == Heading::Canceling && !run.status.has_ended() {
@@ -30,26 +21,20 @@ impl State {
                 "run `{id}` is being canceled; undo it when it has ended, or now with `baton run cancel {id} --undo`"
             )));
         }
-        if self.version.0 >= since::COMPLETE_UNDOS && run.status.has_ended() {
-            check_undoable(run, &self.plans)?;
+        if run.status.has_ended() {
+            if self.version.0 >= since::COMPLETE_UNDOS {
+                check_undoable(run, &self.plans)?;
+            }
+            if run.drill && self.version.0 >= since::WAITING_FOR_DRILLS {
+                self.require_no_real_run(at, run, "be undone now")?;
+            }
+            self.require_free_locks(at, run, "be undone")?;
         }
-        if run.drill && run.status.has_ended() && self.version.0 >= since::WAITING_FOR_DRILLS {
-            self.require_no_real_run(at, run, "be undone now")?;
-        }
-        let owner = Owner { run: id.to_owned(), step: None };
-        if run.status.has_ended()
-            && let Some((name, lock)) =
-                self.locks.blocker(self.version.0, &run.locks, |holder| *holder == owner)
-        {
-            let holder = lock.text_with_age(name, at.stamp.time_ms);
-            return Err(Rejection::Refused(format!("run `{id}` cannot be undone now: {holder}")));
-        }
-        let because = if reason.is_empty() { String::new() } else { format!(": {reason}") };
-        let why = format!("undone by {}{because}", request.operator);
+        let why = format!("undone by {}{}", request.operator, reason_suffix(reason));
         self.transition_and_wake(at, id, |transition| {
-            let locks = transition.run.locks.clone();
             if !transition.run.queued {
-                transition.locks.take(&locks, &owner, None, at);
+                let owner = transition.owner(None);
+                transition.locks.take(&transition.run.locks, &owner, None, at);
             }
             transition.unwind_frame(0, why);
         });

@@ -18,9 +18,7 @@ impl Survey {
         let if_lost = self.if_lost.as_deref();
         let mut risk = state.data_risk(&self.version.plan, params, if_lost, now_wall_ms);
         for child in children {
-            let Some(version) = state.plans.get(&child.plan).and_then(|history| history.version(None)) else {
-                continue;
-            };
+            let Some(version) = state.newest_version(&child.plan) else { continue };
             let mut more = state.data_risk(&version.plan, &child.params, if_lost, now_wall_ms);
             more.losses.retain(|loss| !risk.losses.contains(loss));
             more.problems.retain(|problem| !risk.problems.contains(problem));

@@ -45,15 +45,11 @@ impl Survey {
         if let (Some(outlook), Some(objective_ms)) = (outlook, self.version.plan.recovery.rto_ms()) {
             let (objective, next) = (duration::format(objective_ms), self.simulate_command());
             if outlook.work_ms > objective_ms {
-                problems.push(Problem::new(
-                    format!("it would take longer than its objective of {objective}"),
-                    next,
-                ));
+                let what = format!("it would take longer than its objective of {objective}");
+                problems.push(Problem::new(what, next));
             } else if outlook.takes.p90_ms > objective_ms {
-                warnings.push(Problem::new(
-                    format!("it may take longer than its objective of {objective}"),
-                    next,
-                ));
+                let what = format!("it may take longer than its objective of {objective}");
+                warnings.push(Problem::new(what, next));
             }
         }
         let ready = if problems.is_empty() { unchecked.is_empty().then_some(true) } else { Some(false) };
@@ -106,10 +102,8 @@ impl Survey {
         // If another agent has passed, the plan works as soon as the step cannot go to this one.
         if failed.len() + unanswered.len() < check.agents.len() {
             for Problem { agent, next, .. } in &mut failed {
-                *next = format!(
-                    "baton agent drain {} --reason readiness",
-                    quoted(agent.as_deref().unwrap_or_default())
-                );
+                let agent = quoted(agent.as_deref().unwrap_or_default());
+                *next = format!("baton agent drain {agent} --reason readiness");
             }
         }
         (failed, unanswered)

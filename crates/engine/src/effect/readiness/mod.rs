@@ -18,12 +18,10 @@ use baton_plan::shell::quoted;
 
 pub use self::judge::Outlook;
 use crate::effect::Query;
-use crate::log::run_status::RunStatus;
-use crate::state::State;
+use crate::log::RunStatus;
 use crate::state::automations::is_part;
-use crate::state::plans::PlanVersion;
 use crate::state::readiness::{ChildWithData, Problem};
-use crate::state::step::Status;
+use crate::state::{PlanVersion, State, Status};
 
 /// What is to be checked. Without parameters and a region, it is the plan's regular check.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -5,23 +5,21 @@ use std::sync::Arc;
 
 use baton_plan::graph::Graph;
 use baton_plan::native::Kind;
-use baton_plan::params::{self, is_region};
+use baton_plan::params::is_region;
 use baton_plan::plan::{Action, Child, Items, ParamKind, Plan, Setting, Step, Work};
 use baton_plan::ready::{NO_REGION, ReadyCheck};
 use baton_plan::shell::quoted;
-use baton_plan::since;
+use baton_plan::{params, since};
 
 use super::scope::{CheckScope, UNKNOWN, is_known};
 use super::{Scenario, StepCheck, Survey, inspection, param_flags};
-use crate::apply::start_run::MAX_DEPTH;
 use crate::effect::{Call, Query};
-use crate::log::rejection::Rejection;
-use crate::schedule::group::MAX_NODES;
+use crate::log::Rejection;
+use crate::schedule::group::{MAX_DEPTH, MAX_NODES};
 use crate::schedule::wanted_agents::WantedAgents;
-use crate::state::agents::Agent;
 use crate::state::forecast::kind;
 use crate::state::readiness::{ChildWithData, Problem};
-use crate::state::{State, name_matching};
+use crate::state::{Agent, State, name_matching};
 
 impl State {
     /// Prepares the check of a scenario.
@@ -52,7 +50,7 @@ impl State {
     /// As for [`State::survey`].
     pub fn begin_survey(&self, scenario: &Scenario) -> Result<Survey, Rejection> {
         let name = &scenario.plan;
-        let version = self.plans.get(name).and_then(|history| history.version(None));
+        let version = self.newest_version(name);
         let missing =
             || Rejection::NotFound(format!("there is no plan `{name}`; `baton plan list` shows them"));
         let version = Arc::clone(version.ok_or_else(missing)?);
@@ -195,9 +193,8 @@ impl Walk<'_> {
             _ if self.nodes > MAX_NODES => Vec::new(),
             Items::List(items) => items.iter().map(|item| scope.render(item)).collect(),
             Items::Text(text) => {
-                let items = scope
-                    .render_if_known(text)
-                    .and_then(|text| params::items(&text, self.state.version.0).ok());
+                let text = scope.render_if_known(text);
+                let items = text.and_then(|text| params::items(&text, self.state.version.0).ok());
                 items.unwrap_or_else(|| vec![UNKNOWN.to_owned()])
             }
         }
@@ -227,7 +224,7 @@ impl Walk<'_> {
 
     fn visit_child(&mut self, node: &Node<'_>, child: &Child, parent: &Parent) {
         let (name, show) = (&child.plan, format!("baton plan show {}", node.plan.name));
-        let Some(version) = self.state.plans.get(name).and_then(|history| history.version(None)) else {
+        let Some(version) = self.state.newest_version(name) else {
             let what = format!("plan `{name}` is not registered");
             return self.survey.problems.push(node.problem(None, what, "baton plan list".into()));
         };
@@ -252,9 +249,8 @@ impl Walk<'_> {
         };
         if node.step.ready.0.as_deref() != Some(&ReadyCheck::Off) {
             if !version.plan.data.0.is_empty() && params.values().all(|value| is_known(value)) {
-                self.survey
-                    .children_with_data
-                    .push(ChildWithData { plan: name.clone(), params: params.clone() });
+                let child = ChildWithData { plan: name.clone(), params: params.clone() };
+                self.survey.children_with_data.push(child);
             }
             let parent = Parent {
                 prefix: format!("{}/", node.name),
@@ -281,9 +277,8 @@ impl Walk<'_> {
     fn visit_agent_step(&mut self, node: &Node<'_>, region: &str) {
         let Node { step, scope, .. } = *node;
         if !is_region(region) {
-            let (what, next) =
-                (format!("`{region}` is not the name of a region"), "baton region list".into());
-            return self.add(node, node.problem(None, what, next));
+            let what = format!("`{region}` is not the name of a region");
+            return self.add(node, node.problem(None, what, "baton region list".into()));
         }
         let is_lost = self.survey.lost.contains(region);
         if is_lost && step.only_stops.0 {

@@ -24,14 +24,8 @@ impl Cluster {
         for (name, region) in [("east-1", "east"), ("west-1", "west"), ("west-2", "west")] {
             let instance = AgentInstance { agent: name.into(), incarnation: "1".into() };
             let (region, host, boot) = (region.into(), name.into(), "1".into());
-            cluster.apply(Command::JoinAgent(Join {
-                instance,
-                region,
-                host,
-                boot,
-                slots: 4,
-                labels: BTreeMap::new(),
-            }));
+            let labels = BTreeMap::new();
+            cluster.apply(Command::JoinAgent(Join { instance, region, host, boot, slots: 4, labels }));
         }
         cluster
     }
@@ -43,13 +37,19 @@ impl Cluster {
     }
 
     fn request(&self) -> Request {
-        Request { id: self.index.to_string(), operator: "ana".into(), roles: Vec::new() }
+        Request::new(&self.index.to_string(), "ana")
     }
 
     fn register(&mut self, name: &str, spec: &str) {
         let source = format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: {name}}}\nspec:{spec}");
         let plan = Box::new(baton_plan::check(&source).unwrap().plan);
         self.apply(Command::RegisterPlan { request: self.request(), plan, source });
+    }
+
+    fn register_automation(&mut self, source: &str) {
+        let automation = Box::new(baton_plan::check_automation(source, baton_plan::builtin()).unwrap());
+        let (request, source) = (self.request(), source.into());
+        self.apply(Command::RegisterAutomation { request, automation, source });
     }
 
     /// Registers a failover from east to west with these steps.
@@ -202,10 +202,8 @@ fn agents_capacity_child_plans_and_the_objective_count() {
     ];
     assert_eq!(problems(&survey.judge(pass, None, 1)), expected);
     let slow = cluster.survey(PROMOTE).judge(pass, outlook(61_000), 1);
-    assert_eq!(
-        problems(&slow),
-        ["-: it would take longer than its objective of 1m; baton plan simulate shop"]
-    );
+    let expected = "-: it would take longer than its objective of 1m; baton plan simulate shop";
+    assert_eq!(problems(&slow), [expected]);
 }
 
 #[test]
@@ -213,12 +211,7 @@ fn the_data_of_a_child_plan_counts() {
     let mut cluster = Cluster::new(NEWEST);
     let source = "{apiVersion: baton/v1, kind: Dataset, metadata: {name: orders},
         spec: {home: east, copies: {west: {by: log, behind: {command: [lag]}}}}}";
-    let automation = Box::new(baton_plan::check_automation(source, baton_plan::builtin()).unwrap());
-    cluster.apply(Command::RegisterAutomation {
-        request: cluster.request(),
-        automation,
-        source: source.into(),
-    });
+    cluster.register_automation(source);
     cluster.register("part", "\n  data: [orders]\n  steps: [{name: go, region: west, noop: {}}]");
     let part = cluster.state.survey(&Scenario::regular("part")).unwrap();
     assert_eq!(part.if_lost.as_deref(), Some("east"));
@@ -236,12 +229,7 @@ fn the_data_of_a_child_plan_counts() {
 fn only_a_new_problem_notifies() {
     let mut cluster = Cluster::new(NEWEST);
     let source = "{apiVersion: baton/v1, kind: Notification, metadata: {name: page}, spec: {on: [not_ready], command: [page]}}";
-    let automation = Box::new(baton_plan::check_automation(source, baton_plan::builtin()).unwrap());
-    cluster.apply(Command::RegisterAutomation {
-        request: cluster.request(),
-        automation,
-        source: source.into(),
-    });
+    cluster.register_automation(source);
     let survey = cluster.survey(PROMOTE);
     let fail = |message: &str| {
         survey.judge(|_, _| Ok(QueryAnswer { message: message.into(), ..QueryAnswer::default() }), None, 1)
@@ -262,9 +250,8 @@ fn only_a_new_problem_notifies() {
 fn a_restarting_agent_makes_the_result_unknown() {
     let mut cluster = Cluster::new(NEWEST);
     for agent in ["west-1", "west-2"] {
-        cluster.apply(Command::StopAgent {
-            instance: AgentInstance { agent: agent.into(), incarnation: "1".into() },
-        });
+        let instance = AgentInstance { agent: agent.into(), incarnation: "1".into() };
+        cluster.apply(Command::StopAgent { instance });
     }
     assert_eq!(cluster.survey(PROMOTE).judge(pass, outlook(1000), 1).ready, None);
 }

@@ -155,102 +155,69 @@ impl Event {
     /// The fields for programs, by name.
     pub fn fields(&self) -> BTreeMap<&'static str, String> {
         let mut fields = BTreeMap::new();
-        let mut put = |name: &'static str, value: String| {
-            fields.insert(name, value);
+        let mut put = |named: &[(&'static str, &dyn ToString)]| {
+            fields.extend(named.iter().map(|(name, value)| (*name, value.to_string())));
         };
         match self {
-            Event::RunTakenOver { node, term } => {
-                put("node", node.to_string());
-                put("term", term.to_string());
-            }
+            Event::RunTakenOver { node, term } => put(&[("node", node), ("term", term)]),
             Event::StepGranted { attempt, token, agent, region, direction, .. } => {
-                put("attempt", attempt.to_string());
-                put("token", token.to_string());
-                put("agent", agent.clone());
-                put("region", region.clone());
-                put("direction", direction.word().into());
+                put(&[("attempt", attempt), ("token", token), ("agent", agent), ("region", region)]);
+                put(&[("direction", &direction.word())]);
             }
             Event::StepBegun { attempt, token, agent, .. }
-            | Event::ProbeAsked { attempt, token, agent, .. } => {
-                put("attempt", attempt.to_string());
-                put("token", token.to_string());
-                put("agent", agent.clone());
+            | Event::ProbeAsked { attempt, token, agent, .. }
+            | Event::AttemptAdopted { attempt, token, agent, .. } => {
+                put(&[("attempt", attempt), ("token", token), ("agent", agent)]);
             }
             Event::AttemptEnded { attempt, outcome, exit_code, .. } => {
-                put("attempt", attempt.to_string());
-                put("outcome", outcome.word().into());
-                if let Some(code) = exit_code {
-                    put("exit_code", code.to_string());
-                }
+                put(&[("attempt", attempt), ("outcome", &outcome.word())]);
+                exit_code.iter().for_each(|code| put(&[("exit_code", code)]));
             }
             Event::AttemptWithdrawn { attempt, .. }
             | Event::ProbeAnswered { attempt, .. }
             | Event::StepInDoubt { attempt, .. }
-            | Event::StepRetrying { attempt, .. } => put("attempt", attempt.to_string()),
-            Event::StepReady { lasts_ms, .. } => put("lasts_ms", lasts_ms.to_string()),
+            | Event::StepRetrying { attempt, .. } => put(&[("attempt", attempt)]),
+            Event::StepReady { lasts_ms, .. } => put(&[("lasts_ms", lasts_ms)]),
             Event::AttemptLapsed { attempt, agent, .. }
             | Event::AttemptReturned { attempt, agent, .. }
             | Event::AttemptGone { attempt, agent, .. }
             | Event::AttemptLost { attempt, agent, .. }
             | Event::StopAsked { attempt, agent, .. }
-            | Event::LateReport { attempt, agent, .. } => {
-                put("attempt", attempt.to_string());
-                put("agent", agent.clone());
-            }
+            | Event::LateReport { attempt, agent, .. } => put(&[("attempt", attempt), ("agent", agent)]),
             Event::RunStarted { operator, .. }
             | Event::RunResumed { operator, .. }
             | Event::RunCanceling { operator, .. }
             | Event::CapacitySet { operator, .. }
-            | Event::Escalated { operator, .. } => put("operator", operator.clone()),
+            | Event::Escalated { operator, .. } => put(&[("operator", operator)]),
             Event::StepDecided { operator, roles, reason, choice, .. } => {
-                put("operator", operator.clone());
-                put("roles", roles.join(","));
-                put("reason", reason.clone());
-                put("choice", choice.word().into());
+                put(&[("operator", operator), ("roles", &roles.join(",")), ("reason", reason)]);
+                put(&[("choice", &choice.word())]);
             }
             Event::StepApproved { operator, roles, reason, .. } => {
-                put("operator", operator.clone());
-                put("roles", roles.join(","));
-                put("reason", reason.clone());
+                put(&[("operator", operator), ("roles", &roles.join(",")), ("reason", reason)]);
             }
             Event::RegionLost { region, operator, reason, .. }
             | Event::RegionRestored { region, operator, reason } => {
-                put("region", region.clone());
-                put("operator", operator.clone());
-                put("reason", reason.clone());
+                put(&[("region", region), ("operator", operator), ("reason", reason)]);
             }
             Event::RegionSilent { region, .. }
             | Event::RegionHeard { region }
             | Event::RegionIsolated { region, .. }
-            | Event::RegionReturned { region } => put("region", region.clone()),
-            Event::FinallyBegan { run } => put("run", run.clone()),
+            | Event::RegionReturned { region } => put(&[("region", region)]),
+            Event::FinallyBegan { run } => put(&[("run", run)]),
             Event::DataMoved { data, from, to, loss_ms, objective_ms } => {
-                put("data", data.clone());
-                put("from", from.clone());
-                put("to", to.clone());
-                loss_ms.iter().for_each(|ms| put("loss_ms", ms.to_string()));
-                objective_ms.iter().for_each(|ms| put("objective_ms", ms.to_string()));
+                put(&[("data", data), ("from", from), ("to", to)]);
+                loss_ms.iter().for_each(|ms| put(&[("loss_ms", ms)]));
+                objective_ms.iter().for_each(|ms| put(&[("objective_ms", ms)]));
             }
-            Event::ObjectiveMissed { objective_ms } => put("objective_ms", objective_ms.to_string()),
+            Event::ObjectiveMissed { objective_ms } => put(&[("objective_ms", objective_ms)]),
             Event::ObjectiveAtRisk { objective_ms, expected_ms } => {
-                put("objective_ms", objective_ms.to_string());
-                put("expected_ms", expected_ms.to_string());
+                put(&[("objective_ms", objective_ms), ("expected_ms", expected_ms)]);
             }
-            Event::ChildBegan { plan, version, .. } => {
-                put("plan", plan.clone());
-                put("version", version.to_string());
-            }
-            Event::EpochBegan { epoch, .. } => put("epoch", epoch.to_string()),
-            Event::EvidenceHeard { agent, token, .. } => {
-                put("agent", agent.clone());
-                put("token", token.to_string());
-            }
-            Event::AttemptAdopted { attempt, agent, token, .. } => {
-                put("attempt", attempt.to_string());
-                put("agent", agent.clone());
-                put("token", token.to_string());
-            }
-            Event::RunEnded { status, .. } => put("status", status.word().into()),
+            Event::ChildBegan { plan, version, .. } => put(&[("plan", plan), ("version", version)]),
+            Event::EpochBegan { epoch, .. } => put(&[("epoch", epoch)]),
+            Event::EvidenceHeard { agent, token, .. } => put(&[("agent", agent), ("token", token)]),
+            Event::RunEnded { status, .. } => put(&[("status", &status.word())]),
             _ => {}
         }
         fields

@@ -1,8 +1,10 @@
 //! Every event as one line for people.
 
+use baton_plan::duration::format;
+
 use super::Event;
 use crate::log::command::{Cause, Choice, Resolution, Subject};
-use crate::state::step::{Direction, Outcome, ProbeAnswer};
+use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
 
 impl Event {
     /// The event as one line for people.
@@ -58,16 +60,12 @@ impl Event {
                 format!("attempt {attempt} of {of}{step} is withdrawn, it never started: {reason}")
             }
             Event::AttemptLapsed { step, attempt, agent, direction } => {
-                format!(
-                    "{agent} fell silent during attempt {attempt} of {}{step}",
-                    direction_prefix(*direction)
-                )
+                let of = direction_prefix(*direction);
+                format!("{agent} fell silent during attempt {attempt} of {of}{step}")
             }
             Event::AttemptReturned { step, attempt, agent, direction } => {
-                format!(
-                    "{agent} is back, and with it attempt {attempt} of {}{step}",
-                    direction_prefix(*direction)
-                )
+                let of = direction_prefix(*direction);
+                format!("{agent} is back, and with it attempt {attempt} of {of}{step}")
             }
             Event::AttemptGone { step, attempt, agent, direction } => {
                 let of = direction_prefix(*direction);
@@ -87,17 +85,15 @@ impl Event {
                     ProbeAnswer::DidNotHappen => "it did not happen",
                     ProbeAnswer::Unknown => "it cannot tell",
                 };
-                format!(
-                    "the probe of {}{step} says: {answer}{}",
-                    direction_prefix(*direction),
-                    reason_suffix(reason)
-                )
+                let of = direction_prefix(*direction);
+                format!("the probe of {of}{step} says: {answer}{}", reason_suffix(reason))
             }
             Event::LateReport { step, attempt, agent, outcome, direction, .. } => {
-                let (of, ended) = match outcome {
-                    None => (direction_prefix(*direction), "never started"),
-                    Some(Outcome::Unknown) => (direction_prefix(*direction), "ended without an answer"),
-                    Some(outcome) => (direction_prefix(*direction), outcome.word()),
+                let of = direction_prefix(*direction);
+                let ended = match outcome {
+                    None => "never started",
+                    Some(Outcome::Unknown) => "ended without an answer",
+                    Some(outcome) => outcome.word(),
                 };
                 let alarm = if self.is_alarm() { "ALARM: " } else { "" };
                 format!(
@@ -114,7 +110,7 @@ impl Event {
             Event::StepRetrying { step, after_ms, reason, direction, .. } => {
                 let when = match after_ms {
                     0 => "at once".to_owned(),
-                    after_ms => format!("in {}", baton_plan::duration::format(*after_ms)),
+                    after_ms => format!("in {}", format(*after_ms)),
                 };
                 format!("{}{step} will be attempted again {when}: {reason}", direction_prefix(*direction))
             }
@@ -150,11 +146,8 @@ impl Event {
                 format!("{operator} escalated {what} to ungraceful{}", reason_suffix(reason))
             }
             Event::RegionLost { region, operator, reason, answering } => {
-                format!(
-                    "{operator} declared region {region} lost{}{}",
-                    reason_suffix(reason),
-                    still_answering_suffix(answering)
-                )
+                let answering = still_answering_suffix(answering);
+                format!("{operator} declared region {region} lost{}{answering}", reason_suffix(reason))
             }
             Event::PeopleAsked { step, question } => format!("{step} asks: {question}"),
             Event::StepApproved { step, operator, roles, reason, given, needed } => {
@@ -218,16 +211,13 @@ impl Event {
             }
             Event::RegionHeard { region } => format!("region {region} is heard again"),
             Event::RegionIsolated { region, run, step, answering } => {
-                format!(
-                    "region {region} is isolated: the probe of {step} in {run} confirms it{}",
-                    still_answering_suffix(answering)
-                )
+                let answering = still_answering_suffix(answering);
+                format!("region {region} is isolated: the probe of {step} in {run} confirms it{answering}")
             }
             Event::RegionReturned { region } => {
                 format!("region {region} is isolated no more: something there has answered")
             }
             Event::DataMoved { data, from, to, loss_ms, objective_ms } => {
-                let format = baton_plan::duration::format;
                 let loss = match *loss_ms {
                     None => "the loss is unknown".to_owned(),
                     Some(0) => "nothing was lost".to_owned(),
@@ -238,33 +228,22 @@ impl Event {
                 format!("the home of {data} moved from {from} to {to}; {loss}{}", missed.unwrap_or_default())
             }
             Event::ObjectiveMissed { objective_ms } => {
-                format!(
-                    "the recovery is not over within its objective of {}",
-                    baton_plan::duration::format(*objective_ms)
-                )
+                format!("the recovery is not over within its objective of {}", format(*objective_ms))
             }
             Event::StepReady { step, lasts_ms } => {
-                format!(
-                    "{step} is ready, and keeps running for up to {}",
-                    baton_plan::duration::format(*lasts_ms)
-                )
+                format!("{step} is ready, and keeps running for up to {}", format(*lasts_ms))
             }
             Event::QuestionWithdrawn { step, reason } => {
                 format!("{step} does not need an answer any more: {reason}")
             }
             Event::ObjectiveAtRisk { objective_ms, expected_ms } => {
-                format!(
-                    "the recovery will probably take {}, and its objective is {}",
-                    baton_plan::duration::format(*expected_ms),
-                    baton_plan::duration::format(*objective_ms)
-                )
+                let (expected, objective) = (format(*expected_ms), format(*objective_ms));
+                format!("the recovery will probably take {expected}, and its objective is {objective}")
             }
             Event::FinallyBegan { run } => format!("the steps of `finally` run as {run}"),
             Event::AttemptLost { step, attempt, agent, direction } => {
-                format!(
-                    "{agent} is gone, and attempt {attempt} of {}{step} can act no more",
-                    direction_prefix(*direction)
-                )
+                let of = direction_prefix(*direction);
+                format!("{agent} is gone, and attempt {attempt} of {of}{step} can act no more")
             }
         }
     }
@@ -292,6 +271,7 @@ fn roles_suffix(roles: &[String]) -> String {
     if roles.is_empty() { String::new() } else { format!(" ({})", roles.join(", ")) }
 }
 
-fn reason_suffix(reason: &str) -> String {
+/// A reason as the end of a sentence; nothing if it is empty.
+pub(crate) fn reason_suffix(reason: &str) -> String {
     if reason.is_empty() { String::new() } else { format!(": {reason}") }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use serde::ser::{SerializeMap, SerializeSeq, SerializeStruct};
+use serde::ser::{SerializeSeq, SerializeStruct};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Receipt, Requests, Row};
@@ -29,11 +29,7 @@ impl Serialize for ById<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut rows: Vec<&Row> = self.0.parts.iter().flat_map(|part| part.iter()).collect();
         rows.sort_unstable_by_key(|row| row.id());
-        let mut map = serializer.serialize_map(Some(rows.len()))?;
-        for row in rows {
-            map.serialize_entry(row.id(), &row.receipt())?;
-        }
-        map.end()
+        serializer.collect_map(rows.into_iter().map(|row| (row.id(), row.receipt())))
     }
 }
 
