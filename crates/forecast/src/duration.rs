@@ -28,7 +28,7 @@ impl Trial {
         let seed = derive_seed(&(seed, number));
         let mut random = fastrand::Rng::with_seed(seed);
         let guessed_slowdown = (TRIAL_SIGMA * normal(&mut random)).exp();
-        let slowdown = random.choice(history.slowdowns()).copied().unwrap_or(1.0);
+        let slowdown = random.choice(history.run_factors()).copied().unwrap_or(1.0);
         Trial { seed, slowdown, guessed_slowdown }
     }
 
@@ -59,16 +59,12 @@ impl Trial {
         past_ms: &[u64],
         passed_ms: u64,
     ) -> u64 {
-        let again =
-            (0..MAX_REDRAWS).map(|again| self.draw_ms(step, attempt + again * 1000, estimate_ms, past_ms));
-        let longer = again.into_iter().find(|took_ms| *took_ms > passed_ms);
-        longer.map_or_else(
-            || {
-                let mut random = fastrand::Rng::with_seed(derive_seed(&(self.seed, step, "still")));
-                scaled(passed_ms, MAX_OVERRUN_FRACTION * random.f64())
-            },
-            |took_ms| took_ms - passed_ms,
-        )
+        let redraw = |again| self.draw_ms(step, attempt + again * 1000, estimate_ms, past_ms);
+        if let Some(took_ms) = (0..MAX_REDRAWS).map(redraw).find(|took_ms| *took_ms > passed_ms) {
+            return took_ms - passed_ms;
+        }
+        let mut random = fastrand::Rng::with_seed(derive_seed(&(self.seed, step, "still")));
+        scaled(passed_ms, MAX_OVERRUN_FRACTION * random.f64())
     }
 }
 

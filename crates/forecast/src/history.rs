@@ -28,17 +28,12 @@ impl PastRun {
     /// The steps of a run that were done by an agent or a person, and succeeded. Left out are those that the `next` run of
     /// the plan does in another way.
     pub fn of(state: &State, run: &Run, next: &Run) -> PastRun {
-        PastRun::for_next_run(
-            state,
-            run,
-            &state.version_of(next),
-            (next.mode, next.drill),
-            &next.frames[0].params,
-        )
+        let params = &next.frames[0].params;
+        PastRun::comparable_with(state, run, &state.version_of(next), (next.mode, next.drill), params)
     }
 
     /// As [`PastRun::of`], for a next run of this version, with this mode and kind, and with these parameters.
-    pub(crate) fn for_next_run(
+    pub(crate) fn comparable_with(
         state: &State,
         run: &Run,
         now: &PlanVersion,
@@ -140,7 +135,7 @@ pub struct History {
     /// The past durations of each step, divided by the slowdown of their run, in milliseconds.
     steps: BTreeMap<String, Vec<u64>>,
     /// How much slower each run was than the others, as a factor.
-    slowdowns: Vec<f64>,
+    run_factors: Vec<f64>,
 }
 
 /// With fewer runs, no slowdown is estimated.
@@ -164,23 +159,22 @@ impl History {
             let took: u64 = run.steps.values().flatten().sum();
             ratio(took.max(1), usual.max(1))
         };
-        let slowdowns: Vec<_> = match runs.len() {
+        let run_factors: Vec<_> = match runs.len() {
             ..MIN_RUNS_FOR_SLOWDOWN => vec![1.0; runs.len()],
             _ => runs.iter().map(slowdown).collect(),
         };
         let mut steps: BTreeMap<String, Vec<u64>> = BTreeMap::new();
-        for (run, slowdown) in runs.iter().zip(&slowdowns) {
+        for (run, slowdown) in runs.iter().zip(&run_factors) {
             for (step, took) in &run.steps {
-                steps
-                    .entry(step.clone())
-                    .or_default()
-                    .extend(took.iter().map(|ms| scaled(*ms, 1.0 / slowdown)));
+                let usual = took.iter().map(|ms| scaled(*ms, 1.0 / slowdown));
+                steps.entry(step.clone()).or_default().extend(usual);
             }
             for (step, waited) in &run.waits {
                 steps.entry(step.clone()).or_default().extend(waited);
             }
         }
-        History { steps, slowdowns: if runs.len() < MIN_RUNS_FOR_SLOWDOWN { Vec::new() } else { slowdowns } }
+        let run_factors = if runs.len() < MIN_RUNS_FOR_SLOWDOWN { Vec::new() } else { run_factors };
+        History { steps, run_factors }
     }
 
     /// Rebuilds a history from the forecast that was stored when a run began.
@@ -190,7 +184,7 @@ impl History {
             NORMAL_QUANTILES.map(|deviation| scaled(takes.p50_ms, (spread * deviation).exp())).to_vec()
         };
         let steps = steps.iter().map(|(step, takes)| (step.clone(), around(takes)));
-        History { steps: steps.collect(), slowdowns: Vec::new() }
+        History { steps: steps.collect(), run_factors: Vec::new() }
     }
 
     /// How long a step took before, milliseconds.
@@ -208,20 +202,23 @@ impl History {
 
     /// The median and the 90th percentile of each step's duration.
     pub fn spreads(&self) -> BTreeMap<String, DurationRange> {
-        let spread = |took: &Vec<u64>| {
-            let mut took = took.clone();
-            DurationRange { p50_ms: percentile(&mut took, 50), p90_ms: percentile(&mut took, 90) }
-        };
-        self.steps.iter().map(|(step, took)| (step.clone(), spread(took))).collect()
+        self.steps.iter().map(|(step, took)| (step.clone(), duration_range(took.iter().copied()))).collect()
     }
 
-    pub(crate) fn slowdowns(&self) -> &[f64] {
-        &self.slowdowns
+    /// How much slower each earlier run was than the others. Empty if there were too few.
+    pub(crate) fn run_factors(&self) -> &[f64] {
+        &self.run_factors
     }
 }
 
+/// The median and the 90th percentile of these times.
+pub(crate) fn duration_range(times: impl Iterator<Item = u64>) -> DurationRange {
+    let mut times: Vec<_> = times.collect();
+    DurationRange { p50_ms: percentile(&mut times, 50), p90_ms: percentile(&mut times, 90) }
+}
+
 /// Sorts the values and returns the given percentile; 0 without values.
-pub(crate) fn percentile(values: &mut [u64], percent: usize) -> u64 {
+fn percentile(values: &mut [u64], percent: usize) -> u64 {
     values.sort_unstable();
     let place = (values.len() * percent / 100).min(values.len().saturating_sub(1));
     values.get(place).copied().unwrap_or(0)
@@ -257,10 +254,10 @@ mod tests {
     #[test]
     fn a_slow_day_is_told_from_a_slow_step() {
         let history = History::of(&[run(100, 1000), run(200, 2000), run(100, 1000), run(50, 500)]);
-        assert_eq!(history.slowdowns(), [1.0, 2.0, 1.0, 0.5]);
+        assert_eq!(history.run_factors(), [1.0, 2.0, 1.0, 0.5]);
         assert_eq!((history.step("a"), history.step("b[west]")), (&[100; 4][..], &[1000; 4][..]));
         let few = History::of(&[run(100, 1000), run(200, 2000)]);
-        assert_eq!((few.step("a"), few.slowdowns().len()), (&[100, 200][..], 0));
+        assert_eq!((few.step("a"), few.run_factors().len()), (&[100, 200][..], 0));
     }
 
     #[test]
@@ -271,7 +268,7 @@ mod tests {
             run
         });
         let history = History::of(&runs);
-        assert_eq!((history.slowdowns(), history.step("a")), (&[1.0; 3][..], &[100; 3][..]));
+        assert_eq!((history.run_factors(), history.step("a")), (&[1.0; 3][..], &[100; 3][..]));
         assert_eq!(history.spreads()["approve"].p50_ms, 1000);
     }
 
@@ -283,10 +280,8 @@ mod tests {
         assert_eq!(forecast_from_whole_runs(&runs(8), None), None);
         let of_ten = DurationRange { p50_ms: 600, p90_ms: 1000 };
         assert_eq!(forecast_from_whole_runs(&runs(10), Some(500)), Some((of_ten, Some(500))));
-        assert_eq!(
-            forecast_from_whole_runs(&runs(20), None),
-            Some((DurationRange { p50_ms: 1100, p90_ms: 1900 }, None))
-        );
+        let of_twenty = DurationRange { p50_ms: 1100, p90_ms: 1900 };
+        assert_eq!(forecast_from_whole_runs(&runs(20), None), Some((of_twenty, None)));
     }
 
     #[test]

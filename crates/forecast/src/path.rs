@@ -39,11 +39,8 @@ pub fn critical_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
 pub(crate) fn span(run: &Run, index: usize) -> Option<(u64, u64)> {
     let step = &run.steps[index];
     let own = step.span.0.as_ref().and_then(|span| Some((span.began.time_ms, span.ended?.time_ms)));
-    let attempts = step
-        .attempts
-        .iter()
-        .filter(|attempt| attempt.direction == Direction::Do)
-        .filter_map(|attempt| Some((attempt.granted.stamp.time_ms, end_ms(attempt)?)));
+    let doings = step.attempts.iter().filter(|attempt| attempt.direction == Direction::Do);
+    let attempts = doings.filter_map(|attempt| Some((attempt.granted.stamp.time_ms, end_ms(attempt)?)));
     let members = step.members.clone().filter_map(|member| span(run, member));
     // A gate that holds takes no time.
     let at_once = step.ready_ms.filter(|_| step.status == Status::Succeeded).map(|at_ms| (at_ms, at_ms));
@@ -70,12 +67,9 @@ pub(crate) fn critical_path(plan: &Plan, steps: &[Option<(u64, u64)>]) -> Vec<St
         let then = by_end[from..].iter().take_while(|(end, _)| *end == began && began > 0);
         then.map(|(_, other)| *other).find(|other| *other != index)
     };
-    let last = match plan.recovery.stop().filter(|stop| steps[*stop].is_some()) {
-        Some(stop) => Some(stop),
-        None => by_end.last().map(|(_, index)| *index),
-    };
+    let stop = plan.recovery.stop().filter(|stop| steps[*stop].is_some());
     let (mut path, mut is_on_path) = (Vec::new(), vec![false; steps.len()]);
-    let mut next = last;
+    let mut next = stop.or(by_end.last().map(|(_, index)| *index));
     while let Some(index) = next.filter(|index| !is_on_path[*index]) {
         path.push(index);
         is_on_path[index] = true;

@@ -69,26 +69,29 @@ pub(crate) struct Simulation<'a> {
     estimates_ms: Arc<HashMap<&'a str, Option<u64>>>,
 }
 
-fn request(id: String) -> Request {
-    Request { id, operator: "forecast".into(), roles: Vec::new() }
-}
+/// The operator name of the simulation's requests.
+const OPERATOR: &str = "forecast";
 
 impl<'a> Simulation<'a> {
-    /// Prepares the cluster.
-    ///
-    /// # Errors
-    /// Why the plan cannot begin, such as a missing parameter.
-    pub(crate) fn new(setup: &'a Setup) -> Result<Simulation<'a>, String> {
-        let mut simulation = Simulation {
+    fn with_state(setup: &'a Setup, state: State) -> Simulation<'a> {
+        Simulation {
             setup,
-            state: State::new(NEWEST),
+            state,
             resumed_run: None,
             index: 0,
             entries: 0,
             max_entries: MAX_ENTRIES,
             outputs: outputs(setup),
             estimates_ms: estimates_ms(setup),
-        };
+        }
+    }
+
+    /// Prepares the cluster.
+    ///
+    /// # Errors
+    /// Why the plan cannot begin, such as a missing parameter.
+    pub(crate) fn new(setup: &'a Setup) -> Result<Simulation<'a>, String> {
+        let mut simulation = Simulation::with_state(setup, State::new(NEWEST));
         simulation.apply(0, Command::BeginTerm { node: 1 })?;
         let plan = apply_changes(setup);
         let params = plan.resolve_params(&setup.params, NEWEST).map_err(|problems| problems.join("; "))?;
@@ -96,7 +99,7 @@ impl<'a> Simulation<'a> {
             simulation.set_slots(region, setup.slots)?;
         }
         for (number, plan) in setup.children.iter().chain([&plan]).enumerate() {
-            let (request, source) = (request(format!("plan-{number}")), plan.name.clone());
+            let (request, source) = (Request::new(&format!("plan-{number}"), OPERATOR), plan.name.clone());
             // The one agent of each region stands for all, whatever their names and labels.
             let mut plan = Box::new(plan.clone());
             plan.steps.iter_mut().for_each(|step| step.agents.0 = None);
@@ -114,17 +117,10 @@ impl<'a> Simulation<'a> {
 
     /// Prepares to continue a real run. The state must contain no other run.
     pub(crate) fn resume(setup: &'a Setup, state: State, run: &str) -> Simulation<'a> {
-        let steps = state.runs.get(run).map_or(0, |run| run.steps.len() as u64);
-        Simulation {
-            setup,
-            resumed_run: Some(run.to_owned()),
-            index: state.runs.get(run).map_or(0, |run| run.changed),
-            entries: 0,
-            max_entries: BASE_ENTRY_BUDGET + ENTRY_BUDGET_PER_STEP * steps,
-            outputs: outputs(setup),
-            estimates_ms: estimates_ms(setup),
-            state,
-        }
+        let (steps, index) = state.runs.get(run).map_or((0, 0), |run| (run.steps.len() as u64, run.changed));
+        let resumed_run = Some(run.to_owned());
+        let max_entries = BASE_ENTRY_BUDGET + ENTRY_BUDGET_PER_STEP * steps;
+        Simulation { resumed_run, index, max_entries, ..Simulation::with_state(setup, state) }
     }
 
     fn apply(&mut self, now_ms: u64, command: Command) -> Result<(), String> {
@@ -163,12 +159,8 @@ impl<'a> Simulation<'a> {
 
 /// An event that is scheduled in simulated time.
 enum PendingEvent {
-    /// An agent reports.
-    Report(AgentInstance, AttemptKey, AttemptResult),
-    /// The process of a step with `lasts` is ready.
-    Ready(AgentInstance, AttemptKey),
-    /// A probe answers.
-    Answer(AgentInstance, AttemptKey, ProbeAnswer),
+    /// An agent sends this command.
+    Agent(Box<Command>),
     /// Somebody decides about a step.
     Decide(String, Choice, Vec<String>, u32),
 }
@@ -214,7 +206,7 @@ impl SimulatedRun<'_> {
     fn start(&mut self) -> Result<String, String> {
         let setup = self.simulation.setup;
         let start = Command::StartRun {
-            request: request("start".into()),
+            request: Request::new("start", OPERATOR),
             plan: setup.plan.name.clone(),
             version: None,
             params: setup.params.clone(),
@@ -227,7 +219,7 @@ impl SimulatedRun<'_> {
         self.simulation.apply(0, start)?;
         let id = format!("{}-1", setup.plan.name);
         for region in &setup.changes.lost {
-            let (request, reason) = (request(format!("lost-{region}")), "assumed".to_owned());
+            let (request, reason) = (Request::new(&format!("lost-{region}"), OPERATOR), "assumed".to_owned());
             // A region that the plan does not use can be no reason to stop.
             let _ =
                 self.simulation.apply(0, Command::DeclareLost { request, region: region.clone(), reason });
@@ -252,21 +244,15 @@ impl SimulatedRun<'_> {
         for evaluation in evaluations {
             let result = Ok(assumed_value(&evaluation));
             let Evaluation { run, step, subject, .. } = evaluation;
-            let _ = self.simulation.apply(self.now_ms, Command::Evaluate { run, step, subject, result });
+            self.send(Command::Evaluate { run, step, subject, result });
         }
         for (instance, effect) in effects {
             match effect {
                 Effect::Stop { key, reason } => {
                     self.delivered.insert((key.token, true));
-                    let outcome = Some(Outcome::Failed);
-                    self.schedule(
-                        0,
-                        PendingEvent::Report(
-                            instance,
-                            key,
-                            AttemptResult { outcome, reason, ..AttemptResult::default() },
-                        ),
-                    );
+                    let ending =
+                        AttemptResult { outcome: Some(Outcome::Failed), reason, ..AttemptResult::default() };
+                    self.send_later(0, Command::Report { instance, key, ending });
                 }
                 Effect::Assign(Assignment { key, action: AgentAction::Lasting { lasts_ms, .. }, .. })
                     if !is_named(&self.simulation.setup.changes.fails, &key.step) =>
@@ -276,13 +262,7 @@ impl SimulatedRun<'_> {
                 }
                 Effect::Assign(assigned) => {
                     self.delivered.insert((assigned.key.token, false));
-                    self.begin(
-                        instance,
-                        assigned.key,
-                        assigned.probe,
-                        assigned.idempotent,
-                        assigned.timeout_ms,
-                    );
+                    self.begin(instance, assigned);
                 }
             }
         }
@@ -292,30 +272,21 @@ impl SimulatedRun<'_> {
 
     fn count_running(&self, id: &str) -> u32 {
         let run = &self.simulation.state.runs[id];
-        let running = run
-            .open
-            .iter()
-            .filter(|index| run.steps[**index].attempt().is_some_and(|attempt| attempt.is_under_way()));
+        let attempts = run.open.iter().filter_map(|index| run.steps[*index].attempt());
+        let running = attempts.filter(|attempt| attempt.is_under_way());
         u32::try_from(running.count()).unwrap_or(u32::MAX)
     }
 
-    fn begin(
-        &mut self,
-        instance: AgentInstance,
-        key: AttemptKey,
-        probe: bool,
-        idempotent: bool,
-        timeout_ms: u64,
-    ) {
+    fn begin(&mut self, instance: AgentInstance, assigned: Assignment) {
+        let Assignment { key, probe, idempotent, timeout_ms, .. } = assigned;
         let setup = self.simulation.setup;
         let fails = is_named(&setup.changes.fails, &key.step);
         if probe {
             let answer = if fails { ProbeAnswer::DidNotHappen } else { ProbeAnswer::Happened };
-            return self.schedule(1, PendingEvent::Answer(instance, key, answer));
+            return self.send_later(1, Command::AnswerProbe { instance, key, answer, reason: String::new() });
         }
         if !idempotent {
-            let begin = Command::Begin { instance: instance.clone(), key: key.clone() };
-            let _ = self.simulation.apply(self.now_ms, begin);
+            self.send(Command::Begin { instance: instance.clone(), key: key.clone() });
         }
         let passed_ms = self.passed_ms(&key);
         let past_ms = match self.step(&key).map(|step| step.direction) {
@@ -335,22 +306,22 @@ impl SimulatedRun<'_> {
         let exit_code = in_time.then_some(i32::from(fails));
         let ending = AttemptResult { outcome: Some(outcome), outputs, exit_code, ..AttemptResult::default() };
         let in_ms = if in_time { rest_ms } else { timeout_ms.saturating_sub(passed_ms) };
-        self.schedule(in_ms, PendingEvent::Report(instance, key, ending));
+        self.send_later(in_ms, Command::Report { instance, key, ending });
     }
 
     /// The history and the estimate of a step with `lasts` say when it is ready.
     fn begin_lasting(&mut self, instance: AgentInstance, key: AttemptKey, lasts_ms: u64) {
-        let _ = self
-            .simulation
-            .apply(self.now_ms, Command::Begin { instance: instance.clone(), key: key.clone() });
+        self.send(Command::Begin { instance: instance.clone(), key: key.clone() });
         let past_ms = self.simulation.setup.history.step(&key.step);
         let (ready_ms, passed_ms) =
             (self.draw_ms(self.trial, &key.step, past_ms, key.attempt, 0), self.passed_ms(&key));
-        self.schedule(ready_ms.saturating_sub(passed_ms), PendingEvent::Ready(instance.clone(), key.clone()));
+        let outputs = self.simulation.outputs.clone();
+        let ready = Command::Ready { instance: instance.clone(), key: key.clone(), outputs };
+        self.send_later(ready_ms.saturating_sub(passed_ms), ready);
         let ending = AttemptResult { outcome: Some(Outcome::Succeeded), ..AttemptResult::default() };
-        self.schedule(
+        self.send_later(
             (ready_ms + lasts_ms).saturating_sub(passed_ms),
-            PendingEvent::Report(instance, key, ending),
+            Command::Report { instance, key, ending },
         );
     }
 
@@ -383,23 +354,18 @@ impl SimulatedRun<'_> {
     /// Schedules an answer for each step that has begun to wait for people.
     fn ask_people(&mut self, id: &str) {
         let run = Arc::clone(&self.simulation.state.runs[id]);
-        let plans = &self.simulation.state.plans;
-        let mut asked = Vec::new();
-        for index in
-            run.open.iter().copied().filter(|index| run.steps[*index].status == Status::AwaitingApproval)
-        {
-            if self.asked.contains(&(index, run.steps[index].attempts.len())) {
+        let awaited = run.open.iter().filter(|index| run.steps[**index].status == Status::AwaitingApproval);
+        for index in awaited.copied() {
+            if !self.asked.insert((index, run.steps[index].attempts.len())) {
                 continue;
             }
+            let plans = &self.simulation.state.plans;
             let (choice, roles, people) = match &scope::work(&run, plans, index).action {
                 Action::Approval(approval) => (Choice::Approve, approval.roles.clone(), approval.approvers),
                 Action::Manual(manual) => (Choice::Finish, manual.roles.clone(), 1),
                 _ => (Choice::Override, Vec::new(), 1),
             };
-            asked.push((index, scope::name(&run, plans, index), choice, roles, people));
-        }
-        for (index, name, choice, roles, people) in asked {
-            self.asked.insert((index, run.steps[index].attempts.len()));
+            let name = scope::name(&run, plans, index);
             let setup = self.simulation.setup;
             let past_ms = setup.history.step(&name);
             let is_known = self.simulation.estimate_ms(&name).is_some() || !past_ms.is_empty();
@@ -413,6 +379,15 @@ impl SimulatedRun<'_> {
             self.people_ms += took_ms;
             self.schedule(took_ms, PendingEvent::Decide(name, choice, roles, people));
         }
+    }
+
+    /// Applies a command now. It may be rejected, for example if it is about an attempt that was given up meanwhile.
+    fn send(&mut self, command: Command) {
+        let _ = self.simulation.apply(self.now_ms, command);
+    }
+
+    fn send_later(&mut self, in_ms: u64, command: Command) {
+        self.schedule(in_ms, PendingEvent::Agent(Box::new(command)));
     }
 
     fn schedule(&mut self, in_ms: u64, pending: PendingEvent) {
@@ -431,32 +406,16 @@ impl SimulatedRun<'_> {
         }
         let Some((_, pending)) = self.pending.pop_first() else { return false };
         match pending {
-            PendingEvent::Report(instance, key, ending) => {
-                // A report about what was given up meanwhile changes nothing.
-                let _ = self.simulation.apply(self.now_ms, Command::Report { instance, key, ending });
-            }
-            PendingEvent::Ready(instance, key) => {
-                let outputs = self.simulation.outputs.clone();
-                let _ = self.simulation.apply(self.now_ms, Command::Ready { instance, key, outputs });
-            }
-            PendingEvent::Answer(instance, key, answer) => {
-                let reason = String::new();
-                let _ = self
-                    .simulation
-                    .apply(self.now_ms, Command::AnswerProbe { instance, key, answer, reason });
-            }
+            PendingEvent::Agent(command) => self.send(*command),
             PendingEvent::Decide(step, choice, roles, people) => {
                 for person in 1..=people {
                     self.sequence += 1;
-                    let (request_id, operator) =
-                        (format!("decide-{}", self.sequence), format!("person-{person}"));
-                    let request = Request { id: request_id, operator, roles: roles.clone() };
+                    let request =
+                        Request::new(&format!("decide-{}", self.sequence), &format!("person-{person}"));
+                    let request = Request { roles: roles.clone(), ..request };
                     let decision = Decision::Step { step: step.clone(), choice };
                     let (run, reason) = (id.to_owned(), "forecast".to_owned());
-                    let _ = self.simulation.apply(
-                        self.now_ms,
-                        Command::Decide { request, run, decision, reason, question: Since(None) },
-                    );
+                    self.send(Command::Decide { request, run, decision, reason, question: Since(None) });
                 }
             }
         }

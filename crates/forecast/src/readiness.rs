@@ -1,15 +1,14 @@
 //! The forecast for a check of readiness. A coordinator computes it next to its other work, on the calling thread.
 
-use std::collections::BTreeMap;
-
 use baton_engine::State;
 use baton_engine::command::Mode;
 use baton_engine::effect::readiness::{Outlook, Survey};
 use baton_engine::run::Run;
 
 use crate::duration::Trial;
+use crate::history::duration_range;
 use crate::play::Simulation;
-use crate::summary::{duration_range, recovery_range};
+use crate::summary::recovery_range;
 use crate::{Changes, History, PastRun, Setup};
 
 const MAX_DRAWS: usize = 50;
@@ -20,14 +19,8 @@ const DEFAULT_SLOTS: u32 = 32;
 
 /// What an earlier run of the plan says about the recovery of a survey.
 pub fn past_run(state: &State, run: &Run, survey: &Survey) -> PastRun {
-    let params = survey.params.as_ref();
-    PastRun::for_next_run(
-        state,
-        run,
-        &survey.version,
-        (Mode::Ungraceful, false),
-        params.unwrap_or(&BTreeMap::new()),
-    )
+    let params = survey.params.clone().unwrap_or_default();
+    PastRun::comparable_with(state, run, &survey.version, (Mode::Ungraceful, false), &params)
 }
 
 /// Simulates the plan with its regions lost, and with the slots that agents have now. `None` unless the recovery succeeds

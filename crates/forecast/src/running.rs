@@ -10,9 +10,9 @@ use baton_engine::run::Run;
 
 use crate::duration::Trial;
 use crate::effort;
-use crate::history::forecast_from_whole_runs;
+use crate::history::{duration_range, forecast_from_whole_runs};
 use crate::play::{DrawResult, Simulation};
-use crate::summary::{chance_met, duration_range, recovery_range};
+use crate::summary::{chance_met, recovery_range};
 use crate::{Changes, History, PastRun, Setup};
 
 /// The maximum number of simulated steps for the forecast of a run, which is computed in the background.

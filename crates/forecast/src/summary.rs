@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::duration::Trial;
 use crate::effort::{Effort, ProgressCounter};
-use crate::history::percentile;
+use crate::history::duration_range;
 use crate::path::critical_path;
 use crate::play::{DrawResult, Simulation};
 use crate::{Changes, Setup};
@@ -162,17 +162,12 @@ pub fn forecast(
         play(&changed, few, seed, &count)
     };
     let saved = |change: &dyn Fn(&mut Changes)| {
-        let faster = with(change).map(|played| duration_range(played.iter().map(|one| one.took_ms)));
-        faster.map(|faster| base.p50_ms.saturating_sub(faster.p50_ms))
+        with(change).map(|faster| base.p50_ms.saturating_sub(recovery_range(&faster).p50_ms))
     };
     let mut on_path = vec![0; plan.steps.len()];
     played.iter().flat_map(|one| critical_path(plan, &one.steps)).for_each(|index| on_path[index] += 1);
-    let mut steps: Vec<_> = plan
-        .steps
-        .iter()
-        .enumerate()
-        .map(|(index, step)| forecast_step(setup, &played, index, step, share(on_path[index], played.len())))
-        .collect();
+    let of_step = |index| forecast_step(setup, &played, index, share(on_path[index], played.len()));
+    let mut steps: Vec<_> = (0..plan.steps.len()).map(of_step).collect();
     let speeds_up = |index: &usize| !tasks.only_times && steps[*index].on_path > 0.0;
     let mut deciding: Vec<_> = (0..steps.len()).filter(speeds_up).collect();
     deciding.sort_by(|one, other| steps[*other].on_path.total_cmp(&steps[*one].on_path));
@@ -182,35 +177,21 @@ pub fn forecast(
             *changes.factors.entry(name.clone()).or_insert(1.0) /= 2.0;
         })?;
     }
-    let barriers = plan.steps.iter().enumerate().filter(|(_, step)| !tasks.only_times && is_barrier(step));
-    let barriers: Result<Vec<_>, String> = barriers
-        .map(|(index, step)| {
-            let saved_if_removed_ms = saved(&|changes| _ = changes.open.insert(step.name.clone()))?;
-            Ok(BarrierCost {
-                step: step.name.clone(),
-                wait_ms: barrier_wait_ms(plan, &played, index),
-                saved_if_removed_ms,
-            })
-        })
-        .collect();
-    let sweep: Result<Vec<_>, String> = tasks
-        .parallel
-        .iter()
-        .map(|value| {
-            let played = with(&|changes| changes.parallel = Some(*value))?;
-            Ok(SweepPoint { value: *value, takes: recovery_range(&played), peak: peak(&played) })
-        })
-        .collect();
-    let sweep = sweep?;
-    let failures: Result<Vec<_>, String> = plan
-        .steps
-        .iter()
-        .filter(|step| tasks.fail_each && can_fail(step))
-        .map(|step| {
-            let played = with(&|changes| _ = changes.fails.insert(step.name.clone()))?;
-            Ok(failure(step, &played))
-        })
-        .collect();
+    let (mut barriers, mut sweep, mut failures) = (Vec::new(), Vec::new(), Vec::new());
+    for (index, step) in
+        plan.steps.iter().enumerate().filter(|(_, step)| !tasks.only_times && is_barrier(step))
+    {
+        let saved_if_removed_ms = saved(&|changes| _ = changes.open.insert(step.name.clone()))?;
+        let wait_ms = barrier_wait_ms(plan, &played, index);
+        barriers.push(BarrierCost { step: step.name.clone(), wait_ms, saved_if_removed_ms });
+    }
+    for value in &tasks.parallel {
+        let played = with(&|changes| changes.parallel = Some(*value))?;
+        sweep.push(SweepPoint { value: *value, takes: recovery_range(&played), peak: peak(&played) });
+    }
+    for step in plan.steps.iter().filter(|step| tasks.fail_each && can_fail(step)) {
+        failures.push(failure(step, &with(&|changes| _ = changes.fails.insert(step.name.clone()))?));
+    }
     let people = duration_range(played.iter().map(|one| one.people_ms));
     let mut status = BTreeMap::new();
     for one in &played {
@@ -226,11 +207,11 @@ pub fn forecast(
         people_ms: People { p50: people.p50_ms, p90: people.p90_ms },
         status,
         steps,
-        barriers: barriers?,
+        barriers,
         peak: peak(&played),
         knee: knee(&sweep),
         sweep,
-        failures: failures?,
+        failures,
     })
 }
 
@@ -296,13 +277,8 @@ fn play_in_parallel(
     Ok(played.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
 }
 
-fn forecast_step(
-    setup: &Setup,
-    played: &[DrawResult],
-    index: usize,
-    step: &Step,
-    on_path: f64,
-) -> StepForecast {
+fn forecast_step(setup: &Setup, played: &[DrawResult], index: usize, on_path: f64) -> StepForecast {
+    let step = &setup.plan.steps[index];
     let spans: Vec<_> =
         played.iter().filter_map(|one| one.steps[index]).map(|(start, end)| end - start).collect();
     let samples = setup.history.step(&step.name).len();
@@ -355,11 +331,6 @@ fn knee(sweep: &[SweepPoint]) -> Option<u32> {
     let best = sweep.iter().map(|point| point.takes.p50_ms).min()?;
     let good = sweep.iter().filter(|point| point.takes.p50_ms <= best + best * KNEE_PERCENT / 100);
     good.map(|point| point.value).min()
-}
-
-pub(crate) fn duration_range(times: impl Iterator<Item = u64>) -> DurationRange {
-    let mut times: Vec<_> = times.collect();
-    DurationRange { p50_ms: percentile(&mut times, 50), p90_ms: percentile(&mut times, 90) }
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of draws are small")]

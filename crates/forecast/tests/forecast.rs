@@ -157,7 +157,7 @@ fn a_forecast_ends_when_nobody_waits_for_it() {
 
 /// A cluster with so many agents in each of two regions and one with a label, in which a run of this plan has begun.
 fn begun(agents: usize, spec: &str) -> State {
-    let request = |id: &str| Request { id: id.into(), operator: "ops".into(), roles: Vec::new() };
+    let request = |id: &str| Request::new(id, "ops");
     let join = |agent: String, region: &str, labels: &[(&str, &str)]| {
         let labels = labels.iter().map(|(label, value)| ((*label).to_owned(), (*value).to_owned())).collect();
         let instance = AgentInstance { agent, incarnation: "1".into() };
