@@ -219,3 +219,20 @@ fn tls_is_in_the_plan_only_where_it_is_asked_for() {
         assert_eq!(work.matches("(\"tls\", ").count(), if is_there { 2 } else { 0 }, "{work}");
     }
 }
+
+#[test]
+fn a_number_from_a_parameter_is_refused_in_a_template() {
+    for (work, path) in [
+        ("wait: '${params.x}'", "spec.wait"),
+        (
+            "command: a, idempotent: true, undo: {command: b, idempotent: true, timeout: '${params.x}'}",
+            "spec.undo.timeout",
+        ),
+    ] {
+        let head = "apiVersion: baton/v1\nkind: StepTemplate\nmetadata: {name: t}";
+        let source = format!("{head}\nspec: {{params: {{x: {{type: duration}}}}, {work}}}\n");
+        let problems = check_document(&source, builtin()).expect_err("it is accepted");
+        assert_eq!(problems[0].path, path);
+        assert_eq!(problems[0].message, "only in a plan can a number come from a parameter");
+    }
+}

@@ -62,13 +62,17 @@ fn param_position(field: Field<'_>, kind: ParamKind, range: (i64, i64)) -> Optio
 }
 
 fn resolve_param(field: Field<'_>, text: &str, kind: ParamKind, range: (i64, i64)) -> Option<usize> {
+    let params = field.diagnostics.params.borrow();
+    let Some(params) = params.as_deref() else {
+        let help = "write the value itself; a step that uses a step template can set `timeout` and `retry`";
+        return field.refuse("only in a plan can a number come from a parameter", help);
+    };
     let template = field.accept(Template::parse(text.trim()))?;
     let Some(name) = template.as_param() else {
         let help = "write `${params.NAME}` and nothing else; a plan knows its parameters when a run starts";
         return field.refuse("a number can come from one parameter only", help);
     };
     field.collect_reference(ReferenceTarget::Param(name.to_owned()));
-    let params = field.diagnostics.params.borrow();
     // An unknown parameter is reported with all references.
     let position = params.iter().position(|param| param.name == name)?;
     let word = kind.name();

@@ -54,8 +54,8 @@ pub(super) struct Diagnostics {
     pub(super) in_finally: bool,
     /// In `finally`: the names of the steps of the run that has ended.
     pub(super) ended: BTreeSet<String>,
-    /// The parameters from which numbers can come.
-    pub(super) params: RefCell<Vec<Param>>,
+    /// The parameters from which numbers can come. `None` outside of a plan, because only a run fills them in.
+    pub(super) params: RefCell<Option<Vec<Param>>>,
     /// The fields whose numbers come from parameters, each with its allowed range.
     pub(super) open_numbers: RefCell<Vec<OpenNumber>>,
     /// The newest cluster version that a value needs.

@@ -39,7 +39,7 @@ pub(super) fn read(top: &Fields<'_>, templates: &UsedTemplates) -> Option<(Plan,
     let pattern = fields.get("pattern").and_then(|field| read_keyword(field, &Pattern::WORDS));
     let (rto_ms, rpo_ms) = fields.get("objectives").map(objectives).unwrap_or_default();
     let mut params = fields.get("params").map(param::read).unwrap_or_default();
-    report.params.replace(params.clone());
+    report.params.replace(Some(params.clone()));
     let rules = fields.get("rules").map(|field| rules::rules(field, &params)).unwrap_or_default();
     let profiles = fields.get("profiles").map(|field| rules::profiles(field, &params)).unwrap_or_default();
     let ready = fields.get("ready").and_then(|field| ready::settings(field, &params));
