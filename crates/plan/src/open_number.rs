@@ -43,6 +43,12 @@ pub fn is_open_number(stored: u32) -> bool {
     stored >= SHARE
 }
 
+/// The position of the parameter that gives a number or a share.
+fn param_of_number(stored: u32) -> Option<usize> {
+    let position = stored.checked_sub(NUMBER_OF_PARAM).or(stored.checked_sub(SHARE + SHARE_OF_PARAM));
+    position.map(|position| position as usize)
+}
+
 impl Plan {
     /// A duration in a run with these parameters, in milliseconds.
     pub fn duration_ms(&self, stored: u64, params: &BTreeMap<String, String>) -> u64 {
@@ -66,6 +72,23 @@ impl Plan {
             Some(percent) => u32::try_from((all * percent as usize).div_ceil(100)).unwrap_or(u32::MAX),
             None => stored,
         }
+    }
+
+    /// How many of `all` an `atLeast` asks for. A parameter counts with its default, and without one it may ask for all.
+    pub(crate) fn default_count(&self, at_least: u32, all: usize) -> usize {
+        let mut params = BTreeMap::new();
+        if let Some(param) = param_of_number(at_least).and_then(|position| self.params.get(position)) {
+            let Some(default) = param.default.clone().filter(|text| text.parse::<u32>().is_ok()) else {
+                return all;
+            };
+            params.insert(param.name.clone(), default);
+        }
+        self.number(at_least, all, &params) as usize
+    }
+
+    /// Whether an `atLeast` asks for all in every run.
+    pub(crate) fn is_always_all(&self, at_least: u32, all: usize) -> bool {
+        param_of_number(at_least).is_none() && self.default_count(at_least, all) == all
     }
 
     /// [`Self::duration_ms`] and [`Self::number`] for all numbers of a `retry`.

@@ -38,7 +38,8 @@ fn add_region_needs(plan: &Plan, needs: &mut BTreeMap<String, Vec<String>>) {
         let is_bound = |index: usize| {
             let (places, step) = (&places[index], &plan.steps[index]);
             let least = step.for_each.as_ref().and_then(|for_each| for_each.at_least);
-            let can_spare_one = least.is_some_and(|least| (least as usize) < places.len());
+            let can_spare_one =
+                least.is_some_and(|least| plan.default_count(least, places.len()) < places.len());
             places.contains(&region) && !can_spare_one && is_tied_to_region(step)
         };
         let stranded = stranded_steps(plan, &graph, is_bound).into_iter();
@@ -81,7 +82,8 @@ fn stranded_steps(plan: &Plan, graph: &Graph, is_bound: impl Fn(usize) -> bool) 
         let can_begin = match &step.work.action {
             _ if missing == 0 => true,
             Action::Barrier(barrier) => {
-                barrier.proceed || step.needs.len() - missing >= barrier.at_least as usize
+                let all = step.needs.len();
+                barrier.proceed || all - missing >= plan.default_count(barrier.at_least, all)
             }
             _ => false,
         };

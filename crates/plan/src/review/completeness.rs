@@ -68,10 +68,12 @@ fn missing_timeout(
             "add `timeout: 15m`; then the step fails",
         ),
         Action::Barrier(barrier)
-            if barrier.timeout_ms.is_none() && (barrier.at_least as usize) < part.step.needs.len() =>
+            if barrier.timeout_ms.is_none()
+                && !reviewer.plan.is_always_all(barrier.at_least, part.step.needs.len()) =>
         {
+            let at_least = reviewer.plan.written_number(barrier.at_least);
             (
-                format!("{name} waits without end for {} of its steps", barrier.at_least),
+                format!("{name} waits without end for {at_least} of its steps"),
                 "add `timeout: 10m` to the barrier, and with `onTimeout` what happens then",
             )
         }

@@ -84,7 +84,9 @@ fn surely_done(index: StepIndex, plan: &Plan) -> BTreeSet<StepIndex> {
     while let Some(next) = open.pop() {
         let step = &plan.steps[next];
         let waits_for_all = match &step.work.action {
-            Action::Barrier(barrier) => !barrier.proceed && barrier.at_least as usize == step.needs.len(),
+            Action::Barrier(barrier) => {
+                !barrier.proceed && plan.is_always_all(barrier.at_least, step.needs.len())
+            }
             _ => true,
         };
         if done.insert(next) && waits_for_all {

@@ -4,7 +4,7 @@ use super::Reviewer;
 use super::codes::SLOW_JOIN;
 use crate::duration::format;
 use crate::graph::{Graph, estimate_ms};
-use crate::plan::{Action, Step, StepIndex};
+use crate::plan::{Action, Plan, Step, StepIndex};
 
 /// The largest number of joins that are examined. Each takes one pass over the graph, and nobody fixes more at once.
 const MAX_JOINS: usize = 20;
@@ -13,9 +13,9 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
     let ends = reviewer.graph.ends_ms(reviewer.plan.steps.iter().map(estimate_ms));
     let path = reviewer.graph.critical_path();
     let total_ms = reviewer.graph.path_ms(&path);
-    let joins = path
-        .into_iter()
-        .filter(|index| is_join(&reviewer.plan.steps[*index]) && reviewer.graph.dependents(*index).len() > 1);
+    let joins = path.into_iter().filter(|index| {
+        is_join(&reviewer.plan.steps[*index], reviewer.plan) && reviewer.graph.dependents(*index).len() > 1
+    });
     // The largest possible saving, if no other path is longer.
     let most = |index| total_ms.saturating_sub(path_without_join(index, reviewer, &ends));
     let mut joins: Vec<_> = joins.map(|index| (most(index), index)).filter(|(most, _)| *most > 0).collect();
@@ -29,10 +29,10 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
 }
 
 /// Whether a step does nothing but wait for several others.
-fn is_join(step: &Step) -> bool {
+fn is_join(step: &Step, plan: &Plan) -> bool {
     let waits_for_all = match &step.work.action {
         Action::Noop => step.region.is_none(),
-        Action::Barrier(barrier) => barrier.at_least as usize == step.needs.len(),
+        Action::Barrier(barrier) => plan.is_always_all(barrier.at_least, step.needs.len()),
         _ => false,
     };
     waits_for_all && step.needs.len() > 1

@@ -313,6 +313,36 @@ fn behind_a_barrier_a_step_may_have_failed() {
     assert_eq!(steps_with("B302", &spec(2)), ["page"]);
 }
 
+#[test]
+fn at_least_can_be_a_share_or_a_parameter() {
+    // Each with: it always asks for both steps, and by default a run can do without one.
+    for (at_least, is_all, can_spare) in [
+        ("50%", false, true),
+        ("100%", true, false),
+        ("${params.one}", false, true),
+        ("${params.half}%", false, true),
+        ("${params.open}", false, false),
+    ] {
+        let spec = format!(
+            "
+  params: {{one: {{type: integer, default: 1}}, half: {{type: integer, default: 50}}, open: {{type: integer}}}}
+  onFailure: continue
+  steps:
+    - {{name: a, region: east, elsewhere: false, idempotent: true, command: ./a}}
+    - {{name: b, region: west, idempotent: true, command: ./a}}
+    - {{name: enough, needs: [a, b], barrier: {{atLeast: '{at_least}'}}}}
+    - {{name: page, needs: [enough], region: west, idempotent: true, command: ./b, when: 'steps.a.status == \"failed\"'}}
+    - {{name: each, region: '${{item}}', elsewhere: false, idempotent: true, command: ./c, forEach: {{items: [east, west], atLeast: '{at_least}'}}}}
+"
+        );
+        let endless = format!("`enough` waits without end for {at_least} of its steps");
+        assert_eq!(render_findings(&spec).contains(&endless), !is_all, "{at_least}");
+        assert_eq!(has_finding("B302", &spec), is_all, "{at_least}");
+        let east = crate::region_needs(&plan(&spec).plan).remove(0).steps.join(" ");
+        assert_eq!(east, if can_spare { "a" } else { "a enough page each" }, "{at_least}");
+    }
+}
+
 /// long ─┐      ┌─ late      long takes 10m and late 1m, soon takes 1m and slow 5m: with the join 15m, without it at
 /// soon ─┴─join─┴─ slow      best long, late and soon, slow: 11m.
 #[test]
@@ -330,7 +360,7 @@ fn a_join_that_costs_time_says_how_much() {
 "
         )
     };
-    for join in ["noop: {}", "barrier: {}"] {
+    for join in ["noop: {}", "barrier: {}", "barrier: {atLeast: 100%}"] {
         let checked = plan(&spec("", join));
         let said = checked.findings.iter().find(|finding| finding.code == "B303").unwrap();
         assert_eq!(said.step.as_deref(), Some("join"));
