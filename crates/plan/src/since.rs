@@ -89,6 +89,8 @@ pub const HASHED_TIMELINES: u32 = 3;
 pub const OWN_ISOLATIONS: u32 = 3;
 /// Steps can have `lasts`, and drills can inject faults.
 pub const LASTING_STEPS: u32 = 3;
+/// `finally` can refer to the ended run in `isolates`, in its choice of agents, and in the conditions of undos and modes.
+pub const COMPLETE_FINALLY: u32 = 3;
 
 // Cluster version 3: the cluster.
 

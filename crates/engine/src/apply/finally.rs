@@ -89,7 +89,7 @@ impl State {
         ];
         let mut known = BTreeMap::from(told.map(|(name, value)| (name.to_owned(), value)));
         for (step, state) in self.version_of(run).plan.steps.iter().zip(&run.steps) {
-            if finally.may_refer_to(&step.name) {
+            if finally.may_refer_to(&step.name, self.version.0) {
                 known.insert(scope::ended_status(&step.name), state.status.word().to_owned());
                 for (key, value) in state.outputs.iter() {
                     known.insert(scope::ended_output(&step.name, key), value.clone());

@@ -3,6 +3,7 @@
 use crate::expression::Expression;
 use crate::plan::{Setting, Step, Work};
 use crate::reference::Template;
+use crate::step_references::placement_texts;
 
 /// One of the things that a step does.
 #[derive(Clone, Copy)]
@@ -69,7 +70,7 @@ impl<'a> StepPart<'a> {
 pub(super) fn step_level_texts(step: &Step) -> impl Iterator<Item = &Template> {
     let items = step.for_each.iter().flat_map(|for_each| for_each.items.texts());
     let bound = step.with.iter().map(|binding| &binding.value);
-    step.region.iter().chain(step.isolates.0.as_deref()).chain(&step.locks).chain(items).chain(bound)
+    step.region.iter().chain(placement_texts(step)).chain(&step.locks).chain(items).chain(bound)
 }
 
 /// The conditions that decide whether and for which items a step is done.
