@@ -12,8 +12,8 @@ use crate::rendered_page::RenderedPage;
 
 /// A browser that is further behind gets the whole page again.
 const MAX_PENDING_UPDATES: usize = 32;
-/// How long a request waits for the version that it asks for.
-const VERSION_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a request waits for the revision that it asks for.
+const REVISION_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct PageVersion {
     /// Rises with each visible change.
@@ -99,14 +99,14 @@ pub(crate) struct Subscription {
 }
 
 impl Subscription {
-    /// The latest version. Waits a moment if that is older than `min_version`.
-    pub(crate) async fn latest(&mut self, min_version: u64) -> Result<Arc<PageVersion>, Error> {
+    /// The latest version. Waits a moment if its data is older than `min_revision`.
+    pub(crate) async fn latest(&mut self, min_revision: u64) -> Result<Arc<PageVersion>, Error> {
         let is_new_enough = |latest: &Latest| match latest {
-            Some(Ok(latest)) => latest.version >= min_version,
+            Some(Ok(latest)) => latest.data.has_revision(min_revision),
             Some(Err(_)) => true,
             None => false,
         };
-        let _ = tokio::time::timeout(VERSION_TIMEOUT, self.latest.wait_for(is_new_enough)).await;
+        let _ = tokio::time::timeout(REVISION_TIMEOUT, self.latest.wait_for(is_new_enough)).await;
         let latest = self.latest.wait_for(Option::is_some).await.map(|latest| latest.clone());
         latest.ok().flatten().unwrap_or_else(|| Err(Error::Other("the console is stopping".into())))
     }
@@ -114,5 +114,21 @@ impl Subscription {
     /// The updates from now on.
     pub(crate) fn updates(&self) -> broadcast::Receiver<PageUpdate> {
         self.feed.updates.subscribe()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_visitor_waits_for_their_own_change() {
+        let feed = Arc::new(Feed::new(FormContext::default()));
+        let mut subscription = feed.subscribe();
+        feed.publish(PageData::empty_automation(7));
+        let mut latest = std::pin::pin!(subscription.latest(8));
+        assert!(futures::poll!(latest.as_mut()).is_pending());
+        feed.publish(PageData::empty_automation(8));
+        assert!(futures::poll!(latest.as_mut()).is_ready());
     }
 }

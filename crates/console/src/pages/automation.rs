@@ -31,6 +31,10 @@ impl Data {
         Ok(Data { triggers, notifications })
     }
 
+    pub(super) fn revision(&self) -> u64 {
+        self.triggers.revision.min(self.notifications.revision)
+    }
+
     pub(super) fn render(&self, forms: &FormContext) -> RenderedPage {
         let triggers = render_list("trigger", &self.triggers.automations, forms);
         let notifications = render_list("notification", &self.notifications.automations, forms);
@@ -123,5 +127,15 @@ fn firing_badge(firing: &Firing) -> Badge {
         "watched" => Badge::new("rest", "skip", "only recorded"),
         "held" => Badge::new("rest", "skip", "held back"),
         result => Badge::new("rest", "skip", result),
+    }
+}
+
+#[cfg(test)]
+impl super::PageData {
+    /// The page without any automation, read at this log index.
+    pub(crate) fn empty_automation(revision: u64) -> Self {
+        let list =
+            |kind: &str| AutomationList { kind: kind.into(), automations: Vec::new(), off: None, revision };
+        Self::Automation(Data { triggers: list("trigger"), notifications: list("notification") }.into())
     }
 }

@@ -48,6 +48,11 @@ impl Data {
         Ok(Data { status, regions, locks, resources, fetched_ms: system_time_ms() })
     }
 
+    /// The log index of the regions, which are all that the page's forms change.
+    pub(super) fn revision(&self) -> u64 {
+        self.regions.revision
+    }
+
     pub(super) fn into_stale(mut self) -> Data {
         self.status.leader = None;
         self

@@ -134,6 +134,15 @@ impl PageData {
         self.run().map(|data| data.run.revision)
     }
 
+    /// Whether the data includes the change at this log index. True for pages to which no form leads back.
+    pub(crate) fn has_revision(&self, revision: u64) -> bool {
+        match self {
+            Self::Automation(data) => data.revision() >= revision,
+            Self::Cluster(data) => data.revision() >= revision,
+            data => data.revision().is_none_or(|own| own >= revision),
+        }
+    }
+
     /// The wall time by which the clocks on the page count.
     pub(crate) fn now_ms(&self) -> i64 {
         self.run().map_or_else(page_clock::system_time_ms, run::Data::now_ms)
