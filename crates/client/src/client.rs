@@ -45,6 +45,8 @@ const ASK_ANOTHER_INTERVAL: Duration = Duration::from_millis(250);
 const PAUSE_MS: std::ops::Range<u64> = 40..120;
 /// Limit for one message. A run of ten thousand steps with their outputs fits.
 const MAX_MESSAGE_BYTES: usize = 256 << 20;
+/// Tells [`Client::ask`] that a request is a write that needs no request ID, because repeating it changes nothing.
+const WRITE_WITHOUT_ID: Option<&str> = Some("");
 
 /// A client of a cluster. Clones share connections and the address of the leader.
 ///
@@ -214,6 +216,7 @@ impl Client {
                 return answer;
             }
         }
+        failure.request_id.take_if(|id| id.is_empty());
         failure.waited = self.deadline;
         failure.reasons = self.collect_warnings().await;
         Err(Error::NoQuorum(failure))

@@ -37,7 +37,7 @@ pub struct NoQuorum {
     /// The last error message of a coordinator. `no answer` only if there was no other; `None` if no coordinator was
     /// asked.
     pub last: Option<String>,
-    /// The request ID of a write; `None` for a read.
+    /// The request ID of a write; `None` for a read, and for a write that needs none, such as a change of members.
     pub request_id: Option<String>,
     /// The write reached a coordinator, so it may have happened.
     pub may_be_written: bool,
@@ -51,9 +51,9 @@ impl fmt::Display for NoQuorum {
         let last = self.last.as_deref().unwrap_or("nobody was asked");
         write!(f, "no quorum: none of {servers} could act within {waited:.1} s (last: {last})")?;
         match (&self.request_id, self.may_be_written) {
-            (None, _) => Ok(()),
+            (None, false) => Ok(()),
             (Some(_), false) => write!(f, "; nothing was written"),
-            (Some(_), true) => write!(f, "; whether it was written is not known"),
+            (_, true) => write!(f, "; whether it was written is not known"),
         }?;
         self.reasons.iter().try_for_each(|reason| write!(f, "; {reason}"))
     }

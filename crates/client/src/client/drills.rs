@@ -2,6 +2,7 @@
 
 use baton_api as api;
 
+use super::WRITE_WITHOUT_ID;
 use crate::view::{DrillMark, DrillMarks, DrillTerms};
 use crate::{Client, Error};
 
@@ -24,7 +25,7 @@ impl Client {
     /// [`Error::Refused`] with every blocker, a line each; else as for every write.
     pub async fn depose_leader(&self, from: u64, how: &str, despite_runs: bool) -> Result<(), Error> {
         let request = api::TakeLeaderAwayRequest { from, how: how.to_owned(), despite_runs };
-        self.ask(None, request, rpc!(take_leader_away)).await.map(drop)
+        self.ask(WRITE_WITHOUT_ID, request, rpc!(take_leader_away)).await.map(drop)
     }
 
     #[doc(hidden)]

@@ -4,6 +4,7 @@ use std::{fmt, io};
 
 use baton_api as api;
 
+use super::WRITE_WITHOUT_ID;
 use crate::view::Upgrade;
 use crate::{Client, Error, Origin, convert};
 
@@ -14,7 +15,7 @@ impl Client {
     /// [`Error::Refused`] if no coordinator or another one answers at the address, or if the ID was used before.
     pub async fn add_member(&self, id: u64, region: &str, address: &str) -> Result<u64, Error> {
         let request = api::AddMemberRequest { id, region: region.to_owned(), address: address.to_owned() };
-        Ok(self.with_whole_deadline().ask(None, request, rpc!(add_member)).await?.revision)
+        Ok(self.with_whole_deadline().ask(WRITE_WITHOUT_ID, request, rpc!(add_member)).await?.revision)
     }
 
     /// Gives a learner a vote, or does nothing if it has one already. Returns the revision.
@@ -23,7 +24,7 @@ impl Client {
     /// [`Error::NotFound`], or [`Error::Refused`] while the learner is too far behind.
     pub async fn promote_member(&self, id: u64) -> Result<u64, Error> {
         let request = api::MemberRequest { id };
-        Ok(self.with_whole_deadline().ask(None, request, rpc!(promote_member)).await?.revision)
+        Ok(self.with_whole_deadline().ask(WRITE_WITHOUT_ID, request, rpc!(promote_member)).await?.revision)
     }
 
     /// Removes a member, or does nothing if it was removed already. Its ID is never used again. Returns the revision.
@@ -32,7 +33,7 @@ impl Client {
     /// [`Error::NotFound`], or [`Error::Refused`] if the remaining members would have no quorum.
     pub async fn remove_member(&self, id: u64) -> Result<u64, Error> {
         let request = api::MemberRequest { id };
-        Ok(self.with_whole_deadline().ask(None, request, rpc!(remove_member)).await?.revision)
+        Ok(self.with_whole_deadline().ask(WRITE_WITHOUT_ID, request, rpc!(remove_member)).await?.revision)
     }
 
     /// Moves leadership from the leader `from` to the member `to`, or to the one with the newest log. Returns the new
@@ -42,7 +43,7 @@ impl Client {
     /// [`Error::Refused`] if no member, or not the requested one, can take over.
     pub async fn transfer_leader(&self, from: u64, to: Option<u64>) -> Result<u64, Error> {
         let request = api::TransferLeaderRequest { from, to };
-        Ok(self.with_whole_deadline().ask(None, request, rpc!(transfer_leader)).await?.leader)
+        Ok(self.with_whole_deadline().ask(WRITE_WITHOUT_ID, request, rpc!(transfer_leader)).await?.leader)
     }
 
     /// Sets the region in which the leader should be; `None` means any region. Returns the revision.
@@ -109,7 +110,10 @@ impl Client {
     /// [`Error::Refused`] while a member is too old or does not answer.
     pub async fn finalize_upgrade(&self) -> Result<Upgrade, Error> {
         let request = api::FinalizeUpgradeRequest {};
-        self.with_whole_deadline().ask(None, request, rpc!(finalize_upgrade)).await.map(convert::upgrade)
+        self.with_whole_deadline()
+            .ask(WRITE_WITHOUT_ID, request, rpc!(finalize_upgrade))
+            .await
+            .map(convert::upgrade)
     }
 
     /// Reads a backup of the whole state, and passes each part to `keep` as it arrives.

@@ -180,6 +180,10 @@ impl Operator for Fake {
         Err(Status::aborted("member 4 is too far behind"))
     }
 
+    async fn remove_member(&self, _: Request<MemberRequest>) -> Answer<MemberChanged> {
+        Err(Status::unavailable("no quorum answered"))
+    }
+
     async fn transfer_leader(
         &self,
         request: Request<TransferLeaderRequest>,
@@ -204,7 +208,6 @@ impl Operator for Fake {
         get_upgrade(GetUpgradeRequest) -> Upgrade;
         finalize_upgrade(FinalizeUpgradeRequest) -> Upgrade;
         add_member(AddMemberRequest) -> MemberChanged;
-        remove_member(MemberRequest) -> MemberChanged;
         get_drill_terms(DrillTermsRequest) -> DrillTerms;
         take_leader_away(TakeLeaderAwayRequest) -> TakeLeaderAwayResponse;
         get_drill_marks(DrillMarksRequest) -> DrillMarks;

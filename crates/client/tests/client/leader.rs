@@ -102,6 +102,16 @@ async fn without_a_quorum_it_says_whether_something_may_be_written() {
     assert!(unknown.to_string().ends_with("; whether it was written is not known"), "{unknown}");
 }
 
+#[tokio::test]
+async fn a_change_of_members_may_be_written_although_it_has_no_request_id() {
+    let (alone, _script) = coordinator([]).await;
+    let Err(Error::NoQuorum(unknown)) = impatient(&[alone]).remove_member(3).await else {
+        panic!("it has no quorum");
+    };
+    assert!(unknown.may_be_written && unknown.request_id.is_none());
+    assert!(unknown.to_string().ends_with("; whether it was written is not known"), "{unknown}");
+}
+
 /// Answers as TLS does to whoever speaks without it: with an alert.
 async fn secured() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
