@@ -220,3 +220,14 @@ fn the_time_until_a_process_is_ready_is_learned() {
     let told = ask(&setup, &Tasks::default());
     assert!(about(told.takes.p50_ms, 61), "{told:?}");
 }
+
+#[test]
+fn a_process_that_is_stopped_counts_only_until_it_is_ready() {
+    let spec = "  steps:
+    - {name: copy, needs: [tunnel], region: west, idempotent: true, estimate: 60s, command: copy}
+    - {name: tunnel, region: west, lasts: 10m, timeout: 5m, estimate: 10s, command: tunnel}
+";
+    let steps = ask(&setup(spec), &Tasks::default()).steps;
+    assert_eq!([steps[0].class, steps[1].class], ["critical", "critical"]);
+    assert!(steps[1].takes.p50_ms < steps[0].takes.p50_ms, "{steps:?}");
+}

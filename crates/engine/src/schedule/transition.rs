@@ -307,7 +307,8 @@ impl<'a> Transition<'a> {
         // An answer to this question would come too late to matter.
         self.state(index).question = None;
         if let Some(attempt) = self.attempt(index) {
-            attempt.stopping = false;
+            // The critical path needs to know that a process with `lasts` was stopped after it was ready.
+            attempt.stopping &= attempt.is_ready() && !attempt.is_under_way();
         }
         self.resources.give_back(&self.step(index).draws, &self.run.id, index);
     }
