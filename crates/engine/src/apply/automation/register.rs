@@ -88,7 +88,7 @@ impl State {
             };
             self.automations.0.by_name.insert(place, Arc::new(one));
         }
-        if self.version.0 >= since::LASTING_CONDITIONS {
+        if self.version.0 >= since::LASTING_CONDITIONS && automation.kind() == Kind::Trigger {
             self.ask_if_condition_holds(at, &name);
         }
         self.watch_silence(at);
