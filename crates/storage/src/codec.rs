@@ -113,7 +113,7 @@ pub fn encode<R: Record>(record: &R) -> Vec<u8> {
     let mut bytes = vec![0; HEADER_LEN];
     write_body(record, &mut bytes, SMALL_BUFFER_BYTES)
         .expect("the record is of a shape that bincode can write");
-    assert!(bytes.len() - HEADER_LEN <= BODY_LIMIT, "a record of {} bytes", bytes.len());
+    assert!(bytes.len() - HEADER_LEN <= BODY_LIMIT, "a record is larger than {BODY_LIMIT} bytes");
     fill_header::<R>(record.version(), &mut bytes);
     bytes
 }

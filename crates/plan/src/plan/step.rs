@@ -10,7 +10,7 @@ use crate::ready::ReadyCheck;
 use crate::reference::{Reference, Template};
 use crate::stored::Since;
 
-/// The position of a step in [`Plan::steps`].
+/// The position of a step in [`Plan::steps`](super::Plan::steps).
 pub type StepIndex = usize;
 
 /// One step of the plan.

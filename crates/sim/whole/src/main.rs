@@ -19,7 +19,6 @@ mod wire;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use baton_sim::Script;
 use clap::Parser;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -78,7 +77,7 @@ struct Outcome {
 }
 
 impl Outcome {
-    fn of(played: &baton_sim::Played) -> Outcome {
+    fn new(played: &baton_sim::Played) -> Outcome {
         let broken = played.violation.as_ref();
         Outcome {
             broken: broken.map(|one| (one.law.to_owned(), format!("at {} ms: {}", one.at_ms, one.what))),
