@@ -27,9 +27,9 @@ pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::R
         let cluster = LocalCluster::start(bench).await?;
         let ours = measure_commands(&cluster, clients, bench).await?;
         drop(cluster);
-        let asked = format_count(clients, "client");
-        let what = |what: &str| format!("{what}, {asked}");
-        let beside = |of: fn(&load::Measured) -> f64| theirs.as_ref().map(|theirs| ("etcd", of(theirs)));
+        let client_count = format_count(clients, "client");
+        let what = |what: &str| format!("{what}, {client_count}");
+        let beside = |of: fn(&load::LoadResult) -> f64| theirs.as_ref().map(|theirs| ("etcd", of(theirs)));
         let rate = Row::new(what("committed commands"), "1/s", ours.rate)
             .baselines(beside(|measured| measured.rate))
             .baseline("raw sync", raw.rate);
@@ -52,7 +52,7 @@ pub(crate) async fn measure_commands(
     cluster: &LocalCluster,
     clients: usize,
     bench: &BenchArgs,
-) -> anyhow::Result<load::Measured> {
+) -> anyhow::Result<load::LoadResult> {
     cluster.register(&resource_plan()).await?;
     let (client, reason) = (cluster.client()?, "x".repeat(VALUE_BYTES));
     load::run(clients, bench.span, move |_| {
@@ -71,7 +71,7 @@ fn resource_plan() -> String {
     plan.replace("spec:", "spec:\n  resources: {bench: 1}")
 }
 
-async fn measure_puts(etcd: &Etcd, clients: usize, bench: &BenchArgs) -> anyhow::Result<load::Measured> {
+async fn measure_puts(etcd: &Etcd, clients: usize, bench: &BenchArgs) -> anyhow::Result<load::LoadResult> {
     // Connect to the leader, as Baton's client does.
     let put = EtcdClient::connect_lazy(&etcd.addresses(etcd.leader().await?)[0])?;
     load::run(clients, bench.span, move |number| {

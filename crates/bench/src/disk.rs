@@ -6,10 +6,10 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use crate::figures::Times;
-use crate::load::Measured;
+use crate::load::LoadResult;
 
 /// Appends 256 bytes and syncs them, again and again.
-pub(crate) fn measure(dir: &Path, span: Duration) -> anyhow::Result<Measured> {
+pub(crate) fn measure(dir: &Path, span: Duration) -> anyhow::Result<LoadResult> {
     let path = dir.join("raw");
     let mut file = File::create(&path)?;
     let begin = Instant::now();
@@ -23,5 +23,5 @@ pub(crate) fn measure(dir: &Path, span: Duration) -> anyhow::Result<Measured> {
     let took = begin.elapsed();
     std::fs::remove_file(&path)?;
     let rate = times.len() as f64 / took.as_secs_f64();
-    Ok(Measured { rate, times: Times::of(times) })
+    Ok(LoadResult { rate, times: Times::of(times) })
 }

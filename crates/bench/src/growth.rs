@@ -93,8 +93,8 @@ async fn measure_with_small_runs(client: &Client, plan: &str) -> anyhow::Result<
         start_run(client, "small").await?;
         slowest = slowest.max(started.elapsed());
         let newest = Filter { plan: Some(plan.into()), limit: 1, ..Filter::default() };
-        let seen = client.list_runs(&newest, true).await?;
-        let line = seen.runs.first().context("the run is not listed")?;
+        let listing = client.list_runs(&newest, true).await?;
+        let line = listing.runs.first().context("the run is not listed")?;
         match line.status.as_str() {
             "succeeded" | "undone" => break,
             "running" | "unwinding" => tokio::time::sleep(PAUSE).await,

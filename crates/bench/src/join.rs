@@ -46,12 +46,12 @@ pub(crate) async fn measure(
     let since = running.checkpoint();
     let (id, address) = cluster.start_new_coordinator(REGION)?;
     retry_while_refused(|| client.add_member(id, REGION, &address)).await.context("it is not taken in")?;
-    let taken_in = since.at.elapsed();
+    let added_after = since.at.elapsed();
     retry_while_refused(|| client.promote_member(id)).await.context("it is not given a vote")?;
     let (promoted, meanwhile) = (since.at.elapsed(), running.throughput(&since));
     running.end().await?;
     let what = "a new coordinator's start → caught up and promoted, while steps go on";
-    let note = format!("taken in after {:.1} s", taken_in.as_secs_f64());
+    let note = format!("taken in after {:.1} s", added_after.as_secs_f64());
     report.add(Row::new(what, "s", promoted.as_secs_f64()).note(note));
     let row = Row::new("steps meanwhile", "1/s", meanwhile.rate * load.steps as f64);
     let row = row.baseline("before", before.rate * load.steps as f64);

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 use crate::figures::Times;
 
 /// The result of a load.
-pub(crate) struct Measured {
+pub(crate) struct LoadResult {
     /// Answers per second.
     pub(crate) rate: f64,
     /// The latencies of the requests.
@@ -28,57 +28,57 @@ impl Until {
         Until::Time(Instant::now() + span)
     }
 
-    fn is_over(self, asked: usize) -> bool {
+    fn is_over(self, sent: usize) -> bool {
         match self {
             Until::Time(end) => Instant::now() >= end,
-            Until::Count(count) => asked >= count,
+            Until::Count(count) => sent >= count,
         }
     }
 }
 
-/// Runs `clients` for this long. `ask` gets the client's number. Requests that are in progress at the end are awaited
+/// Runs `clients` for this long. `send` gets the client's number. Requests that are in progress at the end are awaited
 /// and counted, and so is their time: one request may take as long as the whole span.
 pub(crate) async fn run<F>(
     clients: usize,
     span: Duration,
-    ask: impl Fn(usize) -> F + Clone + Send + 'static,
-) -> anyhow::Result<Measured>
+    send: impl Fn(usize) -> F + Clone + Send + 'static,
+) -> anyhow::Result<LoadResult>
 where
     F: Future<Output = anyhow::Result<()>> + Send,
 {
-    ask_until(clients, Until::after(span), ask).await
+    send_until(clients, Until::after(span), send).await
 }
 
 /// Lets each of `clients` send this many requests.
 pub(crate) async fn repeat<F>(
     clients: usize,
     times: usize,
-    ask: impl Fn(usize) -> F + Clone + Send + 'static,
-) -> anyhow::Result<Measured>
+    send: impl Fn(usize) -> F + Clone + Send + 'static,
+) -> anyhow::Result<LoadResult>
 where
     F: Future<Output = anyhow::Result<()>> + Send,
 {
-    ask_until(clients, Until::Count(times), ask).await
+    send_until(clients, Until::Count(times), send).await
 }
 
-pub(crate) async fn ask_until<F>(
+pub(crate) async fn send_until<F>(
     clients: usize,
     until: Until,
-    ask: impl Fn(usize) -> F + Clone + Send + 'static,
-) -> anyhow::Result<Measured>
+    send: impl Fn(usize) -> F + Clone + Send + 'static,
+) -> anyhow::Result<LoadResult>
 where
     F: Future<Output = anyhow::Result<()>> + Send,
 {
     let begin = Instant::now();
     let mut asking = JoinSet::new();
     for client in 0..clients {
-        let ask = ask.clone();
+        let send = send.clone();
         asking.spawn(async move {
             let mut times = Vec::new();
             while !until.is_over(times.len()) {
-                let asked = Instant::now();
-                ask(client).await?;
-                times.push(asked.elapsed());
+                let sent_at = Instant::now();
+                send(client).await?;
+                times.push(sent_at.elapsed());
             }
             anyhow::Ok(times)
         });
@@ -88,5 +88,5 @@ where
         all.extend(times??);
     }
     let rate = all.len() as f64 / begin.elapsed().as_secs_f64();
-    Ok(Measured { rate, times: Times::of(all) })
+    Ok(LoadResult { rate, times: Times::of(all) })
 }

@@ -7,7 +7,7 @@ use baton_client::view::ClusterStatus;
 use baton_client::{Client, Origin, Start, WatchEvent};
 use tokio::time::sleep;
 
-use crate::load::{self, Measured, Until};
+use crate::load::{self, LoadResult, Until};
 use crate::plans::REGIONS;
 
 /// The origin of the benchmark's requests.
@@ -43,13 +43,13 @@ pub(crate) async fn complete_runs(
     plan: &'static str,
     at_once: usize,
     until: Until,
-) -> anyhow::Result<Measured> {
+) -> anyhow::Result<LoadResult> {
     let client = client.clone();
     let complete = move |_| {
         let client = client.clone();
         async move { complete_run(&client, plan).await }
     };
-    load::ask_until(at_once, until, complete).await
+    load::send_until(at_once, until, complete).await
 }
 
 /// Asks for the status of a cluster until it is as expected.

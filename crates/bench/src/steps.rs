@@ -2,7 +2,7 @@
 //! --wait` does it, so the figures include the cost of clients.
 
 use crate::figures::Times;
-use crate::load::{Measured, Until};
+use crate::load::{LoadResult, Until};
 use crate::local_cluster::LocalCluster;
 use crate::peers::Peers;
 use crate::plans::{KINDS, Kind, STEPS, plan};
@@ -32,7 +32,7 @@ pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::R
         let mut curve =
             Curve { name: kind.name.into(), unit: "steps/s", axis: Axis::Concurrency, points: Vec::new() };
         for runs in RUNS {
-            let Measured { rate, times } =
+            let LoadResult { rate, times } =
                 measure_runs(&LocalCluster::start(bench).await?, bench, kind, runs).await?;
             curve.points.push((runs as f64, rate));
             report.add(rate_row(kind, runs, rate, raw.rate));
@@ -71,8 +71,8 @@ pub(crate) async fn measure_runs(
     bench: &BenchArgs,
     kind: &Kind,
     runs: usize,
-) -> anyhow::Result<Measured> {
+) -> anyhow::Result<LoadResult> {
     cluster.register(&plan("bench", STEPS, kind)).await?;
     let done = complete_runs(&cluster.client()?, "bench", runs, Until::after(bench.span)).await?;
-    Ok(Measured { rate: done.rate * STEPS as f64, ..done })
+    Ok(LoadResult { rate: done.rate * STEPS as f64, ..done })
 }

@@ -123,11 +123,11 @@ impl<'a> InterruptedRun<'a> {
 /// # Errors
 /// If no such grant appears in time.
 async fn wait_for_grant(client: &Client, run: &str, after: u64, at_ms: i64) -> anyhow::Result<(u64, i64)> {
-    let (since, mut seen, mut taken_over) = (Instant::now(), after, at_ms == 0);
+    let (since, mut last_sequence, mut taken_over) = (Instant::now(), after, at_ms == 0);
     while since.elapsed() < TIMEOUT {
-        let page = client.get_events(run, seen, 500, false).await?;
+        let page = client.get_events(run, last_sequence, 500, false).await?;
         for event in &page.events {
-            seen = event.sequence;
+            last_sequence = event.sequence;
             let event_ms = event.at.context("an event has no time")?.as_ms();
             taken_over |= event.kind == "run_taken_over" && event_ms >= at_ms;
             if taken_over && event.kind == "step_granted" && event_ms >= at_ms {
@@ -154,8 +154,8 @@ async fn measure_etcd(bench: &BenchArgs, loss: LeaderLoss) -> anyhow::Result<Opt
             others.iter().map(|address| EtcdClient::connect_lazy(address)).collect::<Result<_, _>>()?;
         'asking: loop {
             for put in &puts {
-                let asked = timeout(Duration::from_millis(100), put.put("takeover", b"1")).await;
-                if matches!(asked, Ok(Ok(()))) {
+                let put_result = timeout(Duration::from_millis(100), put.put("takeover", b"1")).await;
+                if matches!(put_result, Ok(Ok(()))) {
                     break 'asking;
                 }
             }

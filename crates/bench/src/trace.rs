@@ -41,12 +41,12 @@ async fn read_stages(cluster: &LocalCluster) -> anyhow::Result<Vec<Stage>> {
     let leader = cluster.leader().await?;
     let mut all = Vec::new();
     for (id, log) in cluster.logs() {
-        let who = match id {
+        let role = match id {
             Some(id) if id == leader => "leader",
             Some(_) => "follower",
             None => "agent",
         };
-        all.extend(stages(who, &std::fs::read_to_string(log)?));
+        all.extend(stages(role, &std::fs::read_to_string(log)?));
     }
     all.sort_by(|a, b| a.end_us.total_cmp(&b.end_us));
     Ok(all)
@@ -72,10 +72,10 @@ fn group_by_step(stages: Vec<Stage>) -> Vec<Vec<Stage>> {
 fn add_rows(kind: &Kind, steps: &[Vec<Stage>], report: &mut Report) {
     let mut found: BTreeMap<(String, usize), Vec<(f64, f64)>> = BTreeMap::new();
     for step in steps {
-        let (begin, mut seen) = (step[0].begin_us, BTreeMap::<_, usize>::new());
+        let (begin, mut occurrences) = (step[0].begin_us, BTreeMap::<_, usize>::new());
         for stage in step {
-            let what = format!("{} of the {}", stage.name, stage.who);
-            let nth = seen.entry(what.clone()).and_modify(|nth| *nth += 1).or_insert(1);
+            let what = format!("{} of the {}", stage.name, stage.role);
+            let nth = occurrences.entry(what.clone()).and_modify(|nth| *nth += 1).or_insert(1);
             let times = (stage.begin_us - begin, stage.end_us - stage.begin_us);
             found.entry((what, *nth)).or_default().push(times);
         }

@@ -23,11 +23,11 @@ const LONG: usize = 3000;
 
 /// Measures steps and takeovers at each distance.
 pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
-    for (round_trip_ms, meant) in DISTANCES {
+    for (round_trip_ms, default_profile) in DISTANCES {
         let distance = Distance {
             name: format!("{round_trip_ms} ms between regions"),
             round_trip: Duration::from_millis(round_trip_ms),
-            profile: bench.profile.clone().unwrap_or_else(|| meant.to_owned()),
+            profile: bench.profile.clone().unwrap_or_else(|| default_profile.to_owned()),
             measured_ms: delay::measure(Duration::from_millis(round_trip_ms)).await?.p50_ms(),
         };
         distance.measure(bench, report).await?;

@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) struct WanCluster {
     coordinators: Vec<BatonProcess>,
     /// The address of each coordinator inside its own region.
-    near: Vec<String>,
+    direct_addresses: Vec<String>,
     _agents: Vec<BatonProcess>,
     _proxies: Vec<DelayProxy>,
     _dir: tempfile::TempDir,
@@ -44,10 +44,10 @@ impl WanCluster {
         profile: &str,
     ) -> anyhow::Result<WanCluster> {
         let dir = tempfile::Builder::new().prefix("baton-").tempdir_in(&bench.dir)?;
-        let near = free_addresses(REGIONS.len())?;
+        let direct_addresses = free_addresses(REGIONS.len())?;
         let mut proxies = Vec::new();
-        for near in &near {
-            proxies.push(DelayProxy::open(near.clone(), round_trip).await?);
+        for address in &direct_addresses {
+            proxies.push(DelayProxy::open(address.clone(), round_trip).await?);
         }
         let peers: Vec<_> =
             proxies.iter().zip(1..).map(|(proxy, id)| format!("{id}={}", proxy.address)).collect();
@@ -55,30 +55,41 @@ impl WanCluster {
         let (mut coordinators, mut agents) = (Vec::new(), Vec::new());
         for (number, region) in REGIONS.iter().enumerate() {
             let id = (number + 1).to_string();
-            let mut flags =
-                vec!["--id", &id, "--listen", &near[number], "--profile", profile, "--peers", &peers];
+            let mut flags = vec![
+                "--id",
+                &id,
+                "--listen",
+                &direct_addresses[number],
+                "--profile",
+                profile,
+                "--peers",
+                &peers,
+            ];
             if let Some(file) = &bench.config {
                 flags.extend(["--config", file.to_str().context("the configuration's path is not UTF-8")?]);
             }
             coordinators.push(BatonProcess::start(bench, dir.path(), "server", region, &flags)?);
-            let of = |other: usize| if other == number { &near[other] } else { &proxies[other].address };
+            let of = |other: usize| {
+                if other == number { &direct_addresses[other] } else { &proxies[other].address }
+            };
             let servers = (0..REGIONS.len()).map(|other| of(other).as_str()).collect::<Vec<_>>().join(",");
             let flags = ["--name", *region, "--servers", &servers];
             agents.push(BatonProcess::start(bench, dir.path(), "agent", region, &flags)?);
         }
-        let cluster = WanCluster { coordinators, near, _agents: agents, _proxies: proxies, _dir: dir };
+        let cluster =
+            WanCluster { coordinators, direct_addresses, _agents: agents, _proxies: proxies, _dir: dir };
         cluster.wait_until_healthy().await?;
         Ok(cluster)
     }
 
     /// A client that reaches every coordinator without a delay.
     pub(crate) fn client(&self) -> anyhow::Result<Client> {
-        Ok(Client::connect(&self.near)?.with_attempt(Duration::from_secs(2)))
+        Ok(Client::connect(&self.direct_addresses)?.with_attempt(Duration::from_secs(2)))
     }
 
     /// A client in the region of this coordinator.
     pub(crate) fn client_of(&self, id: u64) -> anyhow::Result<Client> {
-        Ok(Client::connect(&[&self.near[index_of(id)?]])?)
+        Ok(Client::connect(&[&self.direct_addresses[index_of(id)?]])?)
     }
 
     /// The leader's id, region and term. Fails if there is none within a minute.

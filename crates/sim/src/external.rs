@@ -11,7 +11,7 @@ use baton_engine::{Answer, Batch, Rejection, State};
 
 use crate::laws::{self, Violation};
 use crate::marks::Mark;
-use crate::range::Played;
+use crate::range::ScheduleResult;
 use crate::script::Script;
 use crate::world::{LogEntry, World};
 
@@ -52,7 +52,7 @@ impl ExternalWorld {
     }
 
     /// Records that a law is broken.
-    pub fn broken(&mut self, law: &'static str, what: String) {
+    pub fn record_violation(&mut self, law: &'static str, what: String) {
         self.0.record_violation(law, what);
     }
 
@@ -68,9 +68,9 @@ impl ExternalWorld {
     }
 
     /// Finishes the schedule and returns its result.
-    pub fn conclude(&mut self) -> Played {
+    pub fn conclude(&mut self) -> ScheduleResult {
         self.0.conclude();
-        Played::of(&mut self.0)
+        ScheduleResult::of(&mut self.0)
     }
 
     /// The first law that was broken.
@@ -79,7 +79,7 @@ impl ExternalWorld {
     }
 
     /// Checks an entry that a coordinator has applied, and the state that it has after it.
-    pub fn applied(&mut self, member: usize, index: u64, batch: Option<&Batch>, state: &State) {
+    pub fn record_applied(&mut self, member: usize, index: u64, batch: Option<&Batch>, state: &State) {
         // The entry with index 0 initializes the cluster and does not change the state.
         let Some(position) = usize::try_from(index).ok().and_then(|index| index.checked_sub(1)) else {
             return;
@@ -127,7 +127,7 @@ impl ExternalWorld {
     }
 
     /// The journal and identity that the agent of a place finds when it starts.
-    pub fn memory(&self, place: usize) -> Recovered {
+    pub fn recover_journal(&self, place: usize) -> Recovered {
         let host = &self.0.places[place];
         Recovered {
             incarnation: host.incarnation().unwrap_or_default().to_owned(),
@@ -148,7 +148,7 @@ impl ExternalWorld {
     }
 
     /// What an agent can see of an attempt. It asks when it starts.
-    pub fn seen(&mut self, place: usize, token: u64) -> AttemptFiles {
+    pub fn inspect_attempt(&mut self, place: usize, token: u64) -> AttemptFiles {
         self.0.inspect_recovered_attempt(place, token)
     }
 
@@ -175,13 +175,13 @@ impl ExternalWorld {
     }
 
     /// Gives a client the cluster's answer.
-    pub fn answered(&mut self, client: usize, reply: Result<Answer, Rejection>) {
+    pub fn deliver_answer(&mut self, client: usize, reply: Result<Answer, Rejection>) {
         let attempt = self.0.clients[client].attempt;
         self.0.receive_answer(client, attempt, reply);
     }
 
     /// Makes a client repeat a request that was not answered in time.
-    pub fn unanswered(&mut self, client: usize) {
+    pub fn retry_request(&mut self, client: usize) {
         self.0.retry_request(client);
     }
 }

@@ -31,7 +31,7 @@ mod totals;
 mod world;
 
 pub use laws::Violation;
-pub use range::{Played, Summary, play, play_range};
+pub use range::{ScheduleResult, Summary, play, play_range};
 pub use sabotage::Sabotage;
 pub use script::{Script, generate, generate_in};
 pub use shrink::{shorten, shrink};

@@ -74,15 +74,15 @@ fn play_one(script: &Script, sabotage: Option<Sabotage>, arguments: &Arguments) 
 fn play_many(seeds: &str, sabotage: Option<Sabotage>, make_short: bool) -> anyhow::Result<ExitCode> {
     let (from, to) = seeds.split_once("..").context("write seeds as `A..B`")?;
     let summary = play_range(from.parse()?..to.parse()?, sabotage, 20);
-    for (seed, violation) in &summary.broken {
+    for (seed, violation) in &summary.violations {
         println!("seed {seed} BROKEN {}: {}", violation.law, violation.what);
     }
-    if let Some((seed, _)) = summary.broken.first().filter(|_| make_short) {
+    if let Some((seed, _)) = summary.violations.first().filter(|_| make_short) {
         println!("# seed {seed}\n{}", shrink(&generate(*seed), sabotage));
     }
     println!("{}", summary.marks);
     println!("never produced: {:?}", summary.marks.missing());
     println!("{}", serde_json::to_string(&summary.totals)?);
     println!("{}", summary.totals);
-    Ok(if summary.broken.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if summary.violations.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

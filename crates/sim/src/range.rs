@@ -12,7 +12,7 @@ use crate::world::World;
 
 /// The result of one script.
 #[derive(Debug, Clone)]
-pub struct Played {
+pub struct ScheduleResult {
     /// The law that was broken, if one was.
     pub violation: Option<Violation>,
     /// The rows of the matrix that it produced.
@@ -23,16 +23,16 @@ pub struct Played {
     pub trace: Vec<String>,
 }
 
-impl Played {
+impl ScheduleResult {
     /// The result of a world that has stopped.
-    pub(crate) fn of(world: &mut World) -> Played {
+    pub(crate) fn of(world: &mut World) -> ScheduleResult {
         let (totals, trace) = (Totals { schedules: 1, ..world.totals.clone() }, world.take_trace());
-        Played { violation: world.violation.clone(), marks: world.marks.clone(), totals, trace }
+        ScheduleResult { violation: world.violation.clone(), marks: world.marks.clone(), totals, trace }
     }
 }
 
 /// Plays a script to its end.
-pub fn play(script: &Script, sabotage: Option<Sabotage>, traced: bool) -> Played {
+pub fn play(script: &Script, sabotage: Option<Sabotage>, traced: bool) -> ScheduleResult {
     let mut world = World::new(script.clone(), sabotage, traced, None);
     if let Err(panic) = catch_unwind(AssertUnwindSafe(|| world.play())) {
         let what = panic.downcast_ref::<String>().cloned();
@@ -40,7 +40,7 @@ pub fn play(script: &Script, sabotage: Option<Sabotage>, traced: bool) -> Played
         let what = what.unwrap_or_else(|| "it panicked".into());
         world.violation = Some(Violation { law: "the engine's own", what, at_ms: world.now });
     }
-    Played::of(&mut world)
+    ScheduleResult::of(&mut world)
 }
 
 /// The result of many seeds.
@@ -51,19 +51,19 @@ pub struct Summary {
     /// Their totals.
     pub totals: Totals,
     /// The seeds that broke a law.
-    pub broken: Vec<(u64, Violation)>,
+    pub violations: Vec<(u64, Violation)>,
 }
 
-/// Plays the scripts of these seeds, and stops when `most_broken` of them have broken a law.
-pub fn play_range(seeds: Range<u64>, sabotage: Option<Sabotage>, most_broken: usize) -> Summary {
+/// Plays the scripts of these seeds, and stops when `max_violations` of them have broken a law.
+pub fn play_range(seeds: Range<u64>, sabotage: Option<Sabotage>, max_violations: usize) -> Summary {
     let mut summary = Summary::default();
     for seed in seeds {
         let played = play(&generate(seed), sabotage, false);
         summary.marks.add(&played.marks);
         summary.totals.add(&played.totals);
         if let Some(violation) = played.violation {
-            summary.broken.push((seed, violation));
-            if summary.broken.len() >= most_broken {
+            summary.violations.push((seed, violation));
+            if summary.violations.len() >= max_violations {
                 break;
             }
         }

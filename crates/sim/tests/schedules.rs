@@ -18,10 +18,10 @@ fn no_law_is_broken_and_every_row_of_the_matrix_is_produced() {
         let half = half.join().expect("a range is played");
         whole.marks.add(&half.marks);
         whole.totals.add(&half.totals);
-        whole.broken.extend(half.broken);
+        whole.violations.extend(half.violations);
     }
     println!("{}\n{}", whole.marks, whole.totals);
-    if let Some((seed, violation)) = whole.broken.first() {
+    if let Some((seed, violation)) = whole.violations.first() {
         let short = shrink(&generate(*seed), None);
         panic!("seed {seed} broke `{}`: {}\n# seed {seed}\n{short}", violation.law, violation.what);
     }
@@ -33,7 +33,7 @@ fn no_law_is_broken_and_every_row_of_the_matrix_is_produced() {
 #[test]
 fn no_law_is_broken_beside_steps_that_last() {
     let summary = play_range(1_000_000..1_000_500, None, 1);
-    if let Some((seed, violation)) = summary.broken.first() {
+    if let Some((seed, violation)) = summary.violations.first() {
         panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
     }
     assert_eq!(summary.totals.schedules, 500);

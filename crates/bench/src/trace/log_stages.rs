@@ -4,20 +4,20 @@
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Stage {
     /// The kind of process that logged it.
-    pub(super) who: &'static str,
+    pub(super) role: &'static str,
     pub(super) name: String,
     pub(super) begin_us: f64,
     pub(super) end_us: f64,
 }
 
 /// The stages in the log of one process.
-pub(super) fn stages(who: &'static str, log: &str) -> Vec<Stage> {
-    log.lines().filter_map(|line| parse_stage(who, line)).collect()
+pub(super) fn stages(role: &'static str, log: &str) -> Vec<Stage> {
+    log.lines().filter_map(|line| parse_stage(role, line)).collect()
 }
 
 /// Parses a line like `2026-11-29T18:30:00.123456Z DEBUG propose{commands=1}:append{through=7}: close time.busy=8µs
 /// time.idle=1.2ms`. Returns `None` for other lines.
-fn parse_stage(who: &'static str, line: &str) -> Option<Stage> {
+fn parse_stage(role: &'static str, line: &str) -> Option<Stage> {
     let (head, times) = line.split_once(": close time.busy=")?;
     let (busy, idle) = times.split_once(" time.idle=")?;
     let mut words = head.split_whitespace();
@@ -26,7 +26,7 @@ fn parse_stage(who: &'static str, line: &str) -> Option<Stage> {
     let last = spans.rsplit_once("}:").map_or(spans, |(_, last)| last);
     let name = last.split(['{', ':']).next()?.to_owned();
     let took = parse_microseconds(busy)? + parse_microseconds(idle)?;
-    Some(Stage { who, name, begin_us: end_us - took, end_us })
+    Some(Stage { role, name, begin_us: end_us - took, end_us })
 }
 
 /// Parses a time like `2026-11-29T18:30:00.123456Z`.
@@ -63,7 +63,7 @@ mod tests {
         let begin_us = 3600e6 + 500.0 - 108.5;
         let found = stages("leader", log);
         assert_eq!(found.len(), 1);
-        assert_eq!((found[0].name.as_str(), found[0].who), ("append", "leader"));
+        assert_eq!((found[0].name.as_str(), found[0].role), ("append", "leader"));
         assert!((found[0].begin_us - begin_us).abs() < 0.01, "{found:?}");
     }
 

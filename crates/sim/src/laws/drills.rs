@@ -16,7 +16,8 @@ pub(super) fn check(world: &mut World, effect: &Effect) {
     };
     let mut real = state.active.iter().map(|id| &state.runs[id]).filter(|run| !run.drill);
     let beside = real.find(|run| has_begun(run) && shares(run)).map(|run| run.id.clone());
-    if let Some(run) = beside.filter(|_| state.version.0 >= since::WAITING_FOR_DRILLS && !effect.slipped) {
+    if let Some(run) = beside.filter(|_| state.version.0 >= since::WAITING_FOR_DRILLS && !effect.may_act_late)
+    {
         world.record_violation("drills", format!("{effect:?} of a drill came while {run} was under way"));
     }
 }

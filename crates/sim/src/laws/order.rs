@@ -12,7 +12,7 @@ use crate::world::{Effect, World};
 
 pub(super) fn check(world: &mut World, effect: &Effect) {
     let Some((run, index)) = find_step(world, effect) else { return };
-    if effect.slipped || is_overridden(world, run, &effect.step) {
+    if effect.may_act_late || is_overridden(world, run, &effect.step) {
         return;
     }
     let plans = &world.applied_log.state.plans;

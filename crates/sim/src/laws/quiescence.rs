@@ -18,7 +18,7 @@ pub(super) fn check(world: &mut World, effect: &Effect) {
         return world.record_violation("quiescence", format!("{effect:?} was never begun"));
     }
     let strict = scope::step(run, &world.applied_log.state.plans, index).work.strict;
-    let may_slip = effect.idempotent && effect.slipped && !strict;
+    let may_slip = effect.idempotent && effect.may_act_late && !strict;
     let over = attempt.outcome.is_some();
     if over && !may_slip && !effect.fenced && !is_overridden(world, run, &effect.step) {
         let text = format!("{effect:?} came after its attempt had ended: {:?}", attempt.reason);

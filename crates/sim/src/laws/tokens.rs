@@ -6,7 +6,7 @@ use crate::world::{Effect, World};
 
 pub(super) fn check(world: &mut World, effect: &Effect) {
     let Some((run, index)) = find_step(world, effect) else { return };
-    if (effect.idempotent && effect.slipped) || is_overridden(world, run, &effect.step) {
+    if (effect.idempotent && effect.may_act_late) || is_overridden(world, run, &effect.step) {
         return;
     }
     let since = world.law_state.effects_before_restore.unwrap_or_default();

@@ -332,7 +332,7 @@ impl World {
         let now_ns = self.boot_ns(place);
         let event_text = self.trace.is_some().then(|| format!("{event:?}"));
         if self.orders.is_some() {
-            self.order(Order::Hear(place, event));
+            self.order(Order::NotifyAgent(place, event));
             return;
         }
         let Some(process) = self.places[place].process.as_mut() else { return };
@@ -364,7 +364,7 @@ impl World {
                 self.schedule_agent_event(place, ms, AgentEvent::Launch(assignment));
             }
             Decision::Adopt(key) => self.adopt(place, key.token),
-            Decision::End { token, reason } => self.tell_to_end(place, token, reason),
+            Decision::End { token, reason } => self.request_stop(place, token, reason),
             Decision::PreventStart(key) => self.schedule_agent_event(place, 2, AgentEvent::PreventStart(key)),
             Decision::EndOrphans(key) => self.schedule_agent_event(place, 3, AgentEvent::EndOrphans(key)),
             Decision::Report(report) => self.send_to_leader(place, Up::Report(report)),

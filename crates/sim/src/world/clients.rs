@@ -92,7 +92,7 @@ impl World {
         }
         client_state.attempt += 1;
         let (attempt, command) = (client_state.attempt, client_state.command.clone());
-        if self.order(Order::Ask(client, Box::new(command))) {
+        if self.order(Order::SendRequest(client, Box::new(command))) {
             return;
         }
         let leader = self.current_leader().filter(|_| !attempt.is_multiple_of(3));
@@ -104,7 +104,8 @@ impl World {
 
     fn receive_request(&mut self, client: usize, member: usize, attempt: u32) {
         let command = self.clients[client].command.clone();
-        if self.order(Order::Ask(client, Box::new(command.clone()))) || self.is_member_frozen(member) {
+        if self.order(Order::SendRequest(client, Box::new(command.clone()))) || self.is_member_frozen(member)
+        {
             return;
         }
         if self.members[member].leader_term.as_ref().is_some_and(|leader| leader.has_begun) {

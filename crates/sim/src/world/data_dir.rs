@@ -19,7 +19,7 @@ impl World {
         if !self.places[place].supervisors.is_empty() || self.has_open_attempts(place) {
             self.hit(Mark::A08);
         }
-        let facts = self.end_predecessors(place);
+        let facts = self.end_all_unfinished(place);
         let number = self.next_id();
         let incarnation = match self.is_sabotaged(Sabotage::EmptyFolderKeepsIdentity) {
             true => format!("journal of {}", self.places[place].name),
@@ -36,7 +36,7 @@ impl World {
     }
 
     /// Ends what earlier agents of this folder left running, and keeps the exit records that are on disk.
-    fn end_predecessors(&mut self, place: usize) -> Facts {
+    fn end_all_unfinished(&mut self, place: usize) -> Facts {
         let mut facts = Facts::default();
         let host = &mut self.places[place];
         host.end_attempts();

@@ -22,7 +22,7 @@ pub(crate) type Freezes = BTreeMap<Frozen, u32>;
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum FaultEnd {
     Thaw(Frozen),
-    Mend(Link),
+    Reconnect(Link),
     StartMember(usize),
     StartAgent(usize),
     Boot(usize),
@@ -34,8 +34,8 @@ impl World {
         self.is_process_frozen(Frozen::Member(member))
     }
 
-    pub(crate) fn is_process_frozen(&self, whom: Frozen) -> bool {
-        self.frozen.contains_key(&whom)
+    pub(crate) fn is_process_frozen(&self, target: Frozen) -> bool {
+        self.frozen.contains_key(&target)
     }
 
     /// The frozen process that would have to act for this event to happen.
@@ -44,7 +44,7 @@ impl World {
             return None;
         }
         let of_place = |place: usize| Frozen::Machine(self.places[place].machine);
-        let whom = match scheduled {
+        let target = match scheduled {
             ScheduledEvent::Raft { to: member, .. }
             | ScheduledEvent::Member { member, .. }
             | ScheduledEvent::Up { member, .. } => [Some(Frozen::Member(*member)), None],
@@ -56,36 +56,36 @@ impl World {
             }
             _ => [None, None],
         };
-        whom.into_iter().flatten().find(|one| self.frozen.contains_key(one))
+        target.into_iter().flatten().find(|one| self.frozen.contains_key(one))
     }
 
-    pub(crate) fn freeze(&mut self, whom: Frozen, ms: u64) {
-        self.note(|| format!("{whom:?} freezes for {ms} ms"));
-        let count = self.frozen.entry(whom).or_default();
+    pub(crate) fn freeze(&mut self, target: Frozen, ms: u64) {
+        self.note(|| format!("{target:?} freezes for {ms} ms"));
+        let count = self.frozen.entry(target).or_default();
         *count += 1;
         if *count == 1 {
-            self.order_freeze(whom, true);
+            self.order_freeze(target, true);
         }
-        self.note_freeze(whom);
-        self.end_fault_after(ms, FaultEnd::Thaw(whom));
+        self.note_freeze(target);
+        self.end_fault_after(ms, FaultEnd::Thaw(target));
     }
 
-    fn thaw(&mut self, whom: Frozen) {
-        let Some(count) = self.frozen.get_mut(&whom) else { return };
+    fn thaw(&mut self, target: Frozen) {
+        let Some(count) = self.frozen.get_mut(&target) else { return };
         *count -= 1;
         if *count > 0 {
             return;
         }
-        self.frozen.remove(&whom);
-        self.order_freeze(whom, false);
-        self.note(|| format!("{whom:?} thaws"));
-        if let Frozen::Member(member) = whom
+        self.frozen.remove(&target);
+        self.order_freeze(target, false);
+        self.note(|| format!("{target:?} thaws"));
+        if let Frozen::Member(member) = target
             && self.members[member].leads()
             && self.current_leader().is_some_and(|acting| acting != member)
         {
             self.hit(Mark::Z05);
         }
-        for scheduled in self.stalled.remove(&whom).unwrap_or_default() {
+        for scheduled in self.stalled.remove(&target).unwrap_or_default() {
             self.schedule_at(self.now, scheduled);
         }
     }
@@ -96,8 +96,8 @@ impl World {
 
     pub(super) fn end_fault(&mut self, fault_end: FaultEnd) {
         match fault_end {
-            FaultEnd::Thaw(whom) => self.thaw(whom),
-            FaultEnd::Mend(line) => self.mend(line),
+            FaultEnd::Thaw(target) => self.thaw(target),
+            FaultEnd::Reconnect(line) => self.mend(line),
             FaultEnd::StartMember(member) => self.start_member(member),
             FaultEnd::StartAgent(place) => self.start_agent(place),
             FaultEnd::Boot(machine) => self.boot(machine),
@@ -108,9 +108,9 @@ impl World {
     /// Ends all faults at once.
     pub(crate) fn end_all_faults(&mut self) {
         let frozen: Vec<Frozen> = self.frozen.keys().copied().collect();
-        for whom in frozen {
-            self.frozen.insert(whom, 1);
-            self.thaw(whom);
+        for target in frozen {
+            self.frozen.insert(target, 1);
+            self.thaw(target);
         }
         self.restore_all_links();
         (0..self.members.len()).for_each(|member| self.start_member(member));

@@ -63,7 +63,7 @@ impl World {
         match who {
             Who::All => (0..self.places.len()).collect(),
             Who::Place(place) => vec![place % self.places.len()],
-            Who::Concerned => vec![self.concerned.unwrap_or_else(|| {
+            Who::Concerned => vec![self.trigger_place.unwrap_or_else(|| {
                 let busy = (0..self.places.len()).find(|place| !self.places[*place].children.is_empty());
                 busy.unwrap_or(0)
             })],
@@ -131,7 +131,7 @@ impl World {
             self.order_cut(line, true);
         }
         self.links.cut(line);
-        self.end_fault_after(ms, FaultEnd::Mend(line));
+        self.end_fault_after(ms, FaultEnd::Reconnect(line));
     }
 
     fn isolate_leader(&mut self, ms: u64, one_way: bool) {

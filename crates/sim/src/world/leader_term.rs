@@ -41,10 +41,10 @@ pub(crate) struct LeaderTerm {
     /// When it checks the contacts next; `None` while it waits for a proposal about them.
     contacts_due: Option<u64>,
     /// Whether a quorum had answered recently at the last check.
-    followed: bool,
+    had_quorum: bool,
     wake_at: Option<u64>,
     /// The state that this leader knows, if other members have applied newer entries.
-    pub(crate) behind: Option<State>,
+    pub(crate) stale_state: Option<State>,
 }
 
 impl LeaderTerm {
@@ -58,7 +58,7 @@ impl World {
     /// The state as the leader knows it.
     pub(crate) fn leader_state(&self, member: usize) -> &State {
         let leader = self.members[member].leader_term.as_ref();
-        leader.and_then(|leader| leader.behind.as_ref()).unwrap_or(&self.applied_log.state)
+        leader.and_then(|leader| leader.stale_state.as_ref()).unwrap_or(&self.applied_log.state)
     }
 
     pub(crate) fn start_term(&mut self, member: usize) {
@@ -76,9 +76,9 @@ impl World {
             under_way: BTreeSet::new(),
             ticking: false,
             contacts_due: self.watches_regions().then_some(self.now + FIRST_CHECK_MS),
-            followed: true,
+            had_quorum: true,
             wake_at: None,
-            behind: None,
+            stale_state: None,
         };
         self.members[member].leader_term = Some(leader);
         self.propose_begin_term(member);
@@ -111,7 +111,7 @@ impl World {
         let stamp = self.stamp_of(member, &leader);
         let commands: Vec<Command> = leader.queue.into_iter().map(|(command, _)| command).collect();
         if !commands.is_empty() && self.chance.percent(50, ("late", member, leader.term)) {
-            self.members[member].leftovers.push(Batch { stamp, term: leader.term, commands });
+            self.members[member].late_batches.push(Batch { stamp, term: leader.term, commands });
         }
     }
 
@@ -155,7 +155,7 @@ impl World {
             return;
         };
         let lease_end = leader.leases.next_end(self.time()).as_millis() as u64;
-        let lease = if leader.followed { lease_end } else { self.now + 100 };
+        let lease = if leader.had_quorum { lease_end } else { self.now + 100 };
         let deadline = self.leader_state(member).next_deadline_ms().filter(|_| !leader.ticking);
         let deadline = deadline.map(|time_ms| leader.base_at + time_ms.saturating_sub(leader.base_ms));
         let next = deadline.into_iter().chain(leader.contacts_due).fold(lease, u64::min);
@@ -163,10 +163,10 @@ impl World {
     }
 
     fn expire_leases(&mut self, member: usize) {
-        let (now, followed) = (self.time(), self.has_quorum(member));
+        let (now, has_quorum) = (self.time(), self.has_quorum(member));
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
-        leader.followed = followed;
-        for instance in leader.leases.take_expired(now, followed) {
+        leader.had_quorum = has_quorum;
+        for instance in leader.leases.take_expired(now, has_quorum) {
             self.note(|| format!("the lease of {} ran out at member {member}", instance.agent));
             let command = Command::ExpireAgent { instance: instance.clone() };
             self.propose(member, command, Caller::Expire(instance));
@@ -282,7 +282,7 @@ impl World {
             return;
         }
         leader.has_begun = true;
-        leader.leases.inherit(leader.behind.as_ref().unwrap_or(&self.applied_log.state), now);
+        leader.leases.inherit(leader.stale_state.as_ref().unwrap_or(&self.applied_log.state), now);
         let term = leader.term;
         self.note(|| format!("member {member} begins term {term}"));
         self.totals.terms += 1;

@@ -119,7 +119,7 @@ pub(crate) struct World {
     pub(crate) clients: Vec<Client>,
     triggers: BTreeMap<Trigger, u32>,
     /// The place that set off the last trigger.
-    concerned: Option<usize>,
+    trigger_place: Option<usize>,
     pub(crate) schedule_phase: SchedulePhase,
     pub(crate) schedule_phase_since: u64,
     pub(crate) marks: Marks,
@@ -129,8 +129,8 @@ pub(crate) struct World {
     trace: Option<Vec<String>>,
     /// Orders for real coordinators and agents; `None` if they are simulated.
     pub(crate) orders: Option<Vec<Order>>,
-    /// The last number that was given to a process, a session or a journal.
-    numbers: u64,
+    /// The last id that was given to a process, a session or a journal.
+    last_id: u64,
 }
 
 impl World {
@@ -210,8 +210,8 @@ impl World {
             return self.stalled.entry(frozen).or_default().push(scheduled);
         }
         match scheduled {
-            ScheduledEvent::Scripted(index, concerned) => {
-                self.concerned = concerned;
+            ScheduledEvent::Scripted(index, trigger_place) => {
+                self.trigger_place = trigger_place;
                 self.apply_entry(index);
             }
             ScheduledEvent::EndFault(fault_end) => self.end_fault(fault_end),
@@ -255,8 +255,8 @@ impl World {
 
     /// Returns an id that is unique in this world.
     pub(crate) fn next_id(&mut self) -> u64 {
-        self.numbers += 1;
-        self.numbers
+        self.last_id += 1;
+        self.last_id
     }
 
     /// A random number between these bounds.

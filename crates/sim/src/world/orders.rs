@@ -30,11 +30,11 @@ pub enum Order {
     /// Cut the connection from the first to the second.
     Cut(Site, Site),
     /// Restore the connection from the first to the second.
-    Mend(Site, Site),
+    Reconnect(Site, Site),
     /// Tell the agent of this place about an event.
-    Hear(usize, Event),
+    NotifyAgent(usize, Event),
     /// Send a command as a request of this client.
-    Ask(usize, Box<Command>),
+    SendRequest(usize, Box<Command>),
 }
 
 impl World {
@@ -52,12 +52,12 @@ impl World {
             Link::Up { place, member } => (Site::Place(place), Site::Member(member)),
             Link::Down { place, member } => (Site::Member(member), Site::Place(place)),
         };
-        self.order(if is_cut { Order::Cut(from, to) } else { Order::Mend(from, to) });
+        self.order(if is_cut { Order::Cut(from, to) } else { Order::Reconnect(from, to) });
     }
 
     /// Orders a process to freeze or thaw. Must be called after the world has noted the change.
-    pub(crate) fn order_freeze(&mut self, whom: Frozen, freezes: bool) {
-        let sites: Vec<Site> = match whom {
+    pub(crate) fn order_freeze(&mut self, target: Frozen, freezes: bool) {
+        let sites: Vec<Site> = match target {
             Frozen::Member(member) => vec![Site::Member(member)],
             Frozen::Agent(place) => vec![Site::Place(place)],
             Frozen::Machine(machine) => self.places_on(machine).into_iter().map(Site::Place).collect(),

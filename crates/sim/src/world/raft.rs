@@ -48,13 +48,13 @@ pub(crate) struct Member {
     pub(crate) log: Vec<Arc<LogEntry>>,
     pub(crate) commit: usize,
     pub(crate) role: Role,
-    heard_at: u64,
+    last_contact_at: u64,
     timeout_ms: u64,
     /// When it applied the newest entry.
     pub(crate) applied_at: u64,
     pub(crate) leader_term: Option<LeaderTerm>,
     /// Batches that were still waiting when its last term ended. They can reach the log in a later term.
-    pub(crate) leftovers: Vec<Batch>,
+    pub(crate) late_batches: Vec<Batch>,
     /// The error of its wall clock, milliseconds.
     pub(crate) wall_ms: i64,
     pub(crate) started_at: u64,
@@ -119,7 +119,7 @@ impl World {
         if coordinator.up {
             return;
         }
-        (coordinator.up, coordinator.generation, coordinator.heard_at, coordinator.role) =
+        (coordinator.up, coordinator.generation, coordinator.last_contact_at, coordinator.role) =
             (true, generation, now, Role::Follower);
         (coordinator.commit, coordinator.applied_at, coordinator.started_at) = (0, now, now);
         coordinator.contacts = ContactTable::new(&coordinator.region);
@@ -144,7 +144,7 @@ impl World {
         self.end_term(member, "its coordinator died");
         let coordinator = &mut self.members[member];
         (coordinator.up, coordinator.role) = (false, Role::Follower);
-        coordinator.leftovers.clear();
+        coordinator.late_batches.clear();
     }
 
     pub(super) fn peers(&self, member: usize) -> impl Iterator<Item = usize> + use<> {

@@ -101,7 +101,7 @@ impl World {
             return;
         }
         if let Up::Hello { join, held } = message {
-            return self.greet(member, place, id, join, held);
+            return self.handle_hello(member, place, id, join, held);
         }
         let Some(session) = self.session_mut(member, id) else { return };
         match session.stage {
@@ -119,7 +119,7 @@ impl World {
         }
     }
 
-    fn greet(&mut self, member: usize, place: usize, id: u64, join: Join, held: Vec<Key>) {
+    fn handle_hello(&mut self, member: usize, place: usize, id: u64, join: Join, held: Vec<Key>) {
         let now = self.time();
         self.members[member].contacts.record_agent(&join.region, now);
         // Without a quorum, this leader would only keep the agent from finding a newer one.
@@ -152,10 +152,10 @@ impl World {
         leader.sessions.insert(id, session);
         let term = leader.term;
         self.send_down(member, place, id, Down::Welcome { term, recount });
-        self.start_timer(member, HELLO_TIMEOUT_MS, Timer::Greeting(id));
+        self.start_timer(member, HELLO_TIMEOUT_MS, Timer::HelloTimeout(id));
     }
 
-    pub(crate) fn time_out_greeting(&mut self, member: usize, id: u64) {
+    pub(crate) fn handle_hello_timeout(&mut self, member: usize, id: u64) {
         if self.session(member, id).is_some_and(|session| session.stage == Stage::Greeted) {
             self.close_session(member, id);
         }
@@ -240,7 +240,7 @@ impl World {
     fn send_session_effects(&mut self, member: usize, id: u64) {
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
         let Some(session) = leader.sessions.get_mut(&id) else { return };
-        let (state, place) = (leader.behind.as_ref().unwrap_or(&self.applied_log.state), session.place);
+        let (state, place) = (leader.stale_state.as_ref().unwrap_or(&self.applied_log.state), session.place);
         let Some(effects) = session.dispatcher.next_effects(state, &session.join.instance) else {
             return self.close_session(member, id);
         };
@@ -288,12 +288,12 @@ impl World {
     }
 
     fn handle_renewal(&mut self, member: usize, id: u64, sequence: u64, answered: u64) {
-        let (now, followed) = (self.time(), self.has_quorum(member));
+        let (now, has_quorum) = (self.time(), self.has_quorum(member));
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
         let Some(session) = leader.sessions.get(&id) else { return };
         let (place, instance) = (session.place, session.join.instance.clone());
         let renewal = Renewal { sequence, confirmed: answered, busy: session.dispatcher.is_busy() };
-        if followed && leader.leases.renew(&instance, renewal, now).is_some() {
+        if has_quorum && leader.leases.renew(&instance, renewal, now).is_some() {
             self.send_down(member, place, id, Down::Renewed(sequence));
         }
     }

@@ -65,8 +65,8 @@ impl World {
 
     fn report_stall(&mut self, what: &str) {
         let state = &self.applied_log.state;
-        let restless = state.active.iter().map(|id| &state.runs[id]);
-        let texts = restless.map(|run| {
+        let active_runs = state.active.iter().map(|id| &state.runs[id]);
+        let texts = active_runs.map(|run| {
             let steps = run.steps.iter().enumerate().filter(|(_, step)| !step.status.is_settled());
             let format_step = |(index, step): (usize, &StepState)| {
                 format!("{} {} {:?}", scope::name(run, &state.plans, index), step.status.word(), step.reason)
@@ -75,11 +75,13 @@ impl World {
             format!("{} is {} ({:?}): {}", run.id, run.status.word(), run.why(&state.plans), steps.join("; "))
         });
         let texts: Vec<String> = texts.collect();
-        let asked: Vec<&str> =
+        let unanswered_ids: Vec<&str> =
             self.clients.iter().filter(|one| one.answer.is_none()).map(|one| one.id.as_str()).collect();
         let outbox = self.unreported_total();
         let runs = texts.join(" | ");
-        let text = format!("{what} in time: {runs}; unanswered: {asked:?}; unacknowledged reports: {outbox}");
+        let text = format!(
+            "{what} in time: {runs}; unanswered: {unanswered_ids:?}; unacknowledged reports: {outbox}"
+        );
         self.record_violation("liveness", text);
     }
 
@@ -164,18 +166,18 @@ impl World {
 
     fn settling_choice(&self, run: &Run, index: usize, name: &str) -> Option<Choice> {
         let (state, paused) = (&run.steps[index], run.status == RunStatus::Paused);
-        let patient = self.now - self.schedule_phase_since < 60_000;
+        let may_retry = self.now - self.schedule_phase_since < 60_000;
         match state.status {
             Status::InDoubt => Some(Choice::Resolve(self.resolution(&run.id, name, How::Truthfully))),
             Status::AwaitingApproval => {
                 let ways = [Choice::Approve, Choice::Finish, Choice::Override];
-                let looks = (self.now / 3000) as usize;
-                Some(ways[looks % 3])
+                let round = (self.now / 3000) as usize;
+                Some(ways[round % 3])
             }
-            Status::Failed if paused && patient && state.attempts.is_empty() => Some(Choice::Retry),
+            Status::Failed if paused && may_retry && state.attempts.is_empty() => Some(Choice::Retry),
             Status::Failed if paused && self.target.count(&run.id, name, false) == 0 => Some(Choice::Skip),
             Status::Failed if paused => Some(Choice::Resolve(Resolution::Succeeded)),
-            Status::UndoFailed if run.undoing.contains(&index) && patient => Some(Choice::Retry),
+            Status::UndoFailed if run.undoing.contains(&index) && may_retry => Some(Choice::Retry),
             Status::UndoFailed if run.undoing.contains(&index) => Some(Choice::Skip),
             _ => None,
         }

@@ -5,7 +5,7 @@ use baton_agent::attempt::{Action, Assignment, Outcome, Report};
 
 use super::agent::AgentEvent;
 use super::fault_end::Frozen;
-use super::target::{Deed, EXIT_OUTCOME_UNKNOWN};
+use super::target::{EXIT_OUTCOME_UNKNOWN, PlannedExecution};
 use super::{ScheduledEvent, World};
 use crate::marks::Mark;
 use crate::sabotage::Sabotage;
@@ -71,9 +71,9 @@ pub(crate) struct Supervisor {
 pub(crate) struct Child {
     pub(crate) generation: u64,
     pub(crate) assignment: Assignment,
-    pub(crate) deed: Deed,
+    pub(crate) execution: PlannedExecution,
     /// It was frozen, or lost its supervisor. It may act late, which no check can prevent.
-    pub(crate) slipped: bool,
+    pub(crate) may_act_late: bool,
 }
 
 impl Supervisor {
@@ -157,21 +157,21 @@ impl World {
     fn execute(&mut self, place: usize, token: u64) {
         let Some(supervisor) = self.places[place].supervisors.get(&token) else { return };
         let (generation, assignment) = (supervisor.generation, supervisor.assignment.clone());
-        let slipped = supervisor.frozen_at_check;
-        if slipped && self.boot_ns(place) >= self.lease_ns(place) {
+        let may_act_late = supervisor.frozen_at_check;
+        if may_act_late && self.boot_ns(place) >= self.lease_ns(place) {
             self.hit(Mark::Z02);
         }
-        let deed = self.choose_deed(&assignment);
+        let execution = self.plan_execution(&assignment);
         if !assignment.idempotent {
             self.totals.once_executed += 1;
         }
-        self.note(|| format!("place {place} executes {} as {deed:?}", assignment.key));
+        self.note(|| format!("place {place} executes {} as {execution:?}", assignment.key));
         let event = |what| ScheduledEvent::Child { place, token, generation, what };
-        if let Some(ms) = deed.acts_after_ms {
+        if let Some(ms) = execution.acts_after_ms {
             self.schedule_after(ms, event(ChildEvent::Act));
         }
-        self.schedule_after(deed.lasts_ms, event(ChildEvent::Exit));
-        self.places[place].children.insert(token, Child { generation, assignment, deed, slipped });
+        self.schedule_after(execution.lasts_ms, event(ChildEvent::Exit));
+        self.places[place].children.insert(token, Child { generation, assignment, execution, may_act_late });
         self.fire_trigger(Trigger::Executing, Some(place));
         self.plan_interrupt(place, token);
     }
@@ -216,7 +216,7 @@ impl World {
 
     pub(super) fn handle_child_event(&mut self, place: usize, token: u64, generation: u64, what: ChildEvent) {
         let child = self.places[place].children.get(&token).filter(|child| child.generation == generation);
-        let Some(exit) = child.map(|child| child.deed.exit) else { return };
+        let Some(exit) = child.map(|child| child.execution.exit) else { return };
         match what {
             ChildEvent::Act => self.apply_effect(place, token),
             ChildEvent::Exit if exit == Some(0) && self.become_ready(place, token) => {}
@@ -278,7 +278,7 @@ impl World {
     pub(crate) fn kill_supervisor(&mut self, place: usize, token: u64, orphan: bool) {
         self.note(|| format!("the supervisor of {token} in place {place} dies"));
         match self.places[place].children.get_mut(&token).filter(|_| orphan) {
-            Some(child) => child.slipped = true,
+            Some(child) => child.may_act_late = true,
             None => drop(self.places[place].children.remove(&token)),
         }
         self.end_supervisor(place, token);
@@ -292,10 +292,10 @@ impl World {
     }
 
     /// Notes what was frozen, and at which point.
-    pub(crate) fn note_freeze(&mut self, whom: Frozen) {
+    pub(crate) fn note_freeze(&mut self, target: Frozen) {
         for place in 0..self.places.len() {
             let machine = self.places[place].machine;
-            let (all, agent) = (whom == Frozen::Machine(machine), whom == Frozen::Agent(place));
+            let (all, agent) = (target == Frozen::Machine(machine), target == Frozen::Agent(place));
             let host = &mut self.places[place];
             if let Some(process) = host.process.as_mut().filter(|_| all || agent) {
                 process.frozen_begin = true;
@@ -303,12 +303,12 @@ impl World {
                     self.marks.hit(if all { Mark::Z04 } else { Mark::Z03 });
                 }
             }
-            let still = |token: u64| all || whom == Frozen::Attempt(place, token);
+            let still = |token: u64| all || target == Frozen::Attempt(place, token);
             for (token, supervisor) in host.supervisors.iter_mut().filter(|(token, _)| still(**token)) {
                 supervisor.frozen_at_check |= !host.children.contains_key(token);
             }
             for (_, child) in host.children.iter_mut().filter(|(token, _)| still(**token)) {
-                child.slipped = true;
+                child.may_act_late = true;
             }
         }
     }

@@ -63,13 +63,13 @@ impl World {
     fn report_if_supervised(&mut self, place: usize, token: u64) -> bool {
         let kept = self.places[place].supervisors.contains_key(&token);
         if kept {
-            let seen = AttemptFiles { locked: true, ..AttemptFiles::default() };
-            self.apply_event(place, Event::Inspected { token, seen });
+            let files = AttemptFiles { locked: true, ..AttemptFiles::default() };
+            self.apply_event(place, Event::Inspected { token, seen: files });
         }
         kept
     }
 
-    pub(super) fn tell_to_end(&mut self, place: usize, token: u64, reason: String) {
+    pub(super) fn request_stop(&mut self, place: usize, token: u64, reason: String) {
         self.places[place].disk.folders.entry(token).or_default().stop = Some(reason);
         self.schedule_supervisor(place, token, 1, Phase::Interrupt);
     }

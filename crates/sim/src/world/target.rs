@@ -1,6 +1,7 @@
 //! The simulated target of all steps. It records every effect with its token, in order.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use baton_agent::attempt::{Action, Assignment, Call, Outcome};
 use baton_engine::State;
@@ -16,16 +17,28 @@ use crate::script::Trigger;
 pub(super) const EXIT_OUTCOME_UNKNOWN: i32 = 3;
 
 /// What one execution of an action will do.
-#[derive(Debug, Clone)]
-pub(crate) struct Deed {
+#[derive(Clone)]
+pub(crate) struct PlannedExecution {
     pub(crate) acts_after_ms: Option<u64>,
     pub(crate) lasts_ms: u64,
     /// The exit code; `None` if a signal kills it.
     pub(crate) exit: Option<i32>,
 }
 
+/// Traces print this text. It keeps the label `Deed`, so that traces of different versions can be compared.
+impl fmt::Debug for PlannedExecution {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter
+            .debug_struct("Deed")
+            .field("acts_after_ms", &self.acts_after_ms)
+            .field("lasts_ms", &self.lasts_ms)
+            .field("exit", &self.exit)
+            .finish()
+    }
+}
+
 /// One effect.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(crate) struct Effect {
     pub(crate) run: String,
     pub(crate) step: String,
@@ -35,8 +48,25 @@ pub(crate) struct Effect {
     pub(crate) region: String,
     pub(crate) idempotent: bool,
     /// Its process was frozen or orphaned, so it may have acted late. No check can prevent that.
-    pub(crate) slipped: bool,
+    pub(crate) may_act_late: bool,
     pub(crate) fenced: bool,
+}
+
+/// Traces and violations print this text. It keeps the label `slipped`, so that traces can be compared.
+impl fmt::Debug for Effect {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter
+            .debug_struct("Effect")
+            .field("run", &self.run)
+            .field("step", &self.step)
+            .field("undo", &self.undo)
+            .field("token", &self.token)
+            .field("region", &self.region)
+            .field("idempotent", &self.idempotent)
+            .field("slipped", &self.may_act_late)
+            .field("fenced", &self.fenced)
+            .finish()
+    }
 }
 
 /// What the target has seen.
@@ -90,23 +120,23 @@ impl Target {
 }
 
 /// Whether the assignment has a keyword that tells the target how to behave. A native action has it in its SQL.
-fn has_keyword(assignment: &Assignment, word: &str) -> bool {
+fn has_keyword(assignment: &Assignment, keyword: &str) -> bool {
     match &assignment.action {
         Action::Command(argv)
         | Action::Call(Call::Process { argv, .. })
-        | Action::Lasting { call: Call::Process { argv, .. }, .. } => argv.iter().any(|one| one == word),
+        | Action::Lasting { call: Call::Process { argv, .. }, .. } => argv.iter().any(|one| one == keyword),
         Action::Call(Call::Native { asked, .. }) => {
             let asked: serde_json::Value = serde_json::from_str(asked).unwrap_or_default();
-            asked["sql"].as_str().is_some_and(|sql| sql.split(' ').any(|one| one == word))
+            asked["sql"].as_str().is_some_and(|sql| sql.split(' ').any(|one| one == keyword))
         }
         Action::Wait { .. } | Action::Noop | Action::Until { .. } | Action::Lasting { .. } => false,
     }
 }
 
-/// The region of the command `WORD REGION`, which isolates it, or asks as a probe whether it is isolated.
-fn isolated_region(assignment: &Assignment, word: &str) -> Option<String> {
+/// The region of the command `KEYWORD REGION`, which isolates it, or asks as a probe whether it is isolated.
+fn isolated_region(assignment: &Assignment, keyword: &str) -> Option<String> {
     match &assignment.action {
-        Action::Command(argv) if argv.first()? == word => argv.get(1).cloned(),
+        Action::Command(argv) if argv.first()? == keyword => argv.get(1).cloned(),
         _ => None,
     }
 }
@@ -127,8 +157,8 @@ fn is_undo(assignment: &Assignment) -> bool {
 }
 
 impl World {
-    /// Decides what an execution will do, from its words and at random.
-    pub(super) fn choose_deed(&self, assignment: &Assignment) -> Deed {
+    /// Decides what an execution will do, from its keywords and at random.
+    pub(super) fn plan_execution(&self, assignment: &Assignment) -> PlannedExecution {
         let key = &assignment.key;
         let mut rng = self.chance.rng_for(("deed", &key.run, &key.step, key.attempt, assignment.probe));
         let lasts_ms = match rng.u32(..12) {
@@ -137,11 +167,11 @@ impl World {
             0 => rng.u64(2000..9000),
             _ => rng.u64(10..1200),
         };
-        let is_long = ["long", "slow"].iter().any(|word| has_keyword(assignment, word));
+        let is_long = ["long", "slow"].iter().any(|keyword| has_keyword(assignment, keyword));
         let earliest = if is_long { lasts_ms / 2 } else { 1 };
         let at = rng.u64(earliest..=lasts_ms.max(2) - 1);
         if !can_take_effect(assignment) {
-            return Deed { acts_after_ms: None, lasts_ms: lasts_ms.min(2500), exit: Some(0) };
+            return PlannedExecution { acts_after_ms: None, lasts_ms: lasts_ms.min(2500), exit: Some(0) };
         }
         let failures = self.script.world.failures;
         let is_native = matches!(assignment.action, Action::Call(_));
@@ -159,22 +189,22 @@ impl World {
             roll if has_keyword(assignment, "three") && roll % 2 == 0 => (true, Some(3)),
             _ => (true, Some(0)),
         };
-        Deed { acts_after_ms: acts.then_some(at), lasts_ms, exit }
+        PlannedExecution { acts_after_ms: acts.then_some(at), lasts_ms, exit }
     }
 
     /// Lets the effect happen, unless a fenced target refuses it.
     pub(super) fn apply_effect(&mut self, place: usize, token: u64) {
         let region = self.places[place].region.clone();
         let Some(child) = self.places[place].children.get_mut(&token) else { return };
-        let (assignment, slipped) = (child.assignment.clone(), child.slipped);
+        let (assignment, may_act_late) = (child.assignment.clone(), child.may_act_late);
         let (run, step) = (assignment.key.run.clone(), assignment.key.step.clone());
         let fenced = has_keyword(&assignment, "fenced");
         if fenced && !self.target.admits(&run, &step, token) {
-            child.deed.exit = Some(1);
+            child.execution.exit = Some(1);
             return self.note(|| format!("the target refuses token {token} for {run}/{step}"));
         }
         if self.target.cut_off.get(&(region.clone(), run.clone())).is_some_and(|newest| token < *newest) {
-            child.deed.exit = None;
+            child.execution.exit = None;
             return self.note(|| format!("the target accepts nothing from there: {run}/{step}"));
         }
         let undo = is_undo(&assignment);
@@ -196,7 +226,7 @@ impl World {
             self.target.cut_off.insert(cut_off, token);
         }
         let idempotent = assignment.idempotent;
-        let effect = Effect { run, step, undo, token, region, idempotent, slipped, fenced };
+        let effect = Effect { run, step, undo, token, region, idempotent, may_act_late, fenced };
         self.note(|| format!("EFFECT {effect:?}"));
         self.target.effects.push(effect.clone());
         crate::laws::on_effect(self, &effect);

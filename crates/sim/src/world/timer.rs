@@ -18,7 +18,7 @@ pub(crate) enum Timer {
     /// The wait for a quorum ends for the entry with this index.
     ProposalTimeout(usize),
     /// The wait for an answer from a welcomed agent ends.
-    Greeting(u64),
+    HelloTimeout(u64),
     BeginTerm,
     Propose(Command, Caller),
 }
@@ -43,7 +43,7 @@ impl World {
             Timer::Heartbeat => self.heartbeat(member),
             Timer::Leader => self.run_leader(member),
             Timer::ProposalTimeout(index) => self.time_out_proposal(member, index),
-            Timer::Greeting(session) => self.time_out_greeting(member, session),
+            Timer::HelloTimeout(session) => self.handle_hello_timeout(member, session),
             Timer::BeginTerm => self.propose_begin_term(member),
             Timer::Propose(command, caller) => self.propose(member, command, caller),
         }

@@ -63,7 +63,7 @@ pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, members: usize, plac
             observe: None,
             certs: None,
         };
-        let memory = world.lock().memory(place);
+        let memory = world.lock().recover_journal(place);
         let machine = move |own: Notifier| {
             *notifier.lock().unwrap_or_else(PoisonError::into_inner) = Some(own);
             Arc::new(SimulatedMachine { world, place }) as Arc<dyn Platform>
@@ -149,7 +149,7 @@ impl Platform for SimulatedMachine {
     }
 
     fn inspect(&self, token: u64) -> io::Result<AttemptFiles> {
-        Ok(self.world.lock().seen(self.place, token))
+        Ok(self.world.lock().inspect_attempt(self.place, token))
     }
 
     fn start(&self, assignment: Assignment) {

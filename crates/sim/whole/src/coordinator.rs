@@ -78,7 +78,9 @@ fn platform(world: &SharedWorld, disk: &Disk, sync_ms: u64, member: usize) -> Pl
             Ok(disk.open(node, sync_ms, survives)?)
         }),
         connect: Arc::new(SimulatedNetwork),
-        witness: Some(Arc::new(move |index, batch, state| world.lock().applied(member, index, batch, state))),
+        witness: Some(Arc::new(move |index, batch, state| {
+            world.lock().record_applied(member, index, batch, state);
+        })),
         credentials: None,
     }
 }

@@ -77,7 +77,7 @@ struct Outcome {
 }
 
 impl Outcome {
-    fn new(played: &baton_sim::Played) -> Outcome {
+    fn new(played: &baton_sim::ScheduleResult) -> Outcome {
         let broken = played.violation.as_ref();
         Outcome {
             broken: broken.map(|one| (one.law.to_owned(), format!("at {} ms: {}", one.at_ms, one.what))),

@@ -54,9 +54,9 @@ async fn send_all(client: Client, world: SharedWorld, mut commands: UnboundedRec
         let (client, world) = (client.clone(), world.clone());
         tokio::spawn(async move {
             match send(&client, command).await {
-                Ok(answer) => world.lock().answered(number, Ok(answer)),
-                Err(Error::NoQuorum(_)) => world.lock().unanswered(number),
-                Err(error) => world.lock().answered(number, Err(convert_error(error))),
+                Ok(answer) => world.lock().deliver_answer(number, Ok(answer)),
+                Err(Error::NoQuorum(_)) => world.lock().retry_request(number),
+                Err(error) => world.lock().deliver_answer(number, Err(convert_error(error))),
             }
         });
     }

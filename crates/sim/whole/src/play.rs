@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use baton_engine::Command;
 use baton_sim::external::{ExternalWorld, Order, Site};
-use baton_sim::{Played, Script};
+use baton_sim::{ScheduleResult, Script};
 use tokio::sync::mpsc::UnboundedSender;
 use turmoil::{Builder, Sim};
 
@@ -54,7 +54,7 @@ pub(crate) fn play_and_print(script: &Script, traced: bool) -> anyhow::Result<Ex
     Ok(if outcome.broken.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn play(script: &Script, traced: bool) -> Played {
+fn play(script: &Script, traced: bool) -> ScheduleResult {
     std::panic::set_hook(Box::new(|panic| {
         let mut first = PANIC.lock().unwrap_or_else(PoisonError::into_inner);
         first.get_or_insert(panic.to_string());
@@ -68,7 +68,7 @@ fn play(script: &Script, traced: bool) -> Played {
     if catch_unwind(AssertUnwindSafe(|| simulation.play())).is_err() {
         // In debug builds, a violated invariant of the engine panics.
         let what = PANIC.lock().unwrap_or_else(PoisonError::into_inner).take();
-        simulation.world.lock().broken("the engine's own", what.unwrap_or_default());
+        simulation.world.lock().record_violation("the engine's own", what.unwrap_or_default());
     }
     let played = simulation.world.lock().conclude();
     // Dropping the simulation would end all hosts, which is not part of the simulation.
@@ -145,10 +145,10 @@ impl Simulation<'_> {
         self.execute_orders();
         while !self.world.lock().is_over() {
             if let Err(error) = self.sim.step() {
-                self.world.lock().broken("a process ended", error.to_string());
+                self.world.lock().record_violation("a process ended", error.to_string());
             }
             if let Some(panic) = PANIC.lock().unwrap_or_else(PoisonError::into_inner).take() {
-                self.world.lock().broken("a process broke off", panic);
+                self.world.lock().record_violation("a process broke off", panic);
             }
             self.trace_logs();
             let now_ms = u64::try_from(self.sim.elapsed().as_millis()).unwrap_or(u64::MAX);
@@ -182,14 +182,14 @@ impl Simulation<'_> {
             Order::Freeze(site) => self.freeze(site, true),
             Order::Thaw(site) => self.freeze(site, false),
             Order::Cut(from, to) => self.links.cut(&self.sim, from, to, true),
-            Order::Mend(from, to) => self.links.cut(&self.sim, from, to, false),
-            Order::Hear(place, event) => {
+            Order::Reconnect(from, to) => self.links.cut(&self.sim, from, to, false),
+            Order::NotifyAgent(place, event) => {
                 if let Some(agent) = self.agents.get(&place) {
                     agent.notify(event);
                 }
             }
             // The host of the people lives as long as the simulation.
-            Order::Ask(client, command) => drop(self.requests.send((client, *command))),
+            Order::SendRequest(client, command) => drop(self.requests.send((client, *command))),
         }
     }
 

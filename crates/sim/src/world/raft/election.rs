@@ -8,17 +8,17 @@ use crate::world::World;
 
 impl World {
     pub(super) fn arm_election(&mut self, member: usize) {
-        let heard_at = self.members[member].heard_at;
+        let last_contact_at = self.members[member].last_contact_at;
         let (low, high) = ELECTION_MS;
         let timeout_ms =
-            self.random_between(low, high, ("election", member, heard_at, self.members[member].term));
+            self.random_between(low, high, ("election", member, last_contact_at, self.members[member].term));
         self.members[member].timeout_ms = timeout_ms;
         self.start_timer(member, timeout_ms, Timer::Election);
     }
 
     pub(crate) fn election_due(&mut self, member: usize) {
         let coordinator = &self.members[member];
-        let silent = self.now.saturating_sub(coordinator.heard_at) >= coordinator.timeout_ms;
+        let silent = self.now.saturating_sub(coordinator.last_contact_at) >= coordinator.timeout_ms;
         if matches!(coordinator.role, Role::Leader { .. }) {
             return;
         }
@@ -33,7 +33,7 @@ impl World {
         let coordinator = &mut self.members[member];
         coordinator.term += 1;
         coordinator.voted = Some(member);
-        coordinator.heard_at = now;
+        coordinator.last_contact_at = now;
         coordinator.role = Role::Candidate { votes: BTreeSet::from([member]) };
         let (term, last) = (coordinator.term, coordinator.last());
         self.note(|| format!("member {member} stands for election in term {term}"));
@@ -47,7 +47,7 @@ impl World {
         // A member that hears from a leader ignores elections against it.
         let led = coordinator.leads() && self.now.saturating_sub(self.quorum_acked_at(to)) < ELECTION_MS.0;
         let hears = matches!(coordinator.role, Role::Follower)
-            && self.now.saturating_sub(coordinator.heard_at) < ELECTION_MS.0
+            && self.now.saturating_sub(coordinator.last_contact_at) < ELECTION_MS.0
             && coordinator.log.last().is_some();
         if led || hears {
             return;
@@ -59,7 +59,7 @@ impl World {
             && coordinator.voted.is_none_or(|voted| voted == from)
             && last >= coordinator.last();
         if granted {
-            (coordinator.voted, coordinator.heard_at) = (Some(from), now);
+            (coordinator.voted, coordinator.last_contact_at) = (Some(from), now);
         }
         let term = coordinator.term;
         self.send_frame(to, from, Frame::Voted { term, granted });
@@ -83,8 +83,8 @@ impl World {
         let term = coordinator.term;
         coordinator.log.push(Arc::new(LogEntry { term, batch: None }));
         // Commands that waited when an earlier term ended can reach the log in a later one.
-        let leftovers = std::mem::take(&mut coordinator.leftovers);
-        let late = leftovers.into_iter().map(|batch| Arc::new(LogEntry { term, batch: Some(batch) }));
+        let late_batches = std::mem::take(&mut coordinator.late_batches);
+        let late = late_batches.into_iter().map(|batch| Arc::new(LogEntry { term, batch: Some(batch) }));
         coordinator.log.extend(late);
         self.note(|| format!("member {to} leads in term {term}"));
         self.start_timer(to, 0, Timer::Heartbeat);

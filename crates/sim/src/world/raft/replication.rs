@@ -59,7 +59,7 @@ impl World {
         let Append { term, before, before_term, entries, commit, sent_at } = append;
         if term >= self.members[to].term {
             self.observe_term(to, term);
-            self.members[to].heard_at = self.now;
+            self.members[to].last_contact_at = self.now;
             self.members[to].role = Role::Follower;
         }
         let coordinator = &mut self.members[to];
@@ -149,9 +149,9 @@ impl World {
         for (other, coordinator) in self.members.iter_mut().enumerate() {
             // A leader that does not know this entry yet must continue with the state that it knows.
             if let Some(leader_term) = coordinator.leader_term.as_mut().filter(|_| other != member)
-                && leader_term.behind.is_none()
+                && leader_term.stale_state.is_none()
             {
-                leader_term.behind = Some(self.applied_log.state.clone());
+                leader_term.stale_state = Some(self.applied_log.state.clone());
             }
         }
         let replies = entry.batch.as_ref().map(|batch| self.applied_log.state.apply(index as u64, batch));
