@@ -14,11 +14,11 @@ use tempfile::TempDir;
 
 use crate::leader::{Leader, SHORT_LEASE_MS};
 
-/// How long a condition may take before the test fails. Generous: nothing is asserted on it.
-const DEADLINE: Duration = Duration::from_secs(120);
+/// How long a test waits for a condition. It is generous, because no test asserts on durations.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The variable that processes are found by.
-pub(crate) const MARK: &str = "BATON_AGENT_HOME";
+/// The environment variable that identifies the processes of a test.
+pub(crate) const MARKER_VARIABLE: &str = "BATON_AGENT_HOME";
 
 pub(crate) struct Bench {
     pub(crate) leader: Leader,
@@ -30,12 +30,12 @@ pub(crate) struct Bench {
 }
 
 impl Bench {
-    /// A leader and an agent that greeted it.
+    /// Starts a leader and an agent, and waits for the agent's `Hello`.
     pub(crate) async fn start() -> Bench {
         Bench::start_in("").await
     }
 
-    /// A leader of this cluster, and an agent that greeted it. A cluster with an id has version 2.
+    /// Like [`Bench::start`], with a leader of this cluster. A cluster with an id has version 2.
     pub(crate) async fn start_in(cluster: &str) -> Bench {
         let leader = Leader::start().await;
         leader.script(|script| script.cluster = cluster.into());
@@ -62,7 +62,7 @@ impl Bench {
 
     /// An agent whose supervisors wait right after their start until the file `breathe` exists. Each writes its pid to
     /// `holding`.
-    pub(crate) async fn start_holding() -> Bench {
+    pub(crate) async fn start_with_paused_supervisors() -> Bench {
         let mut bench = Bench::start().await;
         let (path, own) = (bench.path("hold"), env!("CARGO_BIN_EXE_baton-agent-alone"));
         let folder = bench.folder.path().display();
@@ -76,21 +76,21 @@ impl Bench {
         bench
     }
 
-    /// Starts the agent where none runs, and waits for its greeting.
-    pub(crate) async fn come_back(&mut self) -> Hello {
+    /// Starts the agent and waits for its `Hello`. No agent may be running.
+    pub(crate) async fn start_agent_and_wait(&mut self) -> Hello {
         let before = self.leader.script(|script| script.hellos.len());
         self.start_agent();
         // The previous agent may have been reconnecting when it was killed.
         let hello = || {
             self.leader.script(|script| script.hellos[before..].iter().find(|hello| hello.starts).cloned())
         };
-        eventually("the new agent greets", hello).await
+        wait_for("the new agent greets", hello).await
     }
 
-    /// Kills the agent, starts another one, and waits for its greeting.
+    /// Kills the agent, starts another one, and waits for its `Hello`.
     pub(crate) async fn restart_agent(&mut self) -> Hello {
         self.kill_agent();
-        self.come_back().await
+        self.start_agent_and_wait().await
     }
 
     fn start_agent(&mut self) {
@@ -99,33 +99,33 @@ impl Bench {
     }
 
     pub(crate) fn spawn_agent(&self) -> Child {
-        self.spawn_agent_by(Command::new(env!("CARGO_BIN_EXE_baton-agent-alone")))
+        self.spawn_agent_with(Command::new(env!("CARGO_BIN_EXE_baton-agent-alone")))
     }
 
-    fn spawn_agent_by(&self, mut command: Command) -> Child {
+    fn spawn_agent_with(&self, mut command: Command) -> Child {
         let command = command.args(["run", "a1", &self.servers]).arg(self.data_dir()).args(&self.supervisor);
         command.stderr(Stdio::piped()).spawn().unwrap()
     }
 
-    /// Starts it behind another program, which becomes the agent, where none runs.
-    pub(crate) fn start_agent_by(&mut self, mut program: Command) {
+    /// Starts the agent through a wrapper program that executes it. No agent may be running.
+    pub(crate) fn start_agent_via(&mut self, mut program: Command) {
         assert!(self.agent.is_none(), "one agent at a time");
         program.arg(env!("CARGO_BIN_EXE_baton-agent-alone"));
-        self.agent = Some(self.spawn_agent_by(program));
+        self.agent = Some(self.spawn_agent_with(program));
     }
 
-    pub(crate) fn agent_has_died(&mut self) -> bool {
+    pub(crate) fn has_agent_exited(&mut self) -> bool {
         self.agent.as_mut().is_none_or(|agent| agent.try_wait().unwrap().is_some())
     }
 
-    /// `kill -9` of the agent, and of nothing else.
+    /// Sends SIGKILL to the agent only. Its supervisors keep running.
     pub(crate) fn kill_agent(&mut self) {
         let mut agent = self.agent.take().expect("an agent runs");
         agent.kill().unwrap();
         agent.wait().unwrap();
     }
 
-    /// SIGTERM, and a clean end.
+    /// Sends SIGTERM to the agent and asserts that it exits successfully.
     pub(crate) fn terminate_agent(&mut self) {
         let mut agent = self.agent.take().expect("an agent runs");
         kill_process(Pid::from_child(&agent), Signal::TERM).unwrap();
@@ -178,18 +178,18 @@ impl Bench {
         self.lines(name).iter().filter(|line| **line == token.to_string()).count()
     }
 
-    pub(crate) async fn until_exists(&self, name: &str) {
-        until(name, || self.path(name).exists()).await;
+    pub(crate) async fn wait_for_file(&self, name: &str) {
+        wait_until(name, || self.path(name).exists()).await;
     }
 
-    pub(crate) async fn until_gone(&self, pids: &[i32]) {
-        until(&format!("{pids:?} are gone"), || !pids.iter().any(|pid| alive(*pid))).await;
+    pub(crate) async fn wait_for_exit(&self, pids: &[i32]) {
+        wait_until(&format!("{pids:?} are gone"), || !pids.iter().any(|pid| is_alive(*pid))).await;
     }
 
     /// The pid that a step wrote to a file.
-    pub(crate) async fn pid_in(&self, name: &str) -> i32 {
+    pub(crate) async fn wait_for_pid(&self, name: &str) -> i32 {
         let pid = || self.lines(name).first()?.parse().ok();
-        eventually(&format!("a pid in {name}"), pid).await
+        wait_for(&format!("a pid in {name}"), pid).await
     }
 
     /// An assignment of a shell script, which finds the test's folder in `$D`.
@@ -210,19 +210,19 @@ impl Bench {
         Assignment { environment: request_id, ..assignment(token, action::Action::Native(native)) }
     }
 
-    /// Its report.
-    pub(crate) async fn done(&self, assignment: Assignment) -> Report {
+    /// Sends an assignment and waits for its report.
+    pub(crate) async fn execute(&self, assignment: Assignment) -> Report {
         self.leader.carry_out(assignment).await
     }
 
     /// Has the agent carry out a native action.
-    pub(crate) async fn act(&self, kind: &str, params: Value) -> Report {
-        self.done(self.native(self.leader.next_token(), kind, params)).await
+    pub(crate) async fn run_native(&self, kind: &str, params: Value) -> Report {
+        self.execute(self.native(self.leader.next_token(), kind, params)).await
     }
 
-    /// Has the agent ask a native action as a question.
-    pub(crate) async fn ask(&self, kind: &str, params: Value) -> Report {
-        self.done(Assignment { probe: true, ..self.native(self.leader.next_token(), kind, params) }).await
+    /// Has the agent run a native action as a probe.
+    pub(crate) async fn probe_native(&self, kind: &str, params: Value) -> Report {
+        self.execute(Assignment { probe: true, ..self.native(self.leader.next_token(), kind, params) }).await
     }
 
     pub(crate) fn wait(&self, token: u64, text: &str) -> Assignment {
@@ -239,7 +239,7 @@ impl Drop for Bench {
             let _ = agent.wait();
         }
         // A failed test must not leave its steps running.
-        marked(self.folder.path()).into_iter().for_each(kill);
+        find_processes(self.folder.path()).into_iter().for_each(kill);
     }
 }
 
@@ -273,34 +273,34 @@ pub(crate) fn key(token: u64) -> AttemptKey {
 }
 
 /// Waits for a condition.
-pub(crate) async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    eventually(what, || holds().then_some(())).await;
+pub(crate) async fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
+    wait_for(what, || holds().then_some(())).await;
 }
 
 /// Waits for a value.
-pub(crate) async fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+pub(crate) async fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let start = Instant::now();
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return found;
         }
-        assert!(start.elapsed() < DEADLINE, "waited in vain: {what}");
+        assert!(start.elapsed() < WAIT_TIMEOUT, "waited in vain: {what}");
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
 }
 
 /// Whether a process lives and is not merely waiting to be reaped.
-pub(crate) fn alive(pid: i32) -> bool {
+pub(crate) fn is_alive(pid: i32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     let state = stat.rsplit_once(") ").map(|(_, rest)| rest.starts_with('Z'));
-    // Killed and not yet a zombie, it has no memory left to run anything in.
+    // A killed process releases its memory before it becomes a zombie. It cannot run any more.
     let pages = fs::read_to_string(format!("/proc/{pid}/statm")).unwrap_or_default();
     state == Some(false) && !pages.starts_with("0 ")
 }
 
 /// Processes that an agent under this folder, or its steps, started.
-pub(crate) fn marked(folder: &Path) -> Vec<i32> {
-    let mark = format!("{MARK}={}", folder.display());
+pub(crate) fn find_processes(folder: &Path) -> Vec<i32> {
+    let mark = format!("{MARKER_VARIABLE}={}", folder.display());
     let entries = fs::read_dir("/proc").unwrap().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     let is_marked = |pid: &i32| {
@@ -312,15 +312,15 @@ pub(crate) fn marked(folder: &Path) -> Vec<i32> {
 }
 
 /// The supervisors of the agent that lives in this folder.
-pub(crate) fn marked_supervisors(data_dir: &Path) -> Vec<i32> {
+pub(crate) fn find_supervisors(data_dir: &Path) -> Vec<i32> {
     let supervises = |pid: &i32| {
         let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
         line.split(|byte| *byte == 0).any(|word| word == b"supervise")
     };
-    marked(data_dir).into_iter().filter(supervises).collect()
+    find_processes(data_dir).into_iter().filter(supervises).collect()
 }
 
-/// `kill -9`; one that is gone already is fine.
+/// Sends SIGKILL. Ignores a process that has already exited.
 pub(crate) fn kill(pid: i32) {
     let _ = kill_process(Pid::from_raw(pid).expect("a pid"), Signal::KILL);
 }

@@ -6,7 +6,7 @@ use std::io::Read;
 use baton_api::{Assignment, Outcome};
 
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, alive, kill, marked, until};
+use crate::bench::{Bench, find_processes, is_alive, kill, wait_until};
 
 const SLOW: &str = "echo $$ > $D/pid; echo did >> $D/effects;
                     until [ -e $D/go ]; do sleep 0.01; done; exit 5";
@@ -20,17 +20,17 @@ fn supervisor_of(pid: i32) -> i32 {
 /// Starts attempt 7, with a child in a session of its own. Returns the pids of the step and of that child.
 async fn start_with_child(bench: &Bench) -> (i32, i32) {
     bench.leader.assign(bench.script(7, &format!("setsid sleep 1000 & echo $! > $D/child; {SLOW}")));
-    (bench.pid_in("pid").await, bench.pid_in("child").await)
+    (bench.wait_for_pid("pid").await, bench.wait_for_pid("child").await)
 }
 
 /// Runs attempt 7, and lets it end after its agent was killed.
 async fn end_without_agent() -> Bench {
     let mut bench = Bench::start().await;
     bench.leader.assign(bench.script(7, SLOW));
-    let supervisor = supervisor_of(bench.pid_in("pid").await);
+    let supervisor = supervisor_of(bench.wait_for_pid("pid").await);
     bench.kill_agent();
     bench.write("go", "");
-    bench.until_gone(&[supervisor]).await;
+    bench.wait_for_exit(&[supervisor]).await;
     bench
 }
 
@@ -39,12 +39,12 @@ async fn end_without_agent() -> Bench {
 async fn a_restarted_agent_adopts_its_running_step() {
     let mut bench = Bench::start().await;
     bench.leader.assign(bench.script(7, SLOW));
-    let pid = bench.pid_in("pid").await;
+    let pid = bench.wait_for_pid("pid").await;
     bench.kill_agent();
-    let (first, second) = (bench.leader.hello(1).await, bench.come_back().await);
+    let (first, second) = (bench.leader.hello(1).await, bench.start_agent_and_wait().await);
     assert_eq!(first.incarnation, second.incarnation);
     assert_eq!(second.held.len(), 1);
-    assert!(alive(pid));
+    assert!(is_alive(pid));
     // The new leader sends what it believes to be under way.
     bench.leader.assign(bench.script(7, SLOW));
     bench.write("go", "");
@@ -56,7 +56,7 @@ async fn a_restarted_agent_adopts_its_running_step() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_end_that_no_agent_saw_is_reported_later() {
     let mut bench = end_without_agent().await;
-    bench.come_back().await;
+    bench.start_agent_and_wait().await;
     bench.leader.report(7).await.assert_failure(5);
     assert_eq!(bench.lines("effects"), ["did"]);
 }
@@ -68,7 +68,7 @@ async fn a_killed_supervisor_leaves_an_unknown_outcome_and_nothing_running() {
     let (pid, child) = start_with_child(&bench).await;
     kill(supervisor_of(pid));
     bench.leader.report(7).await.assert_outcome(Outcome::Unknown);
-    assert!(!alive(pid) && !alive(child));
+    assert!(!is_alive(pid) && !is_alive(child));
 }
 
 /// A05 as well: both die at once, and the next agent finds out.
@@ -79,9 +79,9 @@ async fn agent_and_supervisor_killed_together() {
     let supervisor = supervisor_of(pid);
     bench.kill_agent();
     kill(supervisor);
-    bench.come_back().await;
+    bench.start_agent_and_wait().await;
     bench.leader.report(7).await.assert_outcome(Outcome::Unknown);
-    assert!(!alive(pid) && !alive(child));
+    assert!(!is_alive(pid) && !is_alive(child));
 }
 
 /// A08: an agent that lost its journal is a new incarnation, and ends what the old one left.
@@ -92,10 +92,10 @@ async fn a_lost_journal_means_a_new_incarnation_and_a_swept_host() {
     let supervisor = supervisor_of(pid);
     bench.kill_agent();
     bench.remove("data/journal");
-    let (first, second) = (bench.leader.hello(1).await, bench.come_back().await);
+    let (first, second) = (bench.leader.hello(1).await, bench.start_agent_and_wait().await);
     assert_ne!(first.incarnation, second.incarnation);
     assert!(second.swept);
-    assert!(!alive(pid) && !alive(child) && !alive(supervisor));
+    assert!(!is_alive(pid) && !is_alive(child) && !is_alive(supervisor));
 }
 
 /// A08 again, with nothing left to go by but the processes themselves.
@@ -103,14 +103,14 @@ async fn a_lost_journal_means_a_new_incarnation_and_a_swept_host() {
 async fn a_lost_data_folder_is_swept_as_well() {
     let mut bench = Bench::start().await;
     bench.leader.assign(bench.script(7, SLOW));
-    let pid = bench.pid_in("pid").await;
+    let pid = bench.wait_for_pid("pid").await;
     bench.kill_agent();
     fs::remove_dir_all(bench.data_dir()).unwrap();
     // The leader sends the open assignment again, and it must not start new processes.
     bench.leader.script(|script| script.begins = false);
-    assert!(bench.come_back().await.swept);
-    assert!(!alive(pid));
-    assert_eq!(marked(&bench.data_dir()), [0; 0]);
+    assert!(bench.start_agent_and_wait().await.swept);
+    assert!(!is_alive(pid));
+    assert_eq!(find_processes(&bench.data_dir()), [0; 0]);
 }
 
 /// A journal that was cut back to before the attempt is as good as none.
@@ -120,12 +120,12 @@ async fn a_journal_that_forgot_an_attempt_is_not_trusted() {
     let journal = bench.data_dir().join("journal");
     let young = fs::read(&journal).unwrap();
     bench.leader.assign(bench.script(7, SLOW));
-    let pid = bench.pid_in("pid").await;
+    let pid = bench.wait_for_pid("pid").await;
     bench.kill_agent();
     fs::write(&journal, young).unwrap();
-    let (first, second) = (bench.leader.hello(1).await, bench.come_back().await);
+    let (first, second) = (bench.leader.hello(1).await, bench.start_agent_and_wait().await);
     assert_ne!(first.incarnation, second.incarnation);
-    assert!(!alive(pid));
+    assert!(!is_alive(pid));
     assert!(bench.data_dir().join("journal.damaged-1").exists());
 }
 
@@ -134,7 +134,7 @@ async fn a_journal_that_forgot_an_attempt_is_not_trusted() {
 async fn an_exit_record_outlives_the_journal() {
     let mut bench = end_without_agent().await;
     bench.remove("data/journal");
-    bench.come_back().await;
+    bench.start_agent_and_wait().await;
     assert_eq!(bench.leader.report(7).await.exit_code, Some(5));
 }
 
@@ -143,29 +143,29 @@ async fn an_exit_record_outlives_the_journal() {
 async fn a_sweep_spares_what_finished_steps_started() {
     let mut bench = Bench::start().await;
     let text = "setsid sleep 1000 > /dev/null 2>&1 & echo $! > $D/daemon";
-    bench.done(bench.script(6, text)).await;
+    bench.execute(bench.script(6, text)).await;
     bench.leader.assign(bench.script(7, SLOW));
-    let (pid, daemon) = (bench.pid_in("pid").await, bench.pid_in("daemon").await);
+    let (pid, daemon) = (bench.wait_for_pid("pid").await, bench.wait_for_pid("daemon").await);
     bench.kill_agent();
     bench.remove("data/journal");
-    bench.come_back().await;
-    assert!(!alive(pid));
-    assert!(alive(daemon));
+    bench.start_agent_and_wait().await;
+    assert!(!is_alive(pid));
+    assert!(is_alive(daemon));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_report_is_offered_until_it_is_acknowledged() {
     let mut bench = Bench::start().await;
     bench.leader.script(|script| script.acknowledges = false);
-    bench.done(bench.script(7, "exit 4")).await;
+    bench.execute(bench.script(7, "exit 4")).await;
     bench.kill_agent();
     bench.leader.script(|script| {
         script.reports.clear();
         script.acknowledges = true;
     });
-    bench.come_back().await;
+    bench.start_agent_and_wait().await;
     assert_eq!(bench.leader.report(7).await.exit_code, Some(4));
-    until("it is forgotten", || !bench.attempt(7).exists()).await;
+    wait_until("it is forgotten", || !bench.attempt(7).exists()).await;
     // That it was acknowledged is written at leisure; until it is, the report comes once more.
     for _ in 0..20 {
         if bench.restart_agent().await.held.is_empty() {
@@ -190,10 +190,10 @@ async fn a_second_agent_on_the_same_directory_is_refused() {
 async fn a_terminated_agent_leaves_its_step_running() {
     let mut bench = Bench::start().await;
     bench.leader.assign(Assignment { idempotent: true, ..bench.script(7, SLOW) });
-    let pid = bench.pid_in("pid").await;
+    let pid = bench.wait_for_pid("pid").await;
     bench.terminate_agent();
-    assert!(alive(pid));
-    bench.come_back().await;
+    assert!(is_alive(pid));
+    bench.start_agent_and_wait().await;
     bench.write("go", "");
     assert_eq!(bench.leader.report(7).await.exit_code, Some(5));
 }

@@ -16,7 +16,7 @@ use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::bench::{eventually, until};
+use crate::bench::{wait_for, wait_until};
 
 /// A lease whose end a test can wait for, and that outlasts a stall of a loaded machine.
 pub(crate) const SHORT_LEASE_MS: u64 = 4000;
@@ -30,10 +30,10 @@ pub(crate) struct Script {
     /// Commits Begins.
     pub(crate) begins: bool,
     /// Does not answer a Begin.
-    pub(crate) hesitates: bool,
+    pub(crate) ignores_begins: bool,
     /// Acknowledges reports.
     pub(crate) acknowledges: bool,
-    /// The cluster that it leads, where that has version 2.
+    /// The id of the cluster; empty before cluster version 2.
     pub(crate) cluster: String,
     pub(crate) term: u64,
     /// How many tokens it has chosen itself.
@@ -48,14 +48,14 @@ pub(crate) struct Script {
     /// The sessions that carried a goodbye, by number. An agent may repeat it within a session.
     pub(crate) goodbyes: BTreeSet<usize>,
     pub(crate) dies_at_goodbye: bool,
-    /// Leads no more, and names another.
+    /// If set, redirects agents to the leader at this address.
     pub(crate) succeeded_by: Option<String>,
     /// Refuses every agent with this reason.
     pub(crate) refuses: Option<String>,
     session: Option<mpsc::UnboundedSender<Result<ToAgent, Status>>>,
 }
 
-/// The leader's end of the wire. Cheap to clone.
+/// The simulated leader's gRPC server. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Leader {
     pub(crate) address: String,
@@ -75,15 +75,15 @@ impl Leader {
         };
         let address = listener.local_addr().unwrap().to_string();
         let leader = Leader { address, script: Arc::new(Mutex::new(script)) };
-        let door = AgentsServer::new(leader.clone());
+        let service = AgentsServer::new(leader.clone());
         let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
-        let server = tonic::transport::Server::builder().add_service(door);
+        let server = tonic::transport::Server::builder().add_service(service);
         tokio::spawn(server.serve_with_incoming(incoming));
         leader
     }
 
-    pub(crate) fn script<T>(&self, look: impl FnOnce(&mut Script) -> T) -> T {
-        look(&mut self.script.lock().unwrap())
+    pub(crate) fn script<T>(&self, access: impl FnOnce(&mut Script) -> T) -> T {
+        access(&mut self.script.lock().unwrap())
     }
 
     /// Sends on the newest session. The message is lost if the agent has just left it.
@@ -121,18 +121,18 @@ impl Leader {
         self.send(to_agent::Message::Stop(stop));
     }
 
-    /// Waits until the agent has greeted this many times.
+    /// Waits for the `Hello` with this number, counted from 1.
     pub(crate) async fn hello(&self, number: usize) -> Hello {
         let hello = || self.script(|script| script.hellos.get(number - 1).cloned());
-        eventually("the agent greets", hello).await
+        wait_for("the agent greets", hello).await
     }
 
     /// Waits for the first report of a token.
     pub(crate) async fn report(&self, token: u64) -> Report {
-        eventually(&format!("a report of token {token}"), || self.reported(token)).await
+        wait_for(&format!("a report of token {token}"), || self.find_report(token)).await
     }
 
-    pub(crate) fn reported(&self, token: u64) -> Option<Report> {
+    pub(crate) fn find_report(&self, token: u64) -> Option<Report> {
         self.script(|script| {
             let of = |report: &&Report| report.key.as_ref().is_some_and(|key| key.token == token);
             script.reports.iter().find(of).cloned()
@@ -149,15 +149,15 @@ impl Leader {
     pub(crate) async fn let_lease_expire(&self) {
         self.script(|script| script.renews = false);
         let (since, lease) = (Instant::now(), Duration::from_millis(self.script(|script| script.lease_ms)));
-        until("the lease runs out", || since.elapsed() > lease).await;
+        wait_until("the lease runs out", || since.elapsed() > lease).await;
     }
 
     /// Ends the agent's session, as a death of the leader does.
-    pub(crate) fn hang_up(&self) {
+    pub(crate) fn close_session(&self) {
         self.script(|script| script.session = None);
     }
 
-    fn hear(&self, message: from_agent::Message) {
+    fn handle_message(&self, message: from_agent::Message) {
         let answer = self.script(|script| match message {
             from_agent::Message::QueryAnswer(answer) => {
                 script.query_answers.insert(answer.question, answer);
@@ -171,7 +171,7 @@ impl Leader {
                 Some(to_agent::Message::Goodbye(baton_api::Goodbye {}))
             }
             from_agent::Message::Renew(renew) => {
-                // It has nothing for an agent that is leaving beyond what it has assigned.
+                // A leaving agent may exit once it has no open assignments.
                 let may_end = Some(renew.leaving && script.assigned.is_empty());
                 let answer = Renewed { sequence: renew.sequence, may_end, ..Renewed::default() };
                 script.renews.then_some(to_agent::Message::Renewed(answer))
@@ -180,7 +180,7 @@ impl Leader {
                 script.begun.extend(begin.key.clone());
                 let (begun, reason) = (script.begins, "withdrawn".to_owned());
                 let answer = BeginAnswer { key: begin.key, begun, reason };
-                (!script.hesitates).then_some(to_agent::Message::BeginAnswer(answer))
+                (!script.ignores_begins).then_some(to_agent::Message::BeginAnswer(answer))
             }
             from_agent::Message::Report(report) => {
                 let key = report.key.clone();
@@ -242,7 +242,7 @@ impl Agents for Leader {
         let leader = self.clone();
         tokio::spawn(async move {
             while let Some(Ok(FromAgent { message })) = inbound.next().await {
-                message.into_iter().for_each(|message| leader.hear(message));
+                message.into_iter().for_each(|message| leader.handle_message(message));
             }
         });
         Ok(Response::new(UnboundedReceiverStream::new(outbound)))

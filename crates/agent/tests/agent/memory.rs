@@ -6,23 +6,23 @@ use std::path::Path;
 use baton_api::Outcome;
 
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, alive, eventually};
+use crate::bench::{Bench, is_alive, wait_for};
 
 /// A02: the agent asked to begin, got no answer, and died. Its journal proves that nothing was started.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_agent_that_only_asked_to_begin_begins_after_a_restart() {
     let mut bench = Bench::start_in("c1").await;
-    bench.leader.script(|script| script.hesitates = true);
+    bench.leader.script(|script| script.ignores_begins = true);
     bench.leader.assign(bench.script(7, "echo did >> $D/effects"));
-    eventually("it asks", || bench.leader.script(|script| script.begun.first().cloned())).await;
+    wait_for("it asks", || bench.leader.script(|script| script.begun.first().cloned())).await;
     let written = || {
         let journal = fs::read(bench.data_dir().join("journal")).ok()?;
         journal.windows(6).any(|bytes| bytes == b"step-7").then_some(())
     };
-    eventually("that it asked is written down", written).await;
+    wait_for("that it asked is written down", written).await;
     bench.kill_agent();
-    bench.leader.script(|script| script.hesitates = false);
-    assert_eq!(bench.come_back().await.held.len(), 1);
+    bench.leader.script(|script| script.ignores_begins = false);
+    assert_eq!(bench.start_agent_and_wait().await.held.len(), 1);
     bench.leader.report(7).await.assert_success();
     assert_eq!(bench.lines("effects"), ["did"]);
 }
@@ -34,18 +34,18 @@ async fn an_agent_whose_folder_was_put_back_does_not_begin_again() {
     bench.kill_agent();
     let copy = bench.path("copy");
     copy_folder(&bench.data_dir(), &copy);
-    bench.come_back().await;
+    bench.start_agent_and_wait().await;
     let text = "echo $$ > $D/pid; echo did >> $D/effects; until [ -e $D/go ]; do sleep 0.01; done";
     bench.leader.assign(bench.script(7, text));
-    let pid = bench.pid_in("pid").await;
+    let pid = bench.wait_for_pid("pid").await;
     bench.kill_agent();
     fs::remove_dir_all(bench.data_dir()).unwrap();
     copy_folder(&copy, &bench.data_dir());
-    bench.come_back().await;
+    bench.start_agent_and_wait().await;
     let report = bench.leader.report(7).await;
     report.assert_outcome(Outcome::Unknown);
     assert_eq!(report.reason, "its agent came back with an older journal");
-    assert!(!alive(pid));
+    assert!(!is_alive(pid));
     assert_eq!(bench.lines("effects"), ["did"]);
 }
 
@@ -53,15 +53,15 @@ async fn an_agent_whose_folder_was_put_back_does_not_begin_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_journal_of_one_cluster_is_not_shown_to_an_older_one() {
     let mut bench = Bench::start_in("c1").await;
-    bench.done(bench.script(7, "true")).await;
+    bench.execute(bench.script(7, "true")).await;
     bench.kill_agent();
     bench.leader.script(|script| script.cluster = String::new());
-    let hello = bench.come_back().await;
+    let hello = bench.start_agent_and_wait().await;
     assert_eq!((hello.cluster.as_str(), hello.agent.as_str()), ("c1", "a1"));
     bench.leader.assign(bench.script(8, "echo did >> $D/effects"));
     // It greets again, and takes nothing.
     bench.leader.hello(4).await;
-    assert!(bench.leader.reported(8).is_none() && bench.lines("effects").is_empty());
+    assert!(bench.leader.find_report(8).is_none() && bench.lines("effects").is_empty());
 }
 
 fn copy_folder(from: &Path, to: &Path) {

@@ -8,14 +8,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use baton_api::{Action, Native, Outcome, Query, QueryAnswer, action, to_agent};
 
-use crate::bench::{Bench, command, eventually, until};
+use crate::bench::{Bench, command, wait_for, wait_until};
 
 /// Sends the query until the agent, which needs a lease for it, has started it. A query is lost with its session.
 async fn query(bench: &Bench, action: action::Action, purpose: &str, timeout_ms: u64) -> QueryAnswer {
     static QUESTIONS: AtomicU64 = AtomicU64::new(1);
     let environment = BTreeMap::from([("BATON_QUERY".to_owned(), purpose.to_owned())]);
     let query = Query { question: 0, action: Some(Action { action: Some(action) }), environment, timeout_ms };
-    until("the agent has a lease", || bench.data_dir().join("lease").exists()).await;
+    wait_until("the agent has a lease", || bench.data_dir().join("lease").exists()).await;
     loop {
         let question = QUESTIONS.fetch_add(1, Ordering::Relaxed);
         let sessions = bench.leader.script(|script| script.hellos.len());
@@ -26,7 +26,7 @@ async fn query(bench: &Bench, action: action::Action, purpose: &str, timeout_ms:
                 (answer.is_some() || script.hellos.len() > sessions).then_some(answer)
             })
         };
-        let answer = eventually("an answer or a new session", answered_or_lost).await;
+        let answer = wait_for("an answer or a new session", answered_or_lost).await;
         if let Some(answer) = answer.filter(|answer| answer.outcome() != Outcome::NotStarted) {
             return answer;
         }
@@ -54,7 +54,7 @@ async fn a_query_has_outputs_secrets_and_a_timeout_and_leaves_nothing() {
 
     // A query of a lost session may still be running.
     let left = || fs::read_dir(bench.data_dir().join("queries")).unwrap().count();
-    until("nothing is left of the queries", || left() == 0).await;
+    wait_until("nothing is left of the queries", || left() == 0).await;
     assert!(bench.leader.script(|script| script.reports.is_empty()));
 }
 

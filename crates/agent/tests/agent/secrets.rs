@@ -10,7 +10,7 @@ use baton_api::Assignment;
 use serde_json::json;
 
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, eventually};
+use crate::bench::{Bench, wait_for};
 
 const SECRET: &str = "correct-horse-battery";
 
@@ -19,12 +19,12 @@ fn with_secret(bench: &Bench, token: u64, text: &str) -> Assignment {
 }
 
 /// Files below a folder that hold the secret.
-fn that_tell(folder: &Path) -> Vec<String> {
+fn find_files_with_secret(folder: &Path) -> Vec<String> {
     let mut tell = Vec::new();
     for entry in fs::read_dir(folder).unwrap().flatten() {
         let path = entry.path();
         if path.is_dir() {
-            tell.extend(that_tell(&path));
+            tell.extend(find_files_with_secret(&path));
         } else if String::from_utf8_lossy(&fs::read(&path).unwrap_or_default()).contains(SECRET) {
             tell.push(path.display().to_string());
         }
@@ -42,7 +42,7 @@ async fn a_secret_reaches_the_process_and_no_report_no_journal_and_no_process_li
         echo \"key=<$PASSWORD>\" >> $BATON_OUTPUT; exit 3";
     bench.leader.script(|script| script.acknowledges = false);
     bench.leader.assign(with_secret(&bench, 7, text));
-    let pid = bench.pid_in("pid").await;
+    let pid = bench.wait_for_pid("pid").await;
     for entry in fs::read_dir("/proc").unwrap().flatten() {
         let line = fs::read(entry.path().join("cmdline")).unwrap_or_default();
         assert!(!String::from_utf8_lossy(&line).contains(SECRET), "{}", entry.path().display());
@@ -56,12 +56,12 @@ async fn a_secret_reaches_the_process_and_no_report_no_journal_and_no_process_li
     report.assert_output("key", "<***>");
     assert!(report.lacks.is_some_and(|why| why.starts_with("output key is masked")));
     // The agent's own files (journal, exit record, assignment) do not contain the secret. The step's files may.
-    let told = that_tell(&bench.data_dir());
+    let told = find_files_with_secret(&bench.data_dir());
     assert!(told.iter().all(|path| path.ends_with("attempts/7/output")), "{told:?}");
     // A restarted agent does not report it either.
     bench.restart_agent().await;
     let again = || bench.leader.script(|script| (script.reports.len() > 1).then(|| script.reports.clone()));
-    let reports = eventually("the report again", again).await;
+    let reports = wait_for("the report again", again).await;
     assert!(!format!("{reports:?}").contains(SECRET));
 }
 
@@ -70,7 +70,7 @@ async fn the_end_of_a_long_output_shows_no_part_of_a_secret() {
     let bench = Bench::start().await;
     // The tail of 4096 bytes begins in the middle of the secret.
     let text = format!("printf '%s' \"$PASSWORD\"; printf '%0{}d' 0", 4096 - SECRET.len() / 2);
-    let report = bench.done(with_secret(&bench, 7, &text)).await;
+    let report = bench.execute(with_secret(&bench, 7, &text)).await;
     report.assert_success();
     assert!(report.stdout.starts_with("***000"), "{:.40}", report.stdout);
 }
@@ -79,19 +79,19 @@ async fn the_end_of_a_long_output_shows_no_part_of_a_secret() {
 async fn a_secret_that_is_not_there_means_that_nothing_was_started() {
     let bench = Bench::start().await;
     let argv = ["sh", "-c", "echo did >> $D/effects"];
-    let report = bench.done(bench.command(7, &argv, &[("P", "env:BATON_NO_SUCH")])).await;
+    let report = bench.execute(bench.command(7, &argv, &[("P", "env:BATON_NO_SUCH")])).await;
     report.assert_failure(126);
     let reason = "the secret env:BATON_NO_SUCH cannot be read on the agent";
     assert!(report.reason.starts_with(reason), "{report:?}");
     assert!(bench.lines("effects").is_empty());
     let asked = json!({"url": "http://127.0.0.1:1", "headers": {"a": {"secret": "file:/nonexistent"}}});
-    let report = bench.done(bench.native(8, "http", asked)).await;
+    let report = bench.execute(bench.native(8, "http", asked)).await;
     report.assert_failure(75);
     assert!(report.reason.starts_with("the secret file:/nonexistent cannot be read"), "{report:?}");
 }
 
-/// A step that names these variables of the agent as its secrets, as the coordinator says it.
-fn naming(bench: &Bench, token: u64, names: &str, text: &str) -> Assignment {
+/// A step whose assignment marks these environment variables of the agent as secrets.
+fn step_with_secret_names(bench: &Bench, token: u64, names: &str, text: &str) -> Assignment {
     let mut step = bench.script(token, text);
     step.environment.insert("BATON_SECRETS".into(), names.into());
     step
@@ -104,7 +104,7 @@ async fn a_secret_reaches_only_the_steps_that_name_it() {
         let mut program = std::process::Command::new("env");
         // Not as arguments, because another test searches all command lines for the secret.
         program.envs([("DEPLOY_TOKEN", SECRET), ("PLAIN", "plain")]);
-        bench.start_agent_by(program);
+        bench.start_agent_via(program);
     };
     bench.kill_agent();
     in_environment(&mut bench);
@@ -113,20 +113,24 @@ async fn a_secret_reaches_only_the_steps_that_name_it() {
     let argv = ["sh", "-c", "echo \"$T $DEPLOY_TOKEN\" | tee $D/seen"];
     let mut uses = bench.command(7, &argv, &[("T", "env:DEPLOY_TOKEN")]);
     uses.environment.insert("BATON_SECRETS".into(), "DEPLOY_TOKEN".into());
-    assert_eq!(bench.done(uses).await.stdout, "*** ***\n");
+    assert_eq!(bench.execute(uses).await.stdout, "*** ***\n");
     assert_eq!(bench.lines("seen"), [format!("{SECRET} {SECRET}")]);
     // From now on the variable counts as a secret, even after a restart of the agent.
     bench.kill_agent();
     in_environment(&mut bench);
     bench.leader.hello(3).await;
-    assert_eq!(bench.done(naming(&bench, 8, "", show)).await.stdout, " plain \n");
+    assert_eq!(bench.execute(step_with_secret_names(&bench, 8, "", show)).await.stdout, " plain \n");
     // A probe or an undo of the step that names it gets it, whatever it names itself.
-    assert_eq!(bench.done(naming(&bench, 9, "DEPLOY_TOKEN", show)).await.stdout, "*** plain \n");
+    assert_eq!(
+        bench.execute(step_with_secret_names(&bench, 9, "DEPLOY_TOKEN", show)).await.stdout,
+        "*** plain \n"
+    );
     // A released coordinator does not send the names of a step's secrets. Then every step gets all of them, and they
     // are masked.
-    assert_eq!(bench.done(bench.script(10, show)).await.stdout, "*** plain \n");
-    let encoded = naming(&bench, 11, "DEPLOY_TOKEN", "printf %s \"user:$DEPLOY_TOKEN\" | base64");
-    assert!(bench.done(encoded).await.stdout.contains("***"));
+    assert_eq!(bench.execute(bench.script(10, show)).await.stdout, "*** plain \n");
+    let encoded =
+        step_with_secret_names(&bench, 11, "DEPLOY_TOKEN", "printf %s \"user:$DEPLOY_TOKEN\" | base64");
+    assert!(bench.execute(encoded).await.stdout.contains("***"));
 }
 
 /// A target that repeats the secret in its error.
@@ -146,7 +150,7 @@ async fn an_error_that_repeats_a_secret_is_masked() {
         request
     });
     let asked = json!({"url": url, "headers": {"x-key": {"secret": place}}});
-    let report = bench.done(bench.native(7, "http", asked)).await;
+    let report = bench.execute(bench.native(7, "http", asked)).await;
     assert!(served.join().unwrap().contains(SECRET), "it was sent");
     report.assert_failure(1);
     assert!(report.reason.ends_with("answered 403: x-key: ***"), "{report:?}");

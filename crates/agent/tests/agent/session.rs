@@ -3,7 +3,7 @@
 use tokio::net::TcpListener;
 
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, eventually};
+use crate::bench::{Bench, wait_for};
 use crate::leader::Leader;
 use crate::targets::server::free_port;
 
@@ -18,7 +18,7 @@ async fn the_leader_is_found_through_a_follower_past_the_dead_and_the_silent() {
     let silent_address = silent.local_addr().unwrap();
     let servers = format!("{dead},{silent_address},{}", follower.address);
     let bench = Bench::start_with(leader, servers).await;
-    bench.done(bench.script(7, "exit 0")).await.assert_success();
+    bench.execute(bench.script(7, "exit 0")).await.assert_success();
 }
 
 /// M03 to M06 from the agent's side: nothing that runs notices that leaders come and go.
@@ -32,10 +32,10 @@ async fn a_takeover_disturbs_nothing_that_runs() {
     });
     let mut bench = Bench::start_with(first.clone(), servers).await;
     bench.leader.assign(bench.script(7, "echo did >> $D/effects; until [ -e $D/go ]; do sleep 0.01; done"));
-    bench.until_exists("effects").await;
+    bench.wait_for_file("effects").await;
     first.script(|script| script.succeeded_by = Some(second.address.clone()));
     second.script(|script| script.succeeded_by = None);
-    first.hang_up();
+    first.close_session();
     let hello = second.hello(1).await;
     assert_eq!(hello.held.len(), 1);
     bench.leader = second;
@@ -53,7 +53,7 @@ async fn a_refused_agent_comes_back_when_it_may() {
     let bench = Bench::start_with(leader, servers).await;
     bench.leader.script(|script| script.refuses = None);
     bench.leader.hello(2).await;
-    bench.done(bench.script(7, "exit 0")).await.assert_success();
+    bench.execute(bench.script(7, "exit 0")).await.assert_success();
 }
 
 /// A list of coordinators with one of another cluster on it.
@@ -63,7 +63,7 @@ async fn a_refusal_from_another_cluster_does_not_keep_an_agent_from_its_leader()
     stranger.script(|script| script.refuses = Some("its journal belongs elsewhere".into()));
     let servers = format!("{},{}", stranger.address, leader.address);
     let bench = Bench::start_with(leader, servers).await;
-    bench.done(bench.script(7, "exit 0")).await.assert_success();
+    bench.execute(bench.script(7, "exit 0")).await.assert_success();
 }
 
 /// A leader that is cut off is left, and its successor is found.
@@ -82,9 +82,9 @@ async fn an_older_leader_is_not_followed_again() {
         script.term = 5;
         script.renews = true;
     });
-    eventually("the step runs", || {
+    wait_for("the step runs", || {
         bench.leader.assign(bench.script(7, "true"));
-        bench.leader.reported(7)
+        bench.leader.find_report(7)
     })
     .await;
 }
@@ -94,7 +94,7 @@ async fn an_agent_says_whether_it_is_stopped_or_killed() {
     let mut bench = Bench::start().await;
     bench.kill_agent();
     assert!(bench.leader.script(|script| script.goodbyes.is_empty()));
-    bench.come_back().await;
+    bench.start_agent_and_wait().await;
     bench.terminate_agent();
     assert!(bench.leader.script(|script| !script.goodbyes.is_empty()));
 }

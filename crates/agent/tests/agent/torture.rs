@@ -7,14 +7,14 @@ use baton_api::{Assignment, Outcome};
 use fastrand::Rng;
 
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, kill, marked_supervisors, until};
+use crate::bench::{Bench, find_supervisors, kill, wait_until};
 
 const STEPS: u64 = 40;
 const SEED: u64 = 7;
 
-/// Sends all that has not been reported, as a leader does to whoever greets it.
+/// Sends all unreported assignments, as a leader does when an agent connects.
 fn assign_open(bench: &Bench, steps: &BTreeMap<u64, Assignment>) {
-    let open = steps.iter().filter(|(token, _)| bench.leader.reported(**token).is_none());
+    let open = steps.iter().filter(|(token, _)| bench.leader.find_report(**token).is_none());
     open.for_each(|(_, assignment)| bench.leader.assign(assignment.clone()));
 }
 
@@ -23,12 +23,12 @@ fn steps(bench: &Bench) -> BTreeMap<u64, Assignment> {
     (1..=STEPS).map(|token| (token, bench.script(token, text))).collect()
 }
 
-/// Waits until the agent has said a few more things, so that the next death comes at any point.
-async fn some_progress(bench: &Bench, random: &mut Rng) {
+/// Waits for a random number of messages from the agent, so that the next kill comes at a random point.
+async fn wait_for_progress(bench: &Bench, random: &mut Rng) {
     let heard = || bench.leader.script(|script| script.begun.len() + script.reports.len());
     let goal = heard() + random.usize(1..5);
-    let over = || (1..=STEPS).all(|token| bench.leader.reported(token).is_some());
-    until("something is said", || heard() >= goal || over()).await;
+    let over = || (1..=STEPS).all(|token| bench.leader.find_report(token).is_some());
+    wait_until("something is said", || heard() >= goal || over()).await;
 }
 
 /// P1, and rule 6: when only agents die, every step happens once and every outcome is known.
@@ -39,7 +39,7 @@ async fn agents_killed_at_random_repeat_nothing_and_lose_nothing() {
     let steps = steps(&bench);
     for _ in 0..11 {
         assign_open(&bench, &steps);
-        some_progress(&bench, &mut random).await;
+        wait_for_progress(&bench, &mut random).await;
         bench.restart_agent().await;
     }
     assign_open(&bench, &steps);
@@ -71,18 +71,18 @@ async fn reports_are_true_when_supervisors_are_killed_too() {
     let steps = steps(&bench);
     for _ in 0..11 {
         assign_open(&bench, &steps);
-        some_progress(&bench, &mut random).await;
+        wait_for_progress(&bench, &mut random).await;
         let with_agent = random.bool();
         if with_agent {
             bench.kill_agent();
         }
-        let supervisors = marked_supervisors(&bench.data_dir());
+        let supervisors = find_supervisors(&bench.data_dir());
         let victims = supervisors.iter().filter(|_| random.bool());
         victims.for_each(|pid| kill(*pid));
         if !with_agent {
             bench.kill_agent();
         }
-        bench.come_back().await;
+        bench.start_agent_and_wait().await;
     }
     assign_open(&bench, &steps);
     let mut seen = BTreeMap::new();

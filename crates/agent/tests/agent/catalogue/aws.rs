@@ -6,7 +6,7 @@ use baton_api::Outcome;
 
 use super::{DONE_ONCE, REPLACED_AND_PUT_BACK};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, until};
+use crate::bench::{Bench, wait_until};
 use crate::targets::aws;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -24,9 +24,9 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
     aws.run(&bench, &format!("--region eu-central-1 rds create-db-cluster --db-cluster-identifier copy {new} --replication-source-identifier {source}"));
     let place =
         [("region", "eu-west-1"), ("kind", "cluster"), ("database", "orders"), ("to", "two"), ("poll", "0")];
-    bench.step("aws-rds-failover", &place).with_stub("aws", &aws.command).assert_course(&DONE_ONCE).await;
+    bench.step("aws-rds-failover", &place).with_stub("aws", &aws.command).assert_outcomes(&DONE_ONCE).await;
     let place = [("region", "eu-central-1"), ("kind", "cluster"), ("database", "copy"), ("poll", "0")];
-    bench.step("aws-rds-promote", &place).with_stub("aws", &aws.command).assert_course(&DONE_ONCE).await;
+    bench.step("aws-rds-promote", &place).with_stub("aws", &aws.command).assert_outcomes(&DONE_ONCE).await;
     let asked = bench.lines("asked");
     for request in ["failover-db-cluster", "promote-read-replica-db-cluster"] {
         assert_eq!(asked.iter().filter(|line| line.contains(request)).count(), 1, "{asked:?}");
@@ -34,7 +34,7 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
 }
 
 /// AWS does what it is asked, and its answer is lost.
-const LOST: &str = r#"case "$*" in
+const LOSES_ANSWER: &str = r#"case "$*" in
   *describe-events*) cat "$D/events" ;;
   *SecondaryAvailabilityZone*) echo eu-west-1b ;;
   *" describe-"*) cat "$D/state" ;;
@@ -61,13 +61,13 @@ async fn a_database_whose_answer_is_lost_is_moved_once() {
         let with =
             [("region", "eu-west-1"), ("kind", kind), ("database", "orders"), ("poll", "0"), ("to", to)];
         let with = if to.is_empty() { &with[..4] } else { &with };
-        let moved = bench.step(name, with).with_stub("aws", LOST);
+        let moved = bench.step(name, with).with_stub("aws", LOSES_ANSWER);
         let mut parts = DONE_ONCE;
         if before == "eu-west-1a" {
             // It may be the zone before a failover.
             parts[0].1 = Outcome::Unknown;
         }
-        moved.assert_course(&parts).await;
+        moved.assert_outcomes(&parts).await;
         assert_eq!(bench.lines("requests"), ["1"], "{kind}: one request, which `aws` does not repeat");
         bench.write("state", &format!("{before} available"));
         bench.write("refusal", "An error occurred (InvalidDBInstanceState) when calling");
@@ -93,12 +93,12 @@ async fn an_instance_that_aws_has_just_failed_over_is_left_where_it_is() {
     let failover = |to| {
         let with =
             [("region", "eu-west-1"), ("kind", "instance"), ("database", "shop"), ("to", to), ("poll", "0")];
-        bench.step("aws-rds-failover", &with).with_stub("aws", LOST)
+        bench.step("aws-rds-failover", &with).with_stub("aws", LOSES_ANSWER)
     };
     let (there, elsewhere) = (failover("eu-west-1b"), failover("eu-west-1c"));
     let shown = async {
         let asked = || bench.lines("asked").iter().any(|line| line.contains("describe-events"));
-        until("a question for events", asked).await;
+        wait_until("a question for events", asked).await;
         bench.write("new", "eu-west-1b available");
         fs::rename(bench.path("new"), bench.path("state")).unwrap();
     };
@@ -139,7 +139,7 @@ async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
     for (name, from, to) in table {
         let with = [("zone", zone), ("name", name), ("from", from), ("to", to), ("poll", "0")];
         let change = bench.step("route53-change", &with).with_stub("aws", &aws.command);
-        change.assert_course(&REPLACED_AND_PUT_BACK).await;
+        change.assert_outcomes(&REPLACED_AND_PUT_BACK).await;
     }
     let list = format!("route53 list-resource-record-sets --hosted-zone-id {zone} --output text --query");
     let shown = "ResourceRecordSets[?Type=='A'].[Name, SetIdentifier, Weight, ResourceRecords[0].Value]";

@@ -7,7 +7,7 @@ use baton_api::Outcome;
 use crate::assert_report::AssertReport;
 use crate::bench::Bench;
 use crate::targets::http;
-use crate::targets::server::{Server, free_port, program};
+use crate::targets::server::{Server, find_program, free_port};
 
 /// The parameters of a step that differ from the usual ones.
 type Params = &'static [(&'static str, &'static str)];
@@ -112,7 +112,7 @@ async fn a_file_system_is_mounted_and_takes_writes() {
     ];
     for (mount, folder, outcome, output) in table {
         let with = [("mount", mount), ("folder", folder)];
-        let report = bench.step("filesystem-writable", &with).with_path().ask().await;
+        let report = bench.step("filesystem-writable", &with).with_path().query().await;
         assert_eq!(report.outcome(), outcome, "{mount}/{folder}: {report:?}");
         assert!(report.stderr.contains(output), "{mount}/{folder}: {report:?}");
     }
@@ -123,7 +123,7 @@ async fn a_file_system_is_mounted_and_takes_writes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn members_of_a_redis_cluster_are_counted() {
     let bench = Bench::start().await;
-    let Some(redis) = program("redis-server", &["/usr/bin/redis-server"]) else { return };
+    let Some(redis) = find_program("redis-server", &["/usr/bin/redis-server"]) else { return };
     let (port, bus) = (free_port().to_string(), free_port().to_string());
     let mut server = std::process::Command::new(redis);
     server.args(["--bind", "127.0.0.1", "--port", &port, "--cluster-port", &bus, "--cluster-enabled", "yes"]);
@@ -136,7 +136,7 @@ async fn members_of_a_redis_cluster_are_counted() {
     };
     // Without its slots the cluster is not whole.
     let alone = loop {
-        let report = members("1").ask().await;
+        let report = members("1").query().await;
         if report.outcome() != Outcome::Unknown {
             break report;
         }
@@ -144,8 +144,8 @@ async fn members_of_a_redis_cluster_are_counted() {
     alone.assert_stderr_has("1 of 1 members have joined; its state is fail");
     let slots = format!("REDISCLI_AUTH=hush redis-cli -p {port} cluster addslotsrange 0 16383");
     assert!(std::process::Command::new("sh").args(["-c", &slots]).status().unwrap().success());
-    while members("1").ask().await.outcome() != Outcome::Succeeded {}
-    members("2").ask().await.assert_stderr_has("1 of 2 members have joined; its state is ok");
+    while members("1").query().await.outcome() != Outcome::Succeeded {}
+    members("2").query().await.assert_stderr_has("1 of 2 members have joined; its state is ok");
 }
 
 /// The answers are those of the products' documentation.
@@ -163,11 +163,11 @@ async fn members_of_hazelcast_and_infinispan_are_counted() {
     "cache_health":[{"status":"HEALTHY", "cache_name":"mycache"}]
 }"#;
     for (kind, answer) in [("hazelcast", hazelcast), ("infinispan", infinispan)] {
-        let played = http::Played::start(&[&http::answer("200 OK", answer)]);
-        let member = played.address.trim_start_matches("http://");
+        let mock = http::MockServer::start(&[&http::answer("200 OK", answer)]);
+        let member = mock.address.trim_start_matches("http://");
         for (count, outcome) in [("2", Outcome::Succeeded), ("3", Outcome::Failed)] {
             let with = [("kind", kind), ("member", member), ("count", count)];
-            let report = bench.step("members-joined", &with).with_path().ask().await;
+            let report = bench.step("members-joined", &with).with_path().query().await;
             assert_eq!(report.outcome(), outcome, "{kind}, {count}: {report:?}");
         }
     }

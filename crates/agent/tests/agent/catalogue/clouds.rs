@@ -4,13 +4,13 @@ use baton_api::Outcome;
 
 use super::{DONE_ONCE, Part, Step};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, kill, marked_supervisors};
+use crate::bench::{Bench, find_supervisors, kill};
 
 /// Runs a step until it polls its job. Then its supervisor and the agent die, and another agent starts.
 async fn interrupt_while_polling(bench: &mut Bench, step: &Step) {
     let killed = async {
-        bench.until_exists("polls").await;
-        marked_supervisors(&bench.data_dir()).into_iter().for_each(kill);
+        bench.wait_for_file("polls").await;
+        find_supervisors(&bench.data_dir()).into_iter().for_each(kill);
     };
     let (report, ()) = tokio::join!(step.run(), killed);
     report.assert_outcome(Outcome::Unknown);
@@ -28,7 +28,7 @@ fn aws_restore(bench: &Bench, metadata: &str, answers: &str) -> Step {
     bench.step("aws-backup-restore", &with).with_stub("aws", answers)
 }
 
-/// AWS answers a token that it knows with the job that it has for it.
+/// A stub of `aws`. For a known idempotency token it returns the existing job.
 const AWS: &str = r#"token=$(echo "$*" | sed -n 's/.*--idempotency-token \([^ ]*\).*/\1/p')
 case "$*" in
   *start-restore-job*) [ -e "$D/job-$token" ] || { echo new >> "$D/jobs"; touch "$D/job-$token"; }; echo "job-of-$token" ;;
@@ -103,7 +103,7 @@ esac"#;
     assert!(!bench.path("jobs").exists(), "there was no other job");
 }
 
-/// As the examples of Azure's API specification say it: without a job, the id ends with `None`.
+/// A stub of `az`. As in the examples of Azure's API specification, the id ends with `None` if there is no job.
 const AZ: &str = r#"jobs=/Subscriptions/1/resourceGroups/shop/vaults/shop/replicationJobs
 case "$*" in
   *"method post"*) echo failover >> "$D/failovers"; echo "UnplannedFailover $jobs/7" > "$D/job" ;;
@@ -170,7 +170,7 @@ case "$*" in
 esac"#;
     let with = [("item", "/subscriptions/1/shop"), ("network", "/subscriptions/1/test"), ("poll", "0")];
     let test = bench.step("azure-site-recovery-test-failover", &with).with_stub("az", answers);
-    test.assert_course(&DONE_ONCE).await;
+    test.assert_outcomes(&DONE_ONCE).await;
     test.undo().await.assert_success();
     test.undo().await.assert_success();
     test.probe().await.assert_outcome(Outcome::Failed);
@@ -205,7 +205,7 @@ esac"#;
         // If only some of them have moved, a person has to decide.
         let course =
             [(Part::Probe, Outcome::Failed), (Part::Do, done), (Part::Probe, probed), (Part::Do, done)];
-        failover.assert_course(&course).await;
+        failover.assert_outcomes(&course).await;
         let asked = bench.lines("failovers");
         assert_eq!(asked.len(), 1, "{asked:?}");
         let providers =
@@ -248,7 +248,7 @@ cp "$D/after" "$D/state"; printf ' HTTP 000'; exit 52"#;
         bench.write("operations", "BACKUP_VOLUME,RUNNING\n");
         let with = [("project", "shop"), ("instance", "orders"), own, ("poll", "0")];
         let moved = bench.step(name, &with).with_stub("gcloud", gcloud).with_stub("curl", curl);
-        moved.assert_course(&DONE_ONCE).await;
+        moved.assert_outcomes(&DONE_ONCE).await;
         let asked = bench.lines("requests");
         assert!(asked.len() == 1 && asked[0].ends_with(&format!("instances/orders{request}")), "{asked:?}");
         bench.write("state", before);

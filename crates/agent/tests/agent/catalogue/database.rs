@@ -11,9 +11,9 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::{DONE_ONCE, Step};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, until};
+use crate::bench::{Bench, wait_until};
 use crate::targets::postgres::{BIN, as_user, user};
-use crate::targets::server::{free_port, program};
+use crate::targets::server::{find_program, free_port};
 
 /// Two data directories, the second a standby of the first.
 struct Pair {
@@ -25,8 +25,8 @@ struct Pair {
 impl Pair {
     /// `None` where a package is missing.
     fn start() -> Option<Pair> {
-        program("postgresql-15", &[&format!("{BIN}/initdb")])?;
-        program("pgbackrest", &["/usr/bin/pgbackrest"])?;
+        find_program("postgresql-15", &[&format!("{BIN}/initdb")])?;
+        find_program("pgbackrest", &["/usr/bin/pgbackrest"])?;
         let user = user()?;
         let folder = tempfile::tempdir().unwrap();
         chown(folder.path(), Some(user.0), Some(user.1)).unwrap();
@@ -63,7 +63,7 @@ impl Pair {
         chown(path, Some(self.user.0), Some(self.user.1)).unwrap();
     }
 
-    /// Settings of its own, and how pgBackRest finds it.
+    /// Writes the settings of a server and its pgBackRest configuration.
     fn configure(&self, which: usize) {
         let (port, name, folder) =
             (self.ports[which], ["region-a", "region-b"][which], self.folder.path().display());
@@ -127,7 +127,7 @@ impl Pair {
         self.run("pg_ctl", &[command, "-w", "-D", &self.data(which), "-l", &log]);
     }
 
-    async fn until_streaming(&self, bench: &Bench, primary: usize, standby: &str) {
+    async fn wait_for_streaming(&self, bench: &Bench, primary: usize, standby: &str) {
         let streaming = self.step(bench, "postgres-wait-streaming", primary, &[("standby", standby)]);
         streaming.run().await.assert_success();
     }
@@ -137,7 +137,7 @@ impl Pair {
 struct Frozen(Pid);
 
 impl Pair {
-    /// The process of a server whose title says this.
+    /// Freezes the server process whose title contains this text.
     fn freeze(&self, which: usize, title: &str) -> Frozen {
         let postmaster = fs::read_to_string(format!("{}/postmaster.pid", self.data(which))).unwrap();
         let postmaster = postmaster.lines().next().unwrap();
@@ -163,9 +163,9 @@ impl Drop for Pair {
     }
 }
 
-/// A promotion that takes longer than the server waits for it: the answer is `f`, and it happens all the same. It leaves
-/// the checkpointer standing still.
-async fn a_promotion_that_hangs_is_no_no(bench: &Bench, pair: &Pair) -> Frozen {
+/// Checks a promotion that outlasts the server's wait: it returns `f`, but still completes. Returns the frozen
+/// checkpointer.
+async fn assert_slow_promotion_completes(bench: &Bench, pair: &Pair) -> Frozen {
     let checkpointer = pair.freeze(1, "checkpointer");
     let startup = pair.freeze(1, "startup");
     let promote = pair.step(bench, "postgres-promote", 1, &[("wait", "1")]);
@@ -228,7 +228,7 @@ async fn a_directory_is_restored_to_a_position() {
     pair.run("pg_ctl", &["start", "-w", "-D", &data, "-l", &pair.path("log/c.log")]);
     // The server counts as started once it serves reads, which is before it has reached the restore point.
     let read_log = || fs::read_to_string(pair.path("log/c.log")).unwrap();
-    until("the recovery stops", || read_log().contains("recovery stopping")).await;
+    wait_until("the recovery stops", || read_log().contains("recovery stopping")).await;
     pair.run("pg_ctl", &["stop", "-w", "-D", &data]);
     let log = read_log();
     assert!(log.contains("recovery stopping at restore point \"before\""), "{log}");
@@ -273,10 +273,10 @@ async fn a_conflict_stops_replication_until_it_is_solved() {
     in_copy("INSERT INTO orders VALUES (1)");
     pair.sql(0, "INSERT INTO orders VALUES (1), (2)");
     let counted = "SELECT apply_error_count > 0 FROM pg_stat_subscription_stats";
-    until("a conflict", || in_copy(counted) == "t").await;
+    wait_until("a conflict", || in_copy(counted) == "t").await;
     ask("0").run().await.assert_outcome(Outcome::Failed);
     in_copy("DELETE FROM orders");
-    until("the other row", || in_copy("SELECT count(*) FROM orders") == "2").await;
+    wait_until("the other row", || in_copy("SELECT count(*) FROM orders") == "2").await;
     let solved = ask("0").run().await;
     assert_eq!(solved.outcome(), Outcome::Failed, "it was counted: {solved:?}");
     ask("100").run().await.assert_success();
@@ -292,13 +292,13 @@ async fn a_fenced_server_follows_the_new_primary_and_does_not_promote_itself() {
     pair.sql(0, "ALTER SYSTEM SET recovery_target_time = '2020-01-01 00:00:00+00'");
     pair.sql(0, "ALTER SYSTEM SET recovery_target_action = 'promote'");
     pair.sql(0, &format!("ALTER SYSTEM SET primary_conninfo = '{}'", pair.source(1)));
-    pair.until_streaming(&bench, 0, "region-b").await;
+    pair.wait_for_streaming(&bench, 0, "region-b").await;
     bench.step("postgres-fence", &[("data", &a), ("mode", "fast")]).run().await.assert_success();
     pair.run("pg_ctl", &["promote", "-w", "-D", &b]);
     pair.sql(1, "CREATE TABLE orders AS SELECT 1 AS id");
     pair.control("start", 0);
     let follows = "SELECT pg_is_in_recovery() AND to_regclass('orders') IS NOT NULL";
-    until("the old primary follows", || pair.sql(0, follows) == "t").await;
+    wait_until("the old primary follows", || pair.sql(0, follows) == "t").await;
 }
 
 /// Debian keeps the settings outside of the data directory. The server crashed with a write of its own, so it recovers first.
@@ -306,10 +306,10 @@ async fn a_fenced_server_follows_the_new_primary_and_does_not_promote_itself() {
 async fn a_cluster_of_debian_is_rewound_and_started() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
-    let Some(create) = program("postgresql-common", &["/usr/bin/pg_createcluster"]) else { return };
+    let Some(create) = find_program("postgresql-common", &["/usr/bin/pg_createcluster"]) else { return };
     let (a, b) = (pair.data(0), pair.data(1));
     pair.control("start", 1);
-    pair.until_streaming(&bench, 0, "region-b").await;
+    pair.wait_for_streaming(&bench, 0, "region-b").await;
     pair.run("pg_ctl", &["promote", "-w", "-D", &b]);
     pair.sql(0, "CREATE TABLE lost AS SELECT 1 AS id");
     bench.step("postgres-fence", &[("data", &a)]).run().await.assert_success();
@@ -343,8 +343,8 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
 
     // The standby is started, twice to the same effect, and streams.
     let start = bench.step("postgres-start-standby", &[("data", &b), ("log", &pair.path("log/b.log"))]);
-    start.assert_course(&DONE_ONCE).await;
-    pair.until_streaming(&bench, 0, "region-b").await;
+    start.assert_outcomes(&DONE_ONCE).await;
+    pair.wait_for_streaming(&bench, 0, "region-b").await;
     let check = bench.step("pgbackrest-check", &[("stanza", "shop"), ("config", &pair.conf(0))]);
     check.run().await.assert_success();
     pair.step(&bench, "postgres-verify-write", 0, &[]).run().await.assert_success();
@@ -360,11 +360,11 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     pair.sql(0, "CHECKPOINT");
     let end = pair.sql(0, "SELECT pg_current_wal_lsn()");
     let replayed = format!("SELECT pg_last_wal_replay_lsn() >= '{end}'");
-    until("the standby has replayed it", || pair.sql(1, &replayed) == "t").await;
+    wait_until("the standby has replayed it", || pair.sql(1, &replayed) == "t").await;
     pair.sql(1, "CHECKPOINT");
 
     // The old primary is fenced: stopped, and marked.
-    bench.step("postgres-fence", &[("data", &a)]).assert_course(&DONE_ONCE).await;
+    bench.step("postgres-fence", &[("data", &a)]).assert_outcomes(&DONE_ONCE).await;
 
     pair.control("restart", 1);
     let lag = pair.step(&bench, "postgres-lag", 1, &[]).run().await;
@@ -374,7 +374,7 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     // Repeated requests cause only one promotion.
     let promote = pair.step(&bench, "postgres-promote", 1, &[]);
     promote.probe().await.assert_outcome(Outcome::Failed);
-    let checkpointer = a_promotion_that_hangs_is_no_no(&bench, &pair).await;
+    let checkpointer = assert_slow_promotion_completes(&bench, &pair).await;
     promote.run().await.assert_success().assert_output("already", "true");
     promote.run().await.assert_success().assert_output("already", "true");
     promote.probe().await.assert_success();
@@ -383,7 +383,7 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     // It reads the old timeline out of the control file before the checkpoint, and finds the new one in the log.
     let (early, ()) = tokio::join!(backup.run(), async {
         let asks = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%pg_backup_start(%' AND pid <> pg_backend_pid()";
-        until("a backup that waits for a checkpoint", || pair.sql(1, asks) == "1").await;
+        wait_until("a backup that waits for a checkpoint", || pair.sql(1, asks) == "1").await;
         drop(checkpointer);
     });
     early.assert_failure(58);
@@ -420,7 +420,7 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     bench.step("postgres-rewind", &with).run().await.assert_success();
     let start = bench.step("postgres-start-standby", &[("data", &a), ("log", &pair.path("log/a.log"))]);
     start.run().await.assert_success();
-    pair.until_streaming(&bench, 1, "region-a").await;
+    pair.wait_for_streaming(&bench, 1, "region-a").await;
     assert_eq!(pair.sql(0, "SELECT pg_is_in_recovery(), count(*) FROM baton_writes"), "t|1");
     bench.step("postgres-rewind", &with).run().await.assert_failure(75);
 
@@ -445,7 +445,7 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     fs::remove_file(format!("{a}/global/pg_control")).unwrap();
     restore.run().await.assert_success();
     start.run().await.assert_success();
-    pair.until_streaming(&bench, 1, "region-a").await;
+    pair.wait_for_streaming(&bench, 1, "region-a").await;
     assert_eq!(pair.sql(0, "SELECT pg_is_in_recovery(), count(*) FROM baton_writes"), "t|1");
 
     // The undo leaves a later nightly backup alone, and keeps this run's backup if a later one depends on it.

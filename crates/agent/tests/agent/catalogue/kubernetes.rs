@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 
 use super::{Part, Step};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, until};
+use crate::bench::{Bench, wait_until};
 use crate::targets::kubernetes::Cluster;
 
-fn of_cluster(bench: &Bench, cluster: &Cluster, name: &str, with: &[(&str, &str)]) -> Step {
+fn kubernetes_step(bench: &Bench, cluster: &Cluster, name: &str, with: &[(&str, &str)]) -> Step {
     let step = bench.step(name, &[&[("context", "west")][..], with].concat()).with_path();
     // kubectl caches the API's description in its home.
     step.with_variable("KUBECONFIG", cluster.config.to_str().unwrap())
@@ -40,7 +40,7 @@ async fn a_workload_is_scaled_and_scaled_back_to_what_it_was() {
     ] {
         cluster.add(resource, workload(kind, "shop", 2));
         let with = [("workload", name), ("replicas", "5")];
-        let scale = of_cluster(&bench, &cluster, "kubernetes-scale", &with);
+        let scale = kubernetes_step(&bench, &cluster, "kubernetes-scale", &with);
         let before = scale.probe().await;
         before.assert_outcome(Outcome::Failed);
         // The second attempt must not take the first one's number for the one before.
@@ -63,15 +63,15 @@ async fn a_stateful_set_whose_pods_are_replaced_by_hand_is_waited_for() {
     vault["spec"]["updateStrategy"] = json!({"type": "OnDelete"});
     cluster.add("statefulsets", vault.clone());
     let with = [("workload", "statefulset/vault"), ("replicas", "3")];
-    of_cluster(&bench, &cluster, "kubernetes-scale", &with).run().await.assert_success();
+    kubernetes_step(&bench, &cluster, "kubernetes-scale", &with).run().await.assert_success();
     assert_eq!(cluster.get("statefulsets", "vault")["status"]["readyReplicas"], 3);
-    let is_ready = of_cluster(&bench, &cluster, "kubernetes-statefulset-ready", &[("name", "vault")]);
+    let is_ready = kubernetes_step(&bench, &cluster, "kubernetes-statefulset-ready", &[("name", "vault")]);
     is_ready.run().await.assert_success();
     vault["metadata"]["name"] = json!("vault-two");
     bench.write("vault.yaml", &vault.to_string());
     let manifests = bench.path_text("vault.yaml");
     let with = [("manifests", manifests.as_str()), ("workload", "statefulset/vault-two")];
-    of_cluster(&bench, &cluster, "kubernetes-apply", &with).run().await.assert_success();
+    kubernetes_step(&bench, &cluster, "kubernetes-apply", &with).run().await.assert_success();
 }
 
 /// Runs whose names begin alike keep their notes apart, and an undo takes back its own number only.
@@ -83,7 +83,7 @@ async fn an_undo_takes_back_what_its_own_run_has_scaled() {
     let name = "a-plan-with-a-name-that-is-far-longer-than-fifty-letters";
     let scale = |run: u32, replicas: &str| {
         let with = [("workload", "deployment/shop"), ("replicas", replicas)];
-        of_cluster(&bench, &cluster, "kubernetes-scale", &with)
+        kubernetes_step(&bench, &cluster, "kubernetes-scale", &with)
             .with_variable("BATON_RUN", &format!("{name}-{run}"))
     };
     scale(1, "5").run().await.assert_success();
@@ -103,14 +103,14 @@ async fn a_stateful_set_comes_up_in_order_and_waits_for_its_volumes() {
         json!([{"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"]}}]);
     cluster.add("statefulsets", orders);
     cluster.add_volumes(1);
-    let is_ready = of_cluster(&bench, &cluster, "kubernetes-statefulset-ready", &[("name", "orders")]);
-    let bound = of_cluster(&bench, &cluster, "kubernetes-pvc-bound", &[("name", "data-orders-1")]);
+    let is_ready = kubernetes_step(&bench, &cluster, "kubernetes-statefulset-ready", &[("name", "orders")]);
+    let bound = kubernetes_step(&bench, &cluster, "kubernetes-pvc-bound", &[("name", "data-orders-1")]);
     let volumes_come = async {
         // The second pod's claim finds no volume, so both steps time out.
         let claim = || cluster.get("persistentvolumeclaims", "data-orders-1");
-        until("a claim that waits", || claim()["status"]["phase"] == "Pending").await;
-        let asked = cluster.asked();
-        until("more questions", || cluster.asked() > asked + 30).await;
+        wait_until("a claim that waits", || claim()["status"]["phase"] == "Pending").await;
+        let asked = cluster.request_count();
+        wait_until("more questions", || cluster.request_count() > asked + 30).await;
         assert_eq!(cluster.ready(), ["orders-0"]);
         cluster.add_volumes(2);
     };
@@ -127,7 +127,7 @@ async fn manifests_are_applied_and_compared_without_overriding_other_managers() 
     bench.write("shop.yaml", &workload("Deployment", "shop", 3).to_string());
     let manifests = bench.path_text("shop.yaml");
     let with = [("manifests", manifests.as_str()), ("workload", "deployment/shop")];
-    let apply = of_cluster(&bench, &cluster, "kubernetes-apply", &with);
+    let apply = kubernetes_step(&bench, &cluster, "kubernetes-apply", &with);
     apply.probe().await.assert_outcome(Outcome::Failed);
     assert!(cluster.get("deployments", "shop").is_null(), "a question changes nothing");
     apply.run().await.assert_success();
@@ -139,7 +139,7 @@ async fn manifests_are_applied_and_compared_without_overriding_other_managers() 
 
     // Another client scales the workload, and then owns the number of replicas.
     let by_hand = [("workload", "deployment/shop"), ("replicas", "6")];
-    of_cluster(&bench, &cluster, "kubernetes-scale", &by_hand).run().await.assert_success();
+    kubernetes_step(&bench, &cluster, "kubernetes-scale", &by_hand).run().await.assert_success();
     apply.run().await.assert_failure(1).assert_stderr_has("conflict with \"kubectl\": .spec.replicas");
     assert_eq!(cluster.get("deployments", "shop")["spec"]["replicas"], 6);
 }
@@ -161,7 +161,7 @@ async fn a_cluster_that_does_not_answer_is_no_answer() {
     ];
     for (name, with) in table {
         let course = [(Part::Probe, Outcome::Unknown), (Part::Do, Outcome::Failed)];
-        of_cluster(&bench, &cluster, name, &with).assert_course(&course).await;
+        kubernetes_step(&bench, &cluster, name, &with).assert_outcomes(&course).await;
     }
 }
 
@@ -182,7 +182,7 @@ async fn a_volume_has_data_once_a_pod_finds_a_file_in_it() {
     let ask = async |pod, file| {
         let with = [("context", "west"), ("pod", pod), ("path", &path), ("file", file)];
         let data = bench.step("kubernetes-volume-data", &with).with_stub("kubectl", EXEC);
-        data.ask().await.outcome()
+        data.query().await.outcome()
     };
     assert_eq!(ask("db-0", "*").await, Outcome::Failed, "an empty file is no data");
     fs::write(volume.join("PG_VERSION"), "15\n").unwrap();
@@ -203,9 +203,9 @@ async fn every_pod_of_a_stateful_set_answers_under_its_name() {
     let command = format!("grep,-qx,{{}},{}", names.display());
     let with = [("name", "db"), ("command", command.as_str())];
     let answer =
-        of_cluster(&bench, &cluster, "kubernetes-statefulset-names", &with).with_stub("kubectl", EXEC);
+        kubernetes_step(&bench, &cluster, "kubernetes-statefulset-names", &with).with_stub("kubectl", EXEC);
     fs::write(&names, "db-3.peers\n").unwrap();
-    answer.ask().await.assert_outcome(Outcome::Failed).assert_stderr_has("db-4.peers does not answer");
+    answer.query().await.assert_outcome(Outcome::Failed).assert_stderr_has("db-4.peers does not answer");
     fs::write(&names, "db-3.peers\ndb-4.peers\n").unwrap();
     answer.run().await.assert_success();
 }

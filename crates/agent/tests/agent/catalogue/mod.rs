@@ -46,7 +46,7 @@ enum Part {
     Ask,
 }
 
-/// The course of a step that takes effect once, although it is done twice.
+/// The expected outcomes of a step that runs twice and takes effect once.
 const DONE_ONCE: [(Part, Outcome); 4] = [
     (Part::Probe, Outcome::Failed),
     (Part::Do, Outcome::Succeeded),
@@ -54,7 +54,7 @@ const DONE_ONCE: [(Part, Outcome); 4] = [
     (Part::Probe, Outcome::Succeeded),
 ];
 
-/// The course of a step that replaces records only if they are as expected.
+/// The expected outcomes of a step that replaces records only if they have the expected values.
 const REPLACED_AND_PUT_BACK: [(Part, Outcome); 6] = [
     (Part::Probe, Outcome::Failed),
     (Part::Do, Outcome::Succeeded),
@@ -97,7 +97,7 @@ impl Step {
         self.with_variable("PATH", &search).with_variable("D", &folder)
     }
 
-    /// With the programs that the tests find.
+    /// Gives the step the programs that are on the tests' path.
     fn with_path(self) -> Step {
         self.with_variable("PATH", &std::env::var("PATH").unwrap())
     }
@@ -119,12 +119,12 @@ impl Step {
         self.carry_out(Part::Undo).await
     }
 
-    async fn ask(&self) -> Report {
+    async fn query(&self) -> Report {
         self.carry_out(Part::Ask).await
     }
 
     /// Carries out the parts one after the other, and compares their outcomes.
-    async fn assert_course(&self, course: &[(Part, Outcome)]) {
+    async fn assert_outcomes(&self, course: &[(Part, Outcome)]) {
         for (index, (part, outcome)) in course.iter().enumerate() {
             let report = self.carry_out(*part).await;
             assert_eq!(report.outcome(), *outcome, "{part:?} at {index} with {:?}: {report:?}", self.values);

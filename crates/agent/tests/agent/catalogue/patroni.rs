@@ -6,8 +6,8 @@ use baton_api::Outcome;
 
 use crate::assert_report::AssertReport;
 use crate::bench::Bench;
-use crate::targets::http::{Played, answer};
-use crate::targets::server::program;
+use crate::targets::http::{MockServer, answer};
+use crate::targets::server::find_program;
 
 fn json_answer(body: &str) -> String {
     answer("200 OK", body)
@@ -15,9 +15,9 @@ fn json_answer(body: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
-    let Some(_) = program("curl", &["/usr/bin/curl"]) else { return };
+    let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
-    let own = Played::start(&[
+    let own = MockServer::start(&[
         &json_answer("{}"),
         // The configuration is in force, and PostgreSQL still the old one.
         &json_answer(r#"{"state": "running", "role": "master", "xlog": {"location": 9}}"#),
@@ -30,19 +30,20 @@ async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
     ]);
     let key = bench.secret("Basic x");
     for (state, outcome) in [("stopped", Outcome::Failed), ("running", Outcome::Succeeded)] {
-        let other =
-            Played::start(&[&json_answer(&format!(r#"{{"state": "{state}", "role": "standby_leader"}}"#))]);
+        let other = MockServer::start(&[&json_answer(&format!(
+            r#"{{"state": "{state}", "role": "standby_leader"}}"#
+        ))]);
         let with = [("url", own.address.as_str()), ("leader", &other.address), ("authorization", &key)];
         let report = bench.step("patroni-demote", &with).with_path().run().await;
         report.assert_outcome(outcome);
         if outcome == Outcome::Failed {
             report.assert_failure(75);
-            assert!(own.asked().is_empty(), "nothing was demoted: {report:?}");
+            assert!(own.requests().is_empty(), "nothing was demoted: {report:?}");
         } else {
             report.assert_output("position", "9");
         }
     }
-    let change = &own.asked()[0];
+    let change = &own.requests()[0];
     assert!(change.starts_with("PATCH /config HTTP/1.1\r\n"), "{change}");
     assert!(change.contains("Authorization: Basic x\r\n"), "{change}");
     assert!(change.ends_with(r#"{"standby_cluster": {"host": "127.0.0.1", "port": 5432}}"#), "{change}");
@@ -50,39 +51,39 @@ async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_demotion_is_not_undone_once_the_other_cluster_leads() {
-    let Some(_) = program("curl", &["/usr/bin/curl"]) else { return };
+    let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
-    let own = Played::start(&[&json_answer("{}")]);
+    let own = MockServer::start(&[&json_answer("{}")]);
     let follows = r#"{"standby_cluster": {"host": "pg.east.shop"}}"#;
     for (config, outcome) in [("{}", Outcome::Failed), (follows, Outcome::Succeeded)] {
-        let other = Played::start(&[&json_answer(config)]);
+        let other = MockServer::start(&[&json_answer(config)]);
         let with = [("url", own.address.as_str()), ("leader", &other.address)];
         bench.step("patroni-demote", &with).with_path().undo().await.assert_outcome(outcome);
     }
-    assert_eq!(own.asked().len(), 1);
+    assert_eq!(own.requests().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_is_promoted_once_it_has_everything() {
-    let Some(_) = program("curl", &["/usr/bin/curl"]) else { return };
+    let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
     let standby = |replayed| {
         let body = format!(r#"{{"role": "standby_leader", "xlog": {{"replayed_location": {replayed}}}}}"#);
         json_answer(&body)
     };
     let primary = json_answer(r#"{"role": "primary", "xlog": {"location": 9}}"#);
-    let own = Played::start(&[&standby(7), &standby(8), &json_answer("{}"), &standby(8), &primary]);
+    let own = MockServer::start(&[&standby(7), &standby(8), &json_answer("{}"), &standby(8), &primary]);
     let with = [("url", own.address.as_str()), ("position", "8")];
     bench.step("patroni-promote", &with).with_path().run().await.assert_success();
     let asked: Vec<_> =
-        own.asked().iter().map(|request| request.split(' ').next().unwrap().to_owned()).collect();
+        own.requests().iter().map(|request| request.split(' ').next().unwrap().to_owned()).collect();
     assert_eq!(asked, ["GET", "GET", "PATCH", "GET", "GET"]);
-    assert!(own.asked()[2].ends_with(r#"{"standby_cluster": null}"#));
+    assert!(own.requests()[2].ends_with(r#"{"standby_cluster": null}"#));
 
-    let own = Played::start(&[&standby(7), &json_answer("{}"), &primary]);
+    let own = MockServer::start(&[&standby(7), &json_answer("{}"), &primary]);
     let with = [("url", own.address.as_str()), ("position", "lost")];
     bench.step("patroni-promote", &with).with_path().run().await.assert_success();
-    let change = &own.asked()[1];
+    let change = &own.requests()[1];
     let change: serde_json::Value = serde_json::from_str(change.split("\r\n\r\n").nth(1).unwrap()).unwrap();
     let alone = serde_json::json!({"parameters": {"synchronous_standby_names": ""}});
     assert_eq!(change, serde_json::json!({"standby_cluster": null, "postgresql": alone}));
@@ -90,7 +91,7 @@ async fn a_cluster_is_promoted_once_it_has_everything() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_data_of_a_standby_are_thrown_away() {
-    let Some(_) = program("curl", &["/usr/bin/curl"]) else { return };
+    let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
     let data = bench.path("database");
     let standby = r#"{"standby_cluster": {"host": "pg.west.shop", "create_replica_methods": ["copy"]}}"#;
@@ -98,7 +99,7 @@ async fn only_the_data_of_a_standby_are_thrown_away() {
         fs::create_dir_all(&data).unwrap();
         // After a restart of the host, another process has this pid.
         fs::write(data.join("postmaster.pid"), format!("{}\n", std::process::id())).unwrap();
-        let own = Played::start(&[&json_answer(config)]);
+        let own = MockServer::start(&[&json_answer(config)]);
         let with = [("url", own.address.as_str()), ("data", data.to_str().unwrap())];
         bench.step("patroni-rebuild", &with).with_path().run().await.assert_outcome(outcome);
         assert_eq!(data.exists(), outcome == Outcome::Failed);

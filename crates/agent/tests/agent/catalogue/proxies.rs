@@ -8,7 +8,7 @@ use serde_json::json;
 use super::{DONE_ONCE, Part, REPLACED_AND_PUT_BACK};
 use crate::assert_report::AssertReport;
 use crate::bench::Bench;
-use crate::targets::server::program;
+use crate::targets::server::find_program;
 use crate::targets::{dns, haproxy, http};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -24,7 +24,7 @@ async fn a_server_is_taken_out_of_haproxy_and_back_in() {
             course[0] = (Part::Probe, Outcome::Succeeded);
             course.push((Part::Do, Outcome::Succeeded));
         }
-        step.assert_course(&course).await;
+        step.assert_outcomes(&course).await;
     }
     bench.step("haproxy-wait-up", &with).run().await.assert_success();
 }
@@ -32,7 +32,7 @@ async fn a_server_is_taken_out_of_haproxy_and_back_in() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_is_idle_once_its_last_client_has_left() {
     let bench = Bench::start().await;
-    let Some(_) = program("socat", &["/usr/bin/socat"]) else { return };
+    let Some(_) = find_program("socat", &["/usr/bin/socat"]) else { return };
     let Some(proxy) = haproxy::start(&bench).await else { return };
     let with = [("socket", proxy.socket.as_str()), ("server", "app/one")];
     // Sessions that began before go on.
@@ -41,20 +41,20 @@ async fn a_server_is_idle_once_its_last_client_has_left() {
     client.read_exact(&mut [0]).unwrap();
     bench.step("haproxy-drain", &with).run().await.assert_success();
     let idle = bench.step("haproxy-wait-idle", &with).with_path();
-    let busy = idle.ask().await;
+    let busy = idle.query().await;
     busy.assert_outcome(Outcome::Failed);
     assert_eq!(busy.stderr, "app/one has 1 sessions\n");
     drop(client);
     idle.run().await.assert_success();
     let with = [("socket", proxy.socket.as_str()), ("server", "app/nine")];
-    bench.step("haproxy-wait-idle", &with).with_path().ask().await.assert_outcome(Outcome::Unknown);
+    bench.step("haproxy-wait-idle", &with).with_path().query().await.assert_outcome(Outcome::Unknown);
 }
 
 /// A further attempt finds its own weight, and takes the configured one for the one before.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_gets_another_weight_and_its_own_back() {
     let bench = Bench::start().await;
-    let Some(_) = program("socat", &["/usr/bin/socat"]) else { return };
+    let Some(_) = find_program("socat", &["/usr/bin/socat"]) else { return };
     let Some(proxy) = haproxy::start(&bench).await else { return };
     let with = [("socket", proxy.socket.as_str()), ("weights", "app/one=40,app/two=60")];
     let mut weight = bench.step("haproxy-weight", &with).with_path();
@@ -73,7 +73,7 @@ async fn a_server_gets_another_weight_and_its_own_back() {
 #[tokio::test(flavor = "multi_thread")]
 async fn weighted_records_are_replaced_only_if_they_are_what_is_expected() {
     let bench = Bench::start().await;
-    let Some(_) = program("bind9-dnsutils", &["/usr/bin/nsupdate"]) else { return };
+    let Some(_) = find_program("bind9-dnsutils", &["/usr/bin/nsupdate"]) else { return };
     let key = bench.secret(dns::KEY);
     for zone in dns::zones(&bench).await {
         let with = [
@@ -85,7 +85,7 @@ async fn weighted_records_are_replaced_only_if_they_are_what_is_expected() {
             ("key-name", "coordinator"),
             ("key", key.as_str()),
         ];
-        bench.step("dns-weight", &with).with_path().assert_course(&REPLACED_AND_PUT_BACK).await;
+        bench.step("dns-weight", &with).with_path().assert_outcomes(&REPLACED_AND_PUT_BACK).await;
     }
 }
 
@@ -112,16 +112,16 @@ async fn addresses_are_shifted_and_shifted_back() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_incident_is_updated_and_teams_gets_a_card() {
     let bench = Bench::start().await;
-    let played = http::Played::start(&[&http::answer("201 Created", r#"{"id": "p31zjtct2jer"}"#)]);
-    let url = ("url", played.address.as_str());
+    let mock = http::MockServer::start(&[&http::answer("201 Created", r#"{"id": "p31zjtct2jer"}"#)]);
+    let url = ("url", mock.address.as_str());
     let opened = bench.step("notify-status-page", &[url, ("message", "lost")]).run().await;
     let incident = opened.outputs["incident"].as_str();
     let with = [url, ("message", "moved"), ("incident", incident)];
     assert_eq!(bench.step("notify-status-page-update", &with).run().await.outputs["delivered"], "true");
-    let updated = played.asked().pop().unwrap();
+    let updated = mock.requests().pop().unwrap();
     assert!(updated.starts_with("PATCH /p31zjtct2jer HTTP/1.1\r\n"), "{updated}");
     bench.step("notify-teams", &[url, ("message", "moved")]).run().await.assert_output("delivered", "true");
-    let card = played.asked().pop().unwrap();
+    let card = mock.requests().pop().unwrap();
     let card: serde_json::Value = serde_json::from_str(card.split("\r\n\r\n").nth(1).unwrap()).unwrap();
     assert_eq!(card["attachments"][0]["contentType"], "application/vnd.microsoft.card.adaptive");
     assert_eq!(card["attachments"][0]["content"]["body"][0]["text"], "[plan run-1] moved");
@@ -131,7 +131,7 @@ async fn an_incident_is_updated_and_teams_gets_a_card() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_notification_never_blocks() {
     let bench = Bench::start().await;
-    let played = http::Played::start(&[&http::answer("200 OK", "ok")]);
+    let mock = http::MockServer::start(&[&http::answer("200 OK", "ok")]);
     let key = bench.secret("Bearer hush");
     let nobody = format!("http://127.0.0.1:{}", crate::targets::server::free_port());
     let table = [
@@ -145,10 +145,10 @@ async fn a_notification_never_blocks() {
     ];
     for (name, body) in table {
         let own = if name.ends_with("update") { &[("incident", "p31zjtct2jer")][..] } else { &[] };
-        let with = [("message", "moved"), ("authorization", key.as_str()), ("url", played.address.as_str())];
+        let with = [("message", "moved"), ("authorization", key.as_str()), ("url", mock.address.as_str())];
         let told = bench.step(name, &[&with[..], own].concat()).run().await;
         told.assert_success().assert_output("delivered", "true");
-        let asked = played.asked().pop().unwrap();
+        let asked = mock.requests().pop().unwrap();
         assert!(asked.ends_with(&body.to_string()), "{asked}");
         assert!(asked.contains("authorization: Bearer hush\r\n"), "{asked}");
         let with = [("message", "moved"), ("url", nobody.as_str())];

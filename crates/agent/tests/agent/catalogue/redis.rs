@@ -12,11 +12,11 @@ use std::time::Duration;
 use baton_api::Outcome;
 
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, until};
-use crate::targets::server::{Server, free_port, program};
+use crate::bench::{Bench, wait_until};
+use crate::targets::server::{Server, find_program, free_port};
 
 /// Sends one command on a connection of its own and returns the answer's last line.
-fn ask(port: u16, command: &str) -> Option<String> {
+fn send_command(port: u16, command: &str) -> Option<String> {
     let stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
     stream.set_read_timeout(Some(Duration::from_secs(20))).ok()?;
     let mut answers = BufReader::new(&stream);
@@ -40,9 +40,9 @@ fn ask(port: u16, command: &str) -> Option<String> {
 fn write_orders(sentinel: u16, stop: &AtomicBool) -> usize {
     let mut acknowledged = 0;
     while !stop.load(Ordering::Relaxed) {
-        let master =
-            ask(sentinel, "SENTINEL get-master-addr-by-name shop").and_then(|port| port.parse().ok());
-        let answer = master.and_then(|port| ask(port, &format!("SADD orders {acknowledged}")));
+        let master = send_command(sentinel, "SENTINEL get-master-addr-by-name shop")
+            .and_then(|port| port.parse().ok());
+        let answer = master.and_then(|port| send_command(port, &format!("SADD orders {acknowledged}")));
         acknowledged += usize::from(answer.is_some_and(|answer| answer.starts_with(':')));
     }
     acknowledged
@@ -50,7 +50,7 @@ fn write_orders(sentinel: u16, stop: &AtomicBool) -> usize {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_master_moves_without_losing_a_write() {
-    let Some(redis) = program("redis-server", &["/usr/bin/redis-server"]) else { return };
+    let Some(redis) = find_program("redis-server", &["/usr/bin/redis-server"]) else { return };
     let bench = Bench::start().await;
     let (old, new) = (free_port(), free_port());
     let sentinels = [free_port(), free_port(), free_port()];
@@ -76,10 +76,10 @@ async fn a_master_moves_without_losing_a_write() {
     let failover = bench.step("redis-failover", &with).with_path();
     // The Sentinels find the replica by themselves.
     let knows_replica = |port| {
-        ask(port, "SENTINEL ckquorum shop").is_some_and(|answer| answer.starts_with("+OK 3"))
-            && ask(port, "SENTINEL replicas shop").is_some()
+        send_command(port, "SENTINEL ckquorum shop").is_some_and(|answer| answer.starts_with("+OK 3"))
+            && send_command(port, "SENTINEL replicas shop").is_some()
     };
-    until("a replica to be known", || sentinels.into_iter().all(knows_replica)).await;
+    wait_until("a replica to be known", || sentinels.into_iter().all(knows_replica)).await;
     failover.probe().await.assert_outcome(Outcome::Failed);
 
     let stop = Arc::new(AtomicBool::new(false));
@@ -96,10 +96,13 @@ async fn a_master_moves_without_losing_a_write() {
     };
     moved.assert_success();
     failover.probe().await.assert_success();
-    assert!(ask(old, "SET late 1").unwrap().starts_with("-READONLY"), "the old master takes no writes");
+    assert!(
+        send_command(old, "SET late 1").unwrap().starts_with("-READONLY"),
+        "the old master takes no writes"
+    );
     stop.store(true, Ordering::Relaxed);
     let acknowledged = writer.join().unwrap();
-    assert_eq!(ask(new, "SCARD orders"), Some(format!(":{acknowledged}")));
+    assert_eq!(send_command(new, "SCARD orders"), Some(format!(":{acknowledged}")));
 
     failover.run().await.assert_success().assert_output("held", "0");
 }

@@ -8,7 +8,7 @@ use baton_api::Outcome;
 use super::Part;
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, write_with_mode};
-use crate::targets::server::program;
+use crate::targets::server::find_program;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_unit_is_restarted_and_checked() {
@@ -16,7 +16,7 @@ async fn a_unit_is_restarted_and_checked() {
     let answers = "case $1 in restart) [ \"$3\" = good.service ] ;; is-active) [ \"$4\" = good.service ] || exit 3 ;; esac";
     for (unit, outcome) in [("good.service", Outcome::Succeeded), ("bad.service", Outcome::Failed)] {
         let step = bench.step("systemd-restart", &[("unit", unit)]).with_stub("systemctl", answers);
-        step.assert_course(&[(Part::Do, outcome), (Part::Probe, outcome)]).await;
+        step.assert_outcomes(&[(Part::Do, outcome), (Part::Probe, outcome)]).await;
     }
     assert_eq!(bench.lines("asked")[0], "systemctl restart -- good.service");
 }
@@ -36,7 +36,7 @@ async fn machines_are_off_once_every_controller_says_so() {
     for (controllers, outcome) in probes {
         let with = [("controllers", controllers), ("user", "admin")];
         let off = bench.step("ipmi-machines-off", &with).with_stub("ipmitool", answers);
-        off.assert_course(&[(Part::Do, Outcome::Succeeded), (Part::Probe, outcome)]).await;
+        off.assert_outcomes(&[(Part::Do, Outcome::Succeeded), (Part::Probe, outcome)]).await;
     }
 }
 
@@ -55,7 +55,8 @@ async fn a_oneshot_unit_counts_as_restarted() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_saved_terraform_plan_is_applied_once() {
     let bench = Bench::start().await;
-    let Some(terraform) = program("terraform", &["/usr/local/bin/terraform", "/usr/bin/terraform"]) else {
+    let Some(terraform) = find_program("terraform", &["/usr/local/bin/terraform", "/usr/bin/terraform"])
+    else {
         return;
     };
     let dir = bench.path("infrastructure");
@@ -84,7 +85,7 @@ async fn a_saved_terraform_plan_is_applied_once() {
 }
 
 /// Writes Ansible's files, with the hosts `near` and `far`. `far` cannot be reached.
-fn ansible_files(bench: &Bench) {
+fn write_ansible_files(bench: &Bench) {
     write_with_mode(&bench.path("ssh"), "#!/bin/sh\nexit 255\n", 0o755);
     let (folder, ssh) = (bench.path_text(""), bench.path_text("ssh"));
     let near = "near ansible_connection=local\n";
@@ -105,8 +106,8 @@ fn ansible_files(bench: &Bench) {
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_of_ansible_are_counted_and_the_causes_of_exit_4_are_distinguished() {
     let bench = Bench::start().await;
-    let Some(_) = program("ansible", &["/usr/bin/ansible-playbook"]) else { return };
-    ansible_files(&bench);
+    let Some(_) = find_program("ansible", &["/usr/bin/ansible-playbook"]) else { return };
+    write_ansible_files(&bench);
     let nothing = "cannot be read\n";
     // The playbook and the inventory, then the exit code, the counts of changed and unreachable hosts, and the end of
     // the output.

@@ -1,7 +1,7 @@
 //! Injects a kill or an error at each system call that changes a file, one call after the other. This covers
 //! systematically what `torture.rs` hits by chance.
 
-mod story;
+mod workload;
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -10,12 +10,12 @@ use std::process::{Child, Command, Stdio};
 
 use tokio::task::JoinSet;
 
-use crate::bench::{Bench, MARK, kill, marked};
+use crate::bench::{Bench, MARKER_VARIABLE, find_processes, kill};
 
 /// The number of agents in a row that get the fault.
 const GENERATIONS: usize = 2;
 
-/// What happens to the n-th call of a name. Each name is counted alone, thread by thread.
+/// The fault at the n-th call of a system call. `strace` counts each system call separately, per thread.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Fault {
     /// The agent is killed before the call, once it has connected.
@@ -46,12 +46,12 @@ impl Tracer {
         let mut strace = Command::new("strace");
         strace.args(["-f", "-e", &format!("trace={call}"), "-e", &inject, "-o"]).arg(&log);
         if fault == Fault::KillsAnybody {
-            // The tracer steps aside, so that what is killed and waited for is the agent.
-            strace.args(["-qq", "-D", "-E", MARK, "--"]).env(MARK, &mark);
-            bench.start_agent_by(strace);
+            // With `-D` the tracer detaches, so the child that the test kills and waits for is the agent.
+            strace.args(["-qq", "-D", "-E", MARKER_VARIABLE, "--"]).env(MARKER_VARIABLE, &mark);
+            bench.start_agent_via(strace);
             return Tracer { strace: None, mark, log };
         }
-        bench.come_back().await;
+        bench.start_agent_and_wait().await;
         // Supervisors are not traced: strace lets go of a process that executes another program.
         let strace = strace.args(["-b", "execve", "-p"]).arg(bench.agent_pid().to_string());
         let mut strace = strace.stderr(Stdio::piped()).spawn().unwrap();
@@ -64,13 +64,13 @@ impl Tracer {
     }
 
     /// Stops injecting an error once it has occurred.
-    fn look(&mut self, fault: Fault) {
-        if matches!(fault, Fault::Fails(_)) && self.strace.is_some() && self.has_struck() {
+    fn stop_if_injected(&mut self, fault: Fault) {
+        if matches!(fault, Fault::Fails(_)) && self.strace.is_some() && self.has_injected() {
             self.end();
         }
     }
 
-    fn has_struck(&self) -> bool {
+    fn has_injected(&self) -> bool {
         let log = fs::read_to_string(&self.log).unwrap_or_default();
         log.contains("(INJECTED)") || log.contains("killed by SIGKILL")
     }
@@ -82,66 +82,67 @@ impl Tracer {
             strace.kill().unwrap();
             strace.wait().unwrap();
         }
-        marked(&self.mark).into_iter().for_each(kill);
+        find_processes(&self.mark).into_iter().for_each(kill);
     }
 }
 
 /// Runs the scenario with one fault. Returns whether the fault occurred.
-async fn happens(fault: Fault, call: &str, nth: usize) -> bool {
+async fn run_with_fault(fault: Fault, call: &str, nth: usize) -> bool {
     let context = format!("{fault:?} at {call} {nth}");
-    let mut bench = story::left_alone().await;
-    let mut struck = false;
+    let mut bench = workload::prepare_orphaned_attempts().await;
+    let mut any_injected = false;
     for _ in 0..GENERATIONS {
         let mut tracer = Tracer::start(&mut bench, fault, call, nth).await;
-        story::goes_on(&mut bench, || tracer.look(fault)).await;
-        let strikes = tracer.has_struck();
+        workload::run_steps(&mut bench, || tracer.stop_if_injected(fault)).await;
+        let injected = tracer.has_injected();
         tracer.end();
         bench.kill_agent();
-        struck |= strikes;
-        if !strikes {
+        any_injected |= injected;
+        if !injected {
             break;
         }
     }
-    let last = bench.come_back().await;
+    let last = bench.start_agent_and_wait().await;
     let first = bench.leader.hello(1).await;
     assert_eq!(first.incarnation, last.incarnation, "{context}: its journal counts as cut");
-    story::is_true_in_the_end(&bench, fault != Fault::KillsAnybody, &context).await;
-    struck
+    workload::assert_final_reports(&bench, fault != Fault::KillsAnybody, &context).await;
+    any_injected
 }
 
-async fn everywhere(faults: impl IntoIterator<Item = (&'static str, Fault)>) {
+async fn inject_at_every_call(faults: impl IntoIterator<Item = (&'static str, Fault)>) {
     let traced = Command::new("strace").args(["-o", "/dev/null", "true"]).status();
     if !traced.is_ok_and(|traced| traced.success()) {
         eprintln!("skipped: strace is not installed or may trace nothing, so nothing happened to any call");
         return;
     }
     // Each test keeps two cores busy. With more at once, traced agents are too slow to hold a session.
-    static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
-    let _turn = TURN.lock().await;
+    static SERIAL: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    let _guard = SERIAL.lock().await;
     let mut calls = JoinSet::new();
     for (call, fault) in faults {
         calls.spawn(async move {
             let mut nth = 1;
-            while happens(fault, call, nth).await {
+            while run_with_fault(fault, call, nth).await {
                 nth += 1;
             }
             println!("{fault:?}: {} times at {call}", nth - 1);
         });
     }
-    // One after the other would be the same, and would mostly wait.
+    // The calls are tested concurrently only to save time, because each test mostly waits.
     calls.join_all().await;
 }
 
-const CHANGES: [&str; 8] = ["rename", "unlink", "rmdir", "mkdir", "write", "ftruncate", "fsync", "fdatasync"];
+const WRITING_CALLS: [&str; 8] =
+    ["rename", "unlink", "rmdir", "mkdir", "write", "ftruncate", "fsync", "fdatasync"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_agent_killed_at_any_call_repeats_nothing_and_knows_every_outcome() {
-    everywhere(CHANGES.map(|call| (call, Fault::KillsAgent))).await;
+    inject_at_every_call(WRITING_CALLS.map(|call| (call, Fault::KillsAgent))).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reports_are_true_when_any_process_is_killed_at_any_call() {
-    everywhere(CHANGES.map(|call| (call, Fault::KillsAnybody))).await;
+    inject_at_every_call(WRITING_CALLS.map(|call| (call, Fault::KillsAnybody))).await;
 }
 
 /// A short lack of resources or a short I/O error has no lasting effect.
@@ -158,5 +159,5 @@ async fn a_call_of_an_agent_that_fails_loses_nothing() {
         ("rmdir", "EIO"),
         ("fdatasync", "EIO"),
     ];
-    everywhere(errors.map(|(call, error)| (call, Fault::Fails(error)))).await;
+    inject_at_every_call(errors.map(|(call, error)| (call, Fault::Fails(error)))).await;
 }

@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use super::server::{Server, free_port, program};
-use crate::bench::{Bench, eventually};
+use super::server::{Server, find_program, free_port};
+use crate::bench::{Bench, wait_for};
 
 pub(crate) struct Aws {
     _server: Server,
@@ -16,11 +16,11 @@ pub(crate) async fn start() -> Option<Aws> {
     let [moto, aws] = [("moto[server]", "moto_server"), ("awscli", "aws")].map(|(package, name)| {
         let folders = std::env::var("PATH").unwrap();
         let paths: Vec<_> = folders.split(':').map(|folder| format!("{folder}/{name}")).collect();
-        program(package, &paths.iter().map(String::as_str).collect::<Vec<_>>())
+        find_program(package, &paths.iter().map(String::as_str).collect::<Vec<_>>())
     });
     let (moto, aws, port) = (moto?, aws?, free_port());
     let server = Server::start(Command::new(moto).args(["-H", "127.0.0.1", "-p", &port.to_string()]));
-    eventually("moto answers", || std::net::TcpStream::connect(("127.0.0.1", port)).ok()).await;
+    wait_for("moto answers", || std::net::TcpStream::connect(("127.0.0.1", port)).ok()).await;
     // For some services and regions `aws` leaves the address in its environment alone.
     let command = format!(
         "export AWS_ACCESS_KEY_ID=nobody AWS_SECRET_ACCESS_KEY=nothing AWS_EC2_METADATA_DISABLED=true AWS_DEFAULT_REGION=eu-west-1\n\

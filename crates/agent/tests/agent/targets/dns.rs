@@ -9,13 +9,13 @@ use std::process::Command;
 use baton_api::Outcome;
 use serde_json::{Value, json};
 
-use super::merged;
-use super::server::{Server, free_port, listen, program};
+use super::merge_params;
+use super::server::{Server, find_program, free_port, listen};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, eventually};
+use crate::bench::{Bench, wait_for};
 
 pub(crate) const KEY: &str = "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMzQ=";
-const WRONG: &str = "d3Jvbmctd3Jvbmctd3Jvbmctd3Jvbmctd3JvbmctMTIzNA==";
+const WRONG_KEY: &str = "d3Jvbmctd3Jvbmctd3Jvbmctd3Jvbmctd3JvbmctMTIzNA==";
 
 pub(crate) struct Zone {
     _server: Server,
@@ -32,15 +32,15 @@ const ZONE: &str = "$ORIGIN shop.test.\n@ 60 SOA ns admin 1 60 60 600 60\n@ 60 N
 pub(crate) async fn zones(bench: &Bench) -> Vec<Zone> {
     let mut zones = Vec::new();
     for zone in [knot(bench), bind(bench)].into_iter().flatten() {
-        until_served(bench, &zone).await;
+        wait_for_zone(bench, &zone).await;
         zones.push(zone);
     }
     zones
 }
 
 fn knot(bench: &Bench) -> Option<Zone> {
-    let knotd = program("knot", &["/usr/sbin/knotd"])?;
-    let (port, folder) = place(bench, "knot");
+    let knotd = find_program("knot", &["/usr/sbin/knotd"])?;
+    let (port, folder) = prepare_zone(bench, "knot");
     let at = folder.display();
     let config = format!(
         "server:\n    rundir: \"{at}\"\n    listen: 127.0.0.1@{port}\ndatabase:\n    storage: \"{at}\"\n\
@@ -54,8 +54,8 @@ fn knot(bench: &Bench) -> Option<Zone> {
 }
 
 fn bind(bench: &Bench) -> Option<Zone> {
-    let named = program("bind9", &["/usr/sbin/named"])?;
-    let (port, folder) = place(bench, "bind");
+    let named = find_program("bind9", &["/usr/sbin/named"])?;
+    let (port, folder) = prepare_zone(bench, "bind");
     let at = folder.display();
     let config = format!(
         "options {{\n  directory \"{at}\";\n  listen-on port {port} {{ 127.0.0.1; }};\n  listen-on-v6 {{ none; }};\n\
@@ -71,20 +71,22 @@ fn bind(bench: &Bench) -> Option<Zone> {
 }
 
 /// A port, and a folder with the zone's file.
-fn place(bench: &Bench, name: &str) -> (u16, PathBuf) {
+fn prepare_zone(bench: &Bench, name: &str) -> (u16, PathBuf) {
     let folder = bench.path(name);
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join("shop.test.zone"), ZONE).unwrap();
     (free_port(), folder)
 }
 
-/// A name server listens before its zone is there.
-async fn until_served(bench: &Bench, zone: &Zone) {
-    eventually("a name server listens", || TcpStream::connect(&zone.address).ok()).await;
-    while bench.ask("dns", asked(&zone.address, "127.0.1.30")).await.outcome() != Outcome::Succeeded {}
+/// Waits until the zone is served. A name server listens before it has loaded its zone.
+async fn wait_for_zone(bench: &Bench, zone: &Zone) {
+    wait_for("a name server listens", || TcpStream::connect(&zone.address).ok()).await;
+    while bench.probe_native("dns", params(&zone.address, "127.0.1.30")).await.outcome() != Outcome::Succeeded
+    {
+    }
 }
 
-pub(super) fn asked(server: &str, to: &str) -> Value {
+pub(super) fn params(server: &str, to: &str) -> Value {
     json!({
         "server": server, "zone": "shop.test", "name": "app.shop.test", "to": [to], "ttl": 2,
         "tsig": {"name": "coordinator", "key": KEY},
@@ -92,7 +94,7 @@ pub(super) fn asked(server: &str, to: &str) -> Value {
 }
 
 pub(super) fn shift(server: &str, from: &str, to: &str) -> Value {
-    merged(asked(server, to), json!({"from": [from]}))
+    merge_params(params(server, to), json!({"from": [from]}))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -100,17 +102,17 @@ async fn a_record_is_changed_once_and_only_from_the_expected_value() {
     let bench = Bench::start().await;
     for zone in zones(&bench).await {
         println!("against {}", zone.by);
-        let shift = async |from, to| bench.act("dns", shift(&zone.address, from, to)).await;
+        let shift = async |from, to| bench.run_native("dns", shift(&zone.address, from, to)).await;
         let (east, west, other) = ("127.0.1.30", "127.0.2.30", "127.0.9.9");
         shift(east, west).await.assert_success().assert_output("records", west);
         // An earlier attempt has made the change already.
         shift(east, west).await.assert_success().assert_output("already", "true");
         // Another client has moved the record meanwhile, so nothing is changed.
-        bench.act("dns", asked(&zone.address, other)).await.assert_success();
+        bench.run_native("dns", params(&zone.address, other)).await.assert_success();
         let reason = "app.shop.test is 127.0.9.9, where 127.0.2.30 was expected; nothing was changed";
         assert_eq!(shift(west, east).await.assert_failure(75).reason, reason);
-        bench.ask("dns", asked(&zone.address, other)).await.assert_success();
-        bench.ask("dns", asked(&zone.address, west)).await.assert_outcome(Outcome::Failed);
+        bench.probe_native("dns", params(&zone.address, other)).await.assert_success();
+        bench.probe_native("dns", params(&zone.address, west)).await.assert_outcome(Outcome::Failed);
     }
 }
 
@@ -120,19 +122,19 @@ async fn an_alias_is_not_taken_for_a_name_that_was_moved() {
     let bench = Bench::start().await;
     for zone in zones(&bench).await {
         println!("against {}", zone.by);
-        let mut address = asked(&zone.address, "127.0.2.30");
+        let mut address = params(&zone.address, "127.0.2.30");
         address["name"] = json!("www.shop.test");
-        let reason = bench.act("dns", address).await.assert_failure(75).reason.to_lowercase();
+        let reason = bench.run_native("dns", address).await.assert_failure(75).reason.to_lowercase();
         assert!(reason.contains("is an alias of lb-east.shop.test."), "{reason}");
-        let mut alias = asked(&zone.address, "www.shop.test");
+        let mut alias = params(&zone.address, "www.shop.test");
         alias["type"] = json!("CNAME");
-        bench.act("dns", alias).await.assert_failure(75);
+        bench.run_native("dns", alias).await.assert_failure(75);
         // Names are compared without case.
         let question = json!({
             "server": zone.address, "zone": "shop.test", "name": "WWW.shop.test", "type": "CNAME",
             "to": ["lb-EAST.shop.test"],
         });
-        bench.ask("dns", question).await.assert_success();
+        bench.probe_native("dns", question).await.assert_success();
     }
 }
 
@@ -141,13 +143,13 @@ async fn each_refusal_is_a_value_and_not_a_text() {
     let bench = Bench::start().await;
     for zone in zones(&bench).await {
         println!("against {}", zone.by);
-        let with = |changes: Value| merged(shift(&zone.address, "127.0.1.30", "127.0.2.30"), changes);
+        let with = |changes: Value| merge_params(shift(&zone.address, "127.0.1.30", "127.0.2.30"), changes);
         let signed = |name: &str, key: &str| with(json!({"tsig": {"name": name, "key": key}}));
         let mut unsigned = with(json!({}));
         unsigned.as_object_mut().unwrap().remove("tsig");
         let nobody = with(json!({"server": format!("127.0.0.1:{}", free_port())}));
         let table = [
-            (signed("coordinator", WRONG), "the key was not accepted"),
+            (signed("coordinator", WRONG_KEY), "the key was not accepted"),
             (signed("stranger", KEY), "the key was not accepted"),
             (signed("coordinator", "no base64!"), "is not base64"),
             (unsigned, "refused the update"),
@@ -157,10 +159,10 @@ async fn each_refusal_is_a_value_and_not_a_text() {
             (with(json!({"type": "AAAA", "to": ["::1"], "from": []})), "refused the update"),
         ];
         for (asked, reason) in table {
-            bench.act("dns", asked).await.assert_reason_has(reason).assert_failure(75);
+            bench.run_native("dns", asked).await.assert_reason_has(reason).assert_failure(75);
         }
-        bench.ask("dns", asked(&zone.address, "127.0.1.30")).await.assert_success();
-        bench.ask("dns", nobody).await.assert_outcome(Outcome::Unknown);
+        bench.probe_native("dns", params(&zone.address, "127.0.1.30")).await.assert_success();
+        bench.probe_native("dns", nobody).await.assert_outcome(Outcome::Unknown);
     }
 }
 
@@ -170,13 +172,13 @@ async fn a_lost_answer_leaves_a_doubt_that_the_probe_settles() {
     let bench = Bench::start().await;
     for zone in zones(&bench).await {
         println!("against {}", zone.by);
-        let lost = shift(&relay_that_drops_answers(&zone), "127.0.1.30", "127.0.2.30");
-        bench.act("dns", lost).await.assert_exit(Outcome::Unknown, None);
-        bench.ask("dns", shift(&zone.address, "127.0.1.30", "127.0.2.30")).await.assert_success();
+        let lost = shift(&start_answer_dropping_relay(&zone), "127.0.1.30", "127.0.2.30");
+        bench.run_native("dns", lost).await.assert_exit(Outcome::Unknown, None);
+        bench.probe_native("dns", shift(&zone.address, "127.0.1.30", "127.0.2.30")).await.assert_success();
     }
 }
 
-fn relay_that_drops_answers(zone: &Zone) -> String {
+fn start_answer_dropping_relay(zone: &Zone) -> String {
     let to = zone.address.clone();
     let relay = listen(move |mut stream| {
         let mut server = TcpStream::connect(&to).unwrap();

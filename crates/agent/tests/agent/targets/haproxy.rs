@@ -7,9 +7,9 @@ use std::{io, thread};
 use baton_api::Outcome;
 use serde_json::{Value, json};
 
-use super::server::{Server, free_port, listen, program};
+use super::server::{Server, find_program, free_port, listen};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, eventually};
+use crate::bench::{Bench, wait_for};
 
 pub(crate) struct Proxy {
     _server: Server,
@@ -21,7 +21,7 @@ pub(crate) struct Proxy {
 
 /// One backend with a server that lives, one that is dead and one that is disabled.
 pub(crate) async fn start(bench: &Bench) -> Option<Proxy> {
-    let haproxy = program("haproxy", &["/usr/sbin/haproxy"])?;
+    let haproxy = find_program("haproxy", &["/usr/sbin/haproxy"])?;
     let (port, dead, entry) = (free_port(), free_port(), free_port());
     let alive = listen(|stream| drop(thread::spawn(move || io::copy(&mut &stream, &mut &stream)))).port();
     let socket = bench.path_text("haproxy.sock");
@@ -33,11 +33,11 @@ pub(crate) async fn start(bench: &Bench) -> Option<Proxy> {
     );
     bench.write("haproxy.cfg", &config);
     let server = Server::start(Command::new(haproxy).arg("-db").arg("-f").arg(bench.path("haproxy.cfg")));
-    eventually("HAProxy answers", || UnixStream::connect(&socket).ok()).await;
+    wait_for("HAProxy answers", || UnixStream::connect(&socket).ok()).await;
     Some(Proxy { _server: server, socket, port, entry })
 }
 
-pub(super) fn asked(proxy: &Proxy, servers: &[&str], state: &str) -> Value {
+pub(super) fn params(proxy: &Proxy, servers: &[&str], state: &str) -> Value {
     json!({"socket": proxy.socket, "servers": servers, "state": state})
 }
 
@@ -46,10 +46,10 @@ async fn servers_are_drained_and_taken_back_in() {
     let bench = Bench::start().await;
     let Some(proxy) = start(&bench).await else { return };
     for (state, also) in [("drain", "up"), ("maint", "maint"), ("ready", "up"), ("ready", "ready")] {
-        let set = bench.act("haproxy", asked(&proxy, &["app/one"], state)).await;
+        let set = bench.run_native("haproxy", params(&proxy, &["app/one"], state)).await;
         set.assert_success().assert_output("servers", "app/one");
         for state in [state, also] {
-            let is_so = bench.ask("haproxy", asked(&proxy, &["app/one"], state)).await;
+            let is_so = bench.probe_native("haproxy", params(&proxy, &["app/one"], state)).await;
             assert_eq!(is_so.outcome(), Outcome::Succeeded, "{state}: {is_so:?}");
         }
     }
@@ -57,7 +57,7 @@ async fn servers_are_drained_and_taken_back_in() {
         "socket": format!("127.0.0.1:{}", proxy.port), "servers": ["app/one", "app/three"], "state": "ready",
         "cutSessions": true,
     });
-    bench.act("haproxy", over_tcp).await.assert_success();
+    bench.run_native("haproxy", over_tcp).await.assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -65,13 +65,13 @@ async fn the_text_is_read_and_not_the_exit_code() {
     let bench = Bench::start().await;
     let Some(proxy) = start(&bench).await else { return };
     let table = [
-        (asked(&proxy, &["app/nine"], "drain"), "app has no server nine"),
-        (asked(&proxy, &["shop/one"], "drain"), "HAProxy says: Can't find backend."),
+        (params(&proxy, &["app/nine"], "drain"), "app has no server nine"),
+        (params(&proxy, &["shop/one"], "drain"), "HAProxy says: Can't find backend."),
         (json!({"socket": "/nonexistent.sock", "servers": ["app/one"], "state": "drain"}), "No such file"),
-        (asked(&proxy, &["app/one;disable frontend app"], "drain"), "cannot be the name of a server"),
+        (params(&proxy, &["app/one;disable frontend app"], "drain"), "cannot be the name of a server"),
     ];
     for (asked, reason) in table {
-        bench.act("haproxy", asked).await.assert_failure(75).assert_reason_has(reason);
+        bench.run_native("haproxy", asked).await.assert_failure(75).assert_reason_has(reason);
     }
 }
 
@@ -79,7 +79,9 @@ async fn the_text_is_read_and_not_the_exit_code() {
 async fn a_question_checks_whether_servers_are_up() {
     let bench = Bench::start().await;
     let Some(proxy) = start(&bench).await else { return };
-    let ask = async |servers: &[&str], state: &str| bench.ask("haproxy", asked(&proxy, servers, state)).await;
+    let ask = async |servers: &[&str], state: &str| {
+        bench.probe_native("haproxy", params(&proxy, servers, state)).await
+    };
     // It is down once its checks have said so.
     loop {
         let report = ask(&["app/two"], "down").await;

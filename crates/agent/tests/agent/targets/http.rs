@@ -9,17 +9,17 @@ use serde_json::json;
 
 use super::server::{free_port, listen};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, action_of, until};
+use crate::bench::{Bench, action_of, wait_until};
 
 /// A server that answers every request with the next of these texts (the last one again and again) and keeps what
 /// was asked. An empty text closes the connection.
-pub(crate) struct Played {
+pub(crate) struct MockServer {
     pub(crate) address: String,
     asked: Arc<Mutex<Vec<String>>>,
 }
 
-impl Played {
-    pub(crate) fn start(answers: &[&str]) -> Played {
+impl MockServer {
+    pub(crate) fn start(answers: &[&str]) -> MockServer {
         let asked = Arc::new(Mutex::new(Vec::new()));
         let mut answers: Vec<String> = answers.iter().map(|answer| (*answer).to_owned()).collect();
         let heard = asked.clone();
@@ -29,10 +29,10 @@ impl Played {
             heard.lock().unwrap().push(request);
             let _ = stream.write_all(answer.as_bytes());
         });
-        Played { address: format!("http://{address}"), asked }
+        MockServer { address: format!("http://{address}"), asked }
     }
 
-    pub(crate) fn asked(&self) -> Vec<String> {
+    pub(crate) fn requests(&self) -> Vec<String> {
         self.asked.lock().unwrap().clone()
     }
 }
@@ -63,19 +63,19 @@ pub(crate) fn answer(status: &str, body: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_carries_the_key_and_the_token_and_leaves_outputs() {
     let bench = Bench::start().await;
-    let played = Played::start(&[&answer("201 Created", r#"{"id": "db-7", "size": {"gb": 12}}"#)]);
+    let mock = MockServer::start(&[&answer("201 Created", r#"{"id": "db-7", "size": {"gb": 12}}"#)]);
     let params = json!({
-        "url": format!("{}/databases?x=1", played.address), "method": "POST",
+        "url": format!("{}/databases?x=1", mock.address), "method": "POST",
         "headers": {"X-Reason": "failover"}, "json": {"region": "west", "gb": 12},
         "idempotencyKey": "Idempotency-Key", "tokenHeader": "X-Fencing-Token",
         "outputs": {"id": "/id", "gb": "/size/gb", "etag": "header:etag", "none": "/none"},
     });
-    let report = bench.done(bench.native(7, "http", params)).await;
+    let report = bench.execute(bench.native(7, "http", params)).await;
     report.assert_exit(Outcome::Succeeded, Some(0));
     let outputs: Vec<_> = report.outputs.iter().map(|(key, value)| format!("{key}={value}")).collect();
     assert_eq!(outputs, ["etag=\"v7\"", "gb=12", "id=db-7", "status=201"]);
     assert!(report.stdout.contains("db-7"));
-    let asked = played.asked().remove(0).to_lowercase();
+    let asked = mock.requests().remove(0).to_lowercase();
     assert!(asked.starts_with("post /databases?x=1 http/1.1\r\n"), "{asked}");
     for line in [
         "idempotency-key: request-7",
@@ -92,9 +92,9 @@ async fn a_request_carries_the_key_and_the_token_and_leaves_outputs() {
 async fn each_answer_has_its_meaning() {
     let bench = Bench::start().await;
     let refused = format!("http://127.0.0.1:{}", free_port());
-    let played = |status: &str| Played::start(&[&answer(status, "sorry")]);
-    let servers = ["500 Oops", "503 Busy", "409 Conflict", "200 OK", "504 Late", "303 See"].map(played);
-    let broken = Played::start(&[""]);
+    let mock = |status: &str| MockServer::start(&[&answer(status, "sorry")]);
+    let servers = ["500 Oops", "503 Busy", "409 Conflict", "200 OK", "504 Late", "303 See"].map(mock);
+    let broken = MockServer::start(&[""]);
     let [oops, busy, conflict, fine, late, see] = servers.map(|server| server.address);
     let asked = |url: &str| json!({"url": url, "method": "PUT", "noEffect": [503], "already": [409]});
     let whole = |url: &str| json!({"url": url, "method": "PUT", "where": {"/state": "done"}});
@@ -113,7 +113,7 @@ async fn each_answer_has_its_meaning() {
     ];
     for (asked, outcome, code, reason) in table {
         let is_conflict = asked["url"] == conflict;
-        let report = bench.act("http", asked).await;
+        let report = bench.run_native("http", asked).await;
         report.assert_exit(outcome, code).assert_reason_has(reason);
         if is_conflict {
             report.assert_output("already", "true");
@@ -127,10 +127,10 @@ async fn an_answer_that_does_not_come_leaves_the_outcome_unknown_but_may_be_aske
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let asked = json!({"url": url, "method": "POST", "timeout": 300});
-    let once = bench.act("http", asked.clone()).await;
+    let once = bench.run_native("http", asked.clone()).await;
     once.assert_exit(Outcome::Unknown, None);
     assert!(once.reason.ends_with("no answer came within 300ms"), "{once:?}");
-    let again = bench.done(Assignment { idempotent: true, ..bench.native(2, "http", asked) }).await;
+    let again = bench.execute(Assignment { idempotent: true, ..bench.native(2, "http", asked) }).await;
     again.assert_exit(Outcome::Failed, None);
 }
 
@@ -144,12 +144,12 @@ async fn a_question_is_answered_with_yes_no_or_cannot_tell() {
         ("500 Oops", "", Outcome::Unknown),
     ];
     for (status, body, outcome) in table {
-        let played = Played::start(&[&answer(status, body)]);
-        let asked = json!({"url": played.address, "where": {"/state": "done"}});
-        bench.ask("http", asked).await.assert_outcome(outcome);
+        let mock = MockServer::start(&[&answer(status, body)]);
+        let asked = json!({"url": mock.address, "where": {"/state": "done"}});
+        bench.probe_native("http", asked).await.assert_outcome(outcome);
     }
     let nobody = json!({"url": format!("http://127.0.0.1:{}", free_port())});
-    let report = bench.ask("http", nobody).await;
+    let report = bench.probe_native("http", nobody).await;
     assert_eq!(report.outcome(), Outcome::Unknown, "nobody who could tell");
 }
 
@@ -158,15 +158,15 @@ async fn a_question_is_answered_with_yes_no_or_cannot_tell() {
 async fn a_wait_wants_the_answer_to_be_stable() {
     let bench = Bench::start().await;
     let (yes, no) = (answer("200 OK", ""), answer("503 Busy", ""));
-    let played = Played::start(&[&no, &yes, &no, &yes]);
-    let asked = bench.native(7, "http", json!({"url": played.address}));
+    let mock = MockServer::start(&[&no, &yes, &no, &yes]);
+    let asked = bench.native(7, "http", json!({"url": mock.address}));
     let Some(action::Action::Native(native)) = asked.action.clone().and_then(|action| action.action) else {
         panic!("{asked:?}")
     };
     let wait = Wait { interval_ms: 1, stable_ms: 200, native: Some(native), ..Wait::default() };
     let action = Some(action_of(action::Action::Wait(wait)));
-    bench.done(Assignment { action, idempotent: true, ..asked }).await.assert_success();
-    assert!(played.asked().len() >= 5, "once was not enough: {}", played.asked().len());
+    bench.execute(Assignment { action, idempotent: true, ..asked }).await.assert_success();
+    assert!(mock.requests().len() >= 5, "once was not enough: {}", mock.requests().len());
 }
 
 /// The agent dies while the request is under way; its successor has the answer, and nothing was sent twice.
@@ -183,7 +183,7 @@ async fn a_request_outlives_its_agent() {
     });
     let url = format!("http://{address}");
     bench.leader.assign(bench.native(7, "http", json!({"url": url, "method": "POST"})));
-    until("the request", || asked.lock().unwrap().len() == 1).await;
+    wait_until("the request", || asked.lock().unwrap().len() == 1).await;
     assert_eq!(bench.restart_agent().await.held.len(), 1);
     go.send(()).unwrap();
     bench.leader.report(7).await.assert_success();
@@ -231,11 +231,11 @@ mod tls {
         let (port, go, asked) = start(&bench);
         (0..2).for_each(|_| go.send(()).unwrap());
         let url = format!("https://localhost:{port}/");
-        let stranger = bench.act("http", json!({"url": url})).await;
+        let stranger = bench.run_native("http", json!({"url": url})).await;
         stranger.assert_failure(75).assert_reason_has("no TLS with localhost");
         assert!(asked.lock().unwrap().is_empty());
         let ca = bench.path_text("ca.pem");
-        bench.act("http", json!({"url": url, "tls": {"ca": ca}})).await.assert_success();
+        bench.run_native("http", json!({"url": url, "tls": {"ca": ca}})).await.assert_success();
     }
 
     /// Z02, for an action that has to connect first: the last check of the lease comes right before the request.
@@ -247,7 +247,7 @@ mod tls {
         let url = format!("https://localhost:{port}/");
         let params = json!({"url": url, "method": "POST", "tls": {"ca": ca}});
         bench.leader.assign(bench.native(7, "http", params));
-        bench.until_exists("data/attempts/7/executing").await;
+        bench.wait_for_file("data/attempts/7/executing").await;
         bench.leader.let_lease_expire().await;
         go.send(()).unwrap();
         let report = bench.leader.report(7).await;

@@ -5,17 +5,17 @@ pub(crate) mod aws;
 mod deaths;
 pub(crate) mod dns;
 pub(crate) mod haproxy;
+mod holding_proxy;
 pub(crate) mod http;
 pub(crate) mod kubernetes;
 mod pooler;
 pub(crate) mod postgres;
 pub(crate) mod server;
-mod wire;
 
 use serde_json::Value;
 
 /// The parameters of an action, with some of them added or replaced.
-fn merged(mut params: Value, changes: Value) -> Value {
+fn merge_params(mut params: Value, changes: Value) -> Value {
     params.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
     params
 }

@@ -11,9 +11,9 @@ use baton_api::Outcome;
 use serde_json::{Value, json};
 
 use super::postgres::{Database, as_user, start, user};
-use super::server::{Server, free_port, listen, program};
+use super::server::{Server, find_program, free_port, listen};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, eventually};
+use crate::bench::{Bench, wait_for};
 
 struct Pooler {
     _server: Server,
@@ -23,7 +23,7 @@ struct Pooler {
 
 /// One server connection, which all share.
 async fn pool(database: &Database) -> Option<Pooler> {
-    let pgbouncer = program("pgbouncer", &["/usr/sbin/pgbouncer"])?;
+    let pgbouncer = find_program("pgbouncer", &["/usr/sbin/pgbouncer"])?;
     let folder = tempfile::tempdir().unwrap();
     fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o755)).unwrap();
     let (port, config) = (free_port(), folder.path().join("pgbouncer.ini"));
@@ -35,7 +35,7 @@ async fn pool(database: &Database) -> Option<Pooler> {
     );
     fs::write(&config, settings).unwrap();
     let server = Server::start(as_user(pgbouncer, user()?).arg(&config));
-    eventually("PgBouncer listens", || TcpStream::connect(("127.0.0.1", port)).ok()).await;
+    wait_for("PgBouncer listens", || TcpStream::connect(("127.0.0.1", port)).ok()).await;
     Some(Pooler { _server: server, _folder: folder, port })
 }
 
@@ -44,7 +44,7 @@ async fn nothing_is_left_behind_on_a_pooled_connection() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
     let Some(pooler) = pool(&database).await else { return };
-    let pooled = |more: Value| database.asked_at(pooler.port, more);
+    let pooled = |more: Value| database.params_at(pooler.port, more);
     let made = "CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE TABLE said (mood mood);
         CREATE PROCEDURE say(what text) LANGUAGE plpgsql AS $$ BEGIN INSERT INTO said VALUES (what::mood); COMMIT; END $$";
     let asked = [
@@ -58,24 +58,25 @@ async fn nothing_is_left_behind_on_a_pooled_connection() {
     ];
     for (index, asked) in asked.into_iter().enumerate() {
         let outcome = if index == 3 { Outcome::Failed } else { Outcome::Succeeded };
-        bench.act("postgres", pooled(asked)).await.assert_outcome(outcome);
+        bench.run_native("postgres", pooled(asked)).await.assert_outcome(outcome);
     }
     // The state in which another client finds the connection.
     let sql = "SELECT current_setting('statement_timeout') AS timeout, current_setting('client_connection_check_interval') AS
         interval, (SELECT count(*) FROM pg_prepared_statements) AS prepared, (SELECT count(*) FROM said) AS said";
-    let found = bench.act("postgres", pooled(json!({"sql": format!("COMMIT; {sql}")}))).await;
+    let found = bench.run_native("postgres", pooled(json!({"sql": format!("COMMIT; {sql}")}))).await;
     let outputs = ["timeout", "interval", "prepared", "said"].map(|name| found.outputs[name].as_str());
     assert_eq!(outputs, ["0", "0", "0", "4"], "{found:?}");
     // The pooler forwards the timeout.
-    let slow =
-        bench.act("postgres", pooled(json!({"sql": "CALL say(pg_sleep(600)::text)", "timeout": 200}))).await;
+    let slow = bench
+        .run_native("postgres", pooled(json!({"sql": "CALL say(pg_sleep(600)::text)", "timeout": 200})))
+        .await;
     slow.assert_outcome(Outcome::Unknown);
     let runs = json!({"sql": "SELECT count(*) = 0 FROM pg_stat_activity WHERE state = 'active' AND query LIKE 'CALL%'"});
-    while bench.act("postgres", database.asked(runs.clone())).await.outputs["_column_"] != "t" {}
+    while bench.run_native("postgres", database.params(runs.clone())).await.outputs["_column_"] != "t" {}
 }
 
 /// A proxy that gives one of the limits an unknown name, as on platforms that lack it.
-fn without_check(port: u16) -> u16 {
+fn start_proxy_without_check(port: u16) -> u16 {
     let relay = listen(move |near| {
         let far = TcpStream::connect(("127.0.0.1", port)).unwrap();
         let (mut near_up, mut far_up) = (near.try_clone().unwrap(), far.try_clone().unwrap());
@@ -98,9 +99,9 @@ fn without_check(port: u16) -> u16 {
 async fn a_limit_that_the_server_refuses_is_left_out() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
-    let port = without_check(database.port);
+    let port = start_proxy_without_check(database.port);
     for sql in ["CREATE TABLE t (a int)", "VACUUM t", "DO $$ BEGIN COMMIT; END $$"] {
-        bench.act("postgres", database.asked_at(port, json!({"sql": sql}))).await.assert_success();
+        bench.run_native("postgres", database.params_at(port, json!({"sql": sql}))).await.assert_success();
     }
 }
 
@@ -117,7 +118,7 @@ async fn a_procedure_that_commits_and_fails_leaves_a_doubt() {
             COMMIT;
             RAISE 'no' USING ERRCODE = state;
         END $$";
-    bench.act("postgres", database.asked(json!({"sql": made}))).await.assert_success();
+    bench.run_native("postgres", database.params(json!({"sql": made}))).await.assert_success();
     let ports = [Some(database.port), pooler.as_ref().map(|pooler| pooler.port)];
     let mut payments = 0;
     for port in ports.into_iter().flatten() {
@@ -128,12 +129,13 @@ async fn a_procedure_that_commits_and_fails_leaves_a_doubt() {
                 json!({"sql": format!("DO $$ BEGIN CALL pay('{state}'); END $$")}),
             ] {
                 payments += 1;
-                let report = bench.act("postgres", database.asked_at(port, asked)).await;
+                let report = bench.run_native("postgres", database.params_at(port, asked)).await;
                 report.assert_exit(Outcome::Unknown, None);
             }
         }
     }
-    let count =
-        bench.act("postgres", database.asked(json!({"sql": "SELECT count(*) AS n FROM payments"}))).await;
+    let count = bench
+        .run_native("postgres", database.params(json!({"sql": "SELECT count(*) AS n FROM payments"})))
+        .await;
     assert_eq!(count.outputs["n"], payments.to_string());
 }

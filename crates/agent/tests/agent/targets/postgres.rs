@@ -11,10 +11,10 @@ use std::thread;
 use baton_api::Outcome;
 use serde_json::{Value, json};
 
-use super::merged;
-use super::server::{Server, free_port, listen, program};
+use super::merge_params;
+use super::server::{Server, find_program, free_port, listen};
 use crate::assert_report::AssertReport;
-use crate::bench::{Bench, eventually, write_with_mode};
+use crate::bench::{Bench, wait_for, write_with_mode};
 
 pub(crate) const BIN: &str = "/usr/lib/postgresql/15/bin";
 
@@ -49,7 +49,7 @@ pub(crate) fn as_user(program: PathBuf, (user, group): (u32, u32)) -> Command {
 }
 
 pub(super) async fn start(bench: &Bench, tls: bool) -> Option<Database> {
-    let initdb = program("postgresql-15", &[&format!("{BIN}/initdb")])?;
+    let initdb = find_program("postgresql-15", &[&format!("{BIN}/initdb")])?;
     let user = user()?;
     // Not below the bench's folder, whose owner alone may enter it.
     let folder = tempfile::tempdir().unwrap();
@@ -70,9 +70,9 @@ pub(super) async fn start(bench: &Bench, tls: bool) -> Option<Database> {
     let command = command.arg("-c").arg(format!("unix_socket_directories={}", folder.path().display()));
     let server = Server::start(command.arg("-c").arg(format!("ssl={}", if tls { "on" } else { "off" })));
     let database = Database { _server: server, _folder: folder, port };
-    eventually("PostgreSQL listens", || TcpStream::connect(("127.0.0.1", port)).ok()).await;
-    let there = database.asked(json!({"sql": "SELECT true"}));
-    while !tls && bench.ask("postgres", there.clone()).await.outcome() != Outcome::Succeeded {}
+    wait_for("PostgreSQL listens", || TcpStream::connect(("127.0.0.1", port)).ok()).await;
+    let there = database.params(json!({"sql": "SELECT true"}));
+    while !tls && bench.probe_native("postgres", there.clone()).await.outcome() != Outcome::Succeeded {}
     Some(database)
 }
 
@@ -87,17 +87,17 @@ fn certify(bench: &Bench, data: &Path, user: (u32, u32)) {
 }
 
 impl Database {
-    pub(super) fn asked(&self, more: Value) -> Value {
-        self.asked_at(self.port, more)
+    pub(super) fn params(&self, more: Value) -> Value {
+        self.params_at(self.port, more)
     }
 
     /// The parameters for reaching it through a proxy on this port.
-    pub(super) fn asked_at(&self, port: u16, more: Value) -> Value {
+    pub(super) fn params_at(&self, port: u16, more: Value) -> Value {
         let login = json!({
             "host": "127.0.0.1", "port": port.to_string(), "database": "postgres", "user": "boss",
             "password": "open sesame",
         });
-        merged(login, more)
+        merge_params(login, more)
     }
 }
 
@@ -106,10 +106,10 @@ async fn the_first_row_becomes_outputs() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
     let sql = "CREATE TABLE orders (id int PRIMARY KEY, at pg_lsn); INSERT INTO orders VALUES (1, '0/30'), (2, '0/40')";
-    let made = bench.act("postgres", database.asked(json!({"sql": sql}))).await;
+    let made = bench.run_native("postgres", database.params(json!({"sql": sql}))).await;
     made.assert_success().assert_output("rows", "2");
     let sql = "SELECT id, at, 1.50::numeric AS price, NULL AS none FROM orders ORDER BY id DESC";
-    let text = bench.act("postgres", database.asked(json!({"sql": sql}))).await;
+    let text = bench.run_native("postgres", database.params(json!({"sql": sql}))).await;
     let outputs: Vec<_> =
         ["id", "at", "price", "rows"].iter().map(|key| text.outputs[*key].as_str()).collect();
     assert_eq!(outputs, ["2", "0/40", "1.50", "2"], "{text:?}");
@@ -117,28 +117,32 @@ async fn the_first_row_becomes_outputs() {
     // The same with values, which are never pasted into the text.
     let sql = "UPDATE orders SET at = $2 WHERE id = $1 RETURNING id, at, id > 1 AS late, $3::text AS said";
     let args = json!(["1", "0/50", "'; DROP TABLE orders; --"]);
-    let set = bench.act("postgres", database.asked(json!({"sql": sql, "args": args}))).await;
+    let set = bench.run_native("postgres", database.params(json!({"sql": sql, "args": args}))).await;
     let outputs: Vec<_> =
         ["id", "at", "late", "said", "rows"].iter().map(|key| set.outputs[*key].as_str()).collect();
     assert_eq!(outputs, ["1", "0/50", "f", "'; DROP TABLE orders; --", "1"], "{set:?}");
     // What cannot be shown is refused before it happens.
     let asked = json!({"sql": "DELETE FROM orders RETURNING id::numeric AS n, $1::text", "args": ["x"]});
-    bench.act("postgres", database.asked(asked)).await.assert_failure(75).assert_reason_has("`n::text`");
+    bench
+        .run_native("postgres", database.params(asked))
+        .await
+        .assert_failure(75)
+        .assert_reason_has("`n::text`");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_end_has_its_meaning() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
-    let asked = |sql: &str| database.asked(json!({"sql": sql}));
+    let asked = |sql: &str| database.params(json!({"sql": sql}));
     let nobody =
         json!({"host": "127.0.0.1", "port": free_port().to_string(), "user": "boss", "sql": "SELECT 1"});
     let raise = |state: &str| asked(&format!("DO $$ BEGIN RAISE 'no' USING ERRCODE = '{state}'; END $$"));
-    let wrong_password = merged(asked("SELECT 1"), json!({"password": "let me in"}));
-    let again = merged(asked("CREATE ROLE boss"), json!({"already": ["42710"]}));
-    let known = merged(raise("40P01"), json!({"noEffect": ["40P01"]}));
-    let promoted = merged(asked("SELECT pg_promote(false)"), json!({"expect": "t"}));
-    let value = merged(asked("SELECT false"), json!({"expect": "t"}));
+    let wrong_password = merge_params(asked("SELECT 1"), json!({"password": "let me in"}));
+    let again = merge_params(asked("CREATE ROLE boss"), json!({"already": ["42710"]}));
+    let known = merge_params(raise("40P01"), json!({"noEffect": ["40P01"]}));
+    let promoted = merge_params(asked("SELECT pg_promote(false)"), json!({"expect": "t"}));
+    let value = merge_params(asked("SELECT false"), json!({"expect": "t"}));
     let table = [
         (nobody, Outcome::Failed, Some(75), "Connection refused"),
         (wrong_password, Outcome::Failed, Some(75), "password authentication failed"),
@@ -157,10 +161,10 @@ async fn each_end_has_its_meaning() {
         (asked("CALL nobody()"), Outcome::Failed, Some(75), "(SQLSTATE 42883)"),
     ];
     for (asked, outcome, code, reason) in table {
-        bench.act("postgres", asked).await.assert_exit(outcome, code).assert_reason_has(reason);
+        bench.run_native("postgres", asked).await.assert_exit(outcome, code).assert_reason_has(reason);
     }
-    let slow = merged(asked("SELECT pg_sleep(60)"), json!({"timeout": 200}));
-    let report = bench.act("postgres", slow).await;
+    let slow = merge_params(asked("SELECT pg_sleep(60)"), json!({"timeout": 200}));
+    let report = bench.run_native("postgres", slow).await;
     report.assert_outcome(Outcome::Unknown);
     assert!(report.reason.contains("statement timeout"), "the server itself ended it: {report:?}");
 }
@@ -176,8 +180,8 @@ async fn a_question_is_answered_by_the_first_column() {
         ("SELECT nonsense", Outcome::Unknown),
     ];
     for (sql, outcome) in table {
-        let asked = database.asked(json!({"sql": sql}));
-        bench.ask("postgres", asked).await.assert_outcome(outcome);
+        let asked = database.params(json!({"sql": sql}));
+        bench.probe_native("postgres", asked).await.assert_outcome(outcome);
     }
 }
 
@@ -187,7 +191,7 @@ async fn a_connection_that_is_lost_leaves_the_outcome_unknown() {
     let bench = Bench::start().await;
     let Some(database) = start(&bench, false).await else { return };
     let made = json!({"sql": "CREATE TABLE effects (token bigint)"});
-    bench.act("postgres", database.asked(made)).await.assert_success();
+    bench.run_native("postgres", database.params(made)).await.assert_success();
     let relay = listen(move |mut near| {
         let mut far = TcpStream::connect(("127.0.0.1", database.port)).unwrap();
         let (mut near_up, mut far_up) = (near.try_clone().unwrap(), far.try_clone().unwrap());
@@ -203,11 +207,11 @@ async fn a_connection_that_is_lost_leaves_the_outcome_unknown() {
             }
         });
     });
-    let asked = database.asked_at(relay.port(), json!({"sql": "INSERT INTO effects VALUES (2)"}));
-    bench.act("postgres", asked).await.assert_exit(Outcome::Unknown, None);
+    let asked = database.params_at(relay.port(), json!({"sql": "INSERT INTO effects VALUES (2)"}));
+    bench.run_native("postgres", asked).await.assert_exit(Outcome::Unknown, None);
     let probe =
-        database.asked(json!({"sql": "SELECT count(*) = 1 FROM effects WHERE token = $1", "args": ["2"]}));
-    bench.ask("postgres", probe).await.assert_success();
+        database.params(json!({"sql": "SELECT count(*) = 1 FROM effects WHERE token = $1", "args": ["2"]}));
+    bench.probe_native("postgres", probe).await.assert_success();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -216,15 +220,15 @@ async fn tls_is_demanded_where_it_is_asked_for() {
     let Some(database) = start(&bench, true).await else { return };
     let sql = "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
     let ca = bench.path_text("ca.pem");
-    let asked = database.asked(json!({"host": "localhost", "sql": sql, "tls": {"ca": ca}}));
+    let asked = database.params(json!({"host": "localhost", "sql": sql, "tls": {"ca": ca}}));
     // The first answer says that the server is still starting.
     let report = loop {
-        let report = bench.act("postgres", asked.clone()).await;
+        let report = bench.run_native("postgres", asked.clone()).await;
         if !report.reason.contains("starting up") {
             break report;
         }
     };
     report.assert_success().assert_output("ssl", "t");
-    let stranger = database.asked(json!({"host": "localhost", "sql": sql, "tls": {}}));
-    bench.act("postgres", stranger).await.assert_failure(75);
+    let stranger = database.params(json!({"host": "localhost", "sql": sql, "tls": {}}));
+    bench.run_native("postgres", stranger).await.assert_failure(75);
 }

@@ -1,4 +1,4 @@
-//! A real server that a test starts, on a loopback port of its own, and ends with itself.
+//! Real servers that a test starts on loopback ports. They are killed when the test ends.
 
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ pub(super) fn listen(handle: impl FnMut(TcpStream) + Send + 'static) -> SocketAd
 }
 
 /// The first of these programs that is installed. If there is none, prints what is skipped.
-pub(crate) fn program(package: &str, paths: &[&str]) -> Option<PathBuf> {
+pub(crate) fn find_program(package: &str, paths: &[&str]) -> Option<PathBuf> {
     let found = paths.iter().map(Path::new).find(|path| path.exists());
     if found.is_none() {
         eprintln!("skipped: the package {package} is not installed");

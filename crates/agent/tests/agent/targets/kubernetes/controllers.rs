@@ -31,7 +31,7 @@ impl World {
                 json!({"readyReplicas": ready, "availableReplicas": ready, "updatedReplicas": updated})
             }
         };
-        self.tell(key, &object, counts);
+        self.write_status(key, &object, counts);
     }
 
     /// One pod after the other, each when the one before is ready and its claims are bound.
@@ -59,10 +59,10 @@ impl World {
                 json!({"readyReplicas": wanted, "currentRevision": object["status"]["updateRevision"]})
             }
         };
-        self.tell(key, &object, counts);
+        self.write_status(key, &object, counts);
     }
 
-    fn tell(&mut self, key: &Key, object: &Value, mut counts: Value) {
+    fn write_status(&mut self, key: &Key, object: &Value, mut counts: Value) {
         counts["observedGeneration"] = object["metadata"]["generation"].clone();
         counts["replicas"] = object["spec"]["replicas"].clone();
         self.objects.merge(key, &json!({"status": counts}), CONTROLLER);

@@ -15,7 +15,7 @@ use std::thread;
 
 use serde_json::{Value, json};
 
-use super::server::{listen, program};
+use super::server::{find_program, listen};
 use crate::bench::Bench;
 use objects::{Key, Objects};
 use requests::{Answer, Request};
@@ -37,7 +37,7 @@ struct Shared {
     changed: Condvar,
 }
 
-/// Gone with the test's process.
+/// A mock Kubernetes cluster. It runs until the test process exits.
 pub(crate) struct Cluster {
     shared: Arc<Shared>,
     /// For `KUBECONFIG`; its context is `west`.
@@ -47,7 +47,7 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// `None` where there is no `kubectl`.
     pub(crate) fn start(bench: &Bench) -> Option<Cluster> {
-        program("kubernetes-client", &["/usr/bin/kubectl", "/usr/local/bin/kubectl"])?;
+        find_program("kubernetes-client", &["/usr/bin/kubectl", "/usr/local/bin/kubectl"])?;
         let shared = Arc::new(Shared::default());
         let served = Arc::clone(&shared);
         let address = listen(move |stream| {
@@ -72,7 +72,7 @@ impl Cluster {
         self.shared.change(|world| world.objects.apply(&key, &object, "somebody")).unwrap();
     }
 
-    /// As it is now; `null` where there is none.
+    /// The current state of an object; `null` if it does not exist.
     pub(crate) fn get(&self, resource: &str, name: &str) -> Value {
         let world = self.shared.world.lock().unwrap();
         world.objects.get(&Key::new(resource, "default", name)).cloned().unwrap_or_default()
@@ -89,7 +89,7 @@ impl Cluster {
     }
 
     /// How many requests there were.
-    pub(crate) fn asked(&self) -> usize {
+    pub(crate) fn request_count(&self) -> usize {
         self.shared.world.lock().unwrap().asked
     }
 }
@@ -124,13 +124,13 @@ impl Shared {
                     stream,
                     "HTTP/1.1 200 -\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n"
                 )?;
-                self.tell_changes(&mut stream, &key)
+                self.stream_changes(&mut stream, &key)
             }
         }
     }
 
     /// Sends the object after every change, until the client disconnects.
-    fn tell_changes(&self, stream: &mut TcpStream, key: &Key) -> io::Result<()> {
+    fn stream_changes(&self, stream: &mut TcpStream, key: &Key) -> io::Result<()> {
         let mut told = Value::Null;
         loop {
             let now = {

@@ -53,17 +53,17 @@ impl Objects {
         self.keep(key, object);
     }
 
-    /// Server-side apply. Unlike the real one it leaves fields alone that the same setter had and wants no more.
+    /// Server-side apply. Unlike the real one, it keeps fields that the same manager set earlier and now omits.
     pub(super) fn apply(&mut self, key: &Key, wanted: &Value, setter: &str) -> Result<(), Vec<Conflict>> {
         let object = self.applied(key, wanted, setter)?;
         self.keep(key, object);
         Ok(())
     }
 
-    /// What an apply would make of it.
+    /// The object that an apply would produce.
     pub(super) fn dry_run(&self, key: &Key, wanted: &Value, setter: &str) -> Result<Value, Vec<Conflict>> {
         let object = self.applied(key, wanted, setter)?;
-        Ok(numbered(object.value, self.get(key), self.version + 1))
+        Ok(with_versions(object.value, self.get(key), self.version + 1))
     }
 
     fn applied(&self, key: &Key, wanted: &Value, setter: &str) -> Result<Object, Vec<Conflict>> {
@@ -82,19 +82,19 @@ impl Objects {
             return Err(conflicts);
         }
         merge(&mut object.value, wanted);
-        defaults(key, &mut object.value);
+        fill_defaults(key, &mut object.value);
         Ok(object)
     }
 
     fn keep(&mut self, key: &Key, mut object: Object) {
         self.version += 1;
-        object.value = numbered(object.value, self.get(key), self.version);
+        object.value = with_versions(object.value, self.get(key), self.version);
         self.by_key.insert(key.clone(), object);
     }
 }
 
-/// The resource version and the generation.
-fn numbered(mut value: Value, before: Option<&Value>, version: u64) -> Value {
+/// Sets the resource version and the generation.
+fn with_versions(mut value: Value, before: Option<&Value>, version: u64) -> Value {
     if before == Some(&value) {
         return value;
     }
@@ -106,7 +106,7 @@ fn numbered(mut value: Value, before: Option<&Value>, version: u64) -> Value {
 }
 
 /// Fills in the API's defaults.
-fn defaults(key: &Key, value: &mut Value) {
+fn fill_defaults(key: &Key, value: &mut Value) {
     value["metadata"]["namespace"] = json!(key.namespace);
     value["metadata"]["uid"] = json!(format!("uid-of-{}", key.name));
     match key.resource.as_str() {

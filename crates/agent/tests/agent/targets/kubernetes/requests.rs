@@ -77,7 +77,7 @@ pub(super) fn answer(request: &Request, world: &mut World) -> Answer {
 
 fn get_object(key: &Key, world: &World) -> Answer {
     match world.objects.get(key) {
-        Some(object) => whole(200, object),
+        Some(object) => json_answer(200, object),
         None => refused(404, "NotFound", &format!("{} \"{}\" not found", key.resource, key.name), json!({})),
     }
 }
@@ -99,7 +99,7 @@ fn list(request: &Request, of: &Key, world: &World) -> Answer {
         items.first().map_or(String::new(), |item| item["kind"].as_str().unwrap_or_default().to_owned());
     let api = items.first().map_or(Value::Null, |item| item["apiVersion"].clone());
     let metadata = json!({"resourceVersion": version});
-    whole(200, &json!({"apiVersion": api, "kind": kind + "List", "metadata": metadata, "items": items}))
+    json_answer(200, &json!({"apiVersion": api, "kind": kind + "List", "metadata": metadata, "items": items}))
 }
 
 fn patch(request: &Request, key: &Key, world: &mut World) -> Answer {
@@ -107,14 +107,17 @@ fn patch(request: &Request, key: &Key, world: &mut World) -> Answer {
     if request.kind.starts_with("application/apply-patch") {
         if request.query.contains_key("dryRun") {
             return match world.objects.dry_run(key, &request.body, request.setter()) {
-                Ok(object) => whole(200, &object),
+                Ok(object) => json_answer(200, &object),
                 Err(conflicts) => conflict(&conflicts),
             };
         }
         if let Err(conflicts) = world.objects.apply(key, &request.body, request.setter()) {
             return conflict(&conflicts);
         }
-        return whole(if is_new { 201 } else { 200 }, &world.objects.get(key).cloned().unwrap_or_default());
+        return json_answer(
+            if is_new { 201 } else { 200 },
+            &world.objects.get(key).cloned().unwrap_or_default(),
+        );
     }
     match request.kind.as_str() {
         "application/merge-patch+json" if !is_new => {
@@ -139,7 +142,7 @@ fn scale(request: &Request, key: &Key, world: &mut World) -> Answer {
             "spec": {"replicas": object["spec"]["replicas"]},
             "status": {"replicas": object["status"]["readyReplicas"].as_u64().unwrap_or(0)},
     });
-    whole(200, &scale)
+    json_answer(200, &scale)
 }
 
 fn conflict(conflicts: &[Conflict]) -> Answer {
@@ -154,7 +157,7 @@ fn conflict(conflicts: &[Conflict]) -> Answer {
     refused(409, "Conflict", &message, json!({"causes": causes}))
 }
 
-fn whole(code: u16, body: &Value) -> Answer {
+fn json_answer(code: u16, body: &Value) -> Answer {
     Answer::Whole { code, body: body.to_string().into_bytes() }
 }
 
@@ -163,5 +166,5 @@ fn refused(code: u16, reason: &str, message: &str, details: Value) -> Answer {
         "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
         "reason": reason, "message": message, "details": details, "code": code,
     });
-    whole(code, &status)
+    json_answer(code, &status)
 }
