@@ -6,7 +6,8 @@ use crate::support::{Cluster, REGIONS};
 #[test]
 fn a_branch_is_repeated_under_another_leader_and_nothing_in_it_takes_effect_twice() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let (good, undo) = (cluster.file("good"), cluster.mark("dropped") + "; " + &cluster.held_by("dropping"));
+    let (good, undo) =
+        (cluster.file("good"), cluster.mark("dropped") + "; " + &cluster.blocking_command("dropping"));
     let spec = format!(
         r#"  onFailure: pause
   steps:
@@ -18,13 +19,13 @@ fn a_branch_is_repeated_under_another_leader_and_nothing_in_it_takes_effect_twic
         copy = cluster.mark("copied"),
     );
     let run = cluster.run_plan("shop", &spec);
-    cluster.until_run(&run, "paused");
-    cluster.let_go("good");
+    cluster.wait_for_run(&run, "paused");
+    cluster.release("good");
     cluster.baton(&["run", "retry", &run, "check", "--from-start", "--reason", "a bad copy"]).success();
-    cluster.until("the undo to begin", || !cluster.witness("dropped").is_empty());
+    cluster.wait_until("the undo to begin", || !cluster.witness("dropped").is_empty());
     cluster.replace_leader();
-    cluster.let_go("dropping");
-    cluster.until_run(&run, "succeeded");
+    cluster.release("dropping");
+    cluster.wait_for_run(&run, "succeeded");
     let counts = ["other", "copied", "dropped"].map(|witness| cluster.witness(witness).len());
     assert_eq!(counts, [1, 2, 1], "{:#}", cluster.show(&run));
 }
@@ -41,7 +42,7 @@ fn a_run_begins_when_its_time_has_come() {
     // It holds no locks meanwhile.
     cluster.baton(&["run", "start", "shop", "--wait"]).success();
     cluster.baton(&["run", "cancel", "shop-1"]).success();
-    cluster.until_run("shop-1", "canceled");
+    cluster.wait_for_run("shop-1", "canceled");
 }
 
 #[test]
@@ -50,14 +51,14 @@ fn one_decision_is_about_all_runs_that_a_filter_finds() {
     let asks = cluster.plan("asks", "  steps: [{name: a, approval: {message: now?}}]\n");
     let rests = cluster.plan("rests", "  steps: [{name: a, wait: 1h}]\n");
     let runs = [&asks, &asks, &rests].map(|plan| cluster.run(plan));
-    cluster.until("people to be asked", || {
+    cluster.wait_until("people to be asked", || {
         let found = cluster.baton(&["run", "list", "--needs-person", "-o", "name"]).success();
         found.stdout.lines().count() == 2
     });
     let canceled =
         cluster.baton(&["run", "cancel", "--all-needing", "--reason", "another day", "-o", "name"]).success();
     assert_eq!(canceled.stdout, format!("{}\n{}\n", runs[0], runs[1]));
-    runs[..2].iter().for_each(|run| drop(cluster.until_run(run, "canceled")));
+    runs[..2].iter().for_each(|run| drop(cluster.wait_for_run(run, "canceled")));
     assert_eq!(statuses(&cluster.show(&runs[2])), ["a running"]);
     cluster.baton(&["run", "pause", "--all-of", "rests"]).success();
     cluster.baton(&["run", "pause", "--all-of", "asks"]).with_code(4);
@@ -70,12 +71,12 @@ fn runs_that_failed_together_are_retried_together_and_found_by_their_time() {
     let fields = format!("idempotent: true, command: {{run: [test, -e, '{}']}}", cluster.file("mended"));
     let plan = cluster.plan("frail", &format!("  steps: [{{name: a, region: west, {fields}}}]\n"));
     let runs = [&plan, &plan].map(|plan| cluster.run(plan));
-    runs.iter().for_each(|run| drop(cluster.until_run(run, "failed")));
-    cluster.let_go("mended");
+    runs.iter().for_each(|run| drop(cluster.wait_for_run(run, "failed")));
+    cluster.release("mended");
     let retry = ["run", "retry", "--all-of", "frail", "--reason", "the disk is back", "-o", "name"];
     let retried = cluster.baton(&retry).success();
     assert_eq!(retried.stdout, format!("{}\n{}\n", runs[0], runs[1]));
-    runs.iter().for_each(|run| drop(cluster.until_run(run, "succeeded")));
+    runs.iter().for_each(|run| drop(cluster.wait_for_run(run, "succeeded")));
     cluster.baton(&["run", "retry", "--all-of", "frail"]).with_code(4);
     cluster.baton(&["run", "retry", "--all-of", "frail", "a"]).with_code(2);
     let found = |flags: [&str; 2]| {

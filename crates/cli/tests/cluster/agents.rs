@@ -1,10 +1,10 @@
-//! Part 4 of the main job: agents remember, and their steps outlive them.
+//! Agents keep their journals across restarts, and their steps outlive them.
 
 use crate::support::marks::{attempts, text};
-use crate::support::{Cluster, REGIONS, SHORT_LEASES, end_everything_of};
+use crate::support::{Cluster, REGIONS, SHORT_LEASES, kill_agent_processes};
 
-/// A run whose only step acts, must not be repeated, and fails when the test lets `witness.go` go.
-fn acting(settings: &str) -> (Cluster, String) {
+/// Starts a run whose only step is not idempotent, takes effect, and fails when the test creates `witness.go`.
+fn start_blocked_step(settings: &str) -> (Cluster, String) {
     let cluster = Cluster::start(&REGIONS, settings);
     let witness = cluster.file("witness");
     let spec = format!(
@@ -13,17 +13,17 @@ fn acting(settings: &str) -> (Cluster, String) {
          echo said so; echo complained >&2; echo key=value >> \"$BATON_OUTPUT\"; exit 3\n"
     );
     let run = cluster.run_plan("one", &spec);
-    cluster.until_acting("witness");
+    cluster.wait_for_witness("witness");
     (cluster, run)
 }
 
 #[test]
 fn a_killed_agent_resumes_its_step_and_reports_its_true_outcome() {
-    let (mut cluster, run) = acting(SHORT_LEASES);
+    let (mut cluster, run) = start_blocked_step(SHORT_LEASES);
     cluster.restart_agent("west-1", &[]);
-    cluster.until_ready();
-    cluster.let_go("witness.go");
-    cluster.until_run(&run, "failed");
+    cluster.wait_until_ready();
+    cluster.release("witness.go");
+    cluster.wait_for_run(&run, "failed");
     let step = cluster.step(&run, "a");
     let attempts = step["attempts"].as_array().expect("attempts");
     assert_eq!(attempts.len(), 1, "{step}");
@@ -36,12 +36,12 @@ fn a_killed_agent_resumes_its_step_and_reports_its_true_outcome() {
 
 #[test]
 fn an_agent_that_is_away_longer_than_its_lease_settles_its_own_doubt() {
-    let (mut cluster, run) = acting(SHORT_LEASES);
+    let (mut cluster, run) = start_blocked_step(SHORT_LEASES);
     cluster.kill_agent("west-1");
-    cluster.until_step(&run, "a", "in_doubt");
-    cluster.let_go("witness.go");
+    cluster.wait_for_step(&run, "a", "in_doubt");
+    cluster.release("witness.go");
     cluster.start_agent("west-1");
-    cluster.until_run(&run, "failed");
+    cluster.wait_for_run(&run, "failed");
     let step = cluster.step(&run, "a");
     assert_eq!(attempts(&step), 1, "{step}");
     assert_eq!(cluster.witness("witness").len(), 1);
@@ -49,13 +49,13 @@ fn an_agent_that_is_away_longer_than_its_lease_settles_its_own_doubt() {
 
 #[test]
 fn a_step_whose_supervisor_is_killed_is_in_doubt_and_nothing_of_it_is_left() {
-    let (cluster, run) = acting("");
-    end_everything_of(&cluster.data_dir("west-1"));
-    let step = cluster.until_step(&run, "a", "in_doubt");
+    let (cluster, run) = start_blocked_step("");
+    kill_agent_processes(&cluster.data_dir("west-1"));
+    let step = cluster.wait_for_step(&run, "a", "in_doubt");
     assert_eq!(step["attempts"][0]["outcome"], "unknown", "{step}");
-    cluster.let_go("witness.go");
+    cluster.release("witness.go");
     cluster.resolve(&run, "a", "retry", "it was killed");
-    cluster.until_run(&run, "failed");
+    cluster.wait_for_run(&run, "failed");
     assert_eq!(cluster.witness("witness").len(), 2);
 }
 
@@ -65,7 +65,7 @@ fn a_supervisor_has_less_than_a_megabyte_of_its_own() {
     let cluster = Cluster::start(&REGIONS, "");
     let steps = "  steps:\n    - {name: a, region: west, idempotent: true, command: 'grep ^RssAnon /proc/$PPID/status'}\n";
     let run = cluster.run_plan("one", steps);
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     let step = cluster.step(&run, "a");
     let line = step["attempts"][0]["stdout"].as_str().unwrap();
     let kib: u32 = line.split_whitespace().nth(1).unwrap().parse().unwrap();
@@ -74,11 +74,11 @@ fn a_supervisor_has_less_than_a_megabyte_of_its_own() {
 
 #[test]
 fn a_lost_journal_leaves_a_doubt_and_a_swept_host() {
-    let (mut cluster, run) = acting("");
+    let (mut cluster, run) = start_blocked_step("");
     cluster.kill_agent("west-1");
     cluster.wipe("west-1");
     cluster.start_agent("west-1");
-    let step = cluster.until_step(&run, "a", "in_doubt");
+    let step = cluster.wait_for_step(&run, "a", "in_doubt");
     assert!(text(&step, "reason").contains("journal"), "{step}");
 }
 
@@ -102,7 +102,7 @@ fn outputs_reach_the_steps_that_need_them() {
 fn an_agent_runs_no_more_than_its_slots() {
     let mut cluster = Cluster::start(&[], "");
     cluster.add_agent("west-1", "west", 2);
-    cluster.until_ready();
+    cluster.wait_until_ready();
     let busy = cluster.file("busy");
     let mut spec = String::from("  steps:\n");
     for step in 0..6 {
@@ -127,7 +127,7 @@ fn a_timeout_ends_the_whole_tree_and_leaves_a_doubt() {
         pid.display()
     );
     let run = cluster.run_plan("slow", &spec);
-    let step = cluster.until_step(&run, "a", "in_doubt");
+    let step = cluster.wait_for_step(&run, "a", "in_doubt");
     assert!(text(&step, "reason").contains("timed out"), "{step}");
     let grandchild = cluster.witness("pid")[0].clone();
     let state = std::fs::read_to_string(format!("/proc/{grandchild}/stat")).unwrap_or_default();

@@ -16,7 +16,7 @@ fn register(cluster: &Cluster, kind: &str, name: &str, spec: &str) {
 }
 
 /// A plan with one step that leaves a mark in `moved`.
-fn shop(cluster: &Cluster) {
+fn register_shop(cluster: &Cluster) {
     let spec = format!(
         "  params: {{from: {{type: region}}, to: {{type: region, default: west}}}}\n  locks: [shop]\n  steps:\n    - \
          {{name: move, region: \"${{params.to}}\", idempotent: false, command: '{}'}}\n",
@@ -25,16 +25,22 @@ fn shop(cluster: &Cluster) {
     cluster.plan("shop", &spec);
 }
 
-/// Sends a request as a program does that knows no gRPC, and gives back the answer. During an election that is 503,
-/// which asks the sender to send it again.
-fn ask(cluster: &Cluster, address: &str, method: &str, path: &str, headers: &str, body: &str) -> String {
-    cluster.until_some("an answer other than 503", || {
-        let answer = ask_once(address, method, path, headers, body);
+/// Sends a plain HTTP request and returns the response. Retries on 503, which is the answer during an election.
+fn send_request(
+    cluster: &Cluster,
+    address: &str,
+    method: &str,
+    path: &str,
+    headers: &str,
+    body: &str,
+) -> String {
+    cluster.wait_for("an answer other than 503", || {
+        let answer = send_request_once(address, method, path, headers, body);
         (!answer.starts_with("HTTP/1.1 503")).then_some(answer)
     })
 }
 
-fn ask_once(address: &str, method: &str, path: &str, headers: &str, body: &str) -> String {
+fn send_request_once(address: &str, method: &str, path: &str, headers: &str, body: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("a coordinator");
     let length = body.len();
     let request = format!(
@@ -46,9 +52,9 @@ fn ask_once(address: &str, method: &str, path: &str, headers: &str, body: &str) 
     answer
 }
 
-/// Posts a body, and gives back the status code.
+/// Posts a body, and returns the status code.
 fn post(cluster: &Cluster, address: &str, path: &str, body: &str) -> String {
-    let answer = ask(cluster, address, "POST", path, "Content-Type: application/json\r\n", body);
+    let answer = send_request(cluster, address, "POST", path, "Content-Type: application/json\r\n", body);
     answer.split(' ').nth(1).unwrap_or_default().to_owned()
 }
 
@@ -60,21 +66,22 @@ fn firings(cluster: &Cluster, trigger: &str) -> Vec<Value> {
 #[test]
 fn an_alert_starts_a_plan_once_despite_several_senders_and_repeats() {
     let cluster = Cluster::start(&REGIONS, "");
-    shop(&cluster);
+    register_shop(&cluster);
     let spec = r#"{when: {signal: {alertname: EastDown}}, hold: {after: 1s},
         then: {plan: shop, params: {from: "${signal.region}"}, start: run}}"#;
     register(&cluster, "trigger", "down", spec);
     let alert = r#"{"version": "4", "alerts": [{"status": "firing", "startsAt": "2026-01-01T00:00:00Z",
         "labels": {"alertname": "EastDown", "region": "east"}, "fingerprint": "c0ffee"}]}"#;
     let from_a_page = "Origin: https://other.test\r\nContent-Type: text/plain\r\n";
-    let answer = ask(&cluster, cluster.address(1), "POST", "/signals/alertmanager", from_a_page, alert);
+    let answer =
+        send_request(&cluster, cluster.address(1), "POST", "/signals/alertmanager", from_a_page, alert);
     assert!(answer.starts_with("HTTP/1.1 403"), "{answer}");
     // Two Alertmanagers send it to different coordinators, of which one leads at most.
     for id in [1, 2, 3, 1] {
         let status = post(&cluster, cluster.address(id), "/signals/alertmanager", alert);
         assert_eq!(status, "200", "coordinator {id}");
     }
-    cluster.until_run("shop-1", "succeeded");
+    cluster.wait_for_run("shop-1", "succeeded");
     assert_eq!(cluster.witness("moved").len(), 1);
     assert_eq!(firings(&cluster, "down").len(), 1);
     assert_eq!(cluster.show("shop-1")["params"]["from"], "east");
@@ -97,7 +104,7 @@ fn an_alert_starts_a_plan_once_despite_several_senders_and_repeats() {
 #[test]
 fn a_signal_is_accepted_with_extra_data_and_in_every_format() {
     let cluster = Cluster::start(&REGIONS, "");
-    shop(&cluster);
+    register_shop(&cluster);
     let spec = r#"{when: {signal: {alertname: EastDown}}, then: {plan: shop, params: {from: "${signal.region}"}, start: run}}"#;
     register(&cluster, "trigger", "down", spec);
     let alert = |number: usize, labels: &str| {
@@ -114,20 +121,21 @@ fn a_signal_is_accepted_with_extra_data_and_in_every_format() {
     let (leader, path) = (cluster.leader(), "/signals/alertmanager");
     let follower = cluster.address(1 + leader % 3);
     assert_eq!(post(&cluster, follower, path, &group(&alerts)), "200", "over a mebibyte");
-    cluster.until_run("shop-1", "succeeded");
+    cluster.wait_for_run("shop-1", "succeeded");
 
     let two = [alert(500, r#""alertname": 7"#), alert(501, r#""alertname": "EastDown", "region": "north""#)];
-    let answer = ask(&cluster, follower, "POST", path, "", &group(&two));
+    let answer = send_request(&cluster, follower, "POST", path, "", &group(&two));
     assert_contains(&answer, &["400", "signal 1 of 2 is refused, and the others are recorded"]);
-    cluster.until("the good alert to be heard", || firings(&cluster, "down").len() == 2);
+    cluster.wait_until("the good alert to be heard", || firings(&cluster, "down").len() == 2);
 
     let path = "/signals/cloudevents";
-    let may = ask(&cluster, follower, "OPTIONS", path, "WebHook-Request-Origin: events.example\r\n", "");
+    let may =
+        send_request(&cluster, follower, "OPTIONS", path, "WebHook-Request-Origin: events.example\r\n", "");
     assert!(may.starts_with("HTTP/1.1 200"), "{may}");
     assert!(may.contains("webhook-allowed-origin: events.example\r\n"), "{may}");
     register(&cluster, "trigger", "event", &spec.replace("alertname: EastDown", "site: east one"));
     let event = "ce-specversion: 1.0\r\nce-id: 1\r\nce-source: /x\r\nce-type: down\r\nce-site: east%20one\r\nce-region: east\r\n";
-    let answer = ask(&cluster, follower, "POST", path, event, "");
+    let answer = send_request(&cluster, follower, "POST", path, event, "");
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     assert!(answer.ends_with("\r\n\r\n"), "nothing that is no event: {answer}");
     assert_eq!(firings(&cluster, "event").len(), 1);
@@ -136,8 +144,8 @@ fn a_signal_is_accepted_with_extra_data_and_in_every_format() {
 #[test]
 fn a_lost_region_starts_the_recovery_though_the_leader_was_in_it() {
     // Each new leader gives the lost agent a new lease, so a series of elections would delay the trigger.
-    let mut cluster = Cluster::start(&REGIONS, crate::support::PATIENT);
-    shop(&cluster);
+    let mut cluster = Cluster::start(&REGIONS, crate::support::SLOW_ELECTIONS);
+    register_shop(&cluster);
     let spec = "{when: {region: east, silent: 1s}, then: {plan: shop, params: {from: east}, start: run}}";
     register(&cluster, "trigger", "east-lost", spec);
     let told = cluster.file("told");
@@ -145,16 +153,16 @@ fn a_lost_region_starts_the_recovery_though_the_leader_was_in_it() {
         "{{on: [region_silent, succeeded], command: 'echo \"$BATON_PARAM_EVENT $BATON_PARAM_RUN $BATON_PARAM_REGION\" >> {told}'}}"
     );
     register(&cluster, "notification", "oncall", &spec);
-    cluster.until("coordinator 1 to lead", || {
+    cluster.wait_until("coordinator 1 to lead", || {
         cluster.baton(&["cluster", "transfer-leader", "--to", "1"]);
         cluster.leader() == 1
     });
     cluster.kill_server(1);
     cluster.lose_host("east-1");
-    cluster.until("the plan to be started", || cluster.witness("moved").len() == 1);
-    cluster.until_run("shop-1", "succeeded");
+    cluster.wait_until("the plan to be started", || cluster.witness("moved").len() == 1);
+    cluster.wait_for_run("shop-1", "succeeded");
     assert_eq!(text(&cluster.show("shop-1"), "operator"), "trigger east-lost");
-    cluster.until("people to be told", || cluster.witness("told").len() == 2);
+    cluster.wait_until("people to be told", || cluster.witness("told").len() == 2);
     let mut lines = cluster.witness("told");
     lines.sort();
     assert_eq!(lines, ["region_silent  east", "succeeded shop-1 "]);

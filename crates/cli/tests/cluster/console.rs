@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use rustix::process::Signal;
 
-use crate::support::{Cluster, PATIENT, send};
+use crate::support::{Cluster, SLOW_ELECTIONS, send};
 
 /// An HTTP response.
 struct Page {
@@ -57,15 +57,15 @@ impl Page {
     }
 }
 
-const ASKS: &str = "  steps:\n    - {name: ok, approval: {message: \"Go <on>?\"}}\n    - {name: a, needs: [ok], region: west, idempotent: true, command: 'true'}\n";
+const APPROVAL_SPEC: &str = "  steps:\n    - {name: ok, approval: {message: \"Go <on>?\"}}\n    - {name: a, needs: [ok], region: west, idempotent: true, command: 'true'}\n";
 
 #[test]
 fn a_question_is_found_and_answered_without_script() {
     let mut cluster = Cluster::start(&[("w1", "west")], "");
-    let console = cluster.console_of(1);
-    let run = cluster.run_plan("shop", ASKS);
-    cluster.until_step(&run, "ok", "awaiting_approval");
-    cluster.until("the first page to ask", || {
+    let console = cluster.enable_console(1);
+    let run = cluster.run_plan("shop", APPROVAL_SPEC);
+    cluster.wait_for_step(&run, "ok", "awaiting_approval");
+    cluster.wait_until("the first page to ask", || {
         request(&console, "GET", "/", "", "").is_some_and(|page| page.text.contains("Go &lt;on&gt;?"))
     });
     let path = format!("/runs/{run}");
@@ -84,9 +84,9 @@ fn a_question_is_found_and_answered_without_script() {
     assert!(form.contains("enter your name") && form.contains(r#"value="&quot;sure&quot;""#), "{form}");
     assert!(form.contains(r#"value="approve" required checked"#), "{form}");
     assert_eq!(post(&console, &path, answer).status, 303);
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     // The page follows the run a moment later.
-    cluster.until("the page to show the approval in place of its form", || {
+    cluster.wait_until("the page to show the approval in place of its form", || {
         let page = get(&console, &path).text;
         page.contains("ana approved ok") && !page.contains(r#"id="q-ok""#)
     });
@@ -102,7 +102,7 @@ fn a_question_is_found_and_answered_without_script() {
 #[test]
 fn the_console_of_a_person_has_a_key_and_the_persons_role() {
     let cluster = Cluster::start_secured("", &[]);
-    let run = cluster.run_plan("shop", ASKS);
+    let run = cluster.run_plan("shop", APPROVAL_SPEC);
     cluster.invite("ana", &["--person", "ana", "--role", "viewer"]).success();
     let mut console = Command::new(env!("CARGO_BIN_EXE_baton"));
     console.arg("console").env("BATON_CERTS", cluster.certs_of("ana")).stdout(Stdio::piped());
@@ -126,21 +126,21 @@ fn the_console_of_a_person_has_a_key_and_the_persons_role() {
 
 #[test]
 fn plans_regions_and_automation_have_pages_with_their_decisions() {
-    let mut cluster = Cluster::start(&[("w1", "west")], PATIENT);
-    let console = cluster.console_of(1);
+    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let console = cluster.enable_console(1);
     let steps = "  params: {to: {type: region, default: west}}\n  objectives: {rto: 1h}\n  steps:\n    - {name: a, region: '${params.to}', idempotent: true, command: 'true'}\n";
     cluster.plan("shop", steps);
     let post = |path: &str, body: &str| post(&console, path, body);
     // The overview warns of a plan that is not known to work.
-    cluster.until("the risk", || get(&console, "/").text.contains("shop has never succeeded"));
+    cluster.wait_until("the risk", || get(&console, "/").text.contains("shop has never succeeded"));
     let page = get(&console, "/plans/shop").text;
     assert!(page.contains("${params.to}") && page.contains(r#"name="param.to" value="west""#), "{page}");
 
     let started = post("/plans/shop", "choice=drill&param.to=west&operator=ana");
     assert_eq!(started.location(), "/runs/shop-1");
-    cluster.until_run("shop-1", "succeeded");
-    cluster.until("the verdict", || get(&console, "/drills").text.contains("passed"));
-    cluster.until("no risk", || !get(&console, "/").text.contains("shop has never succeeded"));
+    cluster.wait_for_run("shop-1", "succeeded");
+    cluster.wait_until("the verdict", || get(&console, "/drills").text.contains("passed"));
+    cluster.wait_until("no risk", || !get(&console, "/").text.contains("shop has never succeeded"));
     assert!(get(&console, "/plans/shop/forecast").text.contains("Median"));
     let slower = get(&console, "/plans/shop?step.a=2x").text;
     assert!(slower.contains("With your changes") && slower.contains(r#"value="2x" selected"#), "{slower}");
@@ -148,25 +148,25 @@ fn plans_regions_and_automation_have_pages_with_their_decisions() {
     assert!(post("/cluster", "region=west&choice=lost&reason=fire").text.contains("enter your name"));
     let lost = post("/cluster", "region=west&choice=lost&reason=fire&operator=ana");
     assert!(lost.location().starts_with("/cluster?at="));
-    cluster.until("the loss", || get(&console, "/cluster").text.contains("Declared lost by ana"));
+    cluster.wait_until("the loss", || get(&console, "/cluster").text.contains("Declared lost by ana"));
     post("/automation", "choice=off&reason=holiday&operator=ana");
-    cluster.until("the switch", || get(&console, "/automation").text.contains("by ana: holiday"));
+    cluster.wait_until("the switch", || get(&console, "/automation").text.contains("by ana: holiday"));
 }
 
 #[test]
 fn past_runs_are_listed_found_and_started_again() {
-    let mut cluster = Cluster::start(&[], PATIENT);
-    let console = cluster.console_of(1);
+    let mut cluster = Cluster::start(&[], SLOW_ELECTIONS);
+    let console = cluster.enable_console(1);
     let steps =
         "  params: {ticket: {type: string, default: none}}\n  steps:\n    - {name: settle, wait: 1ms}\n";
     cluster.plan("shop", steps);
     post(&console, "/plans/shop", "choice=ungraceful&param.ticket=INC+%3C7%3E&operator=ana");
     // A drill is refused while a real run of its plan is under way.
-    cluster.until_run("shop-1", "succeeded");
+    cluster.wait_for_run("shop-1", "succeeded");
     post(&console, "/plans/shop", "choice=drill&operator=ana");
-    let waiting = cluster.run_plan("mail", ASKS);
-    cluster.until_run("shop-2", "succeeded");
-    cluster.until_step(&waiting, "ok", "awaiting_approval");
+    let waiting = cluster.run_plan("mail", APPROVAL_SPEC);
+    cluster.wait_for_run("shop-2", "succeeded");
+    cluster.wait_for_step(&waiting, "ok", "awaiting_approval");
 
     for (query, expected) in [
         ("", vec!["mail-1", "shop-2", "shop-1"]),
@@ -176,7 +176,7 @@ fn past_runs_are_listed_found_and_started_again() {
         ("q=OP-2", vec!["shop-2"]),
         ("after=shop-2", vec!["shop-1"]),
     ] {
-        cluster.until(&format!("{expected:?} for `{query}`"), || {
+        cluster.wait_until(&format!("{expected:?} for `{query}`"), || {
             let page = get(&console, &format!("/runs?{query}")).text;
             let links = page.split("class=\"run-link\" href=\"/runs/").skip(1);
             links.filter_map(|link| link.split('"').next()).eq(expected.iter().copied())
@@ -202,13 +202,13 @@ fn past_runs_are_listed_found_and_started_again() {
 #[test]
 fn isolating_a_region_that_answers_needs_its_name() {
     let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
-    let console = cluster.console_of(1);
+    let console = cluster.enable_console(1);
     let steps = "  steps:
     - {name: ok, approval: {message: Go?}}
     - {name: off, needs: [ok], region: west, modes: [ungraceful], isolates: east, idempotent: true, command: 'true', probe: {command: 'true'}}
 ";
     let run = &cluster.run_with(&cluster.plan("shop", steps), &["--mode", "graceful"]);
-    cluster.until_step(run, "ok", "awaiting_approval");
+    cluster.wait_for_step(run, "ok", "awaiting_approval");
     let path = format!("/runs/{run}");
     let escalate = "form=course-form&choice=escalate&operator=ana";
     for answer in [escalate, &format!("{escalate}&confirm.east=west")] {
@@ -227,5 +227,5 @@ fn isolating_a_region_that_answers_needs_its_name() {
     let printed = shown["steps"][0]["doubt"]["choices"][0]["command"].as_str().expect("a command");
     assert!(printed.contains(" --question "), "{printed}");
     cluster.baton(&printed.split(' ').skip(1).collect::<Vec<_>>()).success();
-    cluster.until_step(run, "ok", "succeeded");
+    cluster.wait_for_step(run, "ok", "succeeded");
 }

@@ -1,4 +1,4 @@
-//! Part 3 of the main job: what was acknowledged stays, and a minority decides nothing.
+//! Acknowledged commands are durable, and a minority commits nothing.
 
 use serde_json::Value;
 
@@ -14,13 +14,13 @@ fn what_was_acknowledged_survives_the_death_of_all() {
     let runs: Vec<_> = (0..10).map(|_| cluster.run(&plan)).collect();
     (1..=3).for_each(|id| cluster.kill_server(id));
     (1..=3).for_each(|id| cluster.start_server(id));
-    cluster.until_ready();
+    cluster.wait_until_ready();
     let listed = cluster.json(&["run", "list"]);
     let listed: Vec<_> =
         listed["runs"].as_array().expect("runs").iter().rev().map(|run| run["run"].clone()).collect();
     assert_eq!(listed, runs);
     for run in &runs {
-        cluster.until_run(run, "succeeded");
+        cluster.wait_for_run(run, "succeeded");
     }
     assert_eq!(cluster.run(&plan), "kept-11", "numbers go on");
 }
@@ -30,28 +30,28 @@ fn a_minority_refuses_writes_with_an_error() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let plan = cluster.plan("kept", NOOPS);
     let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     // The other two are a majority without it.
-    cluster.until_caught_up(2);
+    cluster.wait_until_caught_up(2);
     cluster.kill_server(1);
     cluster.kill_server(3);
     let output = cluster.baton(&["run", "start", &plan, "--timeout", "3s", "-o", "json"]).with_code(5);
     let error: Value = serde_json::from_str(&output.stderr).unwrap_or_else(|_| panic!("{output:?}"));
     assert!(error["error"]["message"].is_string() && error["error"]["code"].is_string(), "{error}");
     cluster.baton(&["run", "show", &run, "--timeout", "3s"]).with_code(5);
-    cluster.until("the last one to say that nobody leads", || {
+    cluster.wait_until("the last one to say that nobody leads", || {
         let status =
             cluster.baton_at(cluster.address(2), &["cluster", "status", "-o", "json"]).success().json();
         let members = status["members"].as_array().cloned().unwrap_or_default();
         let gone = members.iter().filter(|member| member["reachable"] == false);
         status["leader"].is_null() && gone.filter(|member| member["applied"].is_null()).count() == 2
     });
-    // What this one knows, it tells to those who ask for no more.
+    // This coordinator still serves stale reads.
     cluster.baton(&["run", "show", &run, "--stale"]).success();
     cluster.kill_server(2);
     (1..=3).for_each(|id| cluster.start_server(id));
-    cluster.until_ready();
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_until_ready();
+    cluster.wait_for_run(&run, "succeeded");
     let listed = cluster.json(&["run", "list"]);
     let listed = listed["runs"].as_array().expect("runs").len();
     assert!(listed <= 2, "at most the one whose outcome was unknown has been added");
@@ -93,7 +93,7 @@ fn a_member_that_fell_behind_is_caught_up_by_a_snapshot() {
     cluster.kill_server(behind);
     let runs: Vec<_> = (0..60).map(|_| cluster.run(&plan)).collect();
     cluster.start_server(behind);
-    cluster.until("the member to catch up", || {
+    cluster.wait_until("the member to catch up", || {
         let status = cluster.baton(&["cluster", "status", "-o", "json"]).json();
         let members = status["members"].as_array().cloned().unwrap_or_default();
         let applied: Vec<_> = members.iter().filter_map(|member| member["applied"].as_u64()).collect();
@@ -115,7 +115,7 @@ fn a_wiped_member_is_not_let_in_under_its_old_id() {
     cluster.kill_server(2);
     cluster.wipe("2");
     cluster.start_server(2);
-    let code = cluster.until_server_ends(2);
+    let code = cluster.wait_for_server_exit(2);
     assert_eq!(code, 1);
     let log = cluster.log("server-2");
     assert!(log.contains("id"), "{log}");

@@ -2,11 +2,11 @@
 
 use std::net::TcpStream;
 
-use crate::membership::take_in;
+use crate::membership::add_voter;
 use crate::support::marks::once;
 use crate::support::{Cluster, REGIONS, SHORT_LEASES};
 
-/// Steps (name, needs, region) that must not be repeated. Each leaves a line, and ends when the test lets `go-NAME` go.
+/// Steps (name, needs, region) that are not idempotent. Each writes a line, and ends when the test releases `go-NAME`.
 fn chain(cluster: &Cluster, steps: [(&str, &str, &str); 4]) -> String {
     let steps = steps.map(|(name, needs, region)| {
         let (witness, gate) = (cluster.file(name), cluster.file(&format!("go-{name}")));
@@ -16,7 +16,7 @@ fn chain(cluster: &Cluster, steps: [(&str, &str, &str); 4]) -> String {
     cluster.plan("chain", &format!("  steps:\n{}", steps.concat()))
 }
 
-fn each_once(cluster: &Cluster, run: &str, names: &[&str]) {
+fn assert_each_ran_once(cluster: &Cluster, run: &str, names: &[&str]) {
     let run = format!("{run} ");
     for name in names {
         let lines = cluster.witness(name);
@@ -32,17 +32,17 @@ fn what_was_done_after_the_backup_is_not_done_again() {
         [("held", "", "east"), ("told", "", "west"), ("after", "told", "north"), ("last", "after", "west")];
     let plan = chain(&cluster, steps);
     let run = cluster.run(&plan);
-    cluster.until_acting("held");
-    cluster.until_acting("told");
+    cluster.wait_for_witness("held");
+    cluster.wait_for_witness("told");
     let backup = cluster.file("backup");
     let written = cluster.json(&["cluster", "backup", &backup]);
     assert!(written["revision"].as_u64().is_some_and(|at| at > 0) && written["active"] == 1, "{written}");
 
     // All of this is lost: one step ends, the next is done, the last is under way; and another run has begun.
-    cluster.let_go("go-told");
-    cluster.until_acting("after");
-    cluster.let_go("go-after");
-    cluster.until_acting("last");
+    cluster.release("go-told");
+    cluster.wait_for_witness("after");
+    cluster.release("go-after");
+    cluster.wait_for_witness("last");
     let lost = cluster.run(&plan);
     (1..=3).for_each(|id| cluster.kill_server(id));
 
@@ -55,33 +55,33 @@ fn what_was_done_after_the_backup_is_not_done_again() {
     let again = cluster.baton(&[&["cluster", "restore", &backup][..], &target].concat()).with_code(7);
     assert!(again.stderr.contains("is not empty"), "{again:?}");
     cluster.start_server_alone(1, &folder);
-    cluster.until_ready();
+    cluster.wait_until_ready();
 
     // How `told` and `after` ended, only the lost cluster knew: a person looks. The rest, the agents tell.
     let resolve = |name: &str| {
-        cluster.until_step(&run, name, "in_doubt");
+        cluster.wait_for_step(&run, name, "in_doubt");
         cluster.resolve(&run, name, "succeeded", "its line is there");
     };
     resolve("told");
     resolve("after");
-    cluster.until_step(&run, "last", "running");
-    cluster.let_go("go-last");
-    cluster.let_go("go-held");
-    cluster.until_run(&run, "succeeded");
-    each_once(&cluster, &run, &["held", "told", "after", "last"]);
+    cluster.wait_for_step(&run, "last", "running");
+    cluster.release("go-last");
+    cluster.release("go-held");
+    cluster.wait_for_run(&run, "succeeded");
+    assert_each_ran_once(&cluster, &run, &["held", "told", "after", "last"]);
     let events = cluster.baton(&["run", "events", &run]).success().stdout;
     assert!(events.contains("restored from a backup") && events.contains("ALARM"), "{events}");
 
     // Names and tokens of the lost time are not given out again.
     let next = cluster.run(&plan);
     assert_ne!(next, lost);
-    cluster.until_run(&next, "succeeded");
+    cluster.wait_for_run(&next, "succeeded");
     let tokens = cluster.tokens("held");
     assert!(tokens.is_sorted(), "{tokens:?}");
 
     // The others come back as new members.
     cluster.join_server(4, "west", 1);
-    take_in(&cluster, 4, "west");
+    add_voter(&cluster, 4, "west");
     assert!(tokens.len() > 1);
 }
 
@@ -93,16 +93,16 @@ fn a_new_cluster_is_forced_from_what_a_minority_has() {
     let plan = chain(&cluster, steps);
     let run = cluster.run(&plan);
     let other = cluster.plan("other", "  steps: [{name: a, noop: {}}]\n");
-    ["here", "there", "gone"].iter().for_each(|name| cluster.until_acting(name));
-    cluster.until_caught_up(1);
+    ["here", "there", "gone"].iter().for_each(|name| cluster.wait_for_witness(name));
+    cluster.wait_until_caught_up(1);
 
     // Two coordinators and an agent are gone for good. What the third has is not written to any more.
     cluster.kill_server(2);
     cluster.kill_server(3);
     cluster.lose_host("north-1");
-    // Whether this one is in the log of the survivor, nobody knows, and so it may come to be.
+    // The outcome of this command is unknown: it may be in the survivor's log and take effect later.
     cluster.baton(&["run", "start", &other, "--timeout", "3s"]).with_code(5);
-    cluster.let_go("go-there");
+    cluster.release("go-there");
 
     let (old, new, address) = (cluster.data_dir("1"), cluster.path("forced"), cluster.address(1).to_owned());
     let [old, new_text] = [&old, &new].map(|folder| folder.display().to_string());
@@ -112,7 +112,7 @@ fn a_new_cluster_is_forced_from_what_a_minority_has() {
     cluster.stop_server(1);
     // While another can be reached, it is not gone.
     cluster.start_server(2);
-    cluster.until("the other to listen", || TcpStream::connect(cluster.address(2)).is_ok());
+    cluster.wait_until("the other to listen", || TcpStream::connect(cluster.address(2)).is_ok());
     cluster.baton(&force).fails_with(7, "can still be reached");
     cluster.kill_server(2);
     let made = cluster.baton(&force).success().json();
@@ -120,24 +120,25 @@ fn a_new_cluster_is_forced_from_what_a_minority_has() {
     cluster.start_server_alone(1, &new);
     cluster.leader();
 
-    cluster.until_step(&run, "there", "succeeded");
-    cluster.until_step(&run, "here", "running");
-    cluster.until_step(&run, "gone", "in_doubt");
-    // What may have been done by the one that is gone waits for a person's word; the rest is not held up by it then.
-    cluster.let_go("go-here");
-    cluster.until_step(&run, "here", "succeeded");
-    cluster.until("it to say whom it waits for", || {
+    cluster.wait_for_step(&run, "there", "succeeded");
+    cluster.wait_for_step(&run, "here", "running");
+    cluster.wait_for_step(&run, "gone", "in_doubt");
+    // A step that the lost agent may have run waits for an operator's decision. After that it no longer blocks the
+    // others.
+    cluster.release("go-here");
+    cluster.wait_for_step(&run, "here", "succeeded");
+    cluster.wait_until("it to say whom it waits for", || {
         let waits = cluster.step(&run, "next");
         waits["status"] == "waiting"
             && waits["reason"].as_str().is_some_and(|reason| reason.contains("north-1"))
     });
     cluster.baton(&["region", "declare-lost", "north", "--reason", "it burned"]).success();
-    cluster.until_acting("next");
-    cluster.let_go("go-next");
-    cluster.until_step(&run, "next", "succeeded");
+    cluster.wait_for_witness("next");
+    cluster.release("go-next");
+    cluster.wait_for_step(&run, "next", "succeeded");
     let shown = cluster.show(&run);
     assert_ne!(shown["status"], "succeeded", "{shown}");
     cluster.resolve(&run, "gone", "succeeded", "seen");
-    cluster.until_run(&run, "succeeded");
-    each_once(&cluster, &run, &["here", "there", "gone", "next"]);
+    cluster.wait_for_run(&run, "succeeded");
+    assert_each_ran_once(&cluster, &run, &["here", "there", "gone", "next"]);
 }

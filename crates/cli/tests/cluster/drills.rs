@@ -9,9 +9,9 @@ use serde_json::Value;
 use crate::support::marks::assert_contains;
 use crate::support::{Cluster, CommandOutput, REGIONS, run_baton, send};
 
-const ALLOWED: &str = "drills = true\n";
+const DRILLS_ENABLED: &str = "drills = true\n";
 
-/// How long a machine with much else to do may need does not matter here.
+/// The gap is generous, so that a busy machine does not fail the drill.
 const DRILL: [&str; 6] = ["drill", "leader", "--max-gap", "5m", "-o", "json"];
 
 fn drill(servers: &str, more: &[&str]) -> CommandOutput {
@@ -53,13 +53,13 @@ fn a_leader_that_hands_over_repeats_nothing() {
 
 #[test]
 fn a_killed_leader_that_is_restarted_repeats_nothing() {
-    let mut cluster = Cluster::start(&REGIONS, ALLOWED);
+    let mut cluster = Cluster::start(&REGIONS, DRILLS_ENABLED);
     let servers = cluster.servers();
     let drill = std::thread::spawn(move || drill(&servers, &["--how", "kill", "--times", "2"]));
     while !drill.is_finished() {
         // The part of a supervisor such as systemd.
-        if let Some(dead) = (1..=3).find(|id| cluster.server_has_died(*id)) {
-            cluster.until_server_ends(dead);
+        if let Some(dead) = (1..=3).find(|id| cluster.has_server_exited(*id)) {
+            cluster.wait_for_server_exit(dead);
             cluster.start_server(dead);
         }
         std::thread::park_timeout(std::time::Duration::from_millis(20));
@@ -69,7 +69,7 @@ fn a_killed_leader_that_is_restarted_repeats_nothing() {
 
 #[test]
 fn a_frozen_leader_resumes_automatically_and_repeats_nothing() {
-    let cluster = Cluster::start(&REGIONS, ALLOWED);
+    let cluster = Cluster::start(&REGIONS, DRILLS_ENABLED);
     let report = drill(&cluster.servers(), &["--how", "freeze", "--times", "2"]).success().json();
     assert_passed(&report, 2);
     assert_others_lead(&report);
@@ -84,12 +84,12 @@ fn no_leader_is_killed_or_frozen_unless_the_configuration_allows_it() {
     for how in ["kill", "freeze"] {
         drill(&cluster.servers(), &["--how", how]).fails_with(7, "drills = true");
     }
-    assert!((1..=3).all(|id| !cluster.server_has_died(id)));
+    assert!((1..=3).all(|id| !cluster.has_server_exited(id)));
 }
 
 #[test]
 fn the_leader_stays_while_another_coordinator_is_missing() {
-    let mut cluster = Cluster::start(&REGIONS, ALLOWED);
+    let mut cluster = Cluster::start(&REGIONS, DRILLS_ENABLED);
     let leader = cluster.leader();
     let other = (1..=3).find(|id| *id != leader).expect("another");
     cluster.kill_server(other);
@@ -118,7 +118,7 @@ fn an_interrupted_drill_cleans_up() {
         .stderr(Stdio::null())
         .spawn()
         .expect("baton runs");
-    cluster.until("a mark", || Path::exists(&marks(&cluster, "east-1")));
+    cluster.wait_until("a mark", || Path::exists(&marks(&cluster, "east-1")));
     send(drill.id(), Signal::INT);
     assert_eq!(drill.wait().expect("its end").code(), Some(130));
     let running = cluster.json(&["run", "list", "--status", "running"]);

@@ -1,13 +1,13 @@
-//! A coordinator is killed before its n-th call that changes a file: while it starts on what the last one left, while it
-//! follows, leads, takes snapshots and lets go of what they cover.
+//! Kills a coordinator before its n-th system call that changes a file: while it recovers, follows, leads, takes
+//! snapshots and trims its log.
 
 use std::process::Command;
 
 use crate::support::marks::once;
 use crate::support::{Cluster, REGIONS};
 
-/// Each is counted alone, thread by thread. Of those that come by the dozen every third is the last, as the log's own tests
-/// walk through all that it does.
+/// System calls, each with the stride between the tested occurrences. `strace` counts each separately, per thread.
+/// Frequent calls are sampled, because the log's own tests cover all of them.
 const CALLS: [(&str, usize); 7] = [
     ("rename", 1),
     ("unlink", 1),
@@ -18,12 +18,12 @@ const CALLS: [(&str, usize); 7] = [
     ("fdatasync", 3),
 ];
 const VICTIM: u64 = 1;
-const LINKS: usize = 4;
+const CHAIN_LENGTH: usize = 4;
 
 /// Steps that must not be repeated, one after the other, over all regions.
-fn chain(cluster: &Cluster) -> String {
+fn register_chain(cluster: &Cluster) -> String {
     let mut spec = String::from("  steps:\n");
-    for link in 0..LINKS {
+    for link in 0..CHAIN_LENGTH {
         let needs = if link == 0 { String::new() } else { format!("s{}", link - 1) };
         let region = ["west", "east", "north"][link % 3];
         let command = format!("echo \"$BATON_RUN $BATON_STEP\" >> {}", cluster.file("seen"));
@@ -32,25 +32,25 @@ fn chain(cluster: &Cluster) -> String {
     cluster.plan("chain", &spec)
 }
 
-/// One death and a run that goes on over it. Says which, and whether there was one.
-fn dies(cluster: &mut Cluster, plan: &str, call: &str, nth: usize) -> (String, bool) {
+/// Runs the plan while the victim is set to be killed at this call. Returns the run, and whether the victim was killed.
+fn run_with_kill(cluster: &mut Cluster, plan: &str, call: &str, nth: usize) -> (String, bool) {
     let mut strace = Command::new("strace");
     let (trace, kill) = (format!("trace={call}"), format!("inject={call}:signal=KILL:when={nth}"));
-    // What ends with the cluster knows the tracer by this.
+    // The cluster's `Drop` finds the tracer by this variable and kills it.
     strace.env("BATON_AGENT_HOME", cluster.path("tracer")).args(["-E", "BATON_AGENT_HOME"]);
     strace.args(["-f", "-qq", "-D", "-o", "/dev/null", "-e", &trace, "-e", &kill, "--"]);
     cluster.kill_server(VICTIM);
-    cluster.start_server_by(VICTIM, strace);
+    cluster.start_server_via(VICTIM, strace);
     let transfer = ["cluster", "transfer-leader", "--to", "1"];
-    cluster.until("it to lead or to die", || {
-        cluster.server_has_died(VICTIM) || cluster.baton(&transfer).code == 0
+    cluster.wait_until("it to lead or to die", || {
+        cluster.has_server_exited(VICTIM) || cluster.baton(&transfer).code == 0
     });
     let run = cluster.run_with(plan, &["--request-id", &format!("{call}-{nth}"), "--timeout", "20s"]);
-    cluster.until_run(&run, "succeeded");
-    let died = cluster.server_has_died(VICTIM);
+    cluster.wait_for_run(&run, "succeeded");
+    let died = cluster.has_server_exited(VICTIM);
     cluster.kill_server(VICTIM);
     cluster.start_server(VICTIM);
-    cluster.until_ready();
+    cluster.wait_until_ready();
     (run, died)
 }
 
@@ -64,11 +64,11 @@ fn a_coordinator_killed_before_any_call_forgets_nothing() {
         return;
     }
     let mut cluster = Cluster::start(&REGIONS, "snapshot_after = 30\n");
-    let plan = chain(&cluster);
+    let plan = register_chain(&cluster);
     let mut runs = Vec::new();
     for (call, step) in CALLS {
         for nth in (1..).step_by(step) {
-            let (run, died) = dies(&mut cluster, &plan, call, nth);
+            let (run, died) = run_with_kill(&mut cluster, &plan, call, nth);
             runs.push(run);
             if !died {
                 break;
@@ -76,11 +76,12 @@ fn a_coordinator_killed_before_any_call_forgets_nothing() {
         }
     }
     let mut expected: Vec<_> =
-        runs.iter().flat_map(|run| (0..LINKS).map(move |link| format!("{run} s{link}"))).collect();
+        runs.iter().flat_map(|run| (0..CHAIN_LENGTH).map(move |link| format!("{run} s{link}"))).collect();
     let mut seen = cluster.witness("seen");
     expected.sort();
     seen.sort();
     assert_eq!(seen, expected);
-    cluster.until("it to lead", || cluster.baton(&["cluster", "transfer-leader", "--to", "1"]).code == 0);
-    runs.iter().for_each(|run| drop(cluster.until_run(run, "succeeded")));
+    cluster
+        .wait_until("it to lead", || cluster.baton(&["cluster", "transfer-leader", "--to", "1"]).code == 0);
+    runs.iter().for_each(|run| drop(cluster.wait_for_run(run, "succeeded")));
 }

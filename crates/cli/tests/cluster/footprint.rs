@@ -13,7 +13,7 @@ fn the_footprint_of_a_process_is_in_the_run_its_report_and_the_history() {
 ",
     );
     let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
 
     let copy = cluster.step(&run, "copy");
     let footprint = &copy["attempts"][0]["footprint"];

@@ -50,18 +50,20 @@ fn a_run_knows_how_long_it_takes_and_that_its_objective_is_missed() {
         "  objectives: {{rto: 2s}}\n  steps:\n    - {{name: a, region: west, idempotent: true, estimate: 1h, timeout: 9h, command: 'until test -e {go}; do sleep 0.05; done'}}\n"
     );
     let run = cluster.run_plan("slow", &spec);
-    let forecast = cluster.until_some("a forecast", || {
+    let forecast = cluster.wait_for("a forecast", || {
         Some(cluster.show(&run)["forecast"].clone()).filter(|forecast| !forecast.is_null())
     });
     assert_eq!((&forecast["chance_met"], &forecast["runs"]), (&0.0.into(), &0.into()), "{forecast}");
     assert!(forecast["p50_ms"].as_u64() > Some(1_800_000), "{forecast}");
     let shown = cluster.baton(&["run", "show", &run]).success().stdout;
     assert!(shown.matches("90 % within").count() == 1 && shown.contains("objective of 2s"), "{shown}");
-    cluster.until("the objective is missed", || cluster.kinds(&run).contains(&"objective_missed".into()));
-    cluster.let_go("go");
-    let ended = cluster.until_run(&run, "succeeded");
+    cluster.wait_until("the objective is missed", || {
+        cluster.event_kinds(&run).contains(&"objective_missed".into())
+    });
+    cluster.release("go");
+    let ended = cluster.wait_for_run(&run, "succeeded");
     assert_eq!((&ended["forecast"], &ended["remaining"]), (&forecast, &().into()), "it never changes");
-    is_reviewed(&cluster, &run);
+    assert_review_flow(&cluster, &run);
 }
 
 #[test]
@@ -78,17 +80,17 @@ fn people_are_notified_before_an_objective_is_missed() {
     );
     let run = cluster.run_plan("slow", &spec);
     let reason = cluster
-        .until_some("a message", || std::fs::read_to_string(&told).ok().filter(|text| text.ends_with('\n')));
+        .wait_for("a message", || std::fs::read_to_string(&told).ok().filter(|text| text.ends_with('\n')));
     assert!(reason.contains("will probably take") && reason.contains("its objective is 10m"), "{reason}");
-    cluster.let_go("go");
-    cluster.until_run(&run, "succeeded");
-    let kinds = cluster.kinds(&run);
+    cluster.release("go");
+    cluster.wait_for_run(&run, "succeeded");
+    let kinds = cluster.event_kinds(&run);
     let of_objective = kinds.iter().filter(|kind| kind.starts_with("objective"));
     assert_eq!(of_objective.count(), 1, "it was kept in the end: {kinds:?}");
 }
 
 /// A run that missed its objective needs a review, whose actions are followed to their end.
-fn is_reviewed(cluster: &Cluster, run: &str) {
+fn assert_review_flow(cluster: &Cluster, run: &str) {
     let folder = cluster.file("reviews");
     std::fs::create_dir(&folder).expect("a folder");
     let reviews = ["report", "reviews", &folder, "--since", "1h", "-o", "json"];
@@ -116,11 +118,11 @@ fn a_report_has_the_facts_and_keeps_text_text() {
         "  objectives: {rto: 10m}\n  steps:\n    - {name: ok, approval: {message: go?}}\n    - {name: a, needs: [ok], region: west, idempotent: true, command: 'true'}\n    - {name: side, region: west, idempotent: true, command: 'true'}\n",
     );
     let run = cluster.run(&plan);
-    cluster.until_step(&run, "ok", "awaiting_approval");
+    cluster.wait_for_step(&run, "ok", "awaiting_approval");
     // If it ended last, it would be the critical path.
-    cluster.until_step(&run, "side", "succeeded");
+    cluster.wait_for_step(&run, "side", "succeeded");
     cluster.baton(&["run", "approve", &run, "ok", "--reason", "<script>alert(1)</script> | sure"]).success();
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     let report = |format: &str| cluster.baton(&["run", "report", &run, "--format", format]).success().stdout;
     let text = report("md");
     assert!(text.contains("within the objective of 10m00s") && text.contains("ok → a\n"), "{text}");
@@ -193,8 +195,8 @@ fn the_report_of_an_automatic_run_has_its_real_path_its_outage_and_the_accepted_
     cluster.register("trigger", "down", text);
     cluster.baton(&["report", "objectives", "--strict"]).with_code(3);
     cluster.baton(&["signal", "send", "Down"]).success();
-    cluster.until_step("shop-1", "slow-by-estimate", "succeeded");
-    cluster.until_step("shop-1", "loss", "awaiting_approval");
+    cluster.wait_for_step("shop-1", "slow-by-estimate", "succeeded");
+    cluster.wait_for_step("shop-1", "loss", "awaiting_approval");
     assert_eq!(cluster.show("shop-1")["critical_path"], serde_json::json!(["slow-by-estimate", "promote"]));
 
     let complete = |line: &str| cluster.baton(&["completion", "bash", "--line", line]);
@@ -203,12 +205,12 @@ fn the_report_of_an_automatic_run_has_its_real_path_its_outage_and_the_accepted_
         ("baton run override shop-1 lo", "loss\n"),
         ("baton run start s", "shop\n"),
     ] {
-        cluster.until("the name is completed in time", || complete(line).success().stdout == name);
+        cluster.wait_until("the name is completed in time", || complete(line).success().stdout == name);
     }
 
     let accept = ["run", "override", "shop-1", "loss", "--reason", "east is gone", "--operator", "ada"];
     cluster.baton(&accept).success();
-    let ended = cluster.until_run("shop-1", "succeeded");
+    let ended = cluster.wait_for_run("shop-1", "succeeded");
     assert_eq!(ended["critical_path"], serde_json::json!(["lag", "loss", "promote"]));
     assert_eq!(ended["steps"][0]["critical"], false);
     let report = cluster.baton(&["run", "report", "shop-1"]).success().stdout;

@@ -5,9 +5,9 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::support::{Cluster, PATIENT};
+use crate::support::{Cluster, SLOW_ELECTIONS};
 
-const ASKS: &str = "  params: {to: {type: region, default: west}}\n  steps:\n    - {name: ok, approval: {message: go?, roles: [dba]}}\n";
+const APPROVAL_SPEC: &str = "  params: {to: {type: region, default: west}}\n  steps:\n    - {name: ok, approval: {message: go?, roles: [dba]}}\n";
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster/http");
 
 #[derive(Debug)]
@@ -109,17 +109,17 @@ fn follower(cluster: &Cluster) -> u64 {
 
 /// A cluster with the plan `shop`, the viewer ana, the approver dan and the operator ci.
 fn secured(flags: &[&str]) -> Cluster {
-    let cluster = Cluster::start_secured(PATIENT, flags);
-    cluster.plan("shop", ASKS);
+    let cluster = Cluster::start_secured(SLOW_ELECTIONS, flags);
+    cluster.plan("shop", APPROVAL_SPEC);
     cluster.invite("ana", &["--person", "ana", "--role", "viewer"]).success();
     cluster.invite("dan", &["--person", "dan", "--role", "dba"]).success();
     cluster.invite("ci", &["--program", "ci", "--role", "operator"]).success();
-    (1..=3).for_each(|id| cluster.until_caught_up(id));
+    (1..=3).for_each(|id| cluster.wait_until_caught_up(id));
     cluster
 }
 
 /// The JSON without what changes from one moment to the next.
-fn stable(mut json: Value) -> Value {
+fn without_volatile_fields(mut json: Value) -> Value {
     json.as_object_mut().expect("an object").remove("revision");
     json
 }
@@ -129,9 +129,9 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
     if !are_installed(&["curl"]) {
         return;
     }
-    let mut cluster = Cluster::start(&[], PATIENT);
-    let console = Curl::plain(&cluster.console_of(1));
-    cluster.plan("shop", ASKS);
+    let mut cluster = Cluster::start(&[], SLOW_ELECTIONS);
+    let console = Curl::plain(&cluster.enable_console(1));
+    cluster.plan("shop", APPROVAL_SPEC);
     let leader = Curl::plain(cluster.address(cluster.leader()));
     let follower = Curl::plain(cluster.address(follower(&cluster)));
     let start = json!({"plan": "shop", "operator": "ana"});
@@ -144,7 +144,7 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
     let drill = json!({"plan": "shop", "drill": true});
     assert_eq!(keyed(&leader, &drill).expect(409)["code"], "refused");
 
-    cluster.until_step("shop-1", "ok", "awaiting_approval");
+    cluster.wait_for_step("shop-1", "ok", "awaiting_approval");
     let run = follower.get("/runs/shop-1").expect(200);
     assert_eq!(run["operator"], "ana");
     let offered = &run["steps"][0]["doubt"]["choices"][0]["decision"];
@@ -153,7 +153,7 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
     };
     assert_eq!(decide(&[]).expect(409)["command"], "baton run show shop-1");
     assert_eq!(decide(&["dba"]).expect(200)["step_status"], "succeeded");
-    cluster.until_run("shop-1", "succeeded");
+    cluster.wait_for_run("shop-1", "succeeded");
 
     for (path, command) in [
         ("/runs", "run list"),
@@ -165,12 +165,12 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
         ("/regions", "region list"),
     ] {
         let arguments: Vec<_> = command.split(' ').chain(["-o", "json"]).collect();
-        let print = || stable(cluster.baton(&arguments).success().json());
+        let print = || without_volatile_fields(cluster.baton(&arguments).success().json());
         let mut printed = print();
         for port in [&follower, &leader, &console] {
             // A new leader records a second later who hears each region, which can fall between two reads.
-            let served = cluster.until_some(&format!("{path} to stop changing"), || {
-                let served = stable(port.get(path).expect(200));
+            let served = cluster.wait_for(&format!("{path} to stop changing"), || {
+                let served = without_volatile_fields(port.get(path).expect(200));
                 let before = std::mem::replace(&mut printed, print());
                 (before == printed).then_some(served)
             });
@@ -195,7 +195,7 @@ fn a_check_knows_the_templates_of_the_cluster_and_reports_as_the_command() {
     if !are_installed(&["curl"]) {
         return;
     }
-    let cluster = Cluster::start(&[], PATIENT);
+    let cluster = Cluster::start(&[], SLOW_ELECTIONS);
     let template = "apiVersion: baton/v1\nkind: StepTemplate\nmetadata: {name: greet}\nspec:\n  idempotent: true\n  command: 'true'\n";
     cluster.register("plan", "greet", template);
     cluster.plan("shop", "  steps:\n    - {name: a, region: west, uses: greet}\n");
@@ -241,7 +241,7 @@ fn certificates_decide_about_roles_and_a_follower_redirects() {
     assert_eq!(direct.get("/runs?stale=true").expect(200)["runs"], json!([]));
     assert_eq!(direct.get("/cluster").expect(200)["answered_by"], follower);
     as_("ci").post("/runs", &start).expect(201);
-    cluster.until_step("shop-1", "ok", "awaiting_approval");
+    cluster.wait_for_step("shop-1", "ok", "awaiting_approval");
     assert_eq!(as_("ana").get("/runs/shop-1").expect(200)["operator"], "program/ci");
 
     let approval = json!({"decision": "approve", "step": "ok", "operator": "kim", "roles": ["dba"]});
@@ -259,7 +259,7 @@ fn certificates_decide_about_roles_and_a_follower_redirects() {
     let approved = bearer(key).post("/runs/shop-1/decisions", &approval).expect(200);
     assert_eq!(approved["approval"]["approved_by"], json!(["dan"]));
 
-    cluster.until("the refusal in the audit", || {
+    cluster.wait_until("the refusal in the audit", || {
         cluster.baton(&["audit", "export"]).stdout.contains(r#""who":"ana","roles":[],"what":"was refused""#)
     });
     cluster.baton(&["cert", "revoke", "person/ana"]).success();

@@ -14,8 +14,11 @@ fn tunnel_and_copy(cluster: &Cluster) -> String {
     let tunnel = format!(
         "sleep 600 & (echo $PPID; echo $!) > {pids}; (echo port=4000; echo ready=true) >> $BATON_OUTPUT; wait"
     );
-    let copy =
-        format!("echo $BATON_OUTPUT_TUNNEL_PORT >> {}; {}", cluster.file("copy"), cluster.held_by("go"));
+    let copy = format!(
+        "echo $BATON_OUTPUT_TUNNEL_PORT >> {}; {}",
+        cluster.file("copy"),
+        cluster.blocking_command("go")
+    );
     let steps = step("tunnel", &format!("lasts: 10m, command: '{tunnel}'"))
         + &step("copy", &format!("needs: [tunnel], idempotent: false, command: '{copy}'"));
     cluster.plan("shop", &format!("  steps:\n{steps}"))
@@ -30,12 +33,12 @@ fn a_process_runs_as_long_as_it_is_needed_and_dies_with_its_supervisor() {
     let mut cluster = Cluster::start(&WEST, "");
     let plan = tunnel_and_copy(&cluster);
     let run = cluster.run(&plan);
-    cluster.until_acting("copy");
+    cluster.wait_for_witness("copy");
     assert_eq!(cluster.witness("copy"), ["4000"]);
     let child = cluster.witness("pids")[1].clone();
     assert!(is_running(&child));
-    cluster.let_go("go");
-    cluster.until_run(&run, "succeeded");
+    cluster.release("go");
+    cluster.wait_for_run(&run, "succeeded");
     assert!(!is_running(&child));
     let attempt = &cluster.step(&run, "tunnel")["attempts"][0];
     let (ready_ms, elapsed_ms) = (attempt["ready_ms"].as_u64(), attempt["elapsed_ms"].as_u64());
@@ -46,16 +49,16 @@ fn a_process_runs_as_long_as_it_is_needed_and_dies_with_its_supervisor() {
     // Without an agent, only the kernel can end the child.
     fs::remove_file(cluster.path("go")).expect("a file");
     let run = cluster.run(&plan);
-    cluster.until("the second copy", || cluster.witness("copy").len() == 2);
+    cluster.wait_until("the second copy", || cluster.witness("copy").len() == 2);
     let pids = cluster.witness("pids");
     cluster.kill_agent("west-1");
     let supervisor = pids[0].parse().ok().and_then(Pid::from_raw).expect("a pid");
     kill_process(supervisor, Signal::KILL).expect("the supervisor");
-    cluster.until("the child to die", || !is_running(&pids[1]));
+    cluster.wait_until("the child to die", || !is_running(&pids[1]));
     cluster.start_agent("west-1");
-    cluster.until_step(&run, "tunnel", "failed");
-    cluster.let_go("go");
-    cluster.until_run(&run, "failed");
+    cluster.wait_for_step(&run, "tunnel", "failed");
+    cluster.release("go");
+    cluster.wait_for_run(&run, "failed");
 }
 
 #[test]
@@ -65,7 +68,7 @@ fn a_fault_needs_a_drill_and_the_permission_of_its_host() {
     let plan = cluster.plan("busy", &format!("  steps:\n{load}"));
     let drill = |cluster: &Cluster, status| {
         let run = &cluster.run_with(&plan, &["--drill"]);
-        cluster.until_run(run, status);
+        cluster.wait_for_run(run, status);
         text(&cluster.step(run, "load"), "reason").to_owned()
     };
     let refusal = drill(&cluster, "failed");
@@ -74,5 +77,5 @@ fn a_fault_needs_a_drill_and_the_permission_of_its_host() {
     cluster.restart_agent("west-1", &["--faults", "load"]);
     assert_eq!(drill(&cluster, "succeeded"), "its time of 200ms is over");
     let real = cluster.run(&plan);
-    cluster.until_step(&real, "load", "skipped");
+    cluster.wait_for_step(&real, "load", "skipped");
 }

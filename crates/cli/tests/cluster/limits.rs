@@ -6,14 +6,14 @@ use serde_json::Value;
 use crate::support::marks::{assert_contains, statuses, step, text};
 use crate::support::{Cluster, REGIONS};
 
-/// Shell text of a step that enters a room, writes how many are in it, and leaves it once this file
-/// is there.
-fn in_room(cluster: &Cluster, room: &str, file: &str) -> String {
+/// A shell command that registers in the folder `room`, records how many steps are registered, and leaves once this
+/// file exists.
+fn counting_command(cluster: &Cluster, room: &str, file: &str) -> String {
     let room = cluster.file(room);
     let me = "$BATON_RUN-$BATON_STEP";
     format!(
         r#"mkdir -p {room}; touch "{room}/{me}"; ls {room} | wc -l >> {room}.count; {}; rm "{room}/{me}""#,
-        cluster.held_by(file)
+        cluster.blocking_command(file)
     )
 }
 
@@ -22,9 +22,9 @@ fn counts(cluster: &Cluster, room: &str) -> Vec<u32> {
     lines.iter().map(|line| line.trim().parse().expect("a number")).collect()
 }
 
-fn until_in_room(cluster: &Cluster, room: &str, how_many: usize) {
+fn wait_for_occupancy(cluster: &Cluster, room: &str, how_many: usize) {
     let inside = || std::fs::read_dir(cluster.path(room)).map_or(0, Iterator::count);
-    cluster.until(&format!("{how_many} in {room}"), || inside() == how_many);
+    cluster.wait_until(&format!("{how_many} in {room}"), || inside() == how_many);
 }
 
 /// The locks that are held, as `lock list` tells it.
@@ -36,7 +36,7 @@ fn locks(cluster: &Cluster) -> Vec<Value> {
 #[test]
 fn a_run_lock_refuses_or_queues_other_runs_across_takeovers() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let held = step("a", &format!("idempotent: true, command: '{}'", cluster.held_by("go")));
+    let held = step("a", &format!("idempotent: true, command: '{}'", cluster.blocking_command("go")));
     let plan = cluster.plan("shop", &format!("  locks: [shop]\n  steps:\n{held}"));
     let first = cluster.run(&plan);
     let refused = cluster.baton(&["run", "start", &plan]).with_code(7);
@@ -53,7 +53,7 @@ fn a_run_lock_refuses_or_queues_other_runs_across_takeovers() {
         assert!(locks[0]["held_ms"].as_u64() > Some(0) && locks[0]["operator"] == "test", "{locks:?}");
     }
     cluster.baton(&["run", "start", &plan]).with_code(7);
-    cluster.let_go("go");
+    cluster.release("go");
     for run in [&first, &queued[0], &queued[1]] {
         cluster.baton(&["run", "wait", run]).success();
     }
@@ -64,7 +64,7 @@ fn a_run_lock_refuses_or_queues_other_runs_across_takeovers() {
 fn a_lock_of_a_step_lets_one_in_at_a_time_across_runs_and_leaders() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let (room, name) =
-        (in_room(&cluster, "room", "go"), "locks: [\"room-${params.which}\"], idempotent: false");
+        (counting_command(&cluster, "room", "go"), "locks: [\"room-${params.which}\"], idempotent: false");
     let spec = format!(
         "  params: {{which: {{type: string, default: x}}}}\n  steps:\n{}{}",
         step("a", &format!("{name}, command: '{room}'")),
@@ -72,7 +72,7 @@ fn a_lock_of_a_step_lets_one_in_at_a_time_across_runs_and_leaders() {
     );
     let plan = cluster.plan("rooms", &spec);
     let runs = [cluster.run(&plan), cluster.run(&plan)];
-    until_in_room(&cluster, "room", 1);
+    wait_for_occupancy(&cluster, "room", 1);
     cluster.replace_leader();
     let held = locks(&cluster);
     assert_eq!((held.len(), text(&held[0], "lock")), (1, "room-x"), "{held:?}");
@@ -83,7 +83,7 @@ fn a_lock_of_a_step_lets_one_in_at_a_time_across_runs_and_leaders() {
         let told = format!("lock `room-x` is held by run {}", holder.0);
         assert!(text(&shown, "reason").contains(&told), "{shown}");
     }
-    cluster.let_go("go");
+    cluster.release("go");
     for run in &runs {
         cluster.baton(&["run", "wait", run]).success();
     }
@@ -93,12 +93,12 @@ fn a_lock_of_a_step_lets_one_in_at_a_time_across_runs_and_leaders() {
 #[test]
 fn a_resource_is_never_overdrawn_and_its_capacity_changes_in_the_middle() {
     let mut cluster = Cluster::start(&[("west-1", "west"), ("west-2", "west")], "");
-    let room = in_room(&cluster, "room", "go-$BATON_ITEM");
+    let room = counting_command(&cluster, "room", "go-$BATON_ITEM");
     let each = "draws: {io: 1}, idempotent: false, forEach: {items: [a, b, c]}";
     let items = step("pack", &format!("{each}, command: '{room}'"));
     let plan = cluster.plan("pack", &format!("  resources: {{io: 2}}\n  steps:\n{items}"));
     let runs = [cluster.run(&plan), cluster.run(&plan)];
-    until_in_room(&cluster, "room", 2);
+    wait_for_occupancy(&cluster, "room", 2);
     cluster.replace_leader();
     let resource = |cluster: &Cluster| cluster.json(&["resource", "list"])["resources"][0].clone();
     let io = resource(&cluster);
@@ -107,14 +107,14 @@ fn a_resource_is_never_overdrawn_and_its_capacity_changes_in_the_middle() {
     let shown = cluster.show(&runs[1]);
     assert!(shown["steps"].to_string().contains("io"), "who waits for it is told: {shown}");
     cluster.baton(&["resource", "set", "io", "3", "--reason", "a faster disk"]).success();
-    until_in_room(&cluster, "room", 3);
-    // Less than is drawn: what is under way goes on, and nothing new begins before it has ended.
+    wait_for_occupancy(&cluster, "room", 3);
+    // The capacity is now below the usage: running steps continue, and no new step starts until they have ended.
     cluster.baton(&["resource", "set", "io", "1", "--reason", "it broke"]).success();
     cluster.replace_leader();
     let io = resource(&cluster);
     assert_eq!((io["capacity"].as_u64(), io["set_by_operator"].as_bool()), (Some(1), Some(true)), "{io}");
     for item in ["a", "b", "c"] {
-        cluster.let_go(&format!("go-{item}"));
+        cluster.release(&format!("go-{item}"));
     }
     for run in &runs {
         cluster.baton(&["run", "wait", run]).success();
@@ -130,7 +130,7 @@ fn a_run_keeps_its_own_limits_in_all_and_by_region() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let mut spec = String::from("  limits: {parallel: 3, perRegion: 2}\n  steps:\n");
     for region in ["west", "east"] {
-        let room = in_room(&cluster, region, "go");
+        let room = counting_command(&cluster, region, "go");
         for at in 0..4 {
             let fields = format!("region: {region}, idempotent: true, command: '{room}'");
             spec += &format!("    - {{name: {region}-{at}, {fields}}}\n");
@@ -144,10 +144,10 @@ fn a_run_keeps_its_own_limits_in_all_and_by_region() {
         let inside = |region: &str| std::fs::read_dir(cluster.path(region)).map_or(0, Iterator::count);
         (inside("west"), inside("east"))
     };
-    cluster.until("three inside", || matches!(inside(&cluster), (1, 2) | (2, 1)));
+    cluster.wait_until("three inside", || matches!(inside(&cluster), (1, 2) | (2, 1)));
     cluster.replace_leader();
     assert_eq!(acting(&cluster), 3);
-    cluster.let_go("go");
+    cluster.release("go");
     cluster.baton(&["run", "wait", &run]).success();
     for region in ["west", "east"] {
         let counts = counts(&cluster, region);

@@ -1,4 +1,4 @@
-//! Part 6 of the main job: a cluster on one machine, and the demo.
+//! A cluster on one machine, and the demo.
 
 use std::io::Read;
 use std::process::{Command, Stdio};

@@ -1,5 +1,5 @@
-//! Real processes of the built binary: coordinators and agents on loopback ports, killed, frozen,
-//! wiped and brought back, with a witness at the target that counts.
+//! Tests with real coordinators and agents on loopback ports, which are killed, frozen, wiped and restarted. Witness
+//! files count the effects of steps.
 
 mod support;
 

@@ -2,21 +2,21 @@
 
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput, PATIENT, REGIONS};
+use crate::support::{Cluster, CommandOutput, REGIONS, SLOW_ELECTIONS};
 
 const NOOPS: &str = "  steps:\n    - {name: a, region: west, idempotent: true, command: ['true']}\n";
 
 /// Adds a coordinator that waits to be added, and gives it a vote.
-pub(crate) fn take_in(cluster: &Cluster, id: u64, region: &str) {
+pub(crate) fn add_voter(cluster: &Cluster, id: u64, region: &str) {
     let (id, address) = (id.to_string(), cluster.address(id).to_owned());
     let add = ["cluster", "add", "--id", &id, "--region", region, "--address", &address];
-    done_at_last(cluster, "it to be added", &add);
-    done_at_last(cluster, "it to be promoted", &["cluster", "promote", &id]);
+    retry_until_accepted(cluster, "it to be added", &add);
+    retry_until_accepted(cluster, "it to be promoted", &["cluster", "promote", &id]);
 }
 
 /// Repeats a command that is refused until it can be done: by the contract that is exit code 7, or 5 without a leader.
-fn done_at_last(cluster: &Cluster, what: &str, command: &[&str]) {
-    cluster.until(what, || {
+fn retry_until_accepted(cluster: &Cluster, what: &str, command: &[&str]) {
+    cluster.wait_until(what, || {
         let said = cluster.baton(command);
         assert!(matches!(said.code, 0 | 5 | 7), "{said:?}");
         said.code == 0
@@ -43,11 +43,11 @@ fn a_cluster_keeps_working_while_it_grows_and_all_members_are_replaced() {
     let plan = cluster.plan("noops", NOOPS);
     // Enough that the new ones are caught up by a snapshot.
     let runs: Vec<_> = (0..25).map(|_| cluster.run(&plan)).collect();
-    cluster.until_run(&runs[24], "succeeded");
+    cluster.wait_for_run(&runs[24], "succeeded");
 
     cluster.join_server(4, "east", 2);
     let (address, add) = (cluster.address(4).to_owned(), ["cluster", "add", "--id", "4", "--region"]);
-    cluster.until("it to answer", || {
+    cluster.wait_until("it to answer", || {
         let said = cluster.baton(&[&add[..], &["east", "--address", &address, "-o", "json"]].concat());
         said.code == 0 && said.json()["role"] == "learner"
     });
@@ -57,36 +57,36 @@ fn a_cluster_keeps_working_while_it_grows_and_all_members_are_replaced() {
     assert!(message(&wrong).contains("in region east, not 4 in west"), "{wrong:?}");
     let learner = cluster.baton(&["cluster", "transfer-leader", "--to", "4", "-o", "json"]).with_code(7);
     assert!(message(&learner).contains("learner"), "{learner:?}");
-    take_in(&cluster, 4, "east");
+    add_voter(&cluster, 4, "east");
     cluster.join_server(5, "north", 3);
-    take_in(&cluster, 5, "north");
+    add_voter(&cluster, 5, "north");
 
     // The first three go, the leader among them, and the agents find those that are left.
-    done_at_last(&cluster, "5 to lead", &["cluster", "transfer-leader", "--to", "5"]);
+    retry_until_accepted(&cluster, "5 to lead", &["cluster", "transfer-leader", "--to", "5"]);
     assert_eq!(cluster.leader(), 5);
-    done_at_last(&cluster, "1 to lead", &["cluster", "transfer-leader", "--to", "1"]);
+    retry_until_accepted(&cluster, "1 to lead", &["cluster", "transfer-leader", "--to", "1"]);
     for id in 1..=3 {
-        done_at_last(&cluster, "it to be removed", &["cluster", "remove", &id.to_string()]);
-        assert_eq!(cluster.until_server_ends(id), 1);
+        retry_until_accepted(&cluster, "it to be removed", &["cluster", "remove", &id.to_string()]);
+        assert_eq!(cluster.wait_for_server_exit(id), 1);
         let log = cluster.log(&format!("server-{id}"));
         assert!(log.contains("has been removed from the cluster"), "{log}");
     }
     let left: Vec<_> = [4, 5].map(|id| (id, "follower".to_owned())).into();
     assert_eq!(roles(&cluster), left);
-    cluster.until_ready();
-    still_works(&cluster, &plan);
-    cluster.until_run(&runs[0], "succeeded");
+    cluster.wait_until_ready();
+    assert_run_succeeds(&cluster, &plan);
+    cluster.wait_for_run(&runs[0], "succeeded");
 
     // An id is never used again.
     let again = cluster.baton(&["cluster", "add", "--id", "2", "--region", "west", "--address", &address]);
     again.fails_with(7, "never used again");
     cluster.start_server(2);
-    assert_eq!(cluster.until_server_ends(2), 1);
+    assert_eq!(cluster.wait_for_server_exit(2), 1);
     // A member that was started again follows the members that it knows, not those that it was started with.
     cluster.stop_server(4);
     cluster.start_server(4);
-    cluster.until_ready();
-    still_works(&cluster, &plan);
+    cluster.wait_until_ready();
+    assert_run_succeeds(&cluster, &plan);
 }
 
 #[test]
@@ -96,35 +96,35 @@ fn a_wiped_member_comes_back_under_a_new_id() {
     cluster.kill_server(2);
     cluster.wipe("2");
     cluster.start_server(2);
-    assert_eq!(cluster.until_server_ends(2), 1);
+    assert_eq!(cluster.wait_for_server_exit(2), 1);
     assert!(cluster.log("server-2").contains("must never vote again under this id"));
     cluster.join_server(4, "west", 1);
-    take_in(&cluster, 4, "west");
-    done_at_last(&cluster, "2 to be removed", &["cluster", "remove", "2"]);
-    // It counts: without another one, it makes the majority.
+    add_voter(&cluster, 4, "west");
+    retry_until_accepted(&cluster, "2 to be removed", &["cluster", "remove", "2"]);
+    // It votes: with another member down, it is needed for the majority.
     cluster.kill_server(3);
-    still_works(&cluster, &plan);
+    assert_run_succeeds(&cluster, &plan);
 }
 
 #[test]
 fn agents_find_a_leader_that_joined_after_they_had_connected() {
-    let mut cluster = Cluster::start(&REGIONS, PATIENT);
+    let mut cluster = Cluster::start(&REGIONS, SLOW_ELECTIONS);
     let plan = cluster.plan("noops", NOOPS);
     let leader = cluster.leader();
     for (id, region) in [(4, "west"), (5, "north")] {
         cluster.join_server(id, region, leader);
-        take_in(&cluster, id, region);
+        add_voter(&cluster, id, region);
     }
     for id in (1..=3).filter(|id| *id != leader) {
-        done_at_last(&cluster, "it to be removed", &["cluster", "remove", &id.to_string()]);
+        retry_until_accepted(&cluster, "it to be removed", &["cluster", "remove", &id.to_string()]);
     }
     assert_eq!(cluster.leader(), leader, "the agents have been connected all the time");
     // While an agent works, it renews its lease often, and so hears of the others.
     for _ in 0..3 {
-        still_works(&cluster, &plan);
+        assert_run_succeeds(&cluster, &plan);
     }
     cluster.kill_server(leader);
-    still_works(&cluster, &plan);
+    assert_run_succeeds(&cluster, &plan);
 }
 
 #[test]
@@ -136,23 +136,23 @@ fn a_member_that_has_moved_reports_it_and_is_found_again() {
     cluster.move_server(moved, "south");
     cluster.start_server(moved);
     let title = format!("server-{moved}");
-    cluster.until("it to say what to do", || cluster.log(&title).contains("baton cluster add"));
+    cluster.wait_until("it to say what to do", || cluster.log(&title).contains("baton cluster add"));
     let (id, address) = (moved.to_string(), cluster.address(moved).to_owned());
     let add = format!("baton cluster add --id {id} --region south --address {address}");
     assert!(cluster.log(&title).contains(&add), "{}", cluster.log(&title));
-    done_at_last(&cluster, "it to be found", &add.split(' ').skip(1).collect::<Vec<_>>());
+    retry_until_accepted(&cluster, "it to be found", &add.split(' ').skip(1).collect::<Vec<_>>());
     let member = |cluster: &Cluster| {
         let status = cluster.json(&["cluster", "status"]);
         let members = status["members"].as_array().expect("members");
         members.iter().find(|member| member["id"] == moved).expect("it").clone()
     };
-    cluster.until("it to answer there", || member(&cluster)["reachable"] == true);
+    cluster.wait_until("it to answer there", || member(&cluster)["reachable"] == true);
     let known = member(&cluster);
     assert_eq!((known["region"].as_str(), known["address"].as_str()), (Some("south"), Some(&*address)));
-    // It counts: without another one, it makes the majority.
+    // It votes: with another member down, it is needed for the majority.
     let other = (1..=3).find(|id| *id != moved && *id != cluster.leader()).expect("a third one");
     cluster.kill_server(other);
-    still_works(&cluster, &plan);
+    assert_run_succeeds(&cluster, &plan);
 }
 
 #[test]
@@ -176,15 +176,15 @@ fn what_would_lose_the_quorum_is_refused() {
     let said = cluster.baton(&["cluster", "remove", &other.to_string(), "-o", "json"]).with_code(7);
     assert!(message(&said).contains("no majority"), "{said:?}");
     // The dead one may go: the two that are left are all that is counted.
-    done_at_last(&cluster, "the dead one to be removed", &["cluster", "remove", &dead.to_string()]);
+    retry_until_accepted(&cluster, "the dead one to be removed", &["cluster", "remove", &dead.to_string()]);
     cluster.start_server(dead);
-    assert_eq!(cluster.until_server_ends(dead), 1);
+    assert_eq!(cluster.wait_for_server_exit(dead), 1);
     let plan = cluster.plan("noops", NOOPS);
-    still_works(&cluster, &plan);
+    assert_run_succeeds(&cluster, &plan);
 }
 
 /// A new run of the plan succeeds.
 #[track_caller]
-fn still_works(cluster: &Cluster, plan: &str) {
-    cluster.until_run(&cluster.run(plan), "succeeded");
+fn assert_run_succeeds(cluster: &Cluster, plan: &str) {
+    cluster.wait_for_run(&cluster.run(plan), "succeeded");
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 use crate::support::Cluster;
 
 /// The status and the text of an answer; none while nobody listens.
-fn ask(address: &str, path: &str) -> Option<(u16, String)> {
+fn http_get(address: &str, path: &str) -> Option<(u16, String)> {
     let mut stream = TcpStream::connect(address).ok()?;
     write!(stream, "GET {path} HTTP/1.0\r\n\r\n").ok()?;
     let mut answer = String::new();
@@ -19,11 +19,11 @@ fn ask(address: &str, path: &str) -> Option<(u16, String)> {
 }
 
 fn metrics(address: &str) -> String {
-    ask(address, "/metrics").map(|(_, text)| text).unwrap_or_default()
+    http_get(address, "/metrics").map(|(_, text)| text).unwrap_or_default()
 }
 
 /// Every word in a text that looks like one of our metrics.
-fn named(text: &str) -> BTreeSet<&str> {
+fn metric_names(text: &str) -> BTreeSet<&str> {
     let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
     words.filter(|word| word.starts_with("baton_")).collect()
 }
@@ -37,10 +37,10 @@ fn file(name: &str) -> String {
 fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
     let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
     let (server, agent) = (cluster.observe_server(1), cluster.observe_agent("w1"));
-    cluster.until_ready();
+    cluster.wait_until_ready();
     let says = |line: &str| {
         let line = format!("\n{line}\n");
-        cluster.until(&line, || metrics(&server).contains(&line));
+        cluster.wait_until(&line, || metrics(&server).contains(&line));
     };
     says("baton_has_leader 1.0");
     says("baton_agents{region=\"east\",status=\"live\"} 1.0");
@@ -52,7 +52,7 @@ fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
     cluster.baton(&["run", "approve", &run, "agree"]).success();
     says("baton_runs_awaiting_people 0.0");
 
-    cluster.until("the agent's lease", || metrics(&agent).contains("\nbaton_agent_has_lease 1.0\n"));
+    cluster.wait_until("the agent's lease", || metrics(&agent).contains("\nbaton_agent_has_lease 1.0\n"));
     // Some speak of certificates, and of plans with objectives that have succeeded.
     let plan = cluster.plan("fast", "  objectives: {rto: 1m}\n  steps: [{name: rest, wait: 1ms}]\n");
     cluster.run_to_end(&plan, 0);
@@ -60,12 +60,14 @@ fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
     says("baton_plan_ready{plan=\"fast\"} 1.0");
     cluster.make_certificates();
     cluster.secure_server(1, &["--plain", "accept"]);
-    cluster.until("the expiry of a certificate", || metrics(&server).contains("\nbaton_certificate_expiry"));
+    cluster.wait_until("the expiry of a certificate", || {
+        metrics(&server).contains("\nbaton_certificate_expiry")
+    });
     let told = [metrics(&server), metrics(&agent)].concat();
-    let told = named(&told);
+    let told = metric_names(&told);
     for name in ["monitoring.md", "monitoring/alerts.yaml"] {
         let text = file(name);
-        let unknown: Vec<_> = named(&text).difference(&told).copied().collect();
+        let unknown: Vec<_> = metric_names(&text).difference(&told).copied().collect();
         assert_eq!(unknown, Vec::<&str>::new(), "{name}");
     }
 }
@@ -91,15 +93,18 @@ fn every_alert_has_a_test_and_a_runbook_entry_and_names_its_address() {
 fn a_coordinator_without_a_majority_lives_and_is_not_ready() {
     let mut cluster = Cluster::start(&[("e1", "east")], "");
     let (server, agent) = (cluster.observe_server(1), cluster.observe_agent("e1"));
-    let is_ready = |address: &str| ask(address, "/readyz").is_some_and(|(status, _)| status == 200);
-    cluster.until("both ready", || is_ready(&server) && is_ready(&agent));
+    let is_ready = |address: &str| http_get(address, "/readyz").is_some_and(|(status, _)| status == 200);
+    cluster.wait_until("both ready", || is_ready(&server) && is_ready(&agent));
     cluster.kill_server(2);
     cluster.kill_server(3);
-    cluster.until("it to miss the others", || {
-        ask(&server, "/readyz").is_some_and(|(status, text)| status == 503 && text.contains("[-] leader: "))
+    cluster.wait_until("it to miss the others", || {
+        http_get(&server, "/readyz")
+            .is_some_and(|(status, text)| status == 503 && text.contains("[-] leader: "))
     });
-    cluster.until("the lease to end", || ask(&agent, "/readyz").is_some_and(|(status, _)| status == 503));
-    assert_eq!(ask(&server, "/livez"), Some((200, "ok\n".into())));
+    cluster.wait_until("the lease to end", || {
+        http_get(&agent, "/readyz").is_some_and(|(status, _)| status == 503)
+    });
+    assert_eq!(http_get(&server, "/livez"), Some((200, "ok\n".into())));
     cluster.start_server(2);
-    cluster.until("both ready again", || is_ready(&server) && is_ready(&agent));
+    cluster.wait_until("both ready again", || is_ready(&server) && is_ready(&agent));
 }

@@ -1,9 +1,9 @@
-//! Part 7 of the main job: what operators ask of a run, and the exit codes of the contract.
+//! Operators' commands on a run, and their exit codes.
 
 use crate::support::marks::{attempts, statuses};
 use crate::support::{Cluster, REGIONS, run_baton};
 
-fn waiting_for(cluster: &Cluster, extra: &str) -> String {
+fn blocking_spec(cluster: &Cluster, extra: &str) -> String {
     let go = cluster.file("go");
     format!(
         "{extra}  steps:\n    - {{name: a, region: west, idempotent: true, command: 'while ! test -e {go}; do sleep 0.05; done'}}\n    \
@@ -14,14 +14,14 @@ fn waiting_for(cluster: &Cluster, extra: &str) -> String {
 #[test]
 fn pause_holds_pending_steps_and_resume_starts_them() {
     let cluster = Cluster::start(&REGIONS, "");
-    let run = cluster.run_plan("held", &waiting_for(&cluster, ""));
-    cluster.until_step(&run, "a", "running");
+    let run = cluster.run_plan("held", &blocking_spec(&cluster, ""));
+    cluster.wait_for_step(&run, "a", "running");
     cluster.baton(&["run", "pause", &run]).success();
     // A decision that stands already is no error.
     cluster.baton(&["run", "pause", &run]).success();
-    cluster.let_go("go");
-    cluster.let_go("go.b");
-    cluster.until_step(&run, "a", "succeeded");
+    cluster.release("go");
+    cluster.release("go.b");
+    cluster.wait_for_step(&run, "a", "succeeded");
     let shown = cluster.show(&run);
     assert_eq!([&shown["status"], &shown["steps"][1]["status"]], ["paused", "waiting"]);
     cluster.baton(&["run", "wait", &run]).with_code(6);
@@ -32,8 +32,8 @@ fn pause_holds_pending_steps_and_resume_starts_them() {
 #[test]
 fn cancel_stops_what_runs() {
     let cluster = Cluster::start(&REGIONS, "");
-    let run = cluster.run_plan("ended", &waiting_for(&cluster, ""));
-    cluster.until_step(&run, "a", "running");
+    let run = cluster.run_plan("ended", &blocking_spec(&cluster, ""));
+    cluster.wait_for_step(&run, "a", "running");
     cluster.baton(&["run", "cancel", &run]).success();
     cluster.baton(&["run", "wait", &run]).with_code(9);
     assert_eq!(statuses(&cluster.show(&run)), ["a canceled", "b canceled"]);
@@ -43,15 +43,15 @@ fn cancel_stops_what_runs() {
 #[test]
 fn a_failure_stops_or_pauses_as_the_plan_says() {
     let cluster = Cluster::start(&REGIONS, "");
-    cluster.let_go("go");
-    let stop = cluster.plan("stops", &waiting_for(&cluster, "  onFailure: stop\n"));
+    cluster.release("go");
+    let stop = cluster.plan("stops", &blocking_spec(&cluster, "  onFailure: stop\n"));
     let output = cluster.baton(&["run", "start", &stop, "--wait", "-o", "json"]).with_code(8);
     assert_eq!(output.json()["steps"][1]["attempts"][0]["exit_code"], 1);
-    let pause = cluster.plan("pauses", &waiting_for(&cluster, "  onFailure: pause\n"));
+    let pause = cluster.plan("pauses", &blocking_spec(&cluster, "  onFailure: pause\n"));
     let run = cluster.run_to_end(&pause, 6);
     let run = run["run"].as_str().expect("an id").to_owned();
     cluster.baton(&["run", "resume", &run]).with_code(7);
-    cluster.let_go("go.b");
+    cluster.release("go.b");
     cluster.resolve(&run, "b", "retry", "the file is there");
     cluster.baton(&["run", "resume", &run]).success();
     cluster.baton(&["run", "wait", &run]).success();
@@ -61,7 +61,7 @@ fn a_failure_stops_or_pauses_as_the_plan_says() {
 #[test]
 fn a_wait_that_times_out_leaves_the_run_going() {
     let cluster = Cluster::start(&REGIONS, "");
-    let run = cluster.run_plan("long", &waiting_for(&cluster, ""));
+    let run = cluster.run_plan("long", &blocking_spec(&cluster, ""));
     cluster.baton(&["run", "wait", &run, "--wait-timeout", "300ms"]).with_code(10);
     assert_eq!(cluster.show(&run)["status"], "running");
 }
@@ -129,7 +129,7 @@ fn the_timeline_lists_all_events_in_order() {
     let output = cluster.baton(&["run", "start", &plan, "--wait"]).success();
     assert!(output.stderr.contains("succeeded") || output.stdout.contains("succeeded"), "{output:?}");
     let kinds = ["run_started", "step_granted", "step_begun", "attempt_ended", "step_succeeded", "run_ended"];
-    assert_eq!(cluster.kinds("told-1"), kinds);
+    assert_eq!(cluster.event_kinds("told-1"), kinds);
 }
 
 #[test]
@@ -139,5 +139,5 @@ fn a_run_without_an_agent_shows_what_it_waits_for() {
     let shown = cluster.show(&run);
     assert_eq!(shown["reason"], "waiting: a: no agent in mars is live", "{shown}");
     cluster.add_agent("mars-1", "mars", 1);
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
 }

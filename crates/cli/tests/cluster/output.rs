@@ -6,16 +6,16 @@ use crate::support::{Cluster, REGIONS};
 #[test]
 fn output_is_read_while_a_step_runs_and_afterwards_without_secrets() {
     let cluster = Cluster::start(&REGIONS, "");
-    let (secret, hold) = (cluster.write("secret", "correct horse"), cluster.held_by("end"));
+    let (secret, hold) = (cluster.write("secret", "correct horse"), cluster.blocking_command("end"));
     let script = format!("echo begins; echo key is $KEY >&2; {hold}; echo ends");
     let spec = format!(
         "  steps:\n    - {{name: restore, region: west, idempotent: true, command: {{run: '{script}', secrets: {{KEY: 'file:{secret}'}}}}}}\n"
     );
     let run = cluster.run_plan("shop", &spec);
     let logs = |more: &[&str]| cluster.baton(&[&["run", "logs", &run, "restore"], more].concat());
-    cluster.until("the first lines", || logs(&[]).stdout.contains("begins"));
-    cluster.until("the other stream", || logs(&[]).stderr.contains("key is ***"));
-    cluster.let_go("end");
+    cluster.wait_until("the first lines", || logs(&[]).stdout.contains("begins"));
+    cluster.wait_until("the other stream", || logs(&[]).stderr.contains("key is ***"));
+    cluster.release("end");
     let whole = logs(&["--follow"]).success();
     assert_eq!(whole.stdout, "begins\nends\n");
     let read = logs(&["--attempt", "1", "-o", "json"]).success().json();
@@ -30,11 +30,11 @@ fn without_its_agent_the_last_lines_are_left() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let spec = "  steps:\n    - {name: a, region: west, idempotent: true, command: 'seq 3000'}\n";
     let run = cluster.run_plan("shop", spec);
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     let all = cluster.baton(&["run", "logs", &run, "a"]).success();
     assert_eq!(all.stdout.lines().count(), 3000);
     cluster.lose_host("west-1");
-    cluster.until("the agent to be missed", || {
+    cluster.wait_until("the agent to be missed", || {
         let left = cluster.baton(&["run", "logs", &run, "a"]).success();
         let (lines, reply) = (left.stdout.lines().count(), left.stderr.contains("west-1 does not answer"));
         reply && lines < 3000 && left.stdout.ends_with("3000\n")

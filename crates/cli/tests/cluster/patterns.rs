@@ -15,7 +15,7 @@ fn file(plan: &str) -> String {
     folder().join(format!("{plan}.yaml")).display().to_string()
 }
 
-/// A world of a test's own.
+/// The test's own folder with the simulated targets.
 struct World(PathBuf);
 
 impl World {
@@ -41,7 +41,7 @@ impl World {
         self.read(name).lines().map(str::to_owned).collect()
     }
 
-    /// The plan's run in this world.
+    /// Starts a run of the plan against these targets.
     fn start(&self, cluster: &Cluster, plan: &str) -> String {
         // An earlier world may have moved the home.
         cluster.baton(&["data", "delete", "orders"]);
@@ -49,9 +49,9 @@ impl World {
         cluster.run_with(&file(plan), &["--param", &format!("w={}", self.0.display())])
     }
 
-    /// One promotion, of this region, which has the traffic and the last order.
+    /// Asserts that only this region was promoted, and that it has the traffic and the last order.
     #[track_caller]
-    fn moved_to(&self, region: &str) {
+    fn assert_moved_to(&self, region: &str) {
         let witness = self.lines("witness");
         assert!(witness.len() == 1 && witness[0].starts_with(&format!("promote {region} ")), "{witness:?}");
         assert_eq!(self.read("traffic"), region);
@@ -79,17 +79,17 @@ fn one_region_takes_over_from_another() {
         let world = World::new(&cluster, plan);
         world.act(&["lose", "east"]);
         let run = world.start(&cluster, plan);
-        cluster.until_run(&run, "succeeded");
-        world.moved_to(region);
+        cluster.wait_for_run(&run, "succeeded");
+        world.assert_moved_to(region);
     }
     let world = World::new(&cluster, "backup-restore");
     world.act(&["lose", "east"]);
     let run = world.start(&cluster, "backup-restore");
-    cluster.until_step(&run, "accept", "awaiting_approval");
+    cluster.wait_for_step(&run, "accept", "awaiting_approval");
     assert_eq!(world.read("north/role"), "empty", "nothing is restored unasked");
     cluster.baton(&["run", "approve", &run, "accept"]).success();
-    cluster.until_run(&run, "succeeded");
-    world.moved_to("north");
+    cluster.wait_for_run(&run, "succeeded");
+    world.assert_moved_to("north");
     assert_eq!(world.lines("north/orders").len(), 7, "six of the backup, and one since");
 }
 
@@ -101,14 +101,14 @@ fn more_lag_than_the_objective_waits_for_a_name() {
     std::fs::write(world.0.join("east/orders"), format!("{orders}\none more\n")).expect("an order");
     world.act(&["lose", "east"]);
     let run = world.start(&cluster, "hot-standby");
-    cluster.until_step(&run, "lag-gate", "awaiting_approval");
+    cluster.wait_for_step(&run, "lag-gate", "awaiting_approval");
     assert_eq!(world.read("west/role"), "standby");
     cluster.baton(&["run", "override", &run, "lag-gate", "--reason", "one order"]).success();
-    let shown = cluster.until_run(&run, "succeeded");
+    let shown = cluster.wait_for_run(&run, "succeeded");
     assert_eq!(shown["promotions"][0]["to"], "west", "{shown}");
     let dataset = cluster.json(&["data", "show", "orders"]);
     assert_eq!((&dataset["home"], &dataset["moved_by"]), (&"west".into(), &run.as_str().into()));
-    world.moved_to("west");
+    world.assert_moved_to("west");
 }
 
 #[test]
@@ -116,14 +116,14 @@ fn a_region_leaves_the_rotation_or_everything_is_as_it_was() {
     let cluster = Cluster::start(&REGIONS, "");
     let world = World::new(&cluster, "well");
     let run = world.start(&cluster, "active-active");
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     assert_eq!((world.read("east/weight"), world.read("west/weight")), ("0".into(), "100".into()));
 
     let world = World::new(&cluster, "ill");
     // East cannot be told to take nothing any more.
     std::fs::create_dir(world.0.join("east/weight.new")).expect("a folder where the file would be");
     let run = world.start(&cluster, "active-active");
-    cluster.until_run(&run, "undone");
+    cluster.wait_for_run(&run, "undone");
     assert_eq!((world.read("east/weight"), world.read("west/weight")), ("50".into(), "50".into()));
 }
 
@@ -133,13 +133,13 @@ fn services_move_region_by_region() {
     cluster.baton(&["plan", "register", &file("move-service")]).success();
     let world = World::new(&cluster, "many");
     let run = world.start(&cluster, "move-services");
-    cluster.until_step(&run, "looked", "awaiting_approval");
+    cluster.wait_for_step(&run, "looked", "awaiting_approval");
     for service in ["db", "queue", "shop", "mail", "search"] {
         assert_eq!(world.read(&format!("services/{service}")), "north", "{service}");
     }
     assert_eq!(world.read("services/reports"), "", "the second region waits");
     cluster.baton(&["run", "approve", &run, "looked"]).success();
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     assert_eq!(world.read("services/reports") + &world.read("services/archive"), "northnorth");
     let tasks = world.lines("tasks");
     let place =
@@ -157,7 +157,7 @@ fn shards_are_restored_two_at_a_time_and_one_may_be_missing() {
     let world = World::new(&cluster, "shards");
     std::fs::write(world.0.join("backups/s3"), "rubbish").expect("a damaged backup");
     let run = world.start(&cluster, "shards");
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     assert_eq!(world.read("north/state"), "open");
     assert!(!world.0.join("north/shards/s3").exists());
     let mut under_way = 0;
@@ -185,9 +185,9 @@ fn an_undo_after_the_promotion_leaves_one_primary() {
     for (plan, servers) in [("warm-standby", "3"), ("hot-standby", "1")] {
         let world = World::new(&cluster, plan);
         let run = world.start(&cluster, plan);
-        cluster.until_run(&run, "succeeded");
+        cluster.wait_for_run(&run, "succeeded");
         cluster.baton(&["run", "undo", &run, "--reason", "a rehearsal"]).success();
-        cluster.until_run(&run, "undone");
+        cluster.wait_for_run(&run, "undone");
         let roles = ["east", "west"].map(|region| world.read(&format!("{region}/role")));
         assert_eq!(roles, ["fenced", "primary"], "{plan}");
         assert_eq!([world.read("traffic"), world.read("west/servers")], ["west", servers], "{plan}");
@@ -200,7 +200,7 @@ fn the_runbook_made_hybrid_does_the_same_in_fewer_turns() {
     let [(line, before), (graph, after)] = ["sequential", "hybrid"].map(|plan| {
         let world = World::new(&cluster, plan);
         let run = world.start(&cluster, plan);
-        (cluster.until_run(&run, "succeeded"), world.lines("tasks"))
+        (cluster.wait_for_run(&run, "succeeded"), world.lines("tasks"))
     });
     let critical = |shown: &Value| shown["critical_path"].as_array().map(Vec::len);
     assert_eq!(critical(&line), Some(12), "{line:#}");

@@ -6,14 +6,17 @@ use crate::support::marks::{attempts, statuses, step, text};
 use crate::support::{Cluster, REGIONS};
 
 /// Plans three deep, the innermost for two items: `site` → `db` → `hosts`.
-fn children(cluster: &Cluster) -> String {
+fn register_nested_plans(cluster: &Cluster) -> String {
     let mark = cluster.mark("seen");
-    let (held, undo) = (cluster.held_by("go"), format!("undo: {{idempotent: false, command: '{mark}'}}"));
+    let (held, undo) =
+        (cluster.blocking_command("go"), format!("undo: {{idempotent: false, command: '{mark}'}}"));
     let moves = step("move", &format!("idempotent: false, command: '{mark}; {held}', {undo}"));
     cluster.plan("host", &format!("  steps:\n{moves}"));
     let in_mode = format!("inMode: {{ungraceful: {{command: '{mark}', idempotent: true}}}}");
-    let drain =
-        step("drain", &format!("idempotent: true, command: '{}', {in_mode}", cluster.held_by("never")));
+    let drain = step(
+        "drain",
+        &format!("idempotent: true, command: '{}', {in_mode}", cluster.blocking_command("never")),
+    );
     let hosts = "    - {name: hosts, needs: [drain], plan: host, forEach: [h1, h2]}\n";
     cluster.plan("service", &format!("  steps:\n{drain}{hosts}"));
     let last = step("last", "needs: [db], idempotent: true, command: 'test $BATON_MODE = ungraceful'");
@@ -23,17 +26,17 @@ fn children(cluster: &Cluster) -> String {
 #[test]
 fn plans_three_deep_are_escalated_taken_over_and_undone_as_one_run() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let plan = children(&cluster);
+    let plan = register_nested_plans(&cluster);
     let run = cluster.run_with(&plan, &["--mode", "graceful"]);
-    cluster.until_step(&run, "db/drain", "running");
+    cluster.wait_for_step(&run, "db/drain", "running");
     cluster.replace_leader();
     cluster.baton(&["run", "escalate", &run, "--reason", "the old side is gone"]).success();
     for host in ["h1", "h2"] {
-        cluster.until_mark("seen", &format!("do db/hosts[{host}]/move"));
+        cluster.wait_for_mark("seen", &format!("do db/hosts[{host}]/move"));
     }
     cluster.replace_leader();
     assert_eq!(cluster.show(&run)["children"], json!({"host": 1, "service": 1}));
-    cluster.let_go("go");
+    cluster.release("go");
     // The last step runs in the mode that the run was escalated to.
     cluster.baton(&["run", "wait", &run]).success();
     assert_eq!(attempts(&cluster.step(&run, "db/drain")), 2);
@@ -79,20 +82,23 @@ fn modes_drills_and_a_template_from_the_catalogue() {
 fn a_run_keeps_its_version_and_a_stale_one_is_refused() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let says = |word: &str| {
-        let says = step("a", &format!("idempotent: true, command: '{}; echo {word}'", cluster.held_by("go")));
+        let says = step(
+            "a",
+            &format!("idempotent: true, command: '{}; echo {word}'", cluster.blocking_command("go")),
+        );
         format!("  steps:\n{says}")
     };
     let plan = cluster.plan("talks", &says("one"));
     let old = cluster.run(&plan);
-    cluster.until_step(&old, "a", "running");
+    cluster.wait_for_step(&old, "a", "running");
     cluster.plan("talks", &says("two"));
     let refused = cluster.baton(&["run", "start", &plan, "--plan-version", "1"]).with_code(7);
     assert!(refused.stderr.contains('2'), "{refused:?}");
     let new = cluster.json(&["run", "start", &plan, "--plan-version", "2"]);
     cluster.replace_leader();
-    cluster.let_go("go");
+    cluster.release("go");
     for (run, version, word) in [(&*old, 1, "one\n"), (text(&new, "run"), 2, "two\n")] {
-        let shown = cluster.until_run(run, "succeeded");
+        let shown = cluster.wait_for_run(run, "succeeded");
         assert_eq!(shown["plan_version"], version);
         assert_eq!(text(&shown["steps"][0]["attempts"][0], "stdout"), word);
     }

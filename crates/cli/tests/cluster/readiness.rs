@@ -5,11 +5,11 @@ use std::os::unix::fs::PermissionsExt;
 
 use serde_json::Value;
 
-use crate::support::{Cluster, PATIENT};
+use crate::support::{Cluster, SLOW_ELECTIONS};
 
 /// Checks the plan until the first problem, or its absence, is as expected. An agent may be reconnecting.
-fn until_problem(cluster: &Cluster, expected: Option<&str>) -> Value {
-    cluster.until_some(expected.unwrap_or("the plan to be ready"), || {
+fn wait_for_problem(cluster: &Cluster, expected: Option<&str>) -> Value {
+    cluster.wait_for(expected.unwrap_or("the plan to be ready"), || {
         let output = cluster.baton(&["ready", "-o", "json"]);
         let plan = (output.code == 0).then(|| output.json()["plans"][0].clone())?;
         let what = plan["problems"][0]["what"].as_str().unwrap_or_default();
@@ -21,7 +21,7 @@ fn until_problem(cluster: &Cluster, expected: Option<&str>) -> Value {
 
 #[test]
 fn each_repair_shows_the_next_problem_and_nothing_is_executed() {
-    let cluster = Cluster::start(&[("w1", "west")], PATIENT);
+    let cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
     let [key, work, can] = ["key", "work", "can"].map(|name| cluster.file(name));
     let spec = format!(
         "  objectives: {{rto: 1h}}
@@ -36,7 +36,7 @@ fn each_repair_shows_the_next_problem_and_nothing_is_executed() {
 "
     );
     cluster.plan("shop", &spec);
-    let plan = until_problem(&cluster, Some("cannot be read on the agent"));
+    let plan = wait_for_problem(&cluster, Some("cannot be read on the agent"));
     assert_eq!((&plan["if_lost"], &plan["problems"][0]["agent"]), (&"east".into(), &"w1".into()));
     cluster.baton(&["ready", "--strict"]).with_code(3);
     let misspelt = cluster.baton(&["ready", "--if-lost", "eats"]);
@@ -46,24 +46,24 @@ fn each_repair_shows_the_next_problem_and_nothing_is_executed() {
     assert!(nothing_lost["plans"][0]["if_lost"].is_null(), "{nothing_lost}");
 
     fs::write(&key, "open-sesame").unwrap();
-    until_problem(&cluster, Some("the working directory"));
+    wait_for_problem(&cluster, Some("the working directory"));
     fs::create_dir(&work).unwrap();
-    until_problem(&cluster, Some("./promote does not exist"));
+    wait_for_problem(&cluster, Some("./promote does not exist"));
     let program = cluster.path("work/promote");
     fs::write(&program, "#!/no/such/shell\n").unwrap();
-    until_problem(&cluster, Some("./promote is not executable"));
+    wait_for_problem(&cluster, Some("./promote is not executable"));
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
-    until_problem(&cluster, Some("needs the interpreter /no/such/shell"));
+    wait_for_problem(&cluster, Some("needs the interpreter /no/such/shell"));
     fs::write(&program, "#!/bin/sh\ntouch executed\n").unwrap();
-    until_problem(&cluster, Some("the standby is behind"));
+    wait_for_problem(&cluster, Some("the standby is behind"));
     fs::write(&can, "").unwrap();
-    assert!(until_problem(&cluster, None)["p50_ms"].is_u64());
+    assert!(wait_for_problem(&cluster, None)["p50_ms"].is_u64());
     assert!(!cluster.path("work/executed").exists());
 }
 
 #[test]
 fn the_leader_notices_a_problem_and_notifies() {
-    let cluster = Cluster::start(&[("w1", "west")], PATIENT);
+    let cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
     let messages = cluster.file("messages");
     let notification = format!(
         "apiVersion: baton/v1\nkind: Notification\nmetadata: {{name: page}}\nspec:
@@ -73,7 +73,7 @@ fn the_leader_notices_a_problem_and_notifies() {
     cluster.register("notification", "page", &notification);
     let step = "{name: promote, region: west, idempotent: true, command: 'no-such-tool --now'}";
     cluster.plan("shop", &format!("  ready: {{every: 1s}}\n  steps: [{step}]\n"));
-    cluster.until("the notification", || {
+    cluster.wait_until("the notification", || {
         fs::read_to_string(&messages)
             .is_ok_and(|text| text.contains("shop: no-such-tool is not installed on w1"))
     });
@@ -81,11 +81,11 @@ fn the_leader_notices_a_problem_and_notifies() {
 
 #[test]
 fn a_run_that_waits_for_a_person_does_not_stop_the_checks_of_other_plans() {
-    let cluster = Cluster::start(&[("w1", "west")], PATIENT);
+    let cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
     let waiting =
         cluster.run_plan("mail", "  steps: [{name: call, manual: Call the vendor., timeout: 4h}]\n");
-    cluster.until_step(&waiting, "call", "awaiting_approval");
+    cluster.wait_for_step(&waiting, "call", "awaiting_approval");
     let step = "{name: promote, region: west, idempotent: true, command: 'no-such-tool --now'}";
     cluster.plan("shop", &format!("  objectives: {{rto: 1h}}\n  steps: [{step}]\n"));
-    until_problem(&cluster, Some("no-such-tool is not installed"));
+    wait_for_problem(&cluster, Some("no-such-tool is not installed"));
 }

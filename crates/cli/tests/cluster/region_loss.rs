@@ -33,7 +33,7 @@ fn plan(cluster: &Cluster) -> String {
       probe: {{command: "test -e {off}"}}
     - {{name: promote, needs: [stop, power-off], region: "${{params.to}}", idempotent: false, command: '{promote}'}}
 "#,
-        stop = cluster.mark("stopping") + "; " + &cluster.held_by("stop"),
+        stop = cluster.mark("stopping") + "; " + &cluster.blocking_command("stop"),
         promote = cluster.mark("promoted"),
     );
     cluster.plan("shop", &spec)
@@ -43,20 +43,20 @@ fn plan(cluster: &Cluster) -> String {
 fn a_silent_region_is_isolated_and_the_run_continues_without_a_person() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let run = cluster.run_with(&plan(&cluster), &["--mode", "graceful"]);
-    cluster.until_acting("stopping");
+    cluster.wait_for_witness("stopping");
     lose_east(&mut cluster);
     // The switch was asked, and does nothing yet: the region is not isolated, and nothing is promoted.
-    cluster.until("the switch to be used", || cluster.path("switched").exists());
-    cluster.until_step(&run, "power-off", "probing");
+    cluster.wait_until("the switch to be used", || cluster.path("switched").exists());
+    cluster.wait_for_step(&run, "power-off", "probing");
     assert_eq!(status_of(&cluster, "east"), "silent");
     assert_eq!(cluster.witness("promoted").len(), 0);
-    cluster.let_go("is-off");
-    cluster.until_run(&run, "succeeded");
+    cluster.release("is-off");
+    cluster.wait_for_run(&run, "succeeded");
     assert_eq!(cluster.witness("promoted").len(), 1);
     assert_eq!(status_of(&cluster, "east"), "isolated");
     cluster.start_server(1);
     cluster.start_agent("east-1");
-    cluster.until("east to take part again", || status_of(&cluster, "east") == "live");
+    cluster.wait_until("east to take part again", || status_of(&cluster, "east") == "live");
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn an_escalation_warns_that_it_isolates_a_region_that_answers() {
     cluster.baton(&["run", "start", &plan(&cluster), "--mode", "graceful"]).success();
     let escalated = cluster.baton(&["run", "escalate", "shop-1"]).success();
     assert!(escalated.stderr.contains("BEWARE: region east answers"), "{escalated:?}");
-    cluster.let_go("stop");
+    cluster.release("stop");
 }
 
 #[test]

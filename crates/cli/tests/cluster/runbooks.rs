@@ -30,13 +30,13 @@ impl World {
         assert!(status.expect("the script runs").success(), "{words:?}");
     }
 
-    /// From now on this action does not end, once it has had its effect. What was held before goes on.
+    /// Makes this action block after it has taken effect, and releases the action that was blocked before.
     fn hold(&self, action: &str) {
         std::fs::write(self.0.join("hold.new"), action).expect("a file");
         std::fs::rename(self.0.join("hold.new"), self.0.join("hold")).expect("a file");
     }
 
-    fn let_go(&self) {
+    fn release(&self) {
         std::fs::remove_file(self.0.join("hold")).expect("a file");
     }
 
@@ -45,8 +45,8 @@ impl World {
         text.lines().map(str::to_owned).collect()
     }
 
-    /// What must not be repeated, as often as it was done or asked for.
-    fn done_once(&self) -> Vec<String> {
+    /// The journal's entries for actions that must not be repeated.
+    fn unrepeatable_effects(&self) -> Vec<String> {
         let journal = self.journal();
         let mut found: Vec<_> = journal.iter().filter(|line| !line.starts_with("free ")).cloned().collect();
         found.sort();
@@ -57,24 +57,24 @@ impl World {
         cluster.run_with(&file(plan), &["--param", &format!("w={}", self.0.display())])
     }
 
-    /// Kills the leader while an effect is there and no coordinator has heard of it.
+    /// Kills the leader after an effect has happened and before it is reported.
     fn replace_leader_after(&self, cluster: &mut Cluster, effect: &str) {
-        cluster.until(effect, || self.journal().iter().any(|line| line.contains(effect)));
+        cluster.wait_until(effect, || self.journal().iter().any(|line| line.contains(effect)));
         cluster.replace_leader();
     }
 }
 
 /// The run has succeeded under more than one leader.
 #[track_caller]
-fn taken_over(cluster: &Cluster, run: &str) {
-    let shown = cluster.until_run(run, "succeeded");
+fn assert_taken_over(cluster: &Cluster, run: &str) {
+    let shown = cluster.wait_for_run(run, "succeeded");
     assert!(shown["takeovers"].as_u64().is_some_and(|takeovers| takeovers >= 1), "{shown:#}");
 }
 
 /// The steps at the end of a run have succeeded too.
-fn until_told(cluster: &Cluster, run: &str) {
+fn wait_for_final_steps(cluster: &Cluster, run: &str) {
     let last = format!("finally:{run}");
-    cluster.until(&last, || cluster.try_show(&last).is_some_and(|shown| shown["status"] == "succeeded"));
+    cluster.wait_until(&last, || cluster.try_show(&last).is_some_and(|shown| shown["status"] == "succeeded"));
 }
 
 #[test]
@@ -99,9 +99,9 @@ fn a_postgres_server_is_promoted_once() {
     world.hold("promote");
     let run = world.start(&cluster, "postgres-switch");
     world.replace_leader_after(&mut cluster, "promote pg2");
-    world.let_go();
-    taken_over(&cluster, &run);
-    assert_eq!(world.done_once(), [format!("once promote pg2 in {run}")]);
+    world.release();
+    assert_taken_over(&cluster, &run);
+    assert_eq!(world.unrepeatable_effects(), [format!("once promote pg2 in {run}")]);
     let mut rebuilt: Vec<_> = world.journal().into_iter().filter(|line| line.contains(" rebuild ")).collect();
     rebuilt.sort();
     assert_eq!(rebuilt, ["pg1", "pg3"].map(|server| format!("free rebuild {server} pg2 in {run}")));
@@ -113,16 +113,16 @@ fn a_region_is_prepared_once_and_grows_once() {
     let world = World::new(&cluster);
     world.hold("invoke");
     let run = world.start(&cluster, "activate-region");
-    cluster.until_step(&run, "agree", "awaiting_approval");
+    cluster.wait_for_step(&run, "agree", "awaiting_approval");
     cluster.baton(&["run", "approve", &run, "agree"]).with_code(7);
     assert_eq!(world.journal().len(), 0, "nothing happens unasked");
     cluster.baton_as("ada", "region-switch", &["run", "approve", &run, "agree"]).success();
     world.replace_leader_after(&mut cluster, "invoke prepare-region");
     world.hold("resize");
     world.replace_leader_after(&mut cluster, "resize west machines");
-    world.let_go();
-    taken_over(&cluster, &run);
-    assert_eq!(world.done_once(), [format!("once invoke prepare-region {run} in {run}")]);
+    world.release();
+    assert_taken_over(&cluster, &run);
+    assert_eq!(world.unrepeatable_effects(), [format!("once invoke prepare-region {run} in {run}")]);
     for kind in ["machines", "containers"] {
         let size = std::fs::read_to_string(world.0.join("west").join(kind)).expect("a size");
         assert_eq!(size.trim(), "6", "{kind}: four, and half of that once");
@@ -139,24 +139,24 @@ fn traffic_leaves_a_data_center_and_comes_back() {
     let there = world.start(&cluster, "datacenter-failover");
     world.replace_leader_after(&mut cluster, "point api.shop.example west");
     world.hold("say");
-    cluster.until_step(&there, "status-page", "awaiting_approval");
+    cluster.wait_for_step(&there, "status-page", "awaiting_approval");
     cluster.baton(&["run", "done", &there, "status-page", "--evidence", "incident 1"]).success();
-    taken_over(&cluster, &there);
+    assert_taken_over(&cluster, &there);
     world.replace_leader_after(&mut cluster, &format!("say {there}"));
-    world.let_go();
-    until_told(&cluster, &there);
+    world.release();
+    wait_for_final_steps(&cluster, &there);
 
     world.site(&["restore", "east"]);
     world.hold("point");
     let back = world.start(&cluster, "datacenter-failback");
-    cluster.until_step(&back, "agree", "awaiting_approval");
+    cluster.wait_for_step(&back, "agree", "awaiting_approval");
     cluster.baton(&["run", "approve", &back, "agree"]).success();
     world.replace_leader_after(&mut cluster, "point api.shop.example east");
-    world.let_go();
-    taken_over(&cluster, &back);
-    until_told(&cluster, &back);
+    world.release();
+    assert_taken_over(&cluster, &back);
+    wait_for_final_steps(&cluster, &back);
     let told = [&back, &there].map(|run| format!("once say {run} in finally:{run}"));
-    assert_eq!(world.done_once(), told);
+    assert_eq!(world.unrepeatable_effects(), told);
 }
 
 #[test]
@@ -165,20 +165,21 @@ fn a_mysql_replica_takes_over_unless_somebody_forbids_it() {
     let world = World::new(&cluster);
     std::fs::write(world.0.join("no-failover"), "").expect("a file");
     let forbidden = world.start(&cluster, "mysql-failover");
-    cluster.until_run(&forbidden, "failed");
-    until_told(&cluster, &forbidden);
+    cluster.wait_for_run(&forbidden, "failed");
+    wait_for_final_steps(&cluster, &forbidden);
     assert!(!world.journal().iter().any(|line| line.contains("promote")), "{:?}", world.journal());
 
     std::fs::remove_file(world.0.join("no-failover")).expect("a file");
     world.hold("promote");
     let run = world.start(&cluster, "mysql-failover");
     world.replace_leader_after(&mut cluster, "promote db2");
-    world.let_go();
-    taken_over(&cluster, &run);
-    until_told(&cluster, &run);
+    world.release();
+    assert_taken_over(&cluster, &run);
+    wait_for_final_steps(&cluster, &run);
     // The veto can come before anybody was told of the beginning.
     let begins = |run: &str| format!("once say {run}-begins in {run}");
-    let done: Vec<_> = world.done_once().into_iter().filter(|line| *line != begins(&forbidden)).collect();
+    let done: Vec<_> =
+        world.unrepeatable_effects().into_iter().filter(|line| *line != begins(&forbidden)).collect();
     let ended = |run: &str| format!("once say {run}-ended in finally:{run}");
     let mut expected = [format!("once promote db2 in {run}"), ended(&forbidden), begins(&run), ended(&run)];
     expected.sort();
@@ -194,8 +195,8 @@ fn a_managed_database_moves_once() {
     world.replace_leader_after(&mut cluster, "fail-over shop-db");
     world.hold("invoke");
     world.replace_leader_after(&mut cluster, "invoke register-targets");
-    world.let_go();
-    taken_over(&cluster, &run);
+    world.release();
+    assert_taken_over(&cluster, &run);
     let moved = format!("once fail-over shop-db in {run}");
-    assert_eq!(world.done_once(), [moved, format!("once invoke register-targets {run} in {run}")]);
+    assert_eq!(world.unrepeatable_effects(), [moved, format!("once invoke register-targets {run} in {run}")]);
 }

@@ -4,20 +4,20 @@ use crate::support::marks::{assert_contains, once, statuses};
 use crate::support::provider::Provider;
 use crate::support::{Cluster, run_baton};
 
-fn secured(agents: &[(&str, &str)]) -> Cluster {
+fn start_secured_cluster(agents: &[(&str, &str)]) -> Cluster {
     let mut cluster = Cluster::start_secured("", &[]);
     for (name, region) in agents {
         cluster.add_agent(name, region, 4);
         cluster.invite_agent(name, region);
     }
-    cluster.until_ready();
+    cluster.wait_until_ready();
     cluster
 }
 
 /// The exported audit, once it has all of these texts. A refusal is recorded after it was answered.
 #[track_caller]
-fn until_audit_has(cluster: &Cluster, texts: &[&str]) -> String {
-    cluster.until_some(&format!("{texts:?} in the audit"), || {
+fn wait_for_audit(cluster: &Cluster, texts: &[&str]) -> String {
+    cluster.wait_for(&format!("{texts:?} in the audit"), || {
         let exported = cluster.baton(&["audit", "export"]).success().stdout;
         texts.iter().all(|text| exported.contains(*text)).then_some(exported)
     })
@@ -26,29 +26,29 @@ fn until_audit_has(cluster: &Cluster, texts: &[&str]) -> String {
 #[test]
 fn a_cluster_gets_certificates_during_a_run() {
     let mut cluster = Cluster::start(&[("w1", "west")], "");
-    let (mark, held) = (cluster.mark("moved"), cluster.held_by("go"));
+    let (mark, held) = (cluster.mark("moved"), cluster.blocking_command("go"));
     let steps = [
         once("first", "", "west", &format!("{mark}; {held}")),
         once("second", "first", "west", &mark),
         once("third", "second", "west", &mark),
     ];
     let run = cluster.run_plan("move", &format!("  steps:\n{}", steps.concat()));
-    cluster.until_acting("moved");
+    cluster.wait_for_witness("moved");
     cluster.make_certificates();
     for id in 1..=3 {
         cluster.secure_server(id, &["--plain", "accept"]);
         // Commands, agents and members without certificates are served all the while.
-        cluster.until_caught_up(id);
+        cluster.wait_until_caught_up(id);
     }
     cluster.act_as("admin");
     cluster.invite_agent("w1", "west");
-    cluster.until_ready();
+    cluster.wait_until_ready();
     (1..=3).for_each(|id| {
         cluster.secure_server(id, &[]);
-        cluster.until_caught_up(id);
+        cluster.wait_until_caught_up(id);
     });
-    cluster.let_go("go");
-    let ended = cluster.until_run(&run, "succeeded");
+    cluster.release("go");
+    let ended = cluster.wait_for_run(&run, "succeeded");
     assert_eq!(statuses(&ended), ["first succeeded", "second succeeded", "third succeeded"]);
     assert_eq!(cluster.marks("moved"), ["do first", "do second", "do third"]);
     cluster.act_as("");
@@ -58,7 +58,7 @@ fn a_cluster_gets_certificates_during_a_run() {
 
 #[test]
 fn roles_are_enforced_and_the_verified_name_is_recorded() {
-    let mut cluster = secured(&[("w1", "west")]);
+    let mut cluster = start_secured_cluster(&[("w1", "west")]);
     let plan = cluster.plan(
         "shop-move",
         "  steps:\n    - {name: ok, approval: {message: go?, roles: [dba]}}\n    - {name: a, needs: [ok], region: west, idempotent: true, command: 'true'}\n",
@@ -70,7 +70,7 @@ fn roles_are_enforced_and_the_verified_name_is_recorded() {
     cluster
         .plan("checked", "  params: {host: {type: string, default: db}}\n  steps: [{name: a, noop: {}}]\n");
     // A follower refuses reads by the roles that it knows.
-    (1..=3).for_each(|id| cluster.until_caught_up(id));
+    (1..=3).for_each(|id| cluster.wait_until_caught_up(id));
     cluster.act_as("dan");
     cluster.baton(&["ready", "checked"]).success();
     cluster.baton(&["ready", "checked", "--param", "host=other"]).fails_with(7, "needs the role `operator`");
@@ -88,7 +88,7 @@ fn roles_are_enforced_and_the_verified_name_is_recorded() {
     cluster.act_as("ana");
     cluster.baton(&["run", "start", "other"]).with_code(7);
     let run = cluster.run(&plan);
-    cluster.until_step(&run, "ok", "awaiting_approval");
+    cluster.wait_for_step(&run, "ok", "awaiting_approval");
     // Nobody has a role because they say so.
     cluster.baton(&["run", "approve", &run, "ok", "--role", "dba"]).with_code(7);
     cluster.act_as("ci");
@@ -99,12 +99,12 @@ fn roles_are_enforced_and_the_verified_name_is_recorded() {
     cluster.baton(&["run", "approve", &run, "ok", "--operator", "kim"]).success();
 
     cluster.act_as("admin");
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     let events = cluster.baton(&["run", "events", &run]).success().stdout;
     assert!(events.contains("dan (dba) approved ok") && !events.contains("kim"), "{events}");
     assert!(events.contains("ana started the run"), "{events}");
 
-    let exported = until_audit_has(&cluster, &["Operator/StartRun other"]);
+    let exported = wait_for_audit(&cluster, &["Operator/StartRun other"]);
     assert!(exported.contains(r#""who":"dan","roles":["dba"],"what":"approve""#), "{exported}");
     // Without a role at all, and without one for the plan.
     let refusals =
@@ -135,7 +135,7 @@ fn roles_are_enforced_and_the_verified_name_is_recorded() {
 
 #[test]
 fn an_alert_starts_only_the_plans_of_its_sender_at_whichever_coordinator_it_arrives() {
-    let cluster = secured(&[("w1", "west")]);
+    let cluster = start_secured_cluster(&[("w1", "west")]);
     for team in ["shop", "pay"] {
         cluster.plan(team, "  steps:\n    - {name: a, region: west, idempotent: true, noop: {}}\n");
         let spec = format!("{{when: {{signal: {{alertname: Down}}}}, then: {{plan: {team}, start: run}}}}");
@@ -149,7 +149,7 @@ fn an_alert_starts_only_the_plans_of_its_sender_at_whichever_coordinator_it_arri
     let send_to_all = |team: &str| {
         for id in 1..=3 {
             let address = cluster.address(id);
-            cluster.until_caught_up(id);
+            cluster.wait_until_caught_up(id);
             let mut curl = std::process::Command::new("curl");
             curl.current_dir(cluster.certs_of(team));
             curl.args(["--fail-with-body", "--retry", "20", "--noproxy", "*"]);
@@ -161,16 +161,16 @@ fn an_alert_starts_only_the_plans_of_its_sender_at_whichever_coordinator_it_arri
         }
     };
     send_to_all("shop");
-    cluster.until_run("shop-1", "succeeded");
+    cluster.wait_for_run("shop-1", "succeeded");
     cluster.baton(&["run", "show", "pay-1"]).with_code(4);
     send_to_all("pay");
-    cluster.until_run("pay-1", "succeeded");
+    cluster.wait_for_run("pay-1", "succeeded");
     cluster.baton(&["run", "show", "shop-2"]).with_code(4);
 }
 
 #[test]
 fn a_secured_cluster_survives_its_leader_and_refuses_false_agents() {
-    let mut cluster = secured(&[("w1", "west"), ("w2", "west")]);
+    let mut cluster = start_secured_cluster(&[("w1", "west"), ("w2", "west")]);
     let fields = format!("idempotent: false, command: '{}'", cluster.mark("moved"));
     let plan = cluster.plan("move", &format!("  steps: [{{name: a, region: west, {fields}}}]\n"));
     let ana = cluster.invitation(&["--person", "ana"]);
@@ -178,18 +178,18 @@ fn a_secured_cluster_survives_its_leader_and_refuses_false_agents() {
     // Whoever logs in during the election waits for its end.
     cluster.log_in("ana", &ana).success();
     let run = cluster.run(&plan);
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     assert_eq!(cluster.marks("moved"), ["do a"]);
 
     cluster.baton(&["cert", "revoke", "agent/west/w1"]).success();
     let agents = |cluster: &Cluster| cluster.baton(&["agent", "list"]).success().stdout;
-    cluster.until("the revoked agent to be silent", || {
+    cluster.wait_until("the revoked agent to be silent", || {
         agents(&cluster).lines().any(|line| line.starts_with("w1") && line.contains("silent"))
     });
-    cluster.until("the agent to hear why", || cluster.log("agent-w1").contains("was revoked"));
+    cluster.wait_until("the agent to hear why", || cluster.log("agent-w1").contains("was revoked"));
     // Another invitation lets it in again.
     cluster.invite_agent("w1", "west");
-    cluster.until_ready();
+    cluster.wait_until_ready();
 }
 
 /// Lets people log in at the provider, and returns the invitation for that.
@@ -201,13 +201,13 @@ fn use_provider(cluster: &Cluster, provider: &Provider) -> String {
 
 #[test]
 fn people_log_in_at_the_provider_and_stay_while_it_is_gone() {
-    let mut cluster = secured(&[]);
+    let mut cluster = start_secured_cluster(&[]);
     let provider =
         Provider::start(r#""sub": "1", "email": "ana@example.com", "groups": ["/sre", "baton:admins"]"#);
     let word = use_provider(&cluster, &provider);
     cluster.baton(&["access", "grant", "--group", "sre", "--role", "viewer"]).success();
     // A follower refuses reads by the roles that it knows.
-    (1..=3).for_each(|id| cluster.until_caught_up(id));
+    (1..=3).for_each(|id| cluster.wait_until_caught_up(id));
 
     cluster.act_as("ana");
     let certs = cluster.certs_of("ana");
@@ -229,23 +229,23 @@ fn people_log_in_at_the_provider_and_stay_while_it_is_gone() {
 
 #[test]
 fn a_person_is_identified_by_account_not_by_the_name_from_the_provider() {
-    let mut cluster = secured(&[]);
+    let mut cluster = start_secured_cluster(&[]);
     let provider = Provider::start(r#""sub": "b-1", "preferred_username": "ben""#);
     let word = use_provider(&cluster, &provider);
     cluster.baton(&["access", "grant", "--person", "ben", "--role", "operator"]).success();
     let login = |name: &str| cluster.log_in(name, &word);
     assert!(login("ben").success().stdout.contains("you are person/ben "));
 
-    provider.says(r#""sub": "-k'2", "preferred_username": "ben""#);
+    provider.set_claims(r#""sub": "-k'2", "preferred_username": "ben""#);
     let refused = login("kim").with_code(7);
     let next = r"baton access account --id='-k'\''2' --person NAME";
     assert_contains(&refused.stderr, &["somebody else with the name ben", next]);
     let refusal = r#""who":"account -k'2","roles":[],"what":"was refused","about":"login as person/ben""#;
-    until_audit_has(&cluster, &[refusal]);
+    wait_for_audit(&cluster, &[refusal]);
     cluster.baton(&["access", "account", "--id=-k'2", "--person", "kim"]).success();
     assert!(login("kim").success().stdout.contains("you are person/kim "));
 
-    provider.says(r#""sub": "b-1", "preferred_username": "kim""#);
+    provider.set_claims(r#""sub": "b-1", "preferred_username": "kim""#);
     // He has another name at the provider now.
     assert!(login("ben").success().stdout.contains("you are person/ben "));
     cluster.act_as("kim");

@@ -22,8 +22,8 @@ fn fan_out(cluster: &Cluster) -> String {
 fn a_half_done_fan_out_continues_after_a_takeover_and_retries_only_failed_items() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let run = cluster.run_plan("fan", &fan_out(&cluster));
-    cluster.let_go("go-1");
-    cluster.until("three to have begun", || cluster.witness("begun").len() == 3);
+    cluster.release("go-1");
+    cluster.wait_until("three to have begun", || cluster.witness("begun").len() == 3);
     let shown = cluster.show(&run);
     let expected =
         "each running, after waiting, each[1] succeeded, each[2] running, each[3] running, each[4] waiting";
@@ -31,10 +31,10 @@ fn a_half_done_fan_out_continues_after_a_takeover_and_retries_only_failed_items(
     cluster.replace_leader();
     assert_eq!(statuses(&cluster.show(&run)).join(", "), expected);
     assert_eq!(cluster.witness("begun").len(), 3, "no more than two at once");
-    ["go-2", "go-3", "go-4"].iter().for_each(|file| cluster.let_go(file));
+    ["go-2", "go-3", "go-4"].iter().for_each(|file| cluster.release(file));
     cluster.baton(&["run", "wait", &run]).with_code(6);
     assert_eq!(cluster.step(&run, "each[3]")["status"], "failed");
-    cluster.let_go("mended");
+    cluster.release("mended");
     cluster.baton(&["run", "retry", &run, "each"]).success();
     cluster.baton(&["run", "wait", &run]).success();
     let shown = cluster.show(&run);
@@ -54,7 +54,7 @@ fn a_retry_in_its_pause_survives_the_leader_and_keeps_its_count() {
         step("a", &format!("idempotent: true, {retry}, command: '{}; exit 1'", cluster.mark("tried")));
     let run = cluster.run_plan("flaky", &format!("  steps:\n{flaky}"));
     for attempt in 1..=2 {
-        cluster.until("its pause", || {
+        cluster.wait_until("its pause", || {
             let step = cluster.step(&run, "a");
             attempts(&step) == attempt && step["not_before_ms_left"].is_u64()
         });
@@ -74,7 +74,7 @@ fn barriers_conditions_gates_and_what_success_means() {
         "  params: {lag: {type: integer, default: '12'}}\n  steps:\n",
         &step("one", "idempotent: true, command: 'true'"),
         &step("two", "idempotent: true, command: 'true'"),
-        &step("three", &format!("idempotent: true, command: '{}'", cluster.held_by("go"))),
+        &step("three", &format!("idempotent: true, command: '{}'", cluster.blocking_command("go"))),
         "    - {name: most, needs: [one, two, three], barrier: {atLeast: 2}}\n",
         &step("early", &early),
         &step("never", "when: params.lag > 30, idempotent: true, command: 'exit 1'"),

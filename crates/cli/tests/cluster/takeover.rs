@@ -1,5 +1,5 @@
-//! Part 5 of the main job: whoever dies, a follower or another agent goes on, and nothing that
-//! must not be repeated is repeated.
+//! Takeovers: when a process dies, a follower or another agent continues, and no step that is not idempotent is
+//! repeated.
 
 use rustix::process::Signal;
 
@@ -7,7 +7,7 @@ use crate::support::marks::{attempts, once, text};
 use crate::support::{Cluster, REGIONS, SHORT_LEASES};
 
 /// Starts four chains of five steps that are not idempotent; each appends a line to a file of its chain.
-fn chains(cluster: &Cluster) -> String {
+fn start_chains(cluster: &Cluster) -> String {
     let mut spec = String::from("  onFailure: stop\n  steps:\n");
     for chain in 0..4 {
         let witness = cluster.file(&format!("chain-{chain}"));
@@ -22,7 +22,7 @@ fn chains(cluster: &Cluster) -> String {
 }
 
 /// Each chain's steps stand in its file once, in order, and their tokens rise.
-fn each_once_and_in_order(cluster: &Cluster) {
+fn assert_once_and_in_order(cluster: &Cluster) {
     for chain in 0..4 {
         let witness = format!("chain-{chain}");
         let expected: Vec<_> = (0..5).map(|link| format!("c{chain}-{link}")).collect();
@@ -35,13 +35,13 @@ fn each_once_and_in_order(cluster: &Cluster) {
 #[test]
 fn leaders_killed_in_the_middle_of_chains_repeat_nothing() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let run = chains(&cluster);
+    let run = start_chains(&cluster);
     for chain in 0..2 {
-        cluster.until_acting(&format!("chain-{chain}"));
+        cluster.wait_for_witness(&format!("chain-{chain}"));
         cluster.replace_leader();
     }
-    let shown = cluster.until_run(&run, "succeeded");
-    each_once_and_in_order(&cluster);
+    let shown = cluster.wait_for_run(&run, "succeeded");
+    assert_once_and_in_order(&cluster);
     assert!(shown["takeovers"].as_u64().is_some_and(|takeovers| takeovers >= 1), "{shown}");
     for step in shown["steps"].as_array().expect("steps") {
         assert_eq!(attempts(step), 1, "{step}");
@@ -51,39 +51,39 @@ fn leaders_killed_in_the_middle_of_chains_repeat_nothing() {
 #[test]
 fn a_frozen_leader_wakes_up_and_changes_nothing() {
     let cluster = Cluster::start(&REGIONS, "");
-    let run = chains(&cluster);
-    cluster.until_acting("chain-0");
+    let run = start_chains(&cluster);
+    cluster.wait_for_witness("chain-0");
     let leader = cluster.leader();
     cluster.signal_server(leader, Signal::STOP);
     let others: Vec<_> =
         (1..=3).filter(|id| *id != leader).map(|id| cluster.address(id).to_owned()).collect();
-    cluster.until("the run to end without the frozen leader", || {
+    cluster.wait_until("the run to end without the frozen leader", || {
         let shown = cluster.baton_at(&others.join(","), &["run", "show", &run, "-o", "json"]);
         shown.code == 0 && shown.json()["status"] == "succeeded"
     });
     cluster.signal_server(leader, Signal::CONT);
     // The deposed leader answers nothing of its own: what it says is what the cluster says.
-    cluster.until("the old leader to know the run's end", || {
+    cluster.wait_until("the old leader to know the run's end", || {
         let shown = cluster.baton_at(cluster.address(leader), &["run", "show", &run, "-o", "json"]);
         shown.code == 0 && shown.json()["status"] == "succeeded"
     });
-    each_once_and_in_order(&cluster);
+    assert_once_and_in_order(&cluster);
 }
 
 #[test]
 fn a_leader_that_is_shut_down_hands_over() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let run = chains(&cluster);
-    cluster.until_acting("chain-0");
+    let run = start_chains(&cluster);
+    cluster.wait_for_witness("chain-0");
     let leader = cluster.leader();
     cluster.stop_server(leader);
-    cluster.until_run(&run, "succeeded");
-    each_once_and_in_order(&cluster);
+    cluster.wait_for_run(&run, "succeeded");
+    assert_once_and_in_order(&cluster);
     assert!(cluster.log(&format!("server-{leader}")).contains("handing over"), "it did not hand over");
 }
 
-/// An agent that is lost with its host, and what becomes of its step, by the class of the step.
-fn lose_the_agent_of(step: &str) -> (Cluster, String) {
+/// Runs this step, and kills its agent together with the agent's processes.
+fn lose_agent_during(step: &str) -> (Cluster, String) {
     let mut cluster = Cluster::start(&[("west-1", "west")], SHORT_LEASES);
     let witness = cluster.path("witness");
     let spec = format!(
@@ -91,8 +91,8 @@ fn lose_the_agent_of(step: &str) -> (Cluster, String) {
         witness.display()
     );
     let run = cluster.run_plan("one", &spec);
-    cluster.until_acting("witness");
-    cluster.let_go("witness.go");
+    cluster.wait_for_witness("witness");
+    cluster.release("witness.go");
     cluster.lose_host("west-1");
     cluster.wipe("west-1");
     cluster.add_agent("west-2", "west", 4);
@@ -101,8 +101,8 @@ fn lose_the_agent_of(step: &str) -> (Cluster, String) {
 
 #[test]
 fn an_idempotent_step_of_a_lost_agent_moves_to_another() {
-    let (cluster, run) = lose_the_agent_of("idempotent: true");
-    cluster.until_run(&run, "succeeded");
+    let (cluster, run) = lose_agent_during("idempotent: true");
+    cluster.wait_for_run(&run, "succeeded");
     let step = cluster.step(&run, "a");
     let agents: Vec<_> =
         step["attempts"].as_array().expect("attempts").iter().map(|one| one["agent"].clone()).collect();
@@ -112,31 +112,31 @@ fn an_idempotent_step_of_a_lost_agent_moves_to_another() {
 
 #[test]
 fn a_step_with_neither_is_in_doubt_until_a_person_decides() {
-    let (cluster, run) = lose_the_agent_of("idempotent: false");
-    let step = cluster.until_step(&run, "a", "in_doubt");
+    let (cluster, run) = lose_agent_during("idempotent: false");
+    let step = cluster.wait_for_step(&run, "a", "in_doubt");
     assert!(text(&step, "reason").contains("west-1"), "{step}");
     cluster.baton(&["run", "wait", &run]).with_code(6);
     cluster.baton(&["run", "resolve", &run, "a", "--as", "succeeded"]).with_code(2);
     cluster.resolve(&run, "a", "succeeded", "I looked");
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     assert_eq!(cluster.witness("witness").len(), 1, "it was never attempted again");
 }
 
 #[test]
 fn a_step_with_a_probe_that_happened_succeeds() {
-    let (cluster, run) = lose_the_agent_of("idempotent: false, probe: {command: 'exit 0'}");
-    cluster.until_run(&run, "succeeded");
+    let (cluster, run) = lose_agent_during("idempotent: false, probe: {command: 'exit 0'}");
+    cluster.wait_for_run(&run, "succeeded");
     assert_eq!(cluster.witness("witness").len(), 1);
     assert_eq!(attempts(&cluster.step(&run, "a")), 1);
 }
 
 #[test]
 fn did_not_happen_is_no_proof_while_the_agent_is_only_silent() {
-    let (mut cluster, run) = lose_the_agent_of("idempotent: false, probe: {command: 'exit 1'}");
-    let step = cluster.until_step(&run, "a", "in_doubt");
+    let (mut cluster, run) = lose_agent_during("idempotent: false, probe: {command: 'exit 1'}");
+    let step = cluster.wait_for_step(&run, "a", "in_doubt");
     assert!(text(&step, "reason").contains("did not happen"), "{step}");
     // The host comes back without its data: what ran there has been ended, and now the answer counts.
     cluster.start_agent("west-1");
-    cluster.until_run(&run, "succeeded");
+    cluster.wait_for_run(&run, "succeeded");
     assert_eq!(cluster.witness("witness").len(), 2);
 }

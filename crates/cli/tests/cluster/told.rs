@@ -56,7 +56,7 @@ fn what_nothing_takes_back_is_not_called_undone() {
     let run = cluster.run_to_end(&plan, 0)["run"].as_str().expect("an id").to_owned();
     let told = cluster.baton(&["run", "undo", &run]).success();
     assert!(told.stderr.contains("keep their effects: copy"), "{told:?}");
-    cluster.until_run(&run, "undone");
+    cluster.wait_for_run(&run, "undone");
     let page = cluster.baton(&["run", "show", &run]).success().stdout;
     assert!(page.contains("– undone") && page.contains("the effects of copy"), "{page}");
 }

@@ -16,14 +16,14 @@ const CHAINS: usize = 4;
 const LINKS: usize = 5;
 
 /// xorshift.
-struct Chance(u64);
+struct Xorshift(u64);
 
-impl Chance {
-    fn seeded() -> Chance {
+impl Xorshift {
+    fn seeded() -> Xorshift {
         let now = || SystemTime::now().duration_since(UNIX_EPOCH).expect("a time").as_nanos() as u64;
         let seed = std::env::var("BATON_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or_else(now);
         println!("BATON_SEED={seed}");
-        Chance(seed | 1)
+        Xorshift(seed | 1)
     }
 
     fn below(&mut self, bound: u64) -> u64 {
@@ -77,22 +77,22 @@ fn work(cluster: &Cluster, name: &str, at: usize) -> String {
 
 /// What is broken until the next fault.
 #[derive(Default)]
-struct Broken {
+struct ActiveFaults {
     coordinator: Option<u64>,
     killed: Option<&'static str>,
     frozen: Option<&'static str>,
 }
 
-impl Broken {
-    fn mend(&mut self, cluster: &mut Cluster) {
+impl ActiveFaults {
+    fn repair(&mut self, cluster: &mut Cluster) {
         self.coordinator.take().into_iter().for_each(|id| cluster.start_server(id));
         self.killed.take().into_iter().for_each(|name| cluster.start_agent(name));
         self.frozen.take().into_iter().for_each(|name| cluster.signal_agent(name, Signal::CONT));
     }
 
-    fn fault(&mut self, cluster: &mut Cluster, chance: &mut Chance) {
-        let agent = AGENTS[chance.below(4) as usize].0;
-        match chance.below(5) {
+    fn inject_fault(&mut self, cluster: &mut Cluster, random: &mut Xorshift) {
+        let agent = AGENTS[random.below(4) as usize].0;
+        match random.below(5) {
             0 | 1 => {
                 let leader = cluster.leader();
                 cluster.kill_server(leader);
@@ -110,8 +110,8 @@ impl Broken {
     }
 }
 
-/// The operator looks at the target of each step that nobody can decide, once nothing acts any more.
-fn decide(cluster: &Cluster, run: &str, shown: &Value) {
+/// Acts as the operator: resolves each step in doubt from its witness, once its attempt can no longer act.
+fn resolve_doubts(cluster: &Cluster, run: &str, shown: &Value) {
     for step in shown["steps"].as_array().expect("steps") {
         let (name, way) = (text(step, "step"), text(step, "direction"));
         let settled = text(&step["doubt"], "known").contains("the attempt can act no more");
@@ -132,35 +132,35 @@ fn decide(cluster: &Cluster, run: &str, shown: &Value) {
 
 #[test]
 fn whatever_dies_everything_is_done_once_and_undone_once() {
-    let mut chance = Chance::seeded();
+    let mut random = Xorshift::seeded();
     let mut cluster = Cluster::start(&AGENTS, SHORT_LEASES);
     let plan = plan(&cluster);
     let run = cluster.run(&plan);
-    let mut broken = Broken::default();
+    let mut broken = ActiveFaults::default();
     for _ in 0..14 {
-        for _ in 0..chance.below(12) {
+        for _ in 0..random.below(12) {
             if let Some(shown) = cluster.try_show(&run) {
-                decide(&cluster, &run, &shown);
+                resolve_doubts(&cluster, &run, &shown);
             }
         }
-        broken.mend(&mut cluster);
-        broken.fault(&mut cluster, &mut chance);
+        broken.repair(&mut cluster);
+        broken.inject_fault(&mut cluster, &mut random);
     }
-    broken.mend(&mut cluster);
-    cluster.until_ready();
-    cluster.until("the run to be undone", || {
+    broken.repair(&mut cluster);
+    cluster.wait_until_ready();
+    cluster.wait_until("the run to be undone", || {
         let shown = cluster.show(&run);
-        decide(&cluster, &run, &shown);
+        resolve_doubts(&cluster, &run, &shown);
         shown["status"] == "undone"
     });
     assert_eq!(cluster.witness("violated"), [""; 0], "{}", cluster.show(&run));
     for chain in 0..CHAINS {
-        in_order(&cluster, &run, chain);
+        assert_chain_order(&cluster, &run, chain);
     }
 }
 
-/// Each link once there and once back, the one after the other, under rising tokens.
-fn in_order(cluster: &Cluster, run: &str, chain: usize) {
+/// Asserts that the steps of a chain were done in order and undone in reverse order, with rising tokens.
+fn assert_chain_order(cluster: &Cluster, run: &str, chain: usize) {
     let (mut done, mut undone) = (0, u64::MAX);
     for link in 0..LINKS {
         let name = format!("c{chain}-{link}");

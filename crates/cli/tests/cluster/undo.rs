@@ -19,7 +19,7 @@ fn diamond(cluster: &Cluster, last: &str) -> String {
 }
 
 /// Everything was done once and undone once, the undo in reverse order and under newer tokens.
-fn undone_in_reverse_order(cluster: &Cluster) {
+fn assert_undone_in_reverse(cluster: &Cluster) {
     let (marks, tokens) = (cluster.marks("witness"), cluster.tokens("witness"));
     assert_eq!(marks.len(), 6, "{marks:?}");
     let at = |mark: &str| place(&marks, mark);
@@ -39,7 +39,7 @@ fn a_failure_undoes_everything_in_reverse_order() {
     let shown = cluster.run_to_end(&plan, 9);
     assert_eq!((text(&shown, "status"), statuses(&shown).join(", ")), ("undone", UNDONE.to_owned()));
     assert!(text(&shown, "reason").contains("last failed: exited with 4"), "{shown}");
-    undone_in_reverse_order(&cluster);
+    assert_undone_in_reverse(&cluster);
     let root = &shown["steps"][0]["attempts"];
     assert_eq!((text(&root[0], "direction"), text(&root[1], "direction")), ("do", "undo"));
 }
@@ -72,38 +72,39 @@ fn operators_undo_runs_that_ended_and_runs_under_way() {
     cluster.baton(&["run", "wait", text(&shown, "run")]).with_code(9);
     let shown = cluster.show(text(&shown, "run"));
     assert!(text(&shown, "reason").contains("undone by test: only an exercise"), "{shown}");
-    undone_in_reverse_order(&cluster);
+    assert_undone_in_reverse(&cluster);
     // And one whose last step is in the middle of its work: it is ended first.
     std::fs::remove_file(cluster.path("witness")).expect("a new page");
-    let spec = diamond(&cluster, &format!("idempotent: true, command: '{}'", cluster.held_by("never")));
+    let spec =
+        diamond(&cluster, &format!("idempotent: true, command: '{}'", cluster.blocking_command("never")));
     let run = cluster.run_plan("held", &spec);
-    cluster.until_step(&run, "last", "running");
+    cluster.wait_for_step(&run, "last", "running");
     cluster.baton(&["run", "cancel", &run, "--undo", "--reason", "not today"]).success();
     cluster.baton(&["run", "wait", &run]).with_code(9);
     let shown = cluster.show(&run);
     assert_eq!(text(&shown, "status"), "undone", "{shown}");
     assert!(text(&shown, "reason").contains("not today"), "{shown}");
-    undone_in_reverse_order(&cluster);
+    assert_undone_in_reverse(&cluster);
 }
 
 #[test]
 fn a_half_done_undo_continues_after_leaders_die() {
     let mut cluster = Cluster::start(&REGIONS, "");
     let mark = cluster.mark("witness");
-    let (steps, held) = (reversible(&cluster, "a", ""), cluster.held_by("go"));
+    let (steps, held) = (reversible(&cluster, "a", ""), cluster.blocking_command("go"));
     let undo = format!("undo: {{idempotent: false, command: '{mark}; {held}'}}");
     let middle = step("b", &format!("needs: [a], idempotent: false, command: '{mark}', {undo}"));
     let rest = reversible(&cluster, "c", "b");
     let fails = step("d", "needs: [c], idempotent: true, command: 'exit 1'");
     let run = cluster.run_plan("half", &format!("  onFailure: undo\n  steps:\n{steps}{middle}{rest}{fails}"));
-    cluster.until_mark("witness", "undo b");
+    cluster.wait_for_mark("witness", "undo b");
     for _ in 0..2 {
         cluster.replace_leader();
         let shown = cluster.show(&run);
         assert_eq!(text(&shown, "status"), "unwinding", "{shown}");
         assert_eq!(statuses(&shown).join(", "), "a succeeded, b undoing, c undone, d failed");
     }
-    cluster.let_go("go");
+    cluster.release("go");
     cluster.baton(&["run", "wait", &run]).with_code(9);
     assert_eq!(cluster.marks("witness"), ["do a", "do b", "do c", "undo c", "undo b", "undo a"]);
     assert!(cluster.tokens("witness").is_sorted(), "{:?}", cluster.witness("witness"));
@@ -113,7 +114,7 @@ fn a_half_done_undo_continues_after_leaders_die() {
 }
 
 /// A run that is stuck, because the undo of `b` fails until somebody mends it.
-fn stuck(cluster: &Cluster, plan: &str) -> String {
+fn run_until_stuck(cluster: &Cluster, plan: &str) -> String {
     let mended = cluster.file(&format!("{plan}.mended"));
     let first = reversible(cluster, "a", "");
     let undo = format!("undo: {{idempotent: true, command: 'test -e {mended}'}}");
@@ -132,12 +133,12 @@ fn stuck(cluster: &Cluster, plan: &str) -> String {
 #[test]
 fn each_way_out_of_a_stuck_undo() {
     let mut cluster = Cluster::start(&REGIONS, "");
-    let runs = ["retried", "resolved", "skipped"].map(|plan| stuck(&cluster, plan));
+    let runs = ["retried", "resolved", "skipped"].map(|plan| run_until_stuck(&cluster, plan));
     cluster.replace_leader();
     // Retried before it was mended, it is stuck again.
     cluster.baton(&["run", "retry", &runs[0], "b"]).success();
     cluster.baton(&["run", "wait", &runs[0]]).with_code(6);
-    cluster.let_go("retried.mended");
+    cluster.release("retried.mended");
     cluster.baton(&["run", "retry", &runs[0], "b"]).success();
     cluster.resolve(&runs[1], "b", "succeeded", "I looked");
     cluster.baton(&["run", "skip", &runs[2], "b"]).with_code(2);

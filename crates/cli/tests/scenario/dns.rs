@@ -1,5 +1,5 @@
-//! A wire to the name server that a test can hold the answers to updates of, or drop them. The update has been carried
-//! out by then. Questions pass.
+//! A relay to the name server that can hold or drop the answers to updates, after the server has applied them. Queries
+//! pass unchanged.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -14,43 +14,44 @@ pub(crate) enum Answers {
     Drop,
 }
 
-struct Wire {
+struct RelayState {
     answers: Mutex<Answers>,
     changed: Condvar,
     /// How many answers to updates have come from the name server.
     seen: Mutex<usize>,
 }
 
-/// Whatever is sent to its address goes on to the name server.
+/// Forwards all messages to the name server.
 pub(crate) struct Relay {
     address: SocketAddr,
-    wire: Arc<Wire>,
+    wire: Arc<RelayState>,
 }
 
 impl Relay {
     pub(crate) fn to(server: &str) -> Relay {
         let near = TcpListener::bind("127.0.0.1:0").expect("a port");
         let address = near.local_addr().expect("an address");
-        let wire = Wire { answers: Mutex::new(Answers::Pass), changed: Condvar::new(), seen: Mutex::new(0) };
+        let wire =
+            RelayState { answers: Mutex::new(Answers::Pass), changed: Condvar::new(), seen: Mutex::new(0) };
         let (wire, server) = (Arc::new(wire), server.to_owned());
         let relay = Relay { address, wire: Arc::clone(&wire) };
-        // These threads end with the test's process, or with what they connect.
+        // These threads end when the test process exits or their connections close.
         thread::spawn(move || {
-            for asker in near.incoming().flatten() {
+            for client in near.incoming().flatten() {
                 let Ok(server) = TcpStream::connect(&server) else { continue };
-                let (Ok(mut from), Ok(mut to)) = (asker.try_clone(), server.try_clone()) else { continue };
+                let (Ok(mut from), Ok(mut to)) = (client.try_clone(), server.try_clone()) else { continue };
                 thread::spawn(move || {
                     let _ = std::io::copy(&mut from, &mut to);
                     let _ = to.shutdown(Shutdown::Write);
                 });
                 let wire = Arc::clone(&wire);
-                thread::spawn(move || wire.carry(server, asker));
+                thread::spawn(move || wire.forward(server, client));
             }
         });
         relay
     }
 
-    /// As the plan's parameter.
+    /// The relay's address as a parameter of the plan.
     pub(crate) fn param(&self) -> String {
         format!("dns={}", self.address)
     }
@@ -61,23 +62,23 @@ impl Relay {
     }
 
     /// How many answers to updates have come from the name server.
-    pub(crate) fn seen(&self) -> usize {
+    pub(crate) fn answer_count(&self) -> usize {
         *self.wire.seen.lock().expect("the wire")
     }
 }
 
-impl Wire {
-    fn carry(&self, mut server: TcpStream, mut asker: TcpStream) {
-        while let Some(answer) = message(&mut server) {
-            if !is_of_update(&answer) || self.lets_pass() {
-                // Whoever asked may have given up.
-                let _ = asker.write_all(&answer);
+impl RelayState {
+    fn forward(&self, mut server: TcpStream, mut client: TcpStream) {
+        while let Some(answer) = read_message(&mut server) {
+            if !is_of_update(&answer) || self.should_forward() {
+                // The client may have disconnected.
+                let _ = client.write_all(&answer);
             }
         }
-        let _ = asker.shutdown(Shutdown::Both);
+        let _ = client.shutdown(Shutdown::Both);
     }
 
-    fn lets_pass(&self) -> bool {
+    fn should_forward(&self) -> bool {
         *self.seen.lock().expect("the wire") += 1;
         let answers = self.answers.lock().expect("the wire");
         let answers = self.changed.wait_while(answers, |answers| *answers == Answers::Hold);
@@ -85,8 +86,8 @@ impl Wire {
     }
 }
 
-/// A message with its length in front.
-fn message(from: &mut TcpStream) -> Option<Vec<u8>> {
+/// Reads a DNS message, including its length prefix.
+fn read_message(from: &mut TcpStream) -> Option<Vec<u8>> {
     let mut message = vec![0; 2];
     from.read_exact(&mut message).ok()?;
     let length = usize::from(u16::from_be_bytes([message[0], message[1]]));
@@ -95,7 +96,7 @@ fn message(from: &mut TcpStream) -> Option<Vec<u8>> {
     Some(message)
 }
 
-/// The operation stands behind length and id.
+/// Whether the opcode, which follows the length and the id, is UPDATE.
 fn is_of_update(message: &[u8]) -> bool {
     message.get(4).is_some_and(|flags| flags >> 3 & 0xf == 5)
 }

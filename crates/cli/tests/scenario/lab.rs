@@ -1,4 +1,5 @@
-//! Two regions on loopback, a cluster of Baton's beside them, customers who order, and somebody who watches.
+//! The lab: two regions on loopback, a Baton cluster, a client that places orders, and a client that monitors the
+//! databases.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -9,42 +10,42 @@ use tempfile::TempDir;
 
 use crate::support::{Cluster, REGIONS, send};
 
-/// Databases, backups and tests share the machine: a leader is not given up because it had to wait for the disk.
-const UNHURRIED: &str = "heartbeat_ms = 200\nelection_ms = [800, 1600]\n";
+/// Slow elections: databases, backups and tests share the disk, and a slow sync must not cause a change of leader.
+const LAB_SETTINGS: &str = "heartbeat_ms = 200\nelection_ms = [800, 1600]\n";
 
-/// Everything ends with it: the cluster, the customers, and by their recorded ids the regions.
+/// A running lab. Dropping it stops the cluster, the clients and the regions.
 pub(crate) struct Lab {
     pub(crate) cluster: Cluster,
-    people: Vec<Child>,
+    clients: Vec<Child>,
     folder: TempDir,
 }
 
 impl Lab {
-    /// Brings everything up; `None`, and a sentence why, where this machine lacks the packages.
-    pub(crate) fn up() -> Option<Lab> {
-        Lab::up_with(&[])
+    /// Starts the lab. If packages are missing, prints why and returns `None`.
+    pub(crate) fn set_up() -> Option<Lab> {
+        Lab::set_up_with(&[])
     }
 
-    /// The backups' repository has room for so much and no more. Only root can make it so.
-    pub(crate) fn up_with_repository(size: &str) -> Option<Lab> {
+    /// Starts the lab with a backup repository of limited size. This needs root.
+    pub(crate) fn set_up_with_repository(size: &str) -> Option<Lab> {
         if !rustix::process::geteuid().is_root() {
             eprintln!("skipped: only root can give the repository a file system of its own");
             return None;
         }
-        Lab::up_with(&[("REPO_SIZE", size)])
+        Lab::set_up_with(&[("REPO_SIZE", size)])
     }
 
-    fn up_with(environment: &[(&str, &str)]) -> Option<Lab> {
+    fn set_up_with(environment: &[(&str, &str)]) -> Option<Lab> {
         let folder = tempfile::Builder::new().prefix("baton-lab-").tempdir().expect("a folder");
         for _ in 0..20 {
             let place = folder.path().to_str().expect("UTF-8");
-            match script_with("lab", &["up", place, &net()], environment) {
-                Ok(_) => return Some(Lab::around(folder)),
+            match run_script_with("lab", &["up", place, &next_subnet()], environment) {
+                Ok(_) => return Some(Lab::start_cluster_and_clients(folder)),
                 Err(why) if why.contains("not installed") => {
                     eprintln!("skipped: {}", why.trim());
                     return None;
                 }
-                // Somebody else has these addresses.
+                // The subnet is in use: try the next one.
                 Err(why) if why.contains("choose another NET") => {
                     std::fs::remove_file(folder.path().join("net")).expect("the half laboratory's net");
                 }
@@ -54,17 +55,17 @@ impl Lab {
         panic!("no free addresses were found");
     }
 
-    fn around(folder: TempDir) -> Lab {
-        let cluster = Cluster::start(&REGIONS, UNHURRIED);
-        let mut lab = Lab { cluster, people: Vec::new(), folder };
-        lab.people = ["orders", "watch"].map(|what| lab.person(what)).into();
-        lab.until_acknowledged(10);
+    fn start_cluster_and_clients(folder: TempDir) -> Lab {
+        let cluster = Cluster::start(&REGIONS, LAB_SETTINGS);
+        let mut lab = Lab { cluster, clients: Vec::new(), folder };
+        lab.clients = ["orders", "watch"].map(|what| lab.spawn_client(what)).into();
+        lab.wait_for_orders(10);
         lab
     }
 
-    fn person(&self, what: &str) -> Child {
+    fn spawn_client(&self, what: &str) -> Child {
         let log = self.path(&format!("{what}.log"));
-        let mut command = Command::new(scenario("client.py"));
+        let mut command = Command::new(scenario_path("client.py"));
         command.args([what, &self.net()]).arg(log).stdin(Stdio::null()).stdout(Stdio::null());
         command.spawn().expect("a customer")
     }
@@ -81,59 +82,59 @@ impl Lab {
         std::fs::read_to_string(self.path("net")).expect("its addresses").trim().to_owned()
     }
 
-    /// `lab WHAT DIR …`, which must go well.
+    /// Runs `lab WHAT DIR …`, and panics if it fails.
     #[track_caller]
-    pub(crate) fn lab(&self, what: &str, more: &[&str]) -> String {
+    pub(crate) fn run_lab(&self, what: &str, more: &[&str]) -> String {
         let arguments = [&[what, self.folder()], more].concat();
-        script("lab", &arguments).unwrap_or_else(|why| panic!("lab {what}: {why}"))
+        run_script("lab", &arguments).unwrap_or_else(|why| panic!("lab {what}: {why}"))
     }
 
-    /// The region's database dies at once, with the last so many seconds of its WAL not yet in the other one.
-    pub(crate) fn lose(&self, region: &str, held_back: &str) {
-        self.lab("lose", &[region, held_back]);
+    /// Kills the region's database. The last `held_back` seconds of its WAL do not reach the standby.
+    pub(crate) fn lose_database(&self, region: &str, held_back: &str) {
+        self.run_lab("lose", &[region, held_back]);
     }
 
-    /// A value out of a region's database.
+    /// Runs a query in a region's database and returns the result.
     #[track_caller]
     pub(crate) fn sql(&self, region: &str, statement: &str) -> String {
-        self.by_hand("sql \"$3\" \"$4\"", &[region, statement])
+        self.run_shell("sql \"$3\" \"$4\"", &[region, statement])
     }
 
-    /// Something in the words of the scenario's own scripts; its arguments begin with `$3`.
+    /// Runs shell code with the functions of the scenario's `lib.sh`. Its arguments begin at `$3`.
     #[track_caller]
-    pub(crate) fn by_hand(&self, words: &str, arguments: &[&str]) -> String {
-        let script = format!(r#"LAB=$1; . "$2/lib.sh"; lab_addresses; {words}"#);
-        let folder = scenario("").display().to_string();
+    pub(crate) fn run_shell(&self, text: &str, arguments: &[&str]) -> String {
+        let script = format!(r#"LAB=$1; . "$2/lib.sh"; lab_addresses; {text}"#);
+        let folder = scenario_path("").display().to_string();
         let mut command = Command::new("bash");
         command.args(["-c", &script, "by-hand", self.folder(), &folder]).args(arguments);
         let output = command.output().expect("bash runs");
         String::from_utf8(output.stdout).expect("UTF-8").trim().to_owned()
     }
 
-    /// Waits until customers have so many more orders acknowledged.
-    pub(crate) fn until_acknowledged(&self, more: usize) {
+    /// Waits until this many more orders have been acknowledged.
+    pub(crate) fn wait_for_orders(&self, more: usize) {
         let count = || {
             let log = std::fs::read_to_string(self.path("orders.log")).unwrap_or_default();
             log.lines().filter(|line| line.split(' ').nth(3) == Some("200")).count()
         };
         let before = count();
-        self.cluster.until("customers to be served", || count() >= before + more);
+        self.cluster.wait_until("customers to be served", || count() >= before + more);
     }
 
-    /// A run of the plan between two regions, in the order of `lab params`.
+    /// Starts a run of the plan. The regions are in the order that `lab params` takes.
     pub(crate) fn start(&self, plan: &str, regions: [&str; 2]) -> String {
-        self.start_file(&scenario(&format!("plans/{plan}.yaml")), plan, regions, &[])
+        self.start_file(&scenario_path(&format!("plans/{plan}.yaml")), plan, regions, &[])
     }
 
-    /// The way back after a failover: east is rebuilt, and the shop moves there.
-    pub(crate) fn start_back(&self, how: &str) -> String {
-        self.start_file(&scenario("plans/failback.yaml"), "failback", ["east", "west"], &[how])
+    /// Starts the failback: east is rebuilt, and the shop moves back there.
+    pub(crate) fn start_failback(&self, how: &str) -> String {
+        self.start_file(&scenario_path("plans/failback.yaml"), "failback", ["east", "west"], &[how])
     }
 
     fn start_file(&self, file: &Path, plan: &str, regions: [&str; 2], more: &[&str]) -> String {
-        let params = self.lab("params", &[plan, regions[0], regions[1]]);
+        let params = self.run_lab("params", &[plan, regions[0], regions[1]]);
         let mut arguments = Vec::new();
-        // Later ones are tests' own.
+        // The test's parameters override those of the lab.
         let kept = |param: &&str| {
             let name = param.split('=').next();
             !more.iter().any(|one| one.split('=').next() == name)
@@ -145,28 +146,28 @@ impl Lab {
         self.cluster.run_with(file.to_str().expect("UTF-8"), &arguments)
     }
 
-    /// A failover out of the lost region, with parameters of the test's own.
+    /// Starts a failover from the lost region, with additional parameters.
     pub(crate) fn start_failover(&self, params: &[&str]) -> String {
-        self.start_failover_of(("", ""), params)
+        self.start_edited_failover(("", ""), params)
     }
 
     /// [`Self::start_failover`], with some words of the plan replaced.
-    pub(crate) fn start_failover_with(&self, words: &str, others: &str) -> String {
-        self.start_failover_of((words, others), &[])
+    pub(crate) fn start_failover_with(&self, text: &str, replacement: &str) -> String {
+        self.start_edited_failover((text, replacement), &[])
     }
 
-    fn start_failover_of(&self, (words, others): (&str, &str), params: &[&str]) -> String {
-        let plan = std::fs::read_to_string(scenario("plans/failover.yaml")).expect("the plan");
-        assert!(plan.contains(words), "the plan does not say {words}");
+    fn start_edited_failover(&self, (text, replacement): (&str, &str), params: &[&str]) -> String {
+        let plan = std::fs::read_to_string(scenario_path("plans/failover.yaml")).expect("the plan");
+        assert!(plan.contains(text), "the plan does not say {text}");
         let file = self.path("failover.yaml");
-        let plan = if words.is_empty() { plan } else { plan.replace(words, others) };
+        let plan = if text.is_empty() { plan } else { plan.replace(text, replacement) };
         std::fs::write(&file, plan).expect("the plan");
         let lost = std::fs::read_to_string(self.path("lost-at")).expect("when it was lost");
         let lost = format!("lost-at={}", lost.trim());
         self.start_file(&file, "failover", ["east", "west"], &[&[lost.as_str()], params].concat())
     }
 
-    /// The process of a region's database whose title says this.
+    /// The pid of the region's database process with this title.
     pub(crate) fn database_process(&self, region: &str, title: &str) -> u32 {
         let postmaster = std::fs::read_to_string(self.path(&format!("pids/postgres-{region}")));
         let postmaster = postmaster.expect("its record");
@@ -175,9 +176,9 @@ impl Lab {
         self.find_pid(&["-P", postmaster, "-f", &pattern]).expect("the database's process")
     }
 
-    /// A process whose command line says this, once it is there.
-    pub(crate) fn until_process(&self, pattern: &str) -> u32 {
-        self.cluster.until_some(pattern, || self.find_pid(&["-f", pattern]))
+    /// Waits for a process whose command line matches, and returns its pid.
+    pub(crate) fn wait_for_process(&self, pattern: &str) -> u32 {
+        self.cluster.wait_for(pattern, || self.find_pid(&["-f", pattern]))
     }
 
     fn find_pid(&self, arguments: &[&str]) -> Option<u32> {
@@ -185,26 +186,26 @@ impl Lab {
         String::from_utf8(output.stdout).ok()?.lines().next()?.parse().ok()
     }
 
-    /// The standby's promotion has been asked for, and waits for its startup process.
-    pub(crate) fn until_promoting(&self, region: &str) {
+    /// Waits until `pg_promote` is running on the standby, blocked by its startup process.
+    pub(crate) fn wait_for_promotion(&self, region: &str) {
         let asked = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pg_promote%' AND state = 'active'";
-        self.cluster.until("pg_promote to wait", || self.sql(region, asked) == "1");
+        self.cluster.wait_until("pg_promote to wait", || self.sql(region, asked) == "1");
     }
 }
 
 impl Drop for Lab {
     fn drop(&mut self) {
-        for person in &mut self.people {
-            let _ = person.kill();
-            let _ = person.wait();
+        for client in &mut self.clients {
+            let _ = client.kill();
+            let _ = client.wait();
         }
-        if let Err(why) = script("lab", &["down", self.folder()]) {
+        if let Err(why) = run_script("lab", &["down", self.folder()]) {
             eprintln!("{why}");
         }
     }
 }
 
-/// A process that stands still until the test lets it go on, or ends.
+/// A process that is frozen until this is dropped.
 pub(crate) struct Frozen(u32);
 
 impl Frozen {
@@ -221,17 +222,17 @@ impl Drop for Frozen {
 }
 
 /// The scenario's folder, or something in it.
-pub(crate) fn scenario(name: &str) -> PathBuf {
+pub(crate) fn scenario_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster/scenarios/postgres").join(name)
 }
 
-/// One of the scenario's scripts: what it printed, or what it complained of.
-pub(crate) fn script(name: &str, arguments: &[&str]) -> Result<String, String> {
-    script_with(name, arguments, &[])
+/// Runs one of the scenario's scripts. Returns its stdout, or all its output if it fails.
+pub(crate) fn run_script(name: &str, arguments: &[&str]) -> Result<String, String> {
+    run_script_with(name, arguments, &[])
 }
 
-fn script_with(name: &str, arguments: &[&str], environment: &[(&str, &str)]) -> Result<String, String> {
-    let mut command = Command::new(scenario(name));
+fn run_script_with(name: &str, arguments: &[&str], environment: &[(&str, &str)]) -> Result<String, String> {
+    let mut command = Command::new(scenario_path(name));
     let output = command.args(arguments).envs(environment.iter().copied()).stdin(Stdio::null()).output();
     let output = output.expect("the script runs");
     let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
@@ -241,8 +242,8 @@ fn script_with(name: &str, arguments: &[&str], environment: &[(&str, &str)]) -> 
     }
 }
 
-/// Addresses that no other laboratory of this process has, and seldom one of another.
-fn net() -> String {
+/// A subnet that no other lab of this process uses. Collisions with other processes are rare.
+fn next_subnet() -> String {
     static LABS: AtomicU32 = AtomicU32::new(0);
     let lab = LABS.fetch_add(1, Ordering::Relaxed);
     format!("127.{}", 60 + (std::process::id() * 7 + lab) % 190)

@@ -1,5 +1,5 @@
-//! A database, a name server, backups and traffic, failed over for real: `cluster/scenarios/postgres`, judged by what
-//! the targets and the customers' log say, never by Baton's own record.
+//! Real failovers of a database, a name server, backups and traffic, from `cluster/scenarios/postgres`. The tests check
+//! the targets and the clients' log, not Baton's own record.
 
 #[path = "../cluster/support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the cluster's tests ask more questions than these")]

@@ -8,7 +8,7 @@ fn a_database_under_patroni_leaves_a_lost_region_and_returns() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster/scenarios/patroni");
     let mut play = Command::new(folder.join("play"));
     play.args(["--kill-leader", "loss", "failback"]).env("BATON", env!("CARGO_BIN_EXE_baton"));
-    // Databases and tests share the machine: a leader is not given up because it had to wait for the disk.
+    // Slow elections: databases and tests share the disk, and a slow sync must not cause a change of leader.
     play.env("PROFILE", "wan");
     let output = play.stdin(Stdio::null()).output().expect("the script runs");
     let text = |bytes| String::from_utf8(bytes).expect("UTF-8");

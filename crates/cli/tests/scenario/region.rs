@@ -2,35 +2,35 @@
 
 use std::process::{Command, Stdio};
 
-use crate::lab::{Lab, scenario};
+use crate::lab::{Lab, scenario_path};
 
 /// Registers the plan and the trigger, and tells the power switch what runs in east.
 fn prepare(lab: &Lab) {
     let machines = ["1", "east-1"].map(|name| lab.cluster.data_dir(name).display().to_string()).join("\n");
     std::fs::write(lab.path("east/machines"), machines + "\n").expect("the machines");
     // On a busy machine the last order that reached west can be seconds old. Whether people are asked then is tested elsewhere.
-    let plan = std::fs::read_to_string(scenario("plans/failover.yaml")).expect("the plan");
+    let plan = std::fs::read_to_string(scenario_path("plans/failover.yaml")).expect("the plan");
     assert!(plan.contains("rpo: 2s"));
     let file = lab.path("failover.yaml");
     std::fs::write(&file, plan.replace("rpo: 2s", "rpo: 1m")).expect("the plan");
     lab.cluster.baton(&["plan", "register", file.to_str().expect("UTF-8")]).success();
     let trigger = lab.path("trigger.yaml");
-    std::fs::write(&trigger, lab.lab("trigger", &["east", "west"])).expect("the trigger");
+    std::fs::write(&trigger, lab.run_lab("trigger", &["east", "west"])).expect("the trigger");
     lab.cluster.baton(&["trigger", "register", trigger.to_str().expect("UTF-8")]).success();
 }
 
 #[test]
 fn the_shop_moves_automatically_and_customers_have_one_primary_at_any_time() {
-    let Some(lab) = Lab::up() else { return };
+    let Some(lab) = Lab::set_up() else { return };
     prepare(&lab);
-    lab.cluster.until("east to lead", || {
+    lab.cluster.wait_until("east to lead", || {
         lab.cluster.baton(&["cluster", "transfer-leader", "--to", "1"]);
         lab.cluster.leader() == 1
     });
-    lab.lab("lose-region", &["east"]);
+    lab.run_lab("lose-region", &["east"]);
     let run = "shop-failover-1";
-    lab.cluster.until("the failover to begin", || lab.cluster.try_show(run).is_some());
-    lab.has_failed_over(run);
+    lab.cluster.wait_until("the failover to begin", || lab.cluster.try_show(run).is_some());
+    lab.assert_failed_over(run);
     let power = lab.cluster.step(run, "power-off");
     assert_eq!(power["status"], "succeeded", "{power:#}");
     assert_eq!(lab.cluster.show(run)["operator"], "trigger east-lost");
@@ -38,7 +38,7 @@ fn the_shop_moves_automatically_and_customers_have_one_primary_at_any_time() {
 
 #[test]
 fn a_region_that_is_cut_off_and_lives_is_turned_off_before_another_is_promoted() {
-    let Some(lab) = Lab::up() else { return };
+    let Some(lab) = Lab::set_up() else { return };
     prepare(&lab);
     // Its coordinator and its agent stand still. Its database goes on, and takes orders.
     let [server, agent] = ["1", "east-1"].map(|name| lab.cluster.data_dir(name).display().to_string());
@@ -46,7 +46,7 @@ fn a_region_that_is_cut_off_and_lives_is_turned_off_before_another_is_promoted()
     freeze.args(["-STOP", "-f", "--", &format!("--data-dir ({server}|{agent})( |$)")]).stdin(Stdio::null());
     assert!(freeze.status().expect("pkill runs").success());
     let run = "shop-failover-1";
-    lab.cluster.until("the failover to begin", || lab.cluster.try_show(run).is_some());
-    lab.has_failed_over(run);
-    assert_eq!(lab.lab("status", &[]).lines().next(), Some("east down"));
+    lab.cluster.wait_until("the failover to begin", || lab.cluster.try_show(run).is_some());
+    lab.assert_failed_over(run);
+    assert_eq!(lab.run_lab("status", &[]).lines().next(), Some("east down"));
 }

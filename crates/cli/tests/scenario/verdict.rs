@@ -1,21 +1,22 @@
-//! What the targets say: customers' log, databases, zone, backups.
+//! Assertions about the targets: the clients' log, the databases, the zone and the backups.
 
 use serde_json::Value;
 
-use crate::lab::{Lab, script};
+use crate::lab::{Lab, run_script};
 
 impl Lab {
-    /// What `verdict.py` finds out.
+    /// The JSON that `verdict.py` prints.
     pub(crate) fn verdict(&self, primary: &str, run: &str) -> Value {
         let output =
-            script("verdict.py", &[self.folder(), primary, run]).unwrap_or_else(|why| panic!("{why}"));
+            run_script("verdict.py", &[self.folder(), primary, run]).unwrap_or_else(|why| panic!("{why}"));
         serde_json::from_str(&output).expect("JSON")
     }
 
-    /// The region is alone in charge: never two primaries, the zone and the writes are its own, and customers are served.
+    /// Asserts that there were never two primaries, that only this region is writable and in the zone, and that orders
+    /// succeed.
     #[track_caller]
-    pub(crate) fn is_in_charge(&self, region: &str, run: &str) -> Value {
-        self.until_acknowledged(5);
+    pub(crate) fn assert_sole_primary(&self, region: &str, run: &str) -> Value {
+        self.wait_for_orders(5);
         let verdict = self.verdict(region, run);
         assert_eq!(verdict["watch"]["both_primary"], 0, "{verdict:#}");
         assert_eq!(verdict["writable"], serde_json::json!([region]), "{verdict:#}");
@@ -23,23 +24,23 @@ impl Lab {
         verdict
     }
 
-    /// After a failover out of east: west is in charge, by one promotion, with one backup of the run, and no order that
-    /// was acknowledged is missing beyond the gate's number.
+    /// Asserts that the failover to west succeeded with one promotion and one backup, and lost no more acknowledged
+    /// orders than the RPO gate measured.
     #[track_caller]
-    pub(crate) fn has_failed_over(&self, run: &str) -> Value {
-        self.until_succeeded(run);
-        self.has_failed_over_with(run, 1)
+    pub(crate) fn assert_failed_over(&self, run: &str) -> Value {
+        self.wait_for_success(run);
+        self.assert_failed_over_with(run, 1)
     }
 
-    /// [`Self::has_failed_over`] in a zone that was changed so often, by whomever.
+    /// The checks of [`Self::assert_failed_over`], with the expected number of changes to the zone.
     #[track_caller]
-    pub(crate) fn has_failed_over_with(&self, run: &str, zone_changes: u64) -> Value {
-        let verdict = self.is_in_charge("west", run);
+    pub(crate) fn assert_failed_over_with(&self, run: &str, zone_changes: u64) -> Value {
+        let verdict = self.assert_sole_primary("west", run);
         assert_eq!(verdict["timelines"]["timeline"], 2, "{verdict:#}");
         assert_eq!(verdict["timelines"]["histories"], 1, "{verdict:#}");
         assert_eq!(verdict["zone_changes"], zone_changes, "{verdict:#}");
         assert_eq!(verdict["backups"]["of_run"], 1, "{verdict:#}");
-        let number = self.gate_number(run);
+        let number = self.rpo_seconds(run);
         let missing = verdict["orders"]["missing_before_loss_s"].as_f64().expect("seconds");
         assert!(missing <= number, "the gate said {number}: {verdict:#}");
         assert_eq!(verdict["backups"]["all"], 2, "{verdict:#}");
@@ -53,7 +54,7 @@ impl Lab {
 
     /// Waits until a run has succeeded.
     #[track_caller]
-    pub(crate) fn until_succeeded(&self, run: &str) {
+    pub(crate) fn wait_for_success(&self, run: &str) {
         let mut shown = Value::Null;
         for _ in 0..3 {
             let ended = self.cluster.poll(|| {
@@ -67,8 +68,8 @@ impl Lab {
         assert_eq!(shown["status"], "succeeded", "{shown:#}");
     }
 
-    /// How many seconds of orders the plan's gate saw missing.
-    pub(crate) fn gate_number(&self, run: &str) -> f64 {
+    /// The data loss that the RPO gate measured, in seconds.
+    pub(crate) fn rpo_seconds(&self, run: &str) -> f64 {
         let rpo = self.cluster.step(run, "rpo");
         let seconds = rpo["outputs"]["seconds"].as_str().and_then(|text| text.parse().ok());
         seconds.unwrap_or_else(|| panic!("no number: {rpo:#}"))

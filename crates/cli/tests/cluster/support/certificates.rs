@@ -9,7 +9,7 @@ impl Cluster {
         cluster.make_certificates();
         (1..=3).for_each(|id| cluster.secure_server(id, flags));
         cluster.act_as("admin");
-        cluster.until_ready();
+        cluster.wait_until_ready();
         cluster
     }
 
@@ -49,12 +49,12 @@ impl Cluster {
         self.start_agent(name);
     }
 
-    /// Invites somebody with these flags, who logs in under this name.
+    /// Creates an invitation with these flags, and logs in with it under this name.
     pub(crate) fn invite(&self, name: &str, flags: &[&str]) -> CommandOutput {
         self.log_in(name, &self.invitation(flags))
     }
 
-    /// What somebody who is invited with these flags logs in with.
+    /// Creates an invitation with these flags and returns it.
     pub(crate) fn invitation(&self, flags: &[&str]) -> String {
         let invited = self.baton(&[&["access", "invite"], flags].concat()).success();
         invited.stdout.trim().rsplit(' ').next().expect("a word").to_owned()

@@ -7,7 +7,7 @@ use std::time::Instant;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::PATIENCE;
+use super::WAIT_TIMEOUT;
 
 const PROGRAM: &str = "/usr/bin/chromium";
 
@@ -127,7 +127,7 @@ impl Chromium {
         let opened = self.call("Page.navigate", &json!({"url": address}));
         assert!(opened["errorText"].is_null(), "{address}: {opened}");
         let there = format!("document.readyState === 'complete' && location.href.startsWith({address:?})");
-        self.until(&there);
+        self.wait_until(&there);
     }
 
     /// The value of an expression in the page, which may be a promise.
@@ -143,8 +143,8 @@ impl Chromium {
 
     /// Waits until an expression is true.
     #[track_caller]
-    pub(crate) fn until(&mut self, expression: &str) {
-        let deadline = Instant::now() + PATIENCE;
+    pub(crate) fn wait_until(&mut self, expression: &str) {
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while self.try_evaluate(expression) != Ok(json!(true)) {
             if Instant::now() > deadline {
                 let text = self.evaluate("location.href + '\\n' + document.body.innerText");
@@ -157,8 +157,8 @@ impl Chromium {
 
     /// Waits until the page has this text in a visible element.
     #[track_caller]
-    pub(crate) fn until_text(&mut self, text: &str) {
-        self.until(&format!("document.body.innerText.includes({text:?})"));
+    pub(crate) fn wait_for_text(&mut self, text: &str) {
+        self.wait_until(&format!("document.body.innerText.includes({text:?})"));
     }
 
     /// Clicks with the mouse on the first visible element that matches and has this text.
@@ -181,10 +181,10 @@ impl Chromium {
                [window.isAiming, document.body.onclick] = [false, null];
              }}"
         ));
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while self.try_evaluate("window.isAiming") == Ok(json!(true)) {
             assert!(Instant::now() < deadline, "no click reached {selector} with {text:?}");
-            self.until(&format!("{found} !== null"));
+            self.wait_until(&format!("{found} !== null"));
             let point = self.evaluate(&found);
             for kind in ["mousePressed", "mouseReleased"] {
                 let at =

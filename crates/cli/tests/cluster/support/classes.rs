@@ -1,6 +1,6 @@
-//! One step of each class under the same fault, with witnesses at their targets: `i` may be
-//! repeated; `p` and `q` must not be and have a probe that looks at the target, where `p` has acted
-//! and `q` has not; `n` must not be and has none. `tell` needs them all.
+//! A plan with one step of each class, to expose all classes to the same fault. `i` is idempotent. `p` and `q` are not,
+//! and have a probe; during the fault `p` has taken effect and `q` has not. `n` is not idempotent and has no probe.
+//! `tell` needs them all.
 
 use serde_json::Value;
 
@@ -10,9 +10,9 @@ use super::marks::{attempts, statuses, step};
 const CLASSES: [&str; 4] = ["i", "p", "q", "n"];
 
 impl Cluster {
-    /// Starts a run of all classes. Each step ends when the test lets `go`; all but `q` act before.
-    pub(crate) fn classes(&self) -> String {
-        let held = self.held_by("go");
+    /// Starts a run of all classes. Each step blocks until the test releases `go`. All but `q` take effect before that.
+    pub(crate) fn start_classes(&self) -> String {
+        let held = self.blocking_command("go");
         let acts_first = |witness: &str| format!("command: '{}; {held}'", self.mark(witness));
         let probe = |witness: &str| format!("probe: {{command: 'test -s {}'}}", self.path(witness).display());
         let steps = [
@@ -26,19 +26,19 @@ impl Cluster {
         self.run(&plan)
     }
 
-    /// The same, when all of them are in the middle of their work.
-    pub(crate) fn classes_under_way(&self) -> String {
-        let run = self.classes();
-        self.until("every class to be under way", || {
+    /// Starts a run of all classes, and waits until each step is running.
+    pub(crate) fn start_classes_and_wait(&self) -> String {
+        let run = self.start_classes();
+        self.wait_until("every class to be under way", || {
             let seen = ["i", "p", "n"].iter().all(|class| !self.witness(class).is_empty());
             seen && self.step(&run, "q")["attempts"][0]["begun"] == true
         });
         run
     }
 
-    /// Waits until the classes stand so, in the order i, p, q, n.
+    /// Waits until the steps have these statuses, in the order i, p, q, n.
     #[track_caller]
-    pub(crate) fn until_classes(&self, run: &str, expected: [&str; 4]) -> Value {
+    pub(crate) fn wait_for_classes(&self, run: &str, expected: [&str; 4]) -> Value {
         let expected = CLASSES.iter().zip(expected).map(|(class, status)| format!("{class} {status}"));
         let expected: Vec<_> = expected.collect();
         let mut last = Vec::new();
@@ -50,11 +50,11 @@ impl Cluster {
         shown.unwrap_or_else(|| panic!("waited in vain for {expected:?}, it is {last:?}"))
     }
 
-    /// The run has succeeded, and what must not be repeated has taken effect once; so has `i` in the
-    /// end, however often it was attempted. `tell` came last.
+    /// Asserts that the run succeeds, that `i` took effect at least once and every other step exactly once, and that
+    /// `tell` came last.
     #[track_caller]
-    pub(crate) fn classes_succeeded(&self, run: &str) {
-        self.until_run(run, "succeeded");
+    pub(crate) fn assert_classes_succeeded(&self, run: &str) {
+        self.wait_for_run(run, "succeeded");
         for class in ["p", "q", "n", "tell"] {
             assert_eq!(self.witness(class).len(), 1, "{class}: {:?}", self.witness(class));
         }
@@ -70,9 +70,9 @@ impl Cluster {
     }
 
     /// Waits until so many attempts of an agent have left their exit record.
-    pub(crate) fn until_exit_records(&self, agent: &str, how_many: usize) {
+    pub(crate) fn wait_for_exit_records(&self, agent: &str, how_many: usize) {
         let attempts = self.data_dir(agent).join("attempts");
-        self.until("exit records", || {
+        self.wait_until("exit records", || {
             let folders = std::fs::read_dir(&attempts).into_iter().flatten().flatten();
             folders.filter(|folder| baton_agent::inspect_attempt(&folder.path()).exit.is_some()).count()
                 >= how_many

@@ -1,4 +1,4 @@
-//! What tests do to processes: end them, freeze them, copy them; and who belongs to whom.
+//! Faults for tests: killing, freezing and copying processes, and finding the processes that an agent has started.
 
 use std::path::Path;
 use std::process::Child;
@@ -45,7 +45,7 @@ impl Cluster {
         self.addresses[id as usize - 1] = address;
     }
 
-    /// Restarts a coordinator so that it answers monitoring, and returns where.
+    /// Restarts a coordinator with `--observe`, and returns that address.
     pub(crate) fn observe_server(&mut self, id: u64) -> String {
         self.restart_with_port(id, "--observe")
     }
@@ -59,14 +59,14 @@ impl Cluster {
         address
     }
 
-    /// Restarts a coordinator so that it shows the console, and returns where.
-    pub(crate) fn console_of(&mut self, id: u64) -> String {
+    /// Restarts a coordinator with `--console`, and returns that address.
+    pub(crate) fn enable_console(&mut self, id: u64) -> String {
         let address = self.restart_with_port(id, "--console");
-        self.until_ready();
+        self.wait_until_ready();
         address
     }
 
-    /// Restarts an agent so that it answers monitoring, and returns where.
+    /// Restarts an agent with `--observe`, and returns that address.
     pub(crate) fn observe_agent(&mut self, name: &str) -> String {
         let address = free_addresses(&self.host, 1).remove(0);
         self.restart_agent(name, &["--observe", &address]);
@@ -75,23 +75,23 @@ impl Cluster {
 
     /// `kill -9` of a coordinator.
     pub(crate) fn kill_server(&mut self, id: u64) {
-        end(&mut self.server(id).child, Signal::KILL);
+        signal_and_wait(&mut self.server(id).child, Signal::KILL);
     }
 
     /// A clean stop of a coordinator.
     pub(crate) fn stop_server(&mut self, id: u64) {
-        end(&mut self.server(id).child, Signal::TERM);
+        signal_and_wait(&mut self.server(id).child, Signal::TERM);
     }
 
     /// `kill -9` of an agent; its supervisors live on.
     pub(crate) fn kill_agent(&mut self, name: &str) {
-        end(&mut self.agent(name).child, Signal::KILL);
+        signal_and_wait(&mut self.agent(name).child, Signal::KILL);
     }
 
     /// Kills an agent and everything that it has started: its host is gone.
     pub(crate) fn lose_host(&mut self, name: &str) {
         self.kill_agent(name);
-        end_everything_of(&self.data_dir(name));
+        kill_agent_processes(&self.data_dir(name));
     }
 
     /// Freezes a coordinator (SIGSTOP), or lets it go on (SIGCONT).
@@ -100,7 +100,7 @@ impl Cluster {
         send(child.id(), signal);
     }
 
-    /// Freezes an agent (SIGSTOP), or lets it go on (SIGCONT). Its supervisors are others.
+    /// Freezes an agent (SIGSTOP) or resumes it (SIGCONT). Its supervisors are not affected.
     pub(crate) fn signal_agent(&self, name: &str, signal: Signal) {
         send(self.agent_pid(name), signal);
     }
@@ -113,29 +113,29 @@ impl Cluster {
     /// Freezes an agent with everything that it has started, or lets it go on: its whole host.
     pub(crate) fn signal_host(&self, name: &str, signal: Signal) {
         self.signal_agent(name, signal);
-        for pid in everything_of(&self.data_dir(name)) {
+        for pid in find_agent_processes(&self.data_dir(name)) {
             send(pid, signal);
         }
     }
 
     /// Whether a coordinator's process has ended by itself.
-    pub(crate) fn server_has_died(&self, id: u64) -> bool {
-        self.servers[&id].child.as_ref().is_some_and(|child| !runs(child.id()))
+    pub(crate) fn has_server_exited(&self, id: u64) -> bool {
+        self.servers[&id].child.as_ref().is_some_and(|child| !is_running(child.id()))
     }
 
-    /// Waits until a coordinator's process has ended by itself, and gives back its exit code.
-    pub(crate) fn until_server_ends(&mut self, id: u64) -> i32 {
-        // Left where it is, so that it is ended with the cluster should it not end by itself.
+    /// Waits until a coordinator's process has ended by itself, and returns its exit code.
+    pub(crate) fn wait_for_server_exit(&mut self, id: u64) -> i32 {
+        // The child stays in the cluster during the wait, so that `Drop` kills it after a timeout.
         let pid = self.servers[&id].child.as_ref().expect("it was started").id();
-        self.until("a coordinator to end", || !runs(pid));
+        self.wait_until("a coordinator to end", || !is_running(pid));
         let status = self.server(id).child.take().expect("it was started").wait().expect("its status");
         status.code().unwrap_or(-1)
     }
 
     /// Waits until an agent's process has ended by itself.
-    pub(crate) fn until_agent_ends(&mut self, name: &str) {
+    pub(crate) fn wait_for_agent_exit(&mut self, name: &str) {
         let pid = self.agent_pid(name);
-        self.until("an agent to end", || !runs(pid));
+        self.wait_until("an agent to end", || !is_running(pid));
         assert!(self.agent(name).child.take().expect("it was started").wait().expect("its status").success());
     }
 
@@ -145,8 +145,8 @@ impl Cluster {
     }
 }
 
-/// The process is there and no zombie.
-fn runs(pid: u32) -> bool {
+/// Whether the process exists and is not a zombie.
+fn is_running(pid: u32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     !stat.is_empty() && !stat.contains(") Z ")
 }
@@ -168,22 +168,22 @@ pub(crate) fn send(pid: u32, signal: Signal) {
     let _ = kill_process(pid, signal);
 }
 
-fn end(child: &mut Option<Child>, signal: Signal) {
+fn signal_and_wait(child: &mut Option<Child>, signal: Signal) {
     let mut child = child.take().expect("a running process");
     send(child.id(), signal);
     child.wait().expect("its end");
 }
 
 /// Kills every process that an agent in this folder has started.
-pub(crate) fn end_everything_of(folder: &Path) {
-    for pid in everything_of(folder) {
+pub(crate) fn kill_agent_processes(folder: &Path) {
+    for pid in find_agent_processes(folder) {
         send(pid, Signal::KILL);
     }
 }
 
 /// Every process that an agent in this folder has started: known by the environment that its steps
 /// inherit, or as a supervisor by its arguments.
-fn everything_of(folder: &Path) -> Vec<u32> {
+fn find_agent_processes(folder: &Path) -> Vec<u32> {
     let folder = folder.to_str().expect("UTF-8");
     let mut found = Vec::new();
     for entry in std::fs::read_dir("/proc").expect("/proc").flatten() {

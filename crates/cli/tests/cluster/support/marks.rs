@@ -1,23 +1,23 @@
-//! Steps that leave a mark where a test looks for it, and wait for the test's word; and what the
-//! marks say.
+//! Steps that append a line (a mark) to a witness file or block until the test releases them, and functions that read
+//! the marks.
 
 use serde_json::Value;
 
 use super::{Cluster, CommandOutput, run_baton};
 
 impl Cluster {
-    /// Shell text: a line in a witness with the direction, the step and the token.
+    /// A shell command that appends the direction, the step and the token to a witness.
     pub(crate) fn mark(&self, witness: &str) -> String {
         format!(r#"echo "$BATON_DIRECTION $BATON_STEP $BATON_TOKEN" >> {}"#, self.path(witness).display())
     }
 
-    /// Shell text: waits until the test lets it go.
-    pub(crate) fn held_by(&self, file: &str) -> String {
+    /// A shell command that blocks until the test releases this file.
+    pub(crate) fn blocking_command(&self, file: &str) -> String {
         format!("while ! test -e {}; do sleep 0.05; done", self.path(file).display())
     }
 
-    /// Lets go what waits for this file.
-    pub(crate) fn let_go(&self, file: &str) {
+    /// Creates the file, which unblocks the commands that wait for it.
+    pub(crate) fn release(&self, file: &str) {
         self.write(file, "");
     }
 
@@ -34,9 +34,11 @@ impl Cluster {
         self.witness(witness).iter().map(token).collect()
     }
 
-    /// Waits until this mark is there.
-    pub(crate) fn until_mark(&self, witness: &str, mark: &str) {
-        self.until(&format!("{mark} in {witness}"), || self.marks(witness).iter().any(|one| one == mark));
+    /// Waits until the witness contains this mark.
+    pub(crate) fn wait_for_mark(&self, witness: &str, mark: &str) {
+        self.wait_until(&format!("{mark} in {witness}"), || {
+            self.marks(witness).iter().any(|one| one == mark)
+        });
     }
 
     /// Kills the leader, waits for the next one and brings the old one back.
@@ -45,12 +47,12 @@ impl Cluster {
         self.kill_server(leader);
         self.leader_other_than(leader);
         self.start_server(leader);
-        self.until_ready();
+        self.wait_until_ready();
     }
 
     /// Waits until a coordinator has applied all that the leader has.
-    pub(crate) fn until_caught_up(&self, id: u64) {
-        self.until(&format!("coordinator {id} to catch up"), || {
+    pub(crate) fn wait_until_caught_up(&self, id: u64) {
+        self.wait_until(&format!("coordinator {id} to catch up"), || {
             let status = self.baton(&["cluster", "status", "-o", "json"]).json();
             let members = status["members"].as_array().cloned().unwrap_or_default();
             let applied = |id: &Value| members.iter().find(|member| member["id"] == *id)?["applied"].as_u64();
@@ -58,26 +60,26 @@ impl Cluster {
         });
     }
 
-    /// Runs a `baton` command in somebody's name and roles.
+    /// Runs a `baton` command as this operator with these roles.
     pub(crate) fn baton_as(&self, operator: &str, roles: &str, arguments: &[&str]) -> CommandOutput {
         let servers = self.servers();
         let variables = [("BATON_SERVERS", &*servers), ("BATON_OPERATOR", operator), ("BATON_ROLES", roles)];
         run_baton(arguments, &variables)
     }
 
-    /// The run as `run show` tells it, where somebody answers soon.
+    /// The JSON of `run show`; `None` if it fails or takes more than a second.
     pub(crate) fn try_show(&self, run: &str) -> Option<Value> {
         let output = self.baton(&["run", "show", run, "-o", "json", "--timeout", "1s"]);
         (output.code == 0).then(|| output.json())
     }
 
-    /// Starts a run, waits for its end, which must have this exit code, and gives it back.
+    /// Starts a run, waits for its end, which must have this exit code, and returns it.
     pub(crate) fn run_to_end(&self, plan: &str, code: i32) -> Value {
         self.baton(&["run", "start", plan, "--wait", "-o", "json"]).with_code(code).json()
     }
 
     /// The kinds of a run's events, in order.
-    pub(crate) fn kinds(&self, run: &str) -> Vec<String> {
+    pub(crate) fn event_kinds(&self, run: &str) -> Vec<String> {
         let events = self.json(&["run", "events", run]);
         let events = events["events"].as_array().expect("events");
         events.iter().map(|event| event["kind"].as_str().expect("a kind").to_owned()).collect()
@@ -108,12 +110,12 @@ pub(crate) fn attempts(step: &Value) -> usize {
     step["attempts"].as_array().expect("attempts").len()
 }
 
-/// A text in an answer; empty where there is none.
+/// A string field of a JSON object; empty if it is missing.
 pub(crate) fn text<'a>(value: &'a Value, field: &str) -> &'a str {
     value[field].as_str().unwrap_or_default()
 }
 
-/// Where a mark stands. It must stand there exactly once.
+/// The index of a mark. Asserts that it occurs exactly once.
 #[track_caller]
 pub(crate) fn place(marks: &[String], mark: &str) -> usize {
     let places: Vec<_> = (0..marks.len()).filter(|at| marks[*at] == mark).collect();

@@ -1,4 +1,4 @@
-//! A cluster of real processes under a test, and the questions that tests ask of it.
+//! A test cluster of real processes, with methods to query it and wait for it.
 
 pub(crate) mod certificates;
 pub(crate) mod chromium;
@@ -19,18 +19,18 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
-pub(crate) use faults::{copy_folder, end_everything_of, send};
+pub(crate) use faults::{copy_folder, kill_agent_processes, send};
 
-/// How long a condition may take to hold, on a machine that does other things as well.
-const PATIENCE: Duration = Duration::from_secs(90);
+/// How long a test waits for a condition. It allows for a busy machine.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Settings for leaders that are not replaced while a browser works beside them on a small machine.
-pub(crate) const PATIENT: &str = "heartbeat_ms = 375\nelection_ms = [750, 1250]\n";
+/// Slow elections, so that the load of a browser on a small machine does not cause a change of leader.
+pub(crate) const SLOW_ELECTIONS: &str = "heartbeat_ms = 375\nelection_ms = [750, 1250]\n";
 
 /// Leases short enough for a test to wait for their end.
 pub(crate) const SHORT_LEASES: &str = "lease_ms = 1500\nrenew_ms = 300\n";
 /// Elections so slow that the leader stays the same. An agent would follow another leader past a relay.
-pub(crate) const ONE_LEADER: &str = "heartbeat_ms = 200\nelection_ms = [3000, 6000]\n";
+pub(crate) const STABLE_LEADER: &str = "heartbeat_ms = 200\nelection_ms = [3000, 6000]\n";
 
 /// One agent in each region.
 pub(crate) const REGIONS: [(&str, &str); 3] = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
@@ -52,20 +52,20 @@ impl CommandOutput {
         serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
-    /// It must have ended well.
+    /// Asserts that the exit code is 0.
     #[track_caller]
     pub(crate) fn success(self) -> CommandOutput {
         self.with_code(0)
     }
 
-    /// It must have ended with this exit code.
+    /// Asserts the exit code.
     #[track_caller]
     pub(crate) fn with_code(self, code: i32) -> CommandOutput {
         assert_eq!(self.code, code, "{self:?}");
         self
     }
 
-    /// It must have ended with this exit code, and with this text on stderr.
+    /// Asserts the exit code, and that stderr contains this text.
     #[track_caller]
     pub(crate) fn fails_with(self, code: i32, text: &str) {
         assert!(self.code == code && self.stderr.contains(text), "expected {code} and `{text}`: {self:?}");
@@ -95,14 +95,14 @@ impl Process {
     }
 }
 
-/// Coordinators 1, 2, 3 and agents by name; everything ends with it.
+/// Coordinators by id and agents by name. Dropping it kills all their processes.
 pub(crate) struct Cluster {
     folder: TempDir,
     host: String,
     addresses: Vec<String>,
     servers: BTreeMap<u64, Process>,
     agents: BTreeMap<String, Process>,
-    /// Whose certificate commands use; nobody's if it is empty.
+    /// The folder with the certificate that commands use; empty for none.
     certs: String,
 }
 
@@ -110,7 +110,7 @@ impl Cluster {
     /// Three coordinators, and these agents (name, region). `settings` is the coordinators' TOML.
     pub(crate) fn start(agents: &[(&str, &str)], settings: &str) -> Cluster {
         let folder = tempfile::Builder::new().prefix("baton-test-").tempdir().expect("a folder");
-        let host = own_host();
+        let host = unique_loopback_host();
         let mut cluster = Cluster {
             folder,
             addresses: free_addresses(&host, 3),
@@ -126,7 +126,7 @@ impl Cluster {
         for (name, region) in agents {
             cluster.add_agent(name, region, 4);
         }
-        cluster.until_ready();
+        cluster.wait_until_ready();
         cluster
     }
 
@@ -169,7 +169,7 @@ impl Cluster {
         self.start_agent(name);
     }
 
-    /// Starts one more coordinator, which joins where `at` answers, and waits to be added.
+    /// Starts another coordinator with `--join` to coordinator `at`. It waits to be added as a member.
     pub(crate) fn join_server(&mut self, id: u64, region: &str, at: u64) {
         self.addresses.extend(free_addresses(&self.host, 1));
         assert_eq!(self.addresses.len() as u64, id, "ids go on from the last");
@@ -177,7 +177,7 @@ impl Cluster {
         self.add_server(id, region, ["--join", &join]);
     }
 
-    /// Starts a coordinator on another data folder, told of no other member.
+    /// Starts a coordinator on another data folder, without `--peers`.
     pub(crate) fn start_server_alone(&mut self, id: u64, data: &Path) {
         let arguments = &mut self.server(id).arguments;
         let at = arguments.iter().position(|one| one == "--peers").expect("--peers");
@@ -187,9 +187,9 @@ impl Cluster {
     }
 
     /// Waits until a leader is there and every agent that runs is live.
-    pub(crate) fn until_ready(&self) {
+    pub(crate) fn wait_until_ready(&self) {
         let running = self.agents.values().filter(|agent| agent.child.is_some()).count();
-        self.until("a leader and live agents", || {
+        self.wait_until("a leader and live agents", || {
             let status = self.baton(&["cluster", "status", "-o", "json"]);
             let Ok(status) = serde_json::from_str::<Value>(&status.stdout) else { return false };
             let agents = status["agents"]
@@ -199,7 +199,7 @@ impl Cluster {
         });
     }
 
-    /// Where something is kept.
+    /// The path of a file in the test's folder.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -209,13 +209,13 @@ impl Cluster {
         self.path(name).display().to_string()
     }
 
-    /// Writes a file, and gives back its path.
+    /// Writes a file, and returns its path.
     pub(crate) fn write(&self, name: &str, text: &str) -> String {
         std::fs::write(self.path(name), text).expect("a file");
         self.file(name)
     }
 
-    /// A process's data.
+    /// The data directory of a coordinator or an agent.
     pub(crate) fn data_dir(&self, name: &str) -> PathBuf {
         self.path(&format!("data-{name}"))
     }
@@ -231,10 +231,10 @@ impl Cluster {
     }
 
     fn spawn(&self, title: &str, arguments: &[String]) -> Child {
-        self.spawn_by(Command::new(env!("CARGO_BIN_EXE_baton")), title, arguments)
+        self.spawn_with(Command::new(env!("CARGO_BIN_EXE_baton")), title, arguments)
     }
 
-    fn spawn_by(&self, mut command: Command, title: &str, arguments: &[String]) -> Child {
+    fn spawn_with(&self, mut command: Command, title: &str, arguments: &[String]) -> Child {
         let log = File::options().create(true).append(true).open(self.path(&format!("{title}.log")));
         let log = log.expect("a log");
         command.args(arguments).stdin(Stdio::null()).stdout(log.try_clone().expect("a log")).stderr(log);
@@ -247,10 +247,10 @@ impl Cluster {
         self.server(id).child = Some(child);
     }
 
-    /// Starts a coordinator (again) behind another program, which becomes the coordinator.
-    pub(crate) fn start_server_by(&mut self, id: u64, mut program: Command) {
+    /// Starts a coordinator through a wrapper program that executes it.
+    pub(crate) fn start_server_via(&mut self, id: u64, mut program: Command) {
         program.arg(env!("CARGO_BIN_EXE_baton"));
-        let child = self.spawn_by(program, &format!("server-{id}"), &self.servers[&id].arguments);
+        let child = self.spawn_with(program, &format!("server-{id}"), &self.servers[&id].arguments);
         self.server(id).child = Some(child);
     }
 
@@ -277,20 +277,20 @@ impl Cluster {
         run_baton(arguments, &[("BATON_SERVERS", servers), ("BATON_OPERATOR", "test"), certs])
     }
 
-    /// The leader, once there is one.
+    /// Waits for a leader and returns its id.
     pub(crate) fn leader(&self) -> u64 {
-        self.until_some("a leader", || {
+        self.wait_for("a leader", || {
             let reply = self.baton(&["cluster", "status", "-o", "json"]);
             serde_json::from_str::<Value>(&reply.stdout).ok()?["leader"].as_u64()
         })
     }
 
-    /// The leader, once it is another than this.
+    /// Waits for a leader other than `id` and returns its id.
     pub(crate) fn leader_other_than(&self, id: u64) -> u64 {
-        self.until_some("another leader", || Some(self.leader()).filter(|leader| *leader != id))
+        self.wait_for("another leader", || Some(self.leader()).filter(|leader| *leader != id))
     }
 
-    /// Registers a plan of these steps and gives back its name.
+    /// Registers a plan of these steps and returns its name.
     pub(crate) fn plan(&self, name: &str, spec: &str) -> String {
         let text = format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: {name}}}\nspec:\n{spec}");
         self.register("plan", name, &text);
@@ -303,18 +303,18 @@ impl Cluster {
         self.baton(&[kind, "register", &self.write(&format!("{name}.yaml"), text)]).success();
     }
 
-    /// Starts a run and gives back its id.
+    /// Starts a run and returns its id.
     pub(crate) fn run(&self, plan: &str) -> String {
         self.run_with(plan, &[])
     }
 
-    /// Starts a run with these flags, and gives back its id.
+    /// Starts a run with these flags, and returns its id.
     pub(crate) fn run_with(&self, plan: &str, flags: &[&str]) -> String {
         let started = self.json(&[&["run", "start", plan], flags].concat());
         started["run"].as_str().expect("an id").to_owned()
     }
 
-    /// Registers a plan of these steps, starts a run of it, and gives back the run's id.
+    /// Registers a plan of these steps, starts a run of it, and returns the run's id.
     pub(crate) fn run_plan(&self, name: &str, spec: &str) -> String {
         self.run(&self.plan(name, spec))
     }
@@ -325,7 +325,7 @@ impl Cluster {
         self.baton(&["run", "resolve", run, step, "--as", outcome, "--reason", reason]).success();
     }
 
-    /// The run as `run show` tells it.
+    /// The JSON of `run show`.
     pub(crate) fn show(&self, run: &str) -> Value {
         self.json(&["run", "show", run])
     }
@@ -335,30 +335,30 @@ impl Cluster {
         step_of(&self.show(run), step).clone()
     }
 
-    /// Waits until a step has this status, and gives it back.
+    /// Waits until a step has this status, and returns it.
     #[track_caller]
-    pub(crate) fn until_step(&self, run: &str, step: &str, status: &str) -> Value {
-        self.until_run_has(run, &format!("{step} {status}"), |shown| {
+    pub(crate) fn wait_for_step(&self, run: &str, step: &str, status: &str) -> Value {
+        self.wait_for_run_state(run, &format!("{step} {status}"), |shown| {
             let found = step_of(shown, step);
             (found["status"] == status).then(|| found.clone())
         })
     }
 
-    /// Waits until a step's newest attempt acts: its witness has a line.
-    pub(crate) fn until_acting(&self, witness: &str) {
-        self.until(&format!("a line in {witness}"), || !self.witness(witness).is_empty());
+    /// Waits until a step has written a line to this witness file.
+    pub(crate) fn wait_for_witness(&self, witness: &str) {
+        self.wait_until(&format!("a line in {witness}"), || !self.witness(witness).is_empty());
     }
 
-    /// Waits until a run has this status, and gives it back.
+    /// Waits until a run has this status, and returns it.
     #[track_caller]
-    pub(crate) fn until_run(&self, run: &str, status: &str) -> Value {
-        self.until_run_has(run, status, |shown| (shown["status"] == status).then(|| shown.clone()))
+    pub(crate) fn wait_for_run(&self, run: &str, status: &str) -> Value {
+        self.wait_for_run_state(run, status, |shown| (shown["status"] == status).then(|| shown.clone()))
     }
 
-    /// Waits for something in a run, anew for each step that goes on: a slow machine is no failure.
-    /// In vain, it says how far the run came and what its steps said.
+    /// Waits until `find` returns a value. The timeout restarts while steps change their status, so a slow machine does
+    /// not fail the test. On timeout, panics with the run's state, events and logs.
     #[track_caller]
-    fn until_run_has(&self, run: &str, what: &str, find: impl Fn(&Value) -> Option<Value>) -> Value {
+    fn wait_for_run_state(&self, run: &str, what: &str, find: impl Fn(&Value) -> Option<Value>) -> Value {
         let mut before = marks::statuses(&self.show(run));
         loop {
             let mut now = Vec::new();
@@ -377,10 +377,10 @@ impl Cluster {
         }
         let told = [&["run", "show", run][..], &["run", "events", run], &["run", "logs", run]];
         let told: Vec<_> = told.iter().map(|arguments| self.baton(arguments).stdout).collect();
-        self.in_vain(&format!("{what} of {run}\n{}", told.join("\n")))
+        self.panic_on_timeout(&format!("{what} of {run}\n{}", told.join("\n")))
     }
 
-    /// The lines that a target has seen.
+    /// The lines of a witness: a file to which steps append a line when they take effect.
     pub(crate) fn witness(&self, name: &str) -> Vec<String> {
         let text = std::fs::read_to_string(self.path(name)).unwrap_or_default();
         text.lines().map(str::to_owned).collect()
@@ -388,25 +388,25 @@ impl Cluster {
 
     /// Waits for a condition.
     #[track_caller]
-    pub(crate) fn until(&self, what: &str, mut holds: impl FnMut() -> bool) {
-        self.until_some(what, || holds().then_some(()));
+    pub(crate) fn wait_until(&self, what: &str, mut holds: impl FnMut() -> bool) {
+        self.wait_for(what, || holds().then_some(()));
     }
 
     /// Waits for a value.
     #[track_caller]
-    pub(crate) fn until_some<T>(&self, what: &str, mut find: impl FnMut() -> Option<T>) -> T {
-        self.poll(&mut find).unwrap_or_else(|| self.in_vain(what))
+    pub(crate) fn wait_for<T>(&self, what: &str, mut find: impl FnMut() -> Option<T>) -> T {
+        self.poll(&mut find).unwrap_or_else(|| self.panic_on_timeout(what))
     }
 
     #[track_caller]
-    fn in_vain(&self, what: &str) -> ! {
+    fn panic_on_timeout(&self, what: &str) -> ! {
         let logs: Vec<_> = (1..=3).map(|id| tail(&self.log(&format!("server-{id}")))).collect();
         panic!("waited in vain for {what}\n{}", logs.join("\n"));
     }
 
-    /// Waits for a value, as long as may be.
+    /// Polls for a value; `None` after the timeout.
     pub(crate) fn poll<T>(&self, mut find: impl FnMut() -> Option<T>) -> Option<T> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             if let Some(found) = find() {
                 return Some(found);
@@ -427,7 +427,7 @@ impl Drop for Cluster {
                 let _ = child.wait();
             }
         }
-        end_everything_of(self.folder.path());
+        kill_agent_processes(self.folder.path());
     }
 }
 
@@ -453,9 +453,8 @@ pub(crate) fn run_baton(arguments: &[&str], environment: &[(&str, &str)]) -> Com
     }
 }
 
-/// A loopback address that no other cluster uses: a port that is free while a server is dead must not be given to
-/// another test's.
-fn own_host() -> String {
+/// A loopback address that no other cluster uses, so that no other test can take the port of a stopped server.
+fn unique_loopback_host() -> String {
     static CLUSTERS: AtomicU32 = AtomicU32::new(0);
     let (process, cluster) = (std::process::id(), CLUSTERS.fetch_add(1, Ordering::Relaxed));
     format!("127.{}.{}.{}", 1 + process / 250 % 250, 1 + process % 250, 1 + cluster % 250)

@@ -1,5 +1,5 @@
-//! An identity provider for tests: it lets everybody in whom it is told to. It behaves as real ones do: it does not know the
-//! scope `groups`, and its gateway fails once in each login.
+//! A mock identity provider that accepts every login. Like some real ones, it does not support the scope `groups`, and
+//! its gateway fails once in each login.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -13,12 +13,12 @@ use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as 
 /// A provider on a port of its own.
 pub(crate) struct Provider {
     pub(crate) issuer: String,
-    /// What it says of whoever logs in next; `None` once it is gone.
+    /// The claims for the next login; `None` once the provider has stopped.
     claims: Arc<Mutex<Option<&'static str>>>,
 }
 
 impl Provider {
-    /// Says this of whoever logs in.
+    /// Starts a provider that returns these claims.
     pub(crate) fn start(claims: &'static str) -> Provider {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let issuer = format!("http://{}", listener.local_addr().expect("an address"));
@@ -32,7 +32,7 @@ impl Provider {
             let mut tokens = ["pending", "gateway", "token"].into_iter().cycle();
             for stream in listener.incoming().flatten() {
                 let Some(claims) = *claims.lock().expect("claims") else { break };
-                converse(stream, |path, form| match path {
+                serve_request(stream, |path, form| match path {
                     "/.well-known/openid-configuration" => (
                         200,
                         format!(
@@ -72,20 +72,20 @@ impl Provider {
         own
     }
 
-    /// Says this of whoever logs in from now on.
-    pub(crate) fn says(&self, claims: &'static str) {
+    /// Sets the claims for later logins.
+    pub(crate) fn set_claims(&self, claims: &'static str) {
         *self.claims.lock().expect("claims") = Some(claims);
     }
 
-    /// The provider is part of the outage.
+    /// Stops the provider, to simulate its outage.
     pub(crate) fn stop(self) {
         *self.claims.lock().expect("claims") = None;
-        // Wakes it up, so that it sees that.
+        // Unblocks the listener, so that its thread notices the stop.
         drop(TcpStream::connect(self.issuer.trim_start_matches("http://")));
     }
 }
 
-fn converse(stream: TcpStream, answer: impl FnOnce(&str, &str) -> (u16, String)) {
+fn serve_request(stream: TcpStream, answer: impl FnOnce(&str, &str) -> (u16, String)) {
     let mut reader = BufReader::new(&stream);
     let mut first = String::new();
     let (mut line, mut length) = (String::new(), 0);

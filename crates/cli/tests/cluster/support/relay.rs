@@ -1,5 +1,5 @@
-//! A wire that a test can cut, in one direction or in both. What is on it while it is cut is not
-//! lost but held up, as by TCP's repetitions, and arrives when it heals.
+//! A TCP relay that a test can cut in one or both directions. As with TCP retransmission, data sent during a cut is
+//! delayed, and arrives when the relay is healed.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -28,13 +28,13 @@ impl Gates {
         self.changed.notify_all();
     }
 
-    fn pass(&self, way: Direction) {
+    fn wait_until_open(&self, way: Direction) {
         let cut = self.cut.lock().expect("the gates");
         drop(self.changed.wait_while(cut, |cut| cut[way as usize]).expect("the gates"));
     }
 }
 
-/// Everything that comes to its address goes on to one coordinator.
+/// Forwards all connections to one coordinator.
 pub(crate) struct Relay {
     address: String,
     gates: Arc<Gates>,
@@ -46,14 +46,14 @@ impl Relay {
         let address = listener.local_addr().expect("an address").to_string();
         let (gates, coordinator) = (Arc::new(Gates::default()), coordinator.to_owned());
         let relay = Relay { address, gates: Arc::clone(&gates) };
-        // These threads end with the test's process, or with what they connect.
+        // These threads end when the test process exits or their connections close.
         thread::spawn(move || {
             for agent in listener.incoming().flatten() {
                 let Ok(server) = TcpStream::connect(&coordinator) else { continue };
                 let (Ok(from), Ok(to)) = (agent.try_clone(), server.try_clone()) else { continue };
                 for (way, (from, to)) in [(Direction::Up, (from, to)), (Direction::Down, (server, agent))] {
                     let gates = Arc::clone(&gates);
-                    thread::spawn(move || carry(from, to, &gates, way));
+                    thread::spawn(move || forward(from, to, &gates, way));
                 }
             }
         });
@@ -79,14 +79,14 @@ impl Drop for Relay {
     }
 }
 
-fn carry(mut from: TcpStream, mut to: TcpStream, gates: &Gates, way: Direction) {
+fn forward(mut from: TcpStream, mut to: TcpStream, gates: &Gates, way: Direction) {
     let mut buffer = [0; 16 * 1024];
     while let Ok(length @ 1..) = from.read(&mut buffer) {
-        gates.pass(way);
+        gates.wait_until_open(way);
         if to.write_all(&buffer[..length]).is_err() {
             break;
         }
     }
-    gates.pass(way);
+    gates.wait_until_open(way);
     let _ = (to.shutdown(Shutdown::Write), from.shutdown(Shutdown::Read));
 }
