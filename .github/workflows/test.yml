@@ -36,7 +36,7 @@ jobs:
       - run: rustup toolchain install stable --profile minimal && rustup default stable
       - uses: Swatinem/rust-cache@v2
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends strace lintian
-      - run: cargo test --locked
+      - run: cargo test --workspace --locked
       - name: Check the packages
         run: |
           scripts/package --binary target/debug/baton

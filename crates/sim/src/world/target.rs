@@ -1,7 +1,6 @@
 //! The simulated target of all steps. It records every effect with its token, in order.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use baton_agent::attempt::{Action, Assignment, Call, Outcome};
 use baton_engine::State;
@@ -17,7 +16,7 @@ use crate::script::Trigger;
 pub(super) const EXIT_OUTCOME_UNKNOWN: i32 = 3;
 
 /// What one execution of an action will do.
-#[derive(Clone)]
+#[derive(Debug, Clone)]
 pub(crate) struct PlannedExecution {
     pub(crate) acts_after_ms: Option<u64>,
     pub(crate) lasts_ms: u64,
@@ -25,20 +24,8 @@ pub(crate) struct PlannedExecution {
     pub(crate) exit: Option<i32>,
 }
 
-/// Traces print this text. It keeps the label `Deed`, so that traces of different versions can be compared.
-impl fmt::Debug for PlannedExecution {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter
-            .debug_struct("Deed")
-            .field("acts_after_ms", &self.acts_after_ms)
-            .field("lasts_ms", &self.lasts_ms)
-            .field("exit", &self.exit)
-            .finish()
-    }
-}
-
 /// One effect.
-#[derive(Clone)]
+#[derive(Debug, Clone)]
 pub(crate) struct Effect {
     pub(crate) run: String,
     pub(crate) step: String,
@@ -50,23 +37,6 @@ pub(crate) struct Effect {
     /// Its process was frozen or orphaned, so it may have acted late. No check can prevent that.
     pub(crate) may_act_late: bool,
     pub(crate) fenced: bool,
-}
-
-/// Traces and violations print this text. It keeps the label `slipped`, so that traces can be compared.
-impl fmt::Debug for Effect {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter
-            .debug_struct("Effect")
-            .field("run", &self.run)
-            .field("step", &self.step)
-            .field("undo", &self.undo)
-            .field("token", &self.token)
-            .field("region", &self.region)
-            .field("idempotent", &self.idempotent)
-            .field("slipped", &self.may_act_late)
-            .field("fenced", &self.fenced)
-            .finish()
-    }
 }
 
 /// What the target has seen.
