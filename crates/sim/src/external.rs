@@ -70,7 +70,7 @@ impl ExternalWorld {
     /// Finishes the schedule and returns its result.
     pub fn conclude(&mut self) -> ScheduleResult {
         self.0.conclude();
-        ScheduleResult::of(&mut self.0)
+        ScheduleResult::from_world(&mut self.0)
     }
 
     /// The first law that was broken.

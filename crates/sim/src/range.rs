@@ -25,7 +25,7 @@ pub struct ScheduleResult {
 
 impl ScheduleResult {
     /// The result of a world that has stopped.
-    pub(crate) fn of(world: &mut World) -> ScheduleResult {
+    pub(crate) fn from_world(world: &mut World) -> ScheduleResult {
         let (totals, trace) = (Totals { schedules: 1, ..world.totals.clone() }, world.take_trace());
         ScheduleResult { violation: world.violation.clone(), marks: world.marks.clone(), totals, trace }
     }
@@ -40,7 +40,7 @@ pub fn play(script: &Script, sabotage: Option<Sabotage>, traced: bool) -> Schedu
         let what = what.unwrap_or_else(|| "it panicked".into());
         world.violation = Some(Violation { law: "the engine's own", what, at_ms: world.now });
     }
-    ScheduleResult::of(&mut world)
+    ScheduleResult::from_world(&mut world)
 }
 
 /// The result of many seeds.
