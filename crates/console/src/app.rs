@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 use crate::feeds::{Feeds, PageVersion};
 use crate::forecaster::{Forecaster, Reporter};
 use crate::pages::PageId;
-use crate::pages::form::{Draft, FormContext};
+use crate::pages::form::{Draft, FormOptions};
 use crate::pages::layout::{self, Head};
 use crate::peer_consoles::PeerConsoles;
 
@@ -47,7 +47,7 @@ pub(crate) struct App {
     pub(crate) peers: PeerConsoles,
     /// A forecast of a plan occupies a processor for a second, so only one runs at a time.
     pub(crate) forecast_permit: Semaphore,
-    pub(crate) forms: FormContext,
+    pub(crate) forms: FormOptions,
 }
 
 pub(crate) type AppState = State<Arc<App>>;
@@ -67,7 +67,7 @@ pub(crate) struct PageOptions {
 
 impl App {
     pub(crate) fn new(console: Console) -> Arc<App> {
-        let forms = FormContext {
+        let forms = FormOptions {
             asks_name: console.operator.is_none(),
             asks_role: !console.has_certificate && console.roles.is_empty(),
             draft: None,
@@ -83,7 +83,7 @@ impl App {
     }
 
     pub(crate) async fn page(&self, page: &PageId, options: PageOptions) -> Response {
-        let forms = FormContext { draft: options.draft, ..self.forms.clone() };
+        let forms = FormOptions { draft: options.draft, ..self.forms.clone() };
         let latest = match self.latest(page, options.min_revision).await {
             Ok(latest) => latest,
             Err(error) => return error_page_with(&error, &forms.unplaced_notice("")),

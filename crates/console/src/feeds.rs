@@ -11,7 +11,7 @@ use baton_client::Client;
 use tokio::time::sleep;
 
 use crate::pages::PageId;
-use crate::pages::form::FormContext;
+use crate::pages::form::FormOptions;
 use feed::Feed;
 pub(crate) use feed::{PageUpdate, PageVersion, Subscription};
 
@@ -20,12 +20,12 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Feeds {
     client: Client,
-    forms: FormContext,
+    forms: FormOptions,
     feeds: Mutex<HashMap<PageId, Arc<Feed>>>,
 }
 
 impl Feeds {
-    pub(crate) fn new(client: Client, forms: FormContext) -> Arc<Feeds> {
+    pub(crate) fn new(client: Client, forms: FormOptions) -> Arc<Feeds> {
         Arc::new(Feeds { client, forms, feeds: Mutex::default() })
     }
 

@@ -22,6 +22,7 @@
 //! | As whom does the HTTP interface act on this port? | `http` |
 //! | Where does a page continue when its coordinator dies? | `peer_consoles` |
 //! | What must the program that starts the console provide? | `app`, `forecaster` |
+//! | How are the pictures in the manual made? | `scripts/screenshots` |
 
 mod address;
 mod app;

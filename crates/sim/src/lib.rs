@@ -16,7 +16,7 @@
 //! | Would the laws notice a bug? | [`Sabotage`] and [`baton_engine::sabotage`] plant some |
 //! | Where do real coordinators and agents run in this world? | `whole/`, through `external`; see `scripts/simulate --help` |
 //!
-//! `whole/` is a workspace of its own, because it replaces time and randomness at libc for everything linked with it.
+//! `whole/` is a program of its own, because it replaces time and randomness at libc for everything linked with it.
 
 mod chance;
 #[doc(hidden)]

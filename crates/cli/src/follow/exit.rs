@@ -17,7 +17,7 @@ pub(crate) fn exit_for(run: &RunView, stay: bool) -> Option<Exit> {
 }
 
 /// Converts an exit code other than success into an error message.
-pub(crate) fn outcome(run: &RunView, exit: Exit) -> Result<Exit, Failure> {
+pub(crate) fn require_success(run: &RunView, exit: Exit) -> Result<Exit, Failure> {
     let reason = reason_suffix(run.reason.as_deref());
     let stays = remaining_effects(run).map(|remains| format!("; what stays: {remains}")).unwrap_or_default();
     let message = format!("run {} is {}{reason}{stays}", run.run, run.status);

@@ -21,7 +21,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use crate::failure::{Exit, Failure};
 use remaining::poll_remaining;
 
-pub(crate) use exit::{exit_for, outcome};
+pub(crate) use exit::{exit_for, require_success};
 pub(crate) use live::Live;
 pub(crate) use plain::{Plain, Silent};
 pub(crate) use stream::Stream;

@@ -4,7 +4,7 @@ use baton_client::view::RunView;
 
 use super::changes::changes;
 use super::frame::{Size, frame};
-use super::{exit_for, outcome};
+use super::{exit_for, require_success};
 use crate::failure::Exit;
 use crate::render::samples;
 
@@ -108,13 +108,13 @@ fn every_status_ends_by_its_exit_code() {
 
 #[test]
 fn who_needs_an_operator_is_told_how() {
-    let failure = outcome(&samples::in_doubt(), Exit::NeedsOperator).unwrap_err();
+    let failure = require_success(&samples::in_doubt(), Exit::NeedsOperator).unwrap_err();
     let text = plain(&failure.as_text());
     assert!(
         text.contains("baton run resolve shop-failover-1 promote --as succeeded --reason TEXT"),
         "{text}"
     );
     let paused = RunView { status: "paused".into(), needs_operator: true, ..samples::running() };
-    let text = outcome(&paused, Exit::NeedsOperator).unwrap_err().as_json().to_string();
+    let text = require_success(&paused, Exit::NeedsOperator).unwrap_err().as_json().to_string();
     assert!(text.contains("baton run resume shop-failover-1"), "{text}");
 }

@@ -7,7 +7,7 @@ use baton_client::Error;
 use tokio::sync::{broadcast, watch};
 
 use crate::pages::PageData;
-use crate::pages::form::FormContext;
+use crate::pages::form::FormOptions;
 use crate::rendered_page::RenderedPage;
 
 /// A browser that is further behind gets the whole page again.
@@ -40,13 +40,13 @@ pub(crate) struct PageUpdate {
 type Latest = Option<Result<Arc<PageVersion>, Error>>;
 
 pub(super) struct Feed {
-    forms: FormContext,
+    forms: FormOptions,
     latest: watch::Sender<Latest>,
     updates: broadcast::Sender<PageUpdate>,
 }
 
 impl Feed {
-    pub(super) fn new(forms: FormContext) -> Feed {
+    pub(super) fn new(forms: FormOptions) -> Feed {
         Feed { forms, latest: watch::Sender::new(None), updates: broadcast::channel(MAX_PENDING_UPDATES).0 }
     }
 
@@ -123,7 +123,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_visitor_waits_for_their_own_change() {
-        let feed = Arc::new(Feed::new(FormContext::default()));
+        let feed = Arc::new(Feed::new(FormOptions::default()));
         let mut subscription = feed.subscribe();
         feed.publish(PageData::empty_automation(7));
         let mut latest = std::pin::pin!(subscription.latest(8));

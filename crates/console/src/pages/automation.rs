@@ -6,7 +6,7 @@ use baton_client::view::{Automation, AutomationList, Firing};
 use baton_client::{Client, Error};
 use maud::{Markup, html};
 
-use super::form::{Form, FormContext, Offer};
+use super::form::{Form, FormOptions, Offer};
 use super::layout::Card;
 use super::page_clock::date_time;
 use super::runs::run_link;
@@ -35,7 +35,7 @@ impl Data {
         self.triggers.revision.min(self.notifications.revision)
     }
 
-    pub(super) fn render(&self, forms: &FormContext) -> RenderedPage {
+    pub(super) fn render(&self, forms: &FormOptions) -> RenderedPage {
         let triggers = render_list("trigger", &self.triggers.automations, forms);
         let notifications = render_list("notification", &self.notifications.automations, forms);
         let parts = vec![
@@ -69,7 +69,7 @@ impl Data {
         })
     }
 
-    fn render_switch(&self, forms: &FormContext) -> Part {
+    fn render_switch(&self, forms: &FormOptions) -> Part {
         let (note, offer) = match &self.triggers.off {
             Some(off) => (
                 html! { (Badge::new("you", "asks", "off")) span { "since " (date_time(off.at)) ", by " (off.operator) @if let Some(reason) = &off.reason { ": " (reason) } } },
@@ -89,7 +89,7 @@ impl Data {
     }
 }
 
-fn render_list(kind: &str, automations: &[Automation], forms: &FormContext) -> Markup {
+fn render_list(kind: &str, automations: &[Automation], forms: &FormOptions) -> Markup {
     let form = |automation: &Automation| {
         let offer = match automation.disabled {
             Some(_) => Offer::new("enable", "Enable", "It acts again the next time its condition is met."),

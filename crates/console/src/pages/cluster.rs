@@ -6,7 +6,7 @@ use baton_client::view::{Agent, ClusterStatus, LockList, Member, Region, RegionL
 use baton_client::{Client, Error};
 use maud::html;
 
-use super::form::{Form, FormContext, Offer};
+use super::form::{Form, FormOptions, Offer};
 use super::layout::{Card, stale_warning};
 use super::page_clock::{date_time, system_time_ms};
 use super::runs::run_link;
@@ -58,7 +58,7 @@ impl Data {
         self
     }
 
-    pub(super) fn render(&self, forms: &FormContext) -> RenderedPage {
+    pub(super) fn render(&self, forms: &FormOptions) -> RenderedPage {
         let is_stale = self.status.leader.is_none();
         let parts = vec![
             stale_warning(is_stale.then_some(self.fetched_ms)),
@@ -114,7 +114,7 @@ fn render_agents(agents: &[Agent]) -> Part {
     })
 }
 
-fn render_regions(regions: &[Region], forms: &FormContext, is_stale: bool) -> Part {
+fn render_regions(regions: &[Region], forms: &FormOptions, is_stale: bool) -> Part {
     let form = |region: &Region| {
         let offer = match region.lost {
             Some(_) => Offer::new(

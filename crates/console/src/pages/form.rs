@@ -16,7 +16,7 @@ pub(crate) type Fields = BTreeMap<String, String>;
 
 /// What the forms of a page depend on.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct FormContext {
+pub(crate) struct FormOptions {
     /// Visitors enter their name.
     pub(crate) asks_name: bool,
     /// Visitors select their role if a step requires one.
@@ -66,7 +66,7 @@ impl Notice {
     }
 }
 
-impl FormContext {
+impl FormOptions {
     /// The notice, unless it is in `content` already. Its form can be gone because somebody else answered first.
     pub(crate) fn unplaced_notice(&self, content: &str) -> Markup {
         let Some(draft) = self.draft.as_ref().filter(|_| !content.contains("id=\"notice\"")) else {
@@ -119,20 +119,20 @@ impl Form<'_> {
         Form { id: id.into(), action: action.into(), offers, ..Form::default() }
     }
 
-    fn draft<'a>(&self, context: &'a FormContext) -> Option<&'a Draft> {
+    fn draft<'a>(&self, context: &'a FormOptions) -> Option<&'a Draft> {
         context.draft.as_ref().filter(|draft| draft.fields.get("form") == Some(&self.id))
     }
 
-    pub(super) fn has_draft(&self, context: &FormContext) -> bool {
+    pub(super) fn has_draft(&self, context: &FormOptions) -> bool {
         self.draft(context).is_some()
     }
 
     /// Renders the form collapsed. A click on `summary` expands it.
-    pub(super) fn render_collapsed(&self, context: &FormContext, summary: Markup) -> Markup {
+    pub(super) fn render_collapsed(&self, context: &FormOptions, summary: Markup) -> Markup {
         html! { details id={ (self.id) "-details" } open[self.has_draft(context)] { summary { (summary) } (self.render(context)) } }
     }
 
-    pub(super) fn render(&self, context: &FormContext) -> Markup {
+    pub(super) fn render(&self, context: &FormOptions) -> Markup {
         let draft = self.draft(context);
         let input = |name: &str| draft.and_then(|draft| draft.fields.get(name));
         let is_selected =

@@ -30,7 +30,7 @@ use maud::Markup;
 
 use crate::address;
 use crate::rendered_page::RenderedPage;
-use form::FormContext;
+use form::FormOptions;
 use page_clock::PageClock;
 
 /// A page that receives updates.
@@ -149,7 +149,7 @@ impl PageData {
     }
 
     /// Updates are rendered without the values of running clocks, because browsers count by themselves.
-    pub(crate) fn render(&self, with_clocks: bool, forms: &FormContext) -> RenderedPage {
+    pub(crate) fn render(&self, with_clocks: bool, forms: &FormOptions) -> RenderedPage {
         let clock = PageClock(with_clocks.then(|| self.now_ms()));
         match self {
             Self::Home(data) => data.render(clock),
@@ -164,7 +164,7 @@ impl PageData {
     }
 
     /// The details of one step of a run.
-    pub(crate) fn render_step(&self, name: &str, forms: &FormContext) -> Result<Markup, Error> {
+    pub(crate) fn render_step(&self, name: &str, forms: &FormOptions) -> Result<Markup, Error> {
         let step = self.run().and_then(|data| data.render_step(name, PageClock(Some(self.now_ms())), forms));
         step.ok_or_else(|| Error::NotFound(format!("The run has no step {name}.")))
     }

@@ -6,7 +6,7 @@ use baton_client::view::{Outline, OutlinedStep, PlanReadiness, PlanSummary, RunS
 use baton_client::{Client, Error, Filter};
 use maud::{Markup, html};
 
-use super::form::{Draft, Fields, Form, FormContext, Notice, Offer};
+use super::form::{Draft, Fields, Form, FormOptions, Notice, Offer};
 use super::graph::{self, FoldInput, Node};
 use super::layout::Card;
 use super::page_clock::date_time;
@@ -136,7 +136,7 @@ impl Data {
         Some((current, Arc::clone(&self.file)))
     }
 
-    pub(super) fn render(&self, forms: &FormContext) -> RenderedPage {
+    pub(super) fn render(&self, forms: &FormOptions) -> RenderedPage {
         let parts = vec![
             Part::new("head", self.render_head()),
             readiness::render_for_plan(&self.plan.plan, self.readiness.as_ref()),
@@ -164,7 +164,7 @@ impl Data {
         }
     }
 
-    fn render_start(&self, forms: &FormContext) -> Markup {
+    fn render_start(&self, forms: &FormOptions) -> Markup {
         let offers = START_CHOICES.iter().map(|choice| Offer::new(choice.value, choice.label, choice.effect));
         let form = Form::new(START_FORM, address::plan(&self.plan.plan), offers.collect());
         let form = Form { params: &self.file.outline.params, omits_reason: true, ..form };
@@ -277,7 +277,7 @@ mod tests {
     }
 
     fn page(steps: usize, needs: fn(usize) -> Vec<usize>) -> String {
-        data(steps, needs).render(&FormContext::default()).markup().0
+        data(steps, needs).render(&FormOptions::default()).markup().0
     }
 
     fn boxes(page: &str) -> usize {
@@ -321,7 +321,7 @@ mod tests {
             ..Default::default()
         });
         let unready = Data { readiness, ..data(1, |_| Vec::new()) };
-        let shown = unready.render(&FormContext::default()).markup().0;
+        let shown = unready.render(&FormOptions::default()).markup().0;
         for text in
             [">east<", ">no</span>", "orders: 1:34", "fence: psql is missing", "<code>fix promote</code>"]
         {

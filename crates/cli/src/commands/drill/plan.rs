@@ -95,7 +95,9 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
         _ => follow(&client, &started.run, patience, &mut Silent).await?,
     };
     match view {
-        (view, exit @ (Exit::NeedsOperator | Exit::WaitTimedOut)) => crate::follow::outcome(&view, exit),
+        (view, exit @ (Exit::NeedsOperator | Exit::WaitTimedOut)) => {
+            crate::follow::require_success(&view, exit)
+        }
         (view, _) => {
             let report = DrillReport::of(&view);
             output::print(&report, output).map(|_| report.exit())

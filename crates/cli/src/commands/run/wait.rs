@@ -8,7 +8,7 @@ use baton_client::Client;
 use crate::commands::flags::QueryArgs;
 use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::follow::{Live, Plain, Screen, Silent, Stream, WaitArgs, follow, outcome};
+use crate::follow::{Live, Plain, Screen, Silent, Stream, WaitArgs, follow, require_success};
 use crate::output::{self, Format, Output};
 use crate::stderr;
 
@@ -44,7 +44,7 @@ pub(crate) async fn watch(FollowArgs { run, patience, query }: FollowArgs) -> Re
         output::print(&view, query.output)?;
         return Ok(exit);
     }
-    outcome(&view, exit)
+    require_success(&view, exit)
 }
 
 /// Warns people who pass `--timeout` without `--wait-timeout`, because they may have confused the two. Programs get no
@@ -74,6 +74,6 @@ pub(super) async fn wait(
     match output.format {
         // The printed page already has the outcome. A second message would only push it off the screen.
         Format::Table => Ok(exit),
-        _ => outcome(&view, exit),
+        _ => require_success(&view, exit),
     }
 }

@@ -3,7 +3,7 @@
 use baton_client::view::{RunView, Time};
 
 use crate::forecast::{RunForecast, offset_ms};
-use crate::pages::form::FormContext;
+use crate::pages::form::FormOptions;
 use crate::pages::page_clock::PageClock;
 use crate::pages::scale::Scale;
 use crate::questions::Question;
@@ -14,7 +14,7 @@ pub(super) struct Context<'a> {
     /// The most urgent first.
     pub(super) questions: Vec<Question<'a>>,
     pub(super) clock: PageClock,
-    pub(super) forms: &'a FormContext,
+    pub(super) forms: &'a FormOptions,
     /// The cluster has no leader, so nothing can be decided.
     pub(super) is_stale: bool,
 }

@@ -15,7 +15,7 @@ use baton_client::view::{Event, RunView};
 use maud::{Markup, html};
 use tokio::time::Instant;
 
-use super::form::FormContext;
+use super::form::FormOptions;
 use super::graph;
 use super::layout::stale_warning;
 use super::page_clock::{PageClock, date_time};
@@ -76,13 +76,13 @@ impl Data {
         self.forecast.now_ms.saturating_add(passed_ms)
     }
 
-    fn context<'a>(&'a self, clock: PageClock, forms: &'a FormContext) -> Context<'a> {
+    fn context<'a>(&'a self, clock: PageClock, forms: &'a FormOptions) -> Context<'a> {
         let (run, forecast) = (&*self.run, self.forecast);
         let questions = open_questions(run, &forecast);
         Context { run, forecast, questions, clock, forms, is_stale: self.is_stale }
     }
 
-    pub(super) fn render(&self, clock: PageClock, forms: &FormContext) -> RenderedPage {
+    pub(super) fn render(&self, clock: PageClock, forms: &FormOptions) -> RenderedPage {
         let (run, context) = (&*self.run, self.context(clock, forms));
         let title = match context.questions.len() {
             0 => run.run.clone(),
@@ -103,12 +103,12 @@ impl Data {
         RenderedPage { arrange, ..RenderedPage::new(&title, parts) }
     }
 
-    pub(super) fn render_step(&self, name: &str, clock: PageClock, forms: &FormContext) -> Option<Markup> {
+    pub(super) fn render_step(&self, name: &str, clock: PageClock, forms: &FormOptions) -> Option<Markup> {
         Some(step::render(&self.context(clock, forms), self.run.step(name)?))
     }
 
     pub(crate) fn render_timeline_file(&self) -> String {
-        picture::render(&self.context(PageClock(Some(self.now_ms())), &FormContext::default()))
+        picture::render(&self.context(PageClock(Some(self.now_ms())), &FormOptions::default()))
     }
 }
 
@@ -174,7 +174,7 @@ mod tests {
     use crate::samples::{approval, failed, run, step};
 
     fn page(run: RunView) -> String {
-        Data::new(run.into(), &[]).render(PageClock(Some(0)), &FormContext::default()).markup().0
+        Data::new(run.into(), &[]).render(PageClock(Some(0)), &FormOptions::default()).markup().0
     }
 
     #[test]
@@ -183,7 +183,7 @@ mod tests {
         let mut steps: Vec<_> = [failed("all", None)].into_iter().chain((0..290).map(item)).collect();
         steps[218] = failed("all[217]", Some("all"));
         let data = Data::new(run(steps).into(), &[]);
-        let details = data.render_step("all", PageClock(None), &FormContext::default()).unwrap().0;
+        let details = data.render_step("all", PageClock(None), &FormOptions::default()).unwrap().0;
         assert!(details.find("all[217]").unwrap() < details.find("all[0]").unwrap(), "{details}");
     }
 
