@@ -173,6 +173,8 @@ impl From<Error> for Failure {
                     format!("repeat the same command with --request-id {id}: it takes effect at most once");
                 Self::new(Exit::NoQuorum, message).hint(hint)
             }
+            Error::NoQuorum(NoQuorum { may_be_written: true, .. }) => Self::new(Exit::NoQuorum, message)
+                .hint("when a quorum is back, `baton cluster status` shows whether it took effect"),
             Error::NoQuorum(_) => Self::new(Exit::NoQuorum, message)
                 .hint("`baton cluster status` shows which coordinators answer; use --timeout to wait longer"),
             Error::NotFound(_) => Self::new(Exit::NotFound, message),

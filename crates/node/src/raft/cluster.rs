@@ -134,8 +134,8 @@ impl Cluster {
                 Err(ReadError::NotLeader { leader: self.other_leader(forward) })
             }
             Ok(Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(short)))) => {
-                let ids: Vec<_> = short.got.iter().map(u64::to_string).collect();
-                unavailable(format!("no quorum answers it: of the voters, only {}", ids.join(", ")))
+                let ids: Vec<_> = short.got.iter().map(|id| format!("coordinator {id}")).collect();
+                unavailable(format!("no quorum answers it, only {}", ids.join(", ")))
             }
             Ok(Err(error)) => unavailable(error.to_string()),
             Err(_) => unavailable(format!("no quorum answers it within {} s", READ_TIMEOUT.as_secs())),
