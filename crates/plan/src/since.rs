@@ -91,6 +91,8 @@ pub const OWN_ISOLATIONS: u32 = 3;
 pub const LASTING_STEPS: u32 = 3;
 /// `finally` can refer to the ended run in `isolates`, in its choice of agents, and in the conditions of undos and modes.
 pub const COMPLETE_FINALLY: u32 = 3;
+/// After a restore, the `finally` steps of an older run are not repeated.
+pub const RECONCILED_FINALLY: u32 = 3;
 
 // Cluster version 3: the cluster.
 

@@ -39,13 +39,21 @@ impl State {
             let salt = if run.salt.0.is_empty() { request.id.clone() } else { run.salt.0.clone() };
             let start = Start::new(&request, &plan, &run.frames[0].params, &salt);
             let follows = self.outcome(&run, &own.plan);
-            let start =
-                Start { version: Some(own.version), mode: run.mode, drill: run.drill, follows, ..start };
+            let follows_number = (self.version.0 >= since::RECONCILED_FINALLY).then_some(run.number);
+            let start = Start {
+                version: Some(own.version),
+                mode: run.mode,
+                drill: run.drill,
+                follows,
+                follows_number,
+                ..start
+            };
             // Its parameters were good for the run, and it needs no locks.
             if let Ok(Answer::Started { run }) = self.start_run(at, &start) {
                 self.transition(at, &id, |transition| transition.record(Event::FinallyBegan { run }));
             }
         }
+        self.drop_evidence_of_finally();
     }
 
     /// Remembers when a plan was last practised, and whether it met its objective.

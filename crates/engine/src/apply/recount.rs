@@ -1,8 +1,10 @@
 //! Applies an agent's list of the attempts in its journal, after a restore.
 
+use baton_plan::since;
+
 use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Outcome, Rejection, Reply};
 use crate::schedule::transition::Transition;
-use crate::state::reconciliation::Evidence;
+use crate::state::reconciliation::{Evidence, finally_key};
 use crate::state::{State, scope};
 
 impl State {
@@ -52,7 +54,7 @@ impl State {
         host: &str,
     ) {
         let Some(run) = self.runs.get(&key.run).filter(|run| run.number <= self.reconciliation.runs) else {
-            return;
+            return self.keep_evidence_of_finally(key, held, instance, host);
         };
         let index = scope::find(run, &self.plans, &key.step);
         let attempts = index.map_or(&[][..], |index| &run.steps[index].attempts);
@@ -80,6 +82,38 @@ impl State {
         let (step, agent) = (key.step.clone(), instance.agent.clone());
         let event = Event::EvidenceHeard { step, agent, token, held };
         self.transition(at, &key.run, |transition| transition.record(event));
+    }
+
+    /// Remembers an attempt in a run of `finally` that began in the lost time, because that run begins again.
+    fn keep_evidence_of_finally(
+        &mut self,
+        key: &AttemptKey,
+        held: bool,
+        instance: &AgentInstance,
+        host: &str,
+    ) {
+        let Some(run) = finally_key(&key.run) else { return };
+        if self.version.0 < since::RECONCILED_FINALLY || !self.reconciliation.may_be_lost(key.token) {
+            return;
+        }
+        let place = (run.to_owned(), key.step.clone());
+        // An attempt that may still act counts more than one that is over.
+        if held || !self.reconciliation.evidence.contains_key(&place) {
+            let (token, instance, host) = (key.token, instance.clone(), host.to_owned());
+            self.reconciliation
+                .evidence
+                .insert(place, Evidence { token, instance, host, held, ending: None });
+        }
+    }
+
+    /// Drops that evidence when all older runs have ended, because evidence slows down every run.
+    pub(super) fn drop_evidence_of_finally(&mut self) {
+        let is_key = |run: &str| finally_key(run) == Some(run);
+        if self.reconciliation.evidence.keys().any(|(run, _)| is_key(run))
+            && !self.active_runs().any(|run| self.reconciliation.predates_epoch(run))
+        {
+            self.reconciliation.evidence.retain(|(run, _), _| !is_key(run));
+        }
     }
 }
 

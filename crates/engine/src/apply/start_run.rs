@@ -33,6 +33,8 @@ pub(super) struct Start<'a> {
     pub(super) not_before_wall_ms: i64,
     /// The outcome of the run that it follows, by the names of `run`.
     pub(super) follows: BTreeMap<String, String>,
+    /// The number of that run.
+    pub(super) follows_number: Option<u64>,
 }
 
 impl<'a> Start<'a> {
@@ -56,6 +58,7 @@ impl<'a> Start<'a> {
             question: None,
             not_before_wall_ms: 0,
             follows: BTreeMap::new(),
+            follows_number: None,
         }
     }
 }
@@ -99,6 +102,7 @@ impl State {
         }
         run.drill_checks.0 = drill_checks;
         (run.unattended.0, run.follows.0) = (start.unattended, start.follows.clone());
+        run.follows_number.0 = start.follows_number;
         let is_early = self.version.0 >= since::DELAYED_STARTS && start.not_before_wall_ms > at.stamp.wall_ms;
         match &start.question {
             None if is_early => {

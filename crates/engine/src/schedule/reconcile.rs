@@ -11,7 +11,7 @@ use crate::log::{AgentInstance, AttemptKey, AttemptResult, Event, Moment, Outcom
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
 use crate::state::epoch::base;
-use crate::state::reconciliation::{Evidence, is_withheld};
+use crate::state::reconciliation::{Evidence, finally_key, is_withheld};
 use crate::state::{Attempt, State, Status};
 
 impl State {
@@ -87,15 +87,16 @@ impl Transition<'_> {
         if !repeatable && !self.reconciliation.unreported.is_empty() {
             return Err(Blocker::Reconciling(self.reconciliation.text()));
         }
-        let Some(evidence) = self.evidence(index).or_else(|| self.assume_evidence(index, region)) else {
+        let reported = self.evidence(index);
+        let awaited = reported.as_ref().is_some_and(|evidence| evidence.held);
+        let Some(evidence) = reported.or_else(|| self.assume_evidence(index, region)) else {
             return Ok(false);
         };
         let available = self.available();
         available.check_limits(index, region)?;
         available.check_units(index)?;
         self.lock(index)?;
-        let held = evidence.held;
-        self.adopt(index, evidence, held);
+        self.adopt(index, evidence, awaited);
         Ok(true)
     }
 
@@ -138,13 +139,18 @@ impl Transition<'_> {
         self.reconciliation.evidence.get(&place).filter(|evidence| evidence.token > known).cloned()
     }
 
-    /// An attempt that must be assumed, because an agent in the region will never report what it did. Only for steps
-    /// that must not happen twice.
+    /// An attempt that must be assumed, because an agent in the region will never report what it did, or because a
+    /// lost run of the same `finally` had one. Only for steps that must not happen twice.
     fn assume_evidence(&mut self, index: StepIndex, region: &str) -> Option<Evidence> {
         let newest = self.run.steps[index].attempt();
         let granted_since = newest.is_some_and(|attempt| attempt.token > base(self.reconciliation.epoch));
         if self.work(index).idempotent || granted_since {
             return None;
+        }
+        let place = finally_key(&self.run.id).map(|run| (run.to_owned(), self.name(index)));
+        if let Some(evidence) = place.and_then(|place| self.reconciliation.evidence.get(&place)).cloned() {
+            // Several runs can assume this attempt, and no two attempts may have the same token.
+            return Some(Evidence { token: self.next_token(), ..evidence });
         }
         let instance = self.reconciliation.blank.get(region)?.clone();
         let token = self.next_token();

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::stamp::utc;
 use crate::log::{AgentInstance, AttemptResult};
+use crate::state::automations::FOLLOW_UP_PREFIX;
 use crate::state::epoch::base;
 use crate::state::run::Run;
 use crate::state::step::{Attempt, StepState};
@@ -35,7 +36,8 @@ pub struct Reconciliation {
     pub reported: BTreeSet<AgentInstance>,
     /// Regions with an agent whose actions in the lost time will never be known, and that agent.
     pub blank: BTreeMap<String, AgentInstance>,
-    /// The newest attempt of the lost time at each step, by run and step.
+    /// The newest attempt of the lost time at each step, by run and step. For lost runs of `finally`, `finally_key`
+    /// stands in place of the run.
     pub evidence: BTreeMap<(String, String), Evidence>,
     /// All machines may have been put back to an older copy, and nobody has said yet whether they were.
     pub unconfirmed: Since<3, Option<Unconfirmed>>,
@@ -79,7 +81,7 @@ impl Reconciliation {
     }
 
     pub(crate) fn predates_epoch(&self, run: &Run) -> bool {
-        self.epoch > 0 && run.number <= self.runs
+        self.epoch > 0 && origin(run) <= self.runs
     }
 
     /// Whether reconciliation does not concern this run.
@@ -100,7 +102,7 @@ impl Reconciliation {
 
     /// Whether the run was under way when all machines may have been put back.
     pub(crate) fn is_unconfirmed(&self, run: &Run) -> bool {
-        self.unconfirmed.0.as_ref().is_some_and(|unconfirmed| run.number <= unconfirmed.runs)
+        self.unconfirmed.0.as_ref().is_some_and(|unconfirmed| origin(run) <= unconfirmed.runs)
     }
 
     /// What people must say about the data, if anything.
@@ -131,6 +133,19 @@ impl Reconciliation {
             names.join(", ")
         )
     }
+}
+
+/// The number of the run with which this one began. The steps of `finally` are as old as the run that they follow.
+fn origin(run: &Run) -> u64 {
+    run.follows_number.0.unwrap_or(run.number)
+}
+
+/// The key of the evidence about `finally` steps, for the id of their run. `None` for any other run.
+///
+/// The id of a lost run does not tell which run it followed. So the evidence counts for all older runs of the plan.
+pub(crate) fn finally_key(run: &str) -> Option<&str> {
+    let key = run.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');
+    key.starts_with(FOLLOW_UP_PREFIX).then_some(key)
 }
 
 /// Whether the step's reason says that it waits for journals, or for a person to confirm the data.

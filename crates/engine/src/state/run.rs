@@ -161,6 +161,8 @@ pub struct Run {
     pub promotions: Since<3, Vec<Promotion>>,
     /// What a registered drill checks while it runs.
     pub drill_checks: Since<3, Option<Box<DrillChecks>>>,
+    /// For the steps of `finally`: the number of the run that they follow.
+    pub follows_number: Since<3, Option<u64>>,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: DirtySteps,
