@@ -54,6 +54,7 @@ pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: boo
         newest_token: identity.newest_token.load(Ordering::Relaxed),
         starts,
         answers_queries: true,
+        leaving: identity.drain.has_begun(),
     }))
 }
 

@@ -9,11 +9,12 @@ use crate::state::State;
 /// How many tokens of ended attempts a session keeps before it removes them.
 const MAX_ENDED_TOKENS: usize = 1024;
 
-/// The command that lets an agent join. An agent that returns unchanged after a takeover needs none.
-pub fn join_command(state: &State, join: Join) -> Option<Command> {
+/// The command that lets an agent join. An agent that returns unchanged after a takeover needs none. A join would give
+/// steps to an agent that is being stopped, so one that is still `leaving` counts as unchanged.
+pub fn join_command(state: &State, join: Join, leaving: bool) -> Option<Command> {
     let known = state.agents.by_name.get(&join.instance.agent);
-    let is_unchanged =
-        known.is_some_and(|known| known.live && known.join == join && known.stopped_ms.0.is_none());
+    let is_unchanged = known
+        .is_some_and(|known| known.live && known.join == join && (leaving || known.stopped_ms.0.is_none()));
     (!is_unchanged).then_some(Command::JoinAgent(join))
 }
 

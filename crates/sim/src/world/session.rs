@@ -176,7 +176,7 @@ impl World {
             _ => None,
         });
         let mut commands: Vec<_> =
-            join_command(self.leader_state(member), join).into_iter().chain(recount).collect();
+            join_command(self.leader_state(member), join, false).into_iter().chain(recount).collect();
         match commands.pop() {
             None => self.open_session(member, id),
             // The answer to the last command covers both, because an agent that may not join has nothing to recount.

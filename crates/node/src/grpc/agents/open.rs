@@ -33,7 +33,7 @@ impl Session {
         let cluster = &term.cluster;
         let held = hello.held.iter().map(convert::key).collect::<Vec<_>>();
         let (release, starts, answers_queries) = (hello.release.clone(), hello.starts, hello.answers_queries);
-        let limits = Limits::of(&release);
+        let (limits, is_leaving) = (Limits::of(&release), hello.leaving);
         let own = cluster.identity().cluster();
         if let Some(reason) = cluster.read(|state| {
             admission::certificate_mismatch(&caller, &hello)
@@ -69,7 +69,7 @@ impl Session {
         // The lease starts before the agent joins, so that it is never granted anything without one. If the expiry of
         // its last lease is still being decided, the agent has to connect again.
         let before = term.grant_lease(&instance)?;
-        if let Some(command) = cluster.read(|state| join_command(state, join)) {
+        if let Some(command) = cluster.read(|state| join_command(state, join, is_leaving)) {
             match term.proposer.propose(command).await {
                 Ok(_) => {}
                 Err(ProposeError::Rejected(rejection)) => {
@@ -89,8 +89,11 @@ impl Session {
         term.questions.connect(&instance.agent, &outgoing, answers_queries);
         tracing::info!(agent = %instance.agent, "session opened");
         let (dispatcher, leaving) = (Dispatcher::new(version), false);
-        let session =
+        let mut session =
             Session { term, instance, caller, outgoing, limits, replaced, dispatcher, leaving, servers };
+        if is_leaving {
+            session.record_stop().await.ok()?;
+        }
         let agent = &session.instance.agent;
         // A drain applies to the process that was running then. A new one takes steps again.
         let is_drained = |state: &State| state.agents.by_name.get(agent).is_some_and(|known| known.drained.0);

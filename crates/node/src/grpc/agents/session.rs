@@ -131,7 +131,7 @@ impl Session {
     }
 
     /// Writes into the log that the agent is being stopped. If this fails, the agent tells the next leader.
-    async fn record_stop(&mut self) -> Result<(), SessionClosed> {
+    pub(super) async fn record_stop(&mut self) -> Result<(), SessionClosed> {
         if self.term.cluster.version() >= since::DOUBTED_SILENCE && !self.leaving {
             let stop = Command::StopAgent { instance: self.instance.clone() };
             self.term.proposer.propose(stop).await.map_err(|_| SessionClosed)?;
