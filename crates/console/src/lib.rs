@@ -8,6 +8,7 @@
 //! | Which address shows which page? | `routes`; `address` builds the links |
 //! | What does a page fetch, and how does it look? | `pages`, with one module for each page, and `console.css` |
 //! | What happens when a form is submitted, or refused? | `forms`; `pages::form` renders all forms |
+//! | Which buttons does a question have? | `pages::question` renders those that the engine's `view/choices` offers |
 //! | Which decision does an answer stand for? | `decision` |
 //! | Which questions does a run ask, and in which order? | `questions`, which is pure |
 //! | How much time is left, and is the objective at risk? | `forecast`, which is pure |
