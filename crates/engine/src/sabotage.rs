@@ -34,11 +34,13 @@ pub enum Bug {
     StubbornDrill,
     /// Takes all data for current, however old it is.
     TrustedCopy,
+    /// Takes the `finally` of a restored run for a new run, and repeats its steps.
+    RepeatedFinally,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Bug; 12] = [
+    pub const ALL: [Bug; 13] = [
         Bug::RetryUnknown,
         Bug::ProbeBeforeQuiescence,
         Bug::AnySilence,
@@ -51,6 +53,7 @@ impl Bug {
         Bug::AnyRegion,
         Bug::StubbornDrill,
         Bug::TrustedCopy,
+        Bug::RepeatedFinally,
     ];
 }
 

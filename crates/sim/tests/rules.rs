@@ -5,7 +5,7 @@ use std::process::Command;
 use std::thread;
 
 /// The bug that breaks a rule, the first of a hundred seeds that show it, and the rule.
-const RULES: [(&str, u64, &str); 10] = [
+const RULES: [(&str, u64, &str); 11] = [
     ("any-silence", 300, "a restarted region is not lost"),
     ("unconfirmed-isolation", 200, "an isolation needs its probe"),
     ("shared-isolation", 300, "a region is cut off for one run"),
@@ -16,6 +16,7 @@ const RULES: [(&str, u64, &str); 10] = [
     ("any-region", 200, "a step stays in its region"),
     ("stubborn-drill", 100, "a drill ends for a real run"),
     ("trusted-copy", 0, "people say whether data is current"),
+    ("repeated-finally", 2_000_000, "a restore does not repeat the steps of `finally`"),
 ];
 
 fn assert_noticed((bug, first_seed, rule): (&str, u64, &str)) {

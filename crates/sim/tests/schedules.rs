@@ -29,14 +29,16 @@ fn no_law_is_broken_and_every_row_of_the_matrix_is_produced() {
     assert_eq!(whole.totals.schedules, SCHEDULES);
 }
 
-/// Seeds from a million on also have steps with `lasts`.
+/// Seeds from a million on also have steps with `lasts`, and seeds from two million on also have `finally`.
 #[test]
-fn no_law_is_broken_beside_steps_that_last() {
-    let summary = play_range(1_000_000..1_000_500, None, 1);
-    if let Some((seed, violation)) = summary.violations.first() {
-        panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
+fn no_law_is_broken_with_lasts_or_finally() {
+    for first in [1_000_000, 2_000_000] {
+        let summary = play_range(first..first + 500, None, 1);
+        if let Some((seed, violation)) = summary.violations.first() {
+            panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
+        }
+        assert_eq!(summary.totals.schedules, 500);
     }
-    assert_eq!(summary.totals.schedules, 500);
 }
 
 /// A seed always gives the same trace, byte for byte.

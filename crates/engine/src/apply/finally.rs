@@ -7,6 +7,7 @@ use baton_plan::since;
 
 use crate::apply::start_run::Start;
 use crate::log::{Answer, Event, Moment, Request, RunStatus};
+use crate::sabotage::{self, Bug};
 use crate::state::automations::{DRILL_PREFIX, FOLLOW_UP_PREFIX, is_part};
 use crate::state::forecast::Objective;
 use crate::state::readiness::Success;
@@ -39,7 +40,9 @@ impl State {
             let salt = if run.salt.0.is_empty() { request.id.clone() } else { run.salt.0.clone() };
             let start = Start::new(&request, &plan, &run.frames[0].params, &salt);
             let follows = self.outcome(&run, &own.plan);
-            let follows_number = (self.version.0 >= since::RECONCILED_FINALLY).then_some(run.number);
+            let is_reconciled =
+                self.version.0 >= since::RECONCILED_FINALLY && !sabotage::planted(Bug::RepeatedFinally);
+            let follows_number = is_reconciled.then_some(run.number);
             let start = Start {
                 version: Some(own.version),
                 mode: run.mode,

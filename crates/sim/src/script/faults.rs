@@ -130,6 +130,14 @@ pub(super) fn old_cluster_faults(rng: &mut Rng) -> Vec<Entry> {
     copy_and_put_back(Who::All, copied, put_back, rng.u64(1000..4000))
 }
 
+/// Starts a short plan, and puts all machines back to copies from its run when that has probably ended.
+pub(super) fn lost_end_faults(rng: &mut Rng, plan: &str) -> Vec<Entry> {
+    let (copied, put_back) = (At::Ms(rng.u64(3000..5500)), At::Ms(rng.u64(6000..10_000)));
+    let mut entries = copy_and_put_back(Who::All, copied, put_back, rng.u64(1000..4000));
+    entries.push(operators::start(2500, plan));
+    entries
+}
+
 fn copy_and_put_back(who: Who, copied: At, put_back: At, ms: u64) -> Vec<Entry> {
     let copy = Entry { at: copied, act: ScriptAction::CopyDisk { who } };
     vec![copy, Entry { at: put_back, act: ScriptAction::PutBack { who, ms } }]

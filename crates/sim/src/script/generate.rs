@@ -5,11 +5,15 @@ use baton_plan::since;
 use baton_plan::stored::{FIRST, NEWEST};
 use fastrand::Rng;
 
-use super::{AgentSketch, At, PlanSketch, Script, ScriptAction, Setting, alerts, faults, operators, plans};
+use super::{
+    AgentSketch, At, Op, PlanSketch, Script, ScriptAction, Setting, alerts, faults, operators, plans,
+};
 use crate::chance::Chance;
 
 /// From this seed on, plans have steps with `lasts`. Tests rely on the scripts of smaller seeds.
 const FIRST_SEED_WITH_LASTS: u64 = 1_000_000;
+/// From this seed on, some schedules restore a run whose `finally` has acted.
+const FIRST_SEED_WITH_FINALLY: u64 = 2_000_000;
 
 /// The script of a seed. In one of four, the cluster still has an older cluster version.
 pub fn generate(seed: u64) -> Script {
@@ -105,6 +109,19 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         let (plan, signals) = alerts::generate(&mut alert_rng, &world, &regions);
         plans.push(plan);
         entries.extend(signals);
+    }
+    let mut finally_rng = chance.rng_for("finally");
+    if seed >= FIRST_SEED_WITH_FINALLY
+        && finally_rng.u32(..6) == 0
+        && cluster_version >= since::RECONCILED_FINALLY
+        && hurts_agents
+    {
+        let plan = plans::plan_with_finally(&mut finally_rng, &regions[0]);
+        // Other faults would delay the run. A decision could make it end twice, and `finally` follows each end.
+        entries.retain(|entry| matches!(entry.act, ScriptAction::Operator(Op::Start { .. })));
+        entries.extend(faults::lost_end_faults(&mut finally_rng, &plan.name));
+        plans.push(plan);
+        world.faults_ms = 15_000;
     }
     entries.sort_by_key(|entry| match entry.at {
         At::Ms(ms) => (1, ms),

@@ -137,6 +137,19 @@ pub(super) fn other_team_plan(region: &str) -> PlanSketch {
     PlanSketch { name: "beside".into(), head: Vec::new(), steps }
 }
 
+/// A plan whose `finally` must not be repeated. After a restore, its run ends before a person has confirmed the data if
+/// its last step is idempotent. Otherwise it ends in the new epoch.
+pub(super) fn plan_with_finally(rng: &mut Rng, region: &str) -> PlanSketch {
+    let work = |keys: &str| format!("region: {region}, timeout: 5s, {keys}");
+    let probed = work("idempotent: false, command: [act, p], probe: {command: [ask], timeout: 3s}");
+    let unprobed = work("idempotent: false, command: [act, n]");
+    let head = vec![format!("finally: [{{name: bill, {probed}}}, {{name: mail, {unprobed}}}]")];
+    let last = if rng.bool() { probed } else { work("idempotent: true, command: [act, i]") };
+    let steps =
+        vec![StepSketch::new("pause", &[], "wait: 2s".into()), StepSketch::new("last", &["pause"], last)];
+    PlanSketch { name: "tidy".into(), head, steps }
+}
+
 /// Gives the plan with an isolation a step in this region, before its last one: a region that nothing needs is not isolated.
 pub(super) fn use_region(plans: &mut [PlanSketch], region: &str) {
     let mut steps = plans.iter_mut().map(|plan| &mut plan.steps);

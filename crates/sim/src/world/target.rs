@@ -27,7 +27,10 @@ pub(crate) struct PlannedExecution {
 /// One effect.
 #[derive(Debug, Clone)]
 pub(crate) struct Effect {
+    /// Empty while a lost run of `finally` has not begun again.
     pub(crate) run: String,
+    /// For a step of `finally`: the run that it follows.
+    follows: Option<String>,
     pub(crate) step: String,
     pub(crate) undo: bool,
     pub(crate) token: u64,
@@ -54,14 +57,24 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// Forgets the runs that this state does not know. Others may get their names.
+    /// Forgets the runs that this state does not know. Others may get their names. What `finally` did for a known
+    /// run is kept.
     pub(crate) fn forget_runs(&mut self, state: &State) {
         let is_known = |run: &String| state.runs.contains_key(run);
-        self.effects.retain(|effect| is_known(&effect.run));
+        self.effects.retain(|effect| is_known(effect.follows.as_ref().unwrap_or(&effect.run)));
+        self.effects.iter_mut().filter(|effect| !is_known(&effect.run)).for_each(|effect| effect.run.clear());
         self.fences.retain(|(run, _), _| is_known(run));
         self.probe_answers.retain(|(run, ..), _| is_known(run));
         self.cut_off.retain(|(_, run), _| is_known(run));
         self.confirmed.retain(|(run, _)| is_known(run));
+    }
+
+    /// Gives the effects of a lost run of `finally` to the run that replaces it, so that laws, probes and people see them.
+    pub(crate) fn carry_over_finally(&mut self, state: &State) {
+        for effect in self.effects.iter_mut().filter(|effect| effect.run.is_empty()) {
+            let again = state.active.iter().find(|id| followed_run(state, id) == effect.follows.as_ref());
+            effect.run = again.cloned().unwrap_or_default();
+        }
     }
 
     /// How often an effect happened.
@@ -87,6 +100,11 @@ impl Target {
         *newest = (*newest).max(token);
         *newest == token
     }
+}
+
+/// For a run of `finally`: the id of the run that it follows.
+fn followed_run<'a>(state: &'a State, id: &str) -> Option<&'a String> {
+    state.runs.get(id)?.follows.0.get("id")
 }
 
 /// Whether the assignment has a keyword that tells the target how to behave. A native action has it in its SQL.
@@ -196,7 +214,8 @@ impl World {
             self.target.cut_off.insert(cut_off, token);
         }
         let idempotent = assignment.idempotent;
-        let effect = Effect { run, step, undo, token, region, idempotent, may_act_late, fenced };
+        let follows = followed_run(&self.applied_log.state, &run).cloned();
+        let effect = Effect { run, follows, step, undo, token, region, idempotent, may_act_late, fenced };
         self.note(|| format!("EFFECT {effect:?}"));
         self.target.effects.push(effect.clone());
         crate::laws::on_effect(self, &effect);
