@@ -1,0 +1,196 @@
+//! Builds the commands of people, agents and the leader from the words of a line.
+
+use std::collections::BTreeMap;
+
+use baton_engine::command::{
+    AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice, ContactUpdate,
+    Decision, Join, Mode, Request, SilentCoordinators,
+};
+use baton_engine::step::{Outcome, ProbeAnswer};
+use baton_engine::{Command, scope};
+use baton_plan::automation::Kind;
+use baton_plan::stored::Since;
+
+use super::{Script, number, pairs, place};
+
+impl Script {
+    pub(super) fn plan(&mut self, name: &str, spec: &str) -> Vec<String> {
+        let source = document(name, spec);
+        let plan = match baton_plan::check(&source) {
+            Ok(checked) => checked.plan,
+            Err(problems) => panic!("{}", baton_plan::problem::render(&source, name, &problems)),
+        };
+        let request = self.request();
+        self.apply(Command::RegisterPlan { request, plan: Box::new(plan), source })
+    }
+
+    /// Registers a trigger or a notification.
+    pub(super) fn automation(&mut self, source: &str) -> Vec<String> {
+        let automation = match baton_plan::check_automation(source, baton_plan::builtin()) {
+            Ok(automation) => Box::new(automation),
+            Err(problems) => panic!("{}", baton_plan::problem::render(source, "automation", &problems)),
+        };
+        let (request, source) = (self.request(), source.to_owned());
+        self.apply(Command::RegisterAutomation { request, automation, source })
+    }
+
+    pub(super) fn request(&mut self) -> Request {
+        self.requests += 1;
+        let operator = if self.operator.is_empty() { "ana" } else { &self.operator };
+        Request { roles: self.roles.clone(), ..Request::new(&format!("request-{}", self.requests), operator) }
+    }
+
+    pub(super) fn decide(&mut self, run: &str, decision: Decision, reason: String) -> Command {
+        let (request, question) = (self.request(), Since(self.question.take()));
+        Command::Decide { request, run: run.into(), decision, reason, question }
+    }
+
+    pub(super) fn change_trigger(&mut self, name: &str, change: AutomationChange, reason: String) -> Command {
+        let (request, name) = (self.request(), name.into());
+        Command::ChangeAutomation { request, kind: Kind::Trigger, name, change, reason }
+    }
+
+    pub(super) fn change_agent(&mut self, agent: &str, change: AgentChange, reason: String) -> Command {
+        Command::ChangeAgent { request: self.request(), agent: agent.into(), change, reason }
+    }
+
+    pub(super) fn choose(&mut self, at: &str, choice: Choice, reason: String) -> Command {
+        let (run, step) = place(at);
+        let step = step.expect("RUN/STEP").to_owned();
+        self.decide(run, Decision::Step { step, choice }, reason)
+    }
+
+    /// `start PLAN [version=N] [later=MS] [graceful] [drill] [queue] [PARAM=VALUE…]`
+    pub(super) fn start(&mut self, words: &[&str]) -> Command {
+        let mut params = pairs(&words[2..]);
+        let version = params.remove("version").map(|version| number(&version) as u32);
+        let mode = if words.contains(&"graceful") { Mode::Graceful } else { Mode::Ungraceful };
+        let (drill, queue) = (words.contains(&"drill"), words.contains(&"queue"));
+        let (request, plan) = (self.request(), words[1].into());
+        let salt = Since(format!("salt-{}", self.requests));
+        let later_ms = params.remove("later").map(|later| number(&later).cast_signed());
+        let not_before_wall_ms = Since(later_ms.map_or(0, |later_ms| self.state.stamp.wall_ms + later_ms));
+        Command::StartRun { request, plan, version, params, mode, drill, queue, salt, not_before_wall_ms }
+    }
+
+    /// What happened since the copy was made is lost.
+    pub(super) fn begin_epoch(&mut self, epoch: u64, cause: Cause) -> Vec<String> {
+        self.state = self.backup.clone().expect("`backup` came before");
+        for (id, seen) in &mut self.seen {
+            *seen = self.state.runs.get(id).map_or(0, |run| run.timeline.len());
+        }
+        self.apply(Command::BeginEpoch { epoch, cause })
+    }
+
+    /// `recount AGENT [held RUN/STEP#ATTEMPT@TOKEN…] [over RUN/STEP#0@TOKEN…]`
+    pub(super) fn recount(&self, words: &[&str]) -> Command {
+        let (mut held, mut over, mut is_over) = (Vec::new(), Vec::new(), false);
+        for word in &words[2..] {
+            match *word {
+                "held" => is_over = false,
+                "over" => is_over = true,
+                key if is_over => over.push(self.key(key)),
+                key => held.push(self.key(key)),
+            }
+        }
+        Command::Recount { instance: self.instance(words[1]), held, over }
+    }
+
+    pub(super) fn join(&mut self, words: &[&str]) -> Command {
+        let mut labels = pairs(&words[3..]);
+        let mut option = |name: &str, default: &str| labels.remove(name).unwrap_or_else(|| default.into());
+        let join = Join {
+            instance: AgentInstance { agent: words[1].into(), incarnation: option("journal", "1") },
+            region: words[2].into(),
+            host: option("host", &format!("host-of-{}", words[1])),
+            boot: option("boot", "1"),
+            slots: number(&option("slots", "4")) as u32,
+            labels,
+        };
+        self.joins.insert(words[1].into(), join.clone());
+        Command::JoinAgent(join)
+    }
+
+    pub(super) fn instance(&self, agent: &str) -> AgentInstance {
+        match agent.split_once('@') {
+            Some((agent, journal)) => AgentInstance { agent: agent.into(), incarnation: journal.into() },
+            None => self.joins[agent].instance.clone(),
+        }
+    }
+
+    /// `RUN/STEP#ATTEMPT`, or `RUN/STEP?` for the probe that is being asked. With `@TOKEN` whatever it says: the state
+    /// may not know of it.
+    pub(super) fn key(&self, text: &str) -> AttemptKey {
+        let (run, step) = text.split_once('/').expect("RUN/STEP");
+        let (step, attempt) = step.split_once(['#', '?']).expect("STEP#ATTEMPT or STEP?");
+        if let Some((attempt, token)) = attempt.split_once('@') {
+            let (attempt, token) = (number(attempt) as u32, number(token));
+            return AttemptKey { run: run.into(), step: step.into(), attempt, token };
+        }
+        let found = &self.state.runs[run];
+        let index = scope::find(found, &self.state.plans, step).expect("a step of the run");
+        let state = &found.steps[index];
+        let (attempt, token) = match attempt {
+            "" => (state.attempts.len() as u32, state.question.as_ref().map_or(0, |question| question.token)),
+            attempt => {
+                let attempt = number(attempt) as u32;
+                (attempt, state.attempts.iter().find(|one| one.number == attempt).map_or(0, |one| one.token))
+            }
+        };
+        AttemptKey { run: run.into(), step: step.into(), attempt, token }
+    }
+
+    pub(super) fn report(&self, words: &[&str]) -> Command {
+        let outputs = pairs(&words[4..]);
+        let rest = words[4..].join(" ");
+        let mut ending = AttemptResult::default();
+        match words[3] {
+            "succeeded" => {
+                (ending.outcome, ending.exit_code, ending.outputs) =
+                    (Some(Outcome::Succeeded), Some(0), outputs);
+            }
+            "failed" => (ending.outcome, ending.exit_code) = (Some(Outcome::Failed), rest.parse().ok()),
+            "unknown" => (ending.outcome, ending.reason) = (Some(Outcome::Unknown), rest),
+            // It exited with 0, and this is why an output of it is missing.
+            "lacking" => {
+                (ending.outcome, ending.exit_code) = (Some(Outcome::Succeeded), Some(0));
+                (ending.reason, ending.lacks.0) = (rest.clone(), Some(rest));
+            }
+            "not-started" => ending.reason = rest,
+            other => panic!("outcome {other}"),
+        }
+        Command::Report { instance: self.instance(words[2]), key: self.key(words[1]), ending }
+    }
+
+    pub(super) fn answer(&self, words: &[&str]) -> Command {
+        let answer = match words[3] {
+            "happened" => ProbeAnswer::Happened,
+            "did-not-happen" => ProbeAnswer::DidNotHappen,
+            "unknown" => ProbeAnswer::Unknown,
+            other => panic!("answer {other}"),
+        };
+        let (instance, key) = (self.instance(words[2]), self.key(words[1]));
+        Command::AnswerProbe { instance, key, answer, reason: words[4..].join(" ") }
+    }
+}
+
+/// `observe REGION OTHER=heard|MILLISECONDS…`: another region hears it, or has asked it for so long without an answer.
+/// `coordinator=none` says that the region has only agents, and `coordinator=stopped` that somebody stopped its coordinator.
+pub(super) fn observed(words: &[&str]) -> BTreeMap<String, ContactUpdate> {
+    let vanished = SilentCoordinators { stopped: 0, vanished: 1 };
+    let mut sight = ContactUpdate { coordinators: Since(vanished), ..ContactUpdate::default() };
+    for (observer, output) in pairs(&words[2..]) {
+        match output.as_str() {
+            "none" => sight.coordinators.0.vanished = 0,
+            "stopped" => sight.coordinators.0 = SilentCoordinators { stopped: 1, vanished: 0 },
+            "heard" => drop(sight.heard_by.insert(observer)),
+            unanswered_ms => drop(sight.unanswered_ms.insert(observer, number(unanswered_ms))),
+        }
+    }
+    BTreeMap::from([(words[1].to_owned(), sight)])
+}
+
+fn document(name: &str, spec: &str) -> String {
+    let spec: String = spec.lines().map(|line| format!("  {line}\n")).collect();
+    format!("apiVersion: baton/v1\nkind: Plan\nmetadata:\n  name: {name}\nspec:\n{spec}")
+}

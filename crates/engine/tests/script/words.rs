@@ -1,0 +1,195 @@
+//! What each word of a script does.
+
+use baton_engine::Command;
+use baton_engine::command::{
+    AgentChange, AutomationChange, Cause, Choice, Decision, Resolution, Signal, Subject,
+};
+use baton_plan::stored::{FormatVersion, Since};
+
+use super::commands::observed;
+use super::{Script, number, pairs, place};
+
+impl Script {
+    pub(super) fn perform(&mut self, line: &str, body: &str) -> Vec<String> {
+        let words: Vec<_> = line.split_whitespace().collect();
+        let rest = |from: usize| words.get(from..).unwrap_or_default().join(" ");
+        let command = match words[0] {
+            "office" => {
+                self.term = number(words[2]);
+                Command::BeginTerm { node: number(words[1]) }
+            }
+            // The cluster has this version from here on, as if it had begun with it.
+            "version" => {
+                self.state.version = FormatVersion(number(words[1]) as u32);
+                return vec![format!("(the cluster has version {})", words[1])];
+            }
+            "turned-away" => {
+                let (agent, region, reason) = (words[1].into(), words[2].into(), rest(3));
+                Command::RefuseAgent { agent, region, reason }
+            }
+            // What follows is proposed in this term, whoever is in office.
+            "term" => {
+                self.term = number(words[1]);
+                return vec![format!("(the leader of term {} proposes)", words[1])];
+            }
+            // The next request is sent once more under the id of an earlier one.
+            "request" => {
+                self.requests = number(words[1]) - 1;
+                return vec![format!("(once more as request-{})", words[1])];
+            }
+            "wall" => {
+                self.turned_ms += words[1].parse::<i64>().expect("milliseconds, with a sign");
+                return vec!["(the wall clock jumps)".into()];
+            }
+            "plan" => return self.plan(words[1], body),
+            "start" => self.start(&words),
+            "as" => {
+                self.roles = words[2..].iter().map(|role| (*role).to_owned()).collect();
+                self.operator = words[1].into();
+                return vec![format!("({} speaks)", words[1..].join(" "))];
+            }
+            // The next decision answers this question.
+            "question" => {
+                self.question = Some(number(words[1]));
+                return vec![format!("(in answer to question {})", words[1])];
+            }
+            "pause" => self.decide(words[1], Decision::Pause, rest(2)),
+            "resume" => self.decide(words[1], Decision::Resume, rest(2)),
+            "cancel" => self.decide(words[1], Decision::Cancel { undo: false }, rest(2)),
+            "cancel-undo" => self.decide(words[1], Decision::Cancel { undo: true }, rest(2)),
+            "undo" => self.decide(words[1], Decision::Undo, rest(2)),
+            "escalate" => {
+                let (run, step) = place(words[1]);
+                self.decide(run, Decision::Escalate { step: step.map(str::to_owned) }, rest(2))
+            }
+            "approve" => self.choose(words[1], Choice::Approve, rest(2)),
+            "decline" => self.choose(words[1], Choice::Decline, rest(2)),
+            "done" => self.choose(words[1], Choice::Finish, rest(2)),
+            "override" => self.choose(words[1], Choice::Override, rest(2)),
+            "skip" => self.choose(words[1], Choice::Skip, rest(2)),
+            "reopen" => self.decide(words[1], Decision::Reopen, rest(2)),
+            "retry" => self.choose(words[1], Choice::Retry, rest(2)),
+            "repeat" => self.choose(words[1], Choice::Repeat { despite_effects: false }, rest(2)),
+            "repeat-despite-effects" => {
+                self.choose(words[1], Choice::Repeat { despite_effects: true }, rest(2))
+            }
+            "resolve" => {
+                let resolution = match words[2] {
+                    "succeeded" => Resolution::Succeeded,
+                    "failed" => Resolution::Failed,
+                    "retry" => Resolution::Retry,
+                    other => panic!("resolution {other}"),
+                };
+                self.choose(words[1], Choice::Resolve(resolution), rest(3))
+            }
+            "declare-lost" => {
+                let (request, region) = (self.request(), words[1].into());
+                Command::DeclareLost { request, region, reason: rest(2) }
+            }
+            "automation" => return self.automation(body),
+            "automation-off" => {
+                Command::SwitchAutomation { request: self.request(), off: true, reason: rest(1) }
+            }
+            "automation-on" => {
+                Command::SwitchAutomation { request: self.request(), off: false, reason: rest(1) }
+            }
+            "disable" => self.change_trigger(words[1], AutomationChange::Disable, rest(2)),
+            "enable" => self.change_trigger(words[1], AutomationChange::Enable, rest(2)),
+            "delete" => self.change_trigger(words[1], AutomationChange::Delete, rest(2)),
+            // `signal NAME [since=MS] [resolved=yes] [spares=PLAN] LABEL=VALUE…`: with `since`, an alert that lasts until it is
+            // resolved.
+            "signal" => {
+                let mut labels = pairs(&words[2..]);
+                let resolved = labels.remove("resolved").is_some();
+                let since = labels.remove("since").map(|since_wall_ms| number(&since_wall_ms) as i64);
+                let spared = labels.remove("spares").into_iter().collect();
+                let (name, source) = (words[1].into(), "prometheus".into());
+                Command::ReceiveSignal {
+                    request: self.request(),
+                    signal: Signal { name, labels, source, resolved },
+                    since_wall_ms: Since(since),
+                    spared_plans: Since(spared),
+                }
+            }
+            "trigger" => return self.trigger(words[1]),
+            "observe" => Command::ObserveRegions { seen: observed(&words) },
+            "restore" => {
+                let (request, region) = (self.request(), words[1].into());
+                Command::RestoreRegion { request, region, reason: rest(2) }
+            }
+            "capacity" => {
+                let (request, resource) = (self.request(), words[1].into());
+                Command::SetCapacity { request, resource, capacity: words[2].parse().ok(), reason: rest(3) }
+            }
+            "expect" => Command::WarnOfMiss { run: words[1].into(), expected_ms: number(words[2]) },
+            "backup" => {
+                self.backup = Some(self.state.clone());
+                return vec!["(a copy of the state is kept)".into()];
+            }
+            "restored" => return self.begin_epoch(number(words[1]), Cause::Restored),
+            "forced" => return self.begin_epoch(number(words[1]), Cause::Forced),
+            "recount" => self.recount(&words),
+            "locks" => return self.locks(),
+            "why" => return self.why(words[1]),
+            "audit" => return self.audit(),
+            "join" => self.join(&words),
+            "stop" => Command::StopAgent { instance: self.instance(words[1]) },
+            "drain" => self.change_agent(words[1], AgentChange::Drain, rest(2)),
+            "resume-agent" => self.change_agent(words[1], AgentChange::Resume, rest(2)),
+            "remove" => self.change_agent(words[1], AgentChange::Remove, rest(2)),
+            "outage" => Command::NoteOutage { may_be_old: (words.get(1) == Some(&"old")).then_some(0) },
+            "confirm-data" => {
+                let (request, restored) = (self.request(), words[1] == "restored");
+                Command::ConfirmData { request, restored, reason: rest(2) }
+            }
+            "expire" => Command::ExpireAgent { instance: self.instance(words[1]) },
+            "begin" => Command::Begin { instance: self.instance(words[2]), key: self.key(words[1]) },
+            "ready" => {
+                let (instance, key) = (self.instance(words[2]), self.key(words[1]));
+                Command::Ready { instance, key, outputs: pairs(&words[3..]) }
+            }
+            "report" => self.report(&words),
+            "answer" => self.answer(&words),
+            "evaluate" => {
+                let (run, step) = place(words[1]);
+                let step = step.expect("RUN/STEP").to_owned();
+                let asked =
+                    self.state.evaluations().into_iter().find(|one| one.run == run && one.step == step);
+                let subject = asked.map_or(Subject::When, |one| one.subject);
+                let result = words[2].parse().map_err(|_| rest(2));
+                Command::Evaluate { run: run.into(), step, subject, result }
+            }
+            "evaluate-all" => {
+                let asked = self.state.evaluations().into_iter();
+                let answers = asked.map(|one| {
+                    let result = one.expression.evaluate(&one.facts);
+                    Command::Evaluate { run: one.run, step: one.step, subject: one.subject, result }
+                });
+                let answers: Vec<_> = answers.collect();
+                return answers.into_iter().flat_map(|answer| self.apply(answer)).collect();
+            }
+            "wait" => {
+                self.time_ms += number(words[1]);
+                let due = self.state.next_deadline_ms().is_some_and(|deadline| deadline <= self.time_ms);
+                if !due {
+                    return vec!["(no deadline has passed)".into()];
+                }
+                Command::Tick
+            }
+            "effects" => return self.effects(words[1]),
+            "sent-as-begun" => return self.sent_as_begun(words[1]),
+            "variable" => return self.variable(words[1], words[2]),
+            "conditions" => {
+                let waiting = self.state.evaluations().into_iter();
+                return waiting
+                    .map(|one| format!("{}/{}: {}", one.run, one.step, one.expression.source()))
+                    .collect();
+            }
+            "show" => return self.show(words[1]),
+            "took" => return self.took(words[1]),
+            "recovery" => return vec![self.recovery(words[1])],
+            other => panic!("the script's word `{other}` is not known"),
+        };
+        self.apply(command)
+    }
+}
