@@ -73,7 +73,7 @@ fn a05_an_agent_dies_with_its_steps_and_each_class_recovers_by_its_rule() {
     let shown = cluster.wait_for_classes(&run, ["succeeded", "succeeded", "succeeded", "in_doubt"]);
     assert_eq!(cluster.class_attempts(&run), [2, 1, 2, 1]);
     let doubt = &shown["steps"][3]["doubt"];
-    assert!(text(doubt, "known").contains("the attempt can act no more"), "{doubt}");
+    assert!(text(doubt, "known").contains("the attempt can no longer act"), "{doubt}");
     assert!(text(&shown, "reason").contains("in doubt: n"), "{shown}");
     cluster.baton(&["run", "wait", &run]).with_code(6);
     cluster.resolve(&run, "n", "succeeded", "I looked");

@@ -62,7 +62,7 @@ fn g02_unknown_outcomes_stay_in_doubt_and_a_restored_region_gets_steps_again() {
     let step = cluster.wait_for_step(&run, "a", "in_doubt");
     assert_eq!(attempts(&step), 1, "{step}");
     let told = step["doubt"].to_string();
-    assert!(told.contains("region restore west") && told.contains("the attempt can act no more"), "{told}");
+    assert!(told.contains("region restore west") && told.contains("the attempt can no longer act"), "{told}");
     // What makes sense only there fails instead of going elsewhere.
     cluster.run_to_end(&home, 8);
     // An agent that comes back is given nothing before the region is restored.

@@ -114,7 +114,7 @@ impl ActiveFaults {
 fn resolve_doubts(cluster: &Cluster, run: &str, shown: &Value) {
     for step in shown["steps"].as_array().expect("steps") {
         let (name, way) = (text(step, "step"), text(step, "direction"));
-        let settled = text(&step["doubt"], "known").contains("the attempt can act no more");
+        let settled = text(&step["doubt"], "known").contains("the attempt can no longer act");
         let asked = matches!(text(step, "status"), "in_doubt" | "undo_failed");
         if asked && settled {
             let happened = cluster.marks(name).contains(&format!("{way} {name}"));

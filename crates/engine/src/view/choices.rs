@@ -190,8 +190,8 @@ impl StepAdvisor<'_> {
         };
         let ended = match (attempt.is_under_way(), attempt.gone) {
             (true, _) => "the attempt may still act",
-            (false, true) => "the attempt can act no more",
-            (false, false) => "nothing proves that the attempt can act no more",
+            (false, true) => "the attempt can no longer act",
+            (false, false) => "nothing proves that the attempt can no longer act",
         };
         format!("Attempt {} on {agent} {began}; {heard}; {ended}.", attempt.number)
     }

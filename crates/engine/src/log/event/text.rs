@@ -7,7 +7,8 @@ use crate::log::command::{Cause, Choice, Resolution, Subject};
 use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
 
 impl Event {
-    /// The event as one line for people.
+    /// The event as one line for people. Some lines must not change: notifications store them in the state, and
+    /// `run verify --file` compares those of decisions and troubles with older reports.
     pub fn text(&self) -> String {
         match self {
             Event::RunStarted { plan, version, operator } => {
@@ -70,7 +71,7 @@ impl Event {
             Event::AttemptGone { step, attempt, agent, direction } => {
                 let of = direction_prefix(*direction);
                 format!(
-                    "{agent} came back without its journal; attempt {attempt} of {of}{step} can act no more"
+                    "{agent} came back without its journal; attempt {attempt} of {of}{step} can no longer act"
                 )
             }
             Event::StopAsked { step, attempt, agent, direction } => {
@@ -200,10 +201,10 @@ impl Event {
                 format!("ALARM: {agent} {what} {step} that this cluster never granted, token {token}")
             }
             Event::AttemptAdopted { step, attempt, token, agent, held, direction } => {
-                let end = if *held { "awaited" } else { "over, and its end is not known" };
+                let end = if *held { "may still act" } else { "is over, and its end is not known" };
                 let of = direction_prefix(*direction);
                 format!(
-                    "what {agent} did to {of}{step} in the lost time is attempt {attempt}, token {token}: it is {end}"
+                    "what {agent} did to {of}{step} in the lost time is attempt {attempt}, token {token}: it {end}"
                 )
             }
             Event::RegionSilent { region, observers } => {
@@ -215,7 +216,7 @@ impl Event {
                 format!("region {region} is isolated: the probe of {step} in {run} confirms it{answering}")
             }
             Event::RegionReturned { region } => {
-                format!("region {region} is isolated no more: something there has answered")
+                format!("region {region} is no longer isolated: something there has answered")
             }
             Event::DataMoved { data, from, to, loss_ms, objective_ms } => {
                 let loss = match *loss_ms {
