@@ -224,6 +224,7 @@ fn tls_is_in_the_plan_only_where_it_is_asked_for() {
 fn a_number_from_a_parameter_is_refused_in_a_template() {
     for (work, path) in [
         ("wait: '${params.x}'", "spec.wait"),
+        ("command: a, idempotent: true, timeout: '${params.x}'", "spec.timeout"),
         (
             "command: a, idempotent: true, undo: {command: b, idempotent: true, timeout: '${params.x}'}",
             "spec.undo.timeout",
@@ -234,5 +235,20 @@ fn a_number_from_a_parameter_is_refused_in_a_template() {
         let problems = check_document(&source, builtin()).expect_err("it is accepted");
         assert_eq!(problems[0].path, path);
         assert_eq!(problems[0].message, "only in a plan can a number come from a parameter");
+    }
+}
+
+#[test]
+fn a_field_that_takes_no_reference_says_so() {
+    for (work, key) in [
+        ("command: a, idempotent: '${params.x}'", "idempotent"),
+        ("command: a, idempotent: true, estimate: '${params.x}'", "estimate"),
+        ("command: a, idempotent: true, retry: {attempts: 2, jitter: '${params.x}'}", "jitter"),
+        ("http: {url: 'http://a/', method: '${params.x}'}, idempotent: true", "method"),
+    ] {
+        let head = "apiVersion: baton/v1\nkind: StepTemplate\nmetadata: {name: t}";
+        let source = format!("{head}\nspec: {{params: {{x: {{type: duration}}}}, {work}}}\n");
+        let problems = check_document(&source, builtin()).expect_err("it is accepted");
+        assert_eq!(problems[0].message, format!("`{key}` cannot come from a parameter or another reference"));
     }
 }

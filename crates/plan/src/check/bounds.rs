@@ -3,7 +3,7 @@
 use super::field::Field;
 use super::fields::Fields;
 use super::lists::texts;
-use super::values::read_scalar;
+use super::values::{read_scalar, require_literal};
 use crate::fault::shortened;
 use crate::params::check::{list_violation, regex};
 use crate::plan::{Param, ParamKind};
@@ -90,6 +90,7 @@ fn pattern(field: Field<'_>) -> Option<String> {
 }
 
 fn bound(field: Field<'_>, kind: ParamKind) -> Option<i64> {
+    require_literal(field)?;
     let text = read_scalar(field)?;
     let number = kind.measure(&text);
     if number.is_none() && matches!(kind, ParamKind::Integer | ParamKind::Duration) {

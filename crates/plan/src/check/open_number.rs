@@ -64,7 +64,8 @@ fn param_position(field: Field<'_>, kind: ParamKind, range: (i64, i64)) -> Optio
 fn resolve_param(field: Field<'_>, text: &str, kind: ParamKind, range: (i64, i64)) -> Option<usize> {
     let params = field.diagnostics.params.borrow();
     let Some(params) = params.as_deref() else {
-        let help = "write the value itself; a step that uses a step template can set `timeout` and `retry`";
+        let help = "write the value itself, because it is fixed when the file is registered; a step that uses a step \
+                    template can set `timeout` and `retry` from the parameters of its plan";
         return field.refuse("only in a plan can a number come from a parameter", help);
     };
     let template = field.accept(Template::parse(text.trim()))?;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::action::ActionReader;
 use super::field::{Field, optional};
 use super::fields::Fields;
+use super::open_number::read_open_duration;
 use super::outline::StepBody;
 use super::reference_use::ReferenceTarget;
 use super::report::Diagnostics;
@@ -29,7 +30,8 @@ pub(super) fn read(top: &Fields<'_>) -> Option<(StepTemplate, StepSource)> {
     let outputs = fields.get("outputs").map(read_outputs).unwrap_or_default();
     let region = fields.get("region").map(region);
     let who = "the step template";
-    let timeout_ms = fields.get("timeout").and_then(read_duration);
+    // This refuses a parameter, and says that the step can set the timeout.
+    let timeout_ms = fields.get("timeout").and_then(read_open_duration);
     let action = ActionReader { who, plan: None, needs: 0, timeout_ms }.require(&fields);
     work::warn_about_unused_keys(&fields, action.as_ref());
     if let (Some(fault), Some(field)) =

@@ -58,7 +58,19 @@ pub(super) fn invalid_name(text: &str) -> Fault {
     Fault::new(message, format!("use lower-case letters, digits and dashes, 63 at most{like}"))
 }
 
+/// Refuses a reference in a field whose value the checked file must contain.
+pub(super) fn require_literal(field: Field<'_>) -> Option<()> {
+    if !field.node.text().is_some_and(|text| text.contains("${")) {
+        return Some(());
+    }
+    field.refuse(
+        format!("{} cannot come from a parameter or another reference", field.name()),
+        "write the value itself: it is fixed when the file is registered, and references are filled in only during a run",
+    )
+}
+
 pub(super) fn read_flag(field: Field<'_>) -> Option<bool> {
+    require_literal(field)?;
     if let Value::Bool(value, _) = field.node.value {
         return Some(value);
     }
@@ -72,6 +84,7 @@ pub(super) fn read_flag(field: Field<'_>) -> Option<bool> {
 
 /// Reads a whole number between `least` and `most`.
 pub(super) fn read_integer(field: Field<'_>, least: u32, most: u32) -> Option<u32> {
+    require_literal(field)?;
     let help = || format!("write a number from {least} to {most}");
     let Value::Number(text) = &field.node.value else {
         return field.refuse_type("a whole number", &format!("{}, without quotes", help()));
@@ -88,6 +101,7 @@ pub(super) fn read_keyword<T: Copy>(field: Field<'_>, words: &[(&str, T)]) -> Op
 
 /// Reads one of a few words, and returns its position.
 pub(super) fn read_choice(field: Field<'_>, words: &[&str]) -> Option<usize> {
+    require_literal(field)?;
     let help = |text: &str| suggestion(text, CHOICE_INTRO, words.iter().copied());
     if scalar_text(field.node).is_none() {
         return field.refuse_type("a word", &help(""));
@@ -108,6 +122,7 @@ pub(super) fn read_duration_or_zero(field: Field<'_>) -> Option<u64> {
 }
 
 fn read_duration_value(field: Field<'_>, allows_zero: bool) -> Option<u64> {
+    require_literal(field)?;
     let Some(text) = scalar_text(field.node) else {
         return field.refuse_type("a duration", "write one like `500ms`, `90s`, `15m` or `1h30m`");
     };
