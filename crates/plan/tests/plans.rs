@@ -278,3 +278,38 @@ fn automations_are_read_or_refused_with_the_recorded_words() {
         assert_eq!(check_automation(&saved, builtin()).is_ok(), check_automation(&source, builtin()).is_ok());
     }
 }
+
+#[test]
+fn an_answer_with_two_meanings_gets_a_warning() {
+    let both = |code: &str, first: &str, second: &str| {
+        vec![format!("`{code}` is in both `{first}` and `{second}`, and only `{first}` counts")]
+    };
+    for (work, expected) in [
+        (
+            "http: {url: 'http://a/', already: [409], noEffect: [429, 409]}",
+            both("409", "already", "noEffect"),
+        ),
+        ("http: {url: 'http://a/', already: [208], noEffect: [208]}", both("208", "already", "noEffect")),
+        ("http: {url: 'http://a/', expect: [200], noEffect: [200, 204]}", both("200", "expect", "noEffect")),
+        (
+            "command: a, probe: {http: {url: 'http://a/', expect: [404], absent: [404]}}",
+            both("404", "expect", "absent"),
+        ),
+        (
+            "postgres: {host: h, user: u, sql: s, already: ['42710'], noEffect: [42710]}",
+            both("42710", "already", "noEffect"),
+        ),
+        (
+            "http: {url: 'http://a/', noEffect: [204]}",
+            vec!["`204` is in `noEffect`, but 200 to 299 mean success".to_owned()],
+        ),
+        ("http: {url: 'http://a/', expect: [200, 409], already: [409], noEffect: [429]}", Vec::new()),
+    ] {
+        let head = "apiVersion: baton/v1\nkind: Plan\nmetadata: {name: p}";
+        let source =
+            format!("{head}\nspec: {{steps: [{{name: a, region: east, idempotent: true, {work}}}]}}\n");
+        let checked = baton_plan::check(&source).expect("it is refused");
+        let messages: Vec<_> = checked.warnings.into_iter().map(|warning| warning.message).collect();
+        assert_eq!(messages, expected, "{work}");
+    }
+}

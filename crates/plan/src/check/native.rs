@@ -5,7 +5,7 @@ use super::field::{Field, all_valid};
 use super::fields::Fields;
 use super::lists::read_limited_list;
 use super::texts::template;
-use super::values::{read_choice, read_duration, read_flag, read_integer, read_scalar};
+use super::values::{read_choice, read_duration, read_flag, read_integer, read_scalar, scalar_text};
 use crate::document::Value;
 use crate::fault::shortened;
 use crate::keys::{DNS, FAULT, HAPROXY, HTTP, POSTGRES, Shape};
@@ -23,7 +23,7 @@ pub(super) fn read(kind: Kind, field: Field<'_>, is_question: bool) -> Option<Na
     })?;
     let read = entries(&fields);
     match kind {
-        Kind::Http => check_http(&fields),
+        Kind::Http => check_http(&fields, is_question),
         Kind::Postgres => check_postgres(&fields),
         Kind::Dns => check_dns(&fields),
         Kind::Haproxy => check_haproxy(&fields, is_question),
@@ -118,7 +118,7 @@ fn json(field: Field<'_>) -> Option<FieldValue> {
     }
 }
 
-fn check_http(fields: &Fields<'_>) {
+fn check_http(fields: &Fields<'_>, is_question: bool) {
     if let Some(field) = fields.get("url")
         && let Some(text) = field.node.text()
         && !["http://", "https://", "${"].iter().any(|start| text.starts_with(start))
@@ -131,6 +131,33 @@ fn check_http(fields: &Fields<'_>) {
     for key in ["outputs", "where"] {
         check_pointers(fields, key);
     }
+    let key = if is_question { "absent" } else { "noEffect" };
+    warn_about_overlap(fields, key, &["already", "expect"]);
+    let Some(field) = fields.get(key).filter(|_| !fields.has("expect")) else { return };
+    for item in field.items() {
+        let is_success = |status: &&str| status.starts_with('2') && !is_listed(fields, "already", status);
+        if let Some(status) = scalar_text(item.node).filter(is_success) {
+            let message = format!("`{}` is in `{key}`, but 200 to 299 mean success", shortened(status));
+            item.warn(message, "list the statuses that mean success in `expect`, or remove it here");
+        }
+    }
+}
+
+/// Warns of each item of the list `key` that is also in one of the lists that the agent reads first.
+fn warn_about_overlap(fields: &Fields<'_>, key: &str, earlier: &[&str]) {
+    let Some(field) = fields.get(key) else { return };
+    for item in field.items() {
+        let Some(code) = scalar_text(item.node) else { continue };
+        if let Some(other) = earlier.iter().find(|other| is_listed(fields, other, code)) {
+            let message =
+                format!("`{}` is in both `{other}` and `{key}`, and only `{other}` counts", shortened(code));
+            item.warn(message, "remove it from one of the two");
+        }
+    }
+}
+
+fn is_listed(fields: &Fields<'_>, key: &str, code: &str) -> bool {
+    fields.get(key).is_some_and(|list| list.node.items().iter().any(|item| scalar_text(item) == Some(code)))
 }
 
 /// Checks that JSON pointers begin with a slash. Outputs can also refer to headers.
@@ -155,6 +182,7 @@ fn check_pointers(fields: &Fields<'_>, key: &'static str) {
 }
 
 fn check_postgres(fields: &Fields<'_>) {
+    warn_about_overlap(fields, "noEffect", &["already"]);
     if let Some(field) = fields.get("sql")
         && let Some(text) = field.node.text()
     {

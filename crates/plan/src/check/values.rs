@@ -27,7 +27,7 @@ pub(super) fn read_scalar(field: Field<'_>) -> Option<String> {
     }
 }
 
-fn scalar_text(node: &Node) -> Option<&str> {
+pub(super) fn scalar_text(node: &Node) -> Option<&str> {
     match &node.value {
         Value::Text(text) | Value::Number(text) | Value::Bool(_, text) => Some(text),
         Value::Null | Value::List(_) | Value::Map(_) => None,
