@@ -321,3 +321,16 @@ fn a_certificate_never_replaces_one_of_another_kind() {
     assert_eq!([agent("admin"), agent("1"), cert(&["admin", "2"])], [2, 2, 2]);
     assert_eq!([agent("east-1"), agent("east-1"), cert(&["admin", "admin"])], [0, 0, 0]);
 }
+
+#[test]
+fn a_certificate_and_a_verified_audit_are_printed_as_json() {
+    let json = |arguments: &[&str]| -> Value {
+        let reply = run(&[arguments, &["-o", "json"]].concat());
+        serde_json::from_slice(&reply.stdout).unwrap_or_else(|_| panic!("{reply:?}"))
+    };
+    let folder = tempfile::tempdir().expect("a folder");
+    let certs = format!("{}/certs", folder.path().display());
+    assert_eq!(code(&run(&["cert", "init", "--dir", &certs, "--peers", "1=127.0.0.1:7001"])), 0);
+    assert_eq!(json(&["cert", "show", &format!("{certs}/admin")])["name"], "person/admin");
+    assert_eq!(json(&["audit", "verify", "-"])["records"], 0);
+}

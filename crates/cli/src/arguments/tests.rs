@@ -40,6 +40,7 @@ fn the_form_is_known_before_the_command_runs() {
     assert_eq!(format("baton agent list --output yaml"), Format::Yaml);
     assert_eq!(format("baton plan check a.yaml"), Format::Table);
     assert_eq!(format("baton run report r --format json"), Format::Table);
+    assert_eq!(format("baton run report r -o json"), Format::Json);
     assert_eq!(format("baton cluster status -o name"), Format::Name);
 }
 
@@ -97,6 +98,7 @@ fn mistakes_are_usage_errors() {
         "baton run override r s",
         "baton run done r s",
         "baton run approve r",
+        "baton run report r --format html -o json",
         "baton resource set io many",
         "baton server --id 0 --region r --listen 127.0.0.1:1 --data-dir d --peers 1=a:1",
         "baton dev --regions East",

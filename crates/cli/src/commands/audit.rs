@@ -6,12 +6,13 @@ use std::time::Duration;
 use baton_client::view::{Audit, AuditRecord};
 use baton_node::audit_link;
 use clap::Subcommand;
+use serde::Serialize;
 
 use crate::commands::flags::ReadArgs;
 use crate::connection::Connection;
 use crate::failure::{Exit, Failure, io};
 use crate::file_name;
-use crate::output;
+use crate::output::{self, Data, Output};
 
 /// How often `--follow` asks for new records.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -45,7 +46,25 @@ pub(crate) enum Command {
         /// The exported file; - is stdin
         #[arg(value_parser = file_name::parser())]
         file: String,
+        #[command(flatten)]
+        output: Output,
     },
+}
+
+/// An export that is whole.
+#[derive(Debug, Serialize)]
+struct Verified {
+    records: usize,
+}
+
+impl Data for Verified {
+    fn table(&self) -> String {
+        format!("{} records, all complete and unchanged\n", self.records)
+    }
+
+    fn names(&self) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
@@ -83,13 +102,13 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
                 }
             }
         }
-        Command::Verify { file } => {
+        Command::Verify { file, output } => {
             let text = match file.as_str() {
                 "-" => std::io::read_to_string(std::io::stdin()),
                 path => std::fs::read_to_string(path),
             };
-            let count = verify(&text.map_err(io(format!("cannot read {file}")))?)?;
-            output::print_text(&format!("{count} records, all complete and unchanged\n"))
+            let records = verify(&text.map_err(io(format!("cannot read {file}")))?)?;
+            output::print(&Verified { records }, output)
         }
     }
 }

@@ -10,13 +10,14 @@ use baton_identity::folder::{Folder, SERVERS};
 use baton_identity::name::{Name, is_word};
 use baton_identity::renewal::renew;
 use clap::Subcommand;
+use serde::Serialize;
 
 use crate::address::{parse_address, parse_peers};
 use crate::certs::Certs;
 use crate::commands::flags::ChangeArgs;
 use crate::connection::split_list;
 use crate::failure::{Exit, Failure};
-use crate::output;
+use crate::output::{self, Data, Output};
 use crate::render::AccessChanged;
 use crate::{region_name, stderr};
 
@@ -98,6 +99,8 @@ pub(crate) struct CertDirArgs {
     /// Certificate directory
     #[arg(value_name = "DIR", env = "BATON_CERTS", hide_env_values = true)]
     dir: PathBuf,
+    #[command(flatten)]
+    output: Output,
 }
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
@@ -123,12 +126,12 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             Certs::open(&dir)?.agent(&region, &name)?;
             output::print_text(&format!("start the agent with --certs {}\n", dir.join(name).display()))
         }
-        Command::Show(of) => show(&of.dir),
+        Command::Show(of) => show(&of.dir, of.output),
         Command::Renew(of) => {
             let folder = Folder::at(&of.dir);
             let servers = split_list(&folder.read(SERVERS)?);
             renew(&Credentials::open(folder)?, &servers).await?;
-            show(&of.dir)
+            show(&of.dir, of.output)
         }
         Command::Revoke { name, change: ChangeArgs { request, connection, output } } => {
             let origin = request.origin()?;
@@ -173,15 +176,41 @@ fn check_replaceable(dir: &Path, is_same_kind: fn(&Name) -> bool) -> Result<(), 
     }
 }
 
-fn show(dir: &Path) -> Result<Exit, Failure> {
+/// What `cert show` and `cert renew` print.
+#[derive(Debug, Serialize)]
+struct Certificate {
+    name: String,
+    cluster: String,
+    groups: Vec<String>,
+    issued_at: Time,
+    expires_at: Time,
+}
+
+impl Data for Certificate {
+    fn table(&self) -> String {
+        let Certificate { name, cluster, groups, issued_at, expires_at } = self;
+        let groups = if groups.is_empty() { String::new() } else { format!(", in {}", groups.join(", ")) };
+        format!("{name} of cluster {cluster}{groups}\nvalid from {issued_at} to {expires_at}\n")
+    }
+
+    fn names(&self) -> Vec<String> {
+        vec![self.name.clone()]
+    }
+}
+
+fn show(dir: &Path, output: Output) -> Result<Exit, Failure> {
     let own = Credentials::open(Folder::at(dir))?.own();
     let own = own.ok_or_else(|| Failure::usage(format!("{} has no certificate", dir.display())))?;
-    let (from, to) = (Time::from_ms(own.made_s * 1000), Time::from_ms(own.ends_s * 1000));
-    let groups =
-        if own.groups.is_empty() { String::new() } else { format!(", in {}", own.groups.join(", ")) };
-    output::write(&format!("{} of cluster {}{groups}\nvalid from {from} to {to}\n", own.name, own.cluster))?;
+    let certificate = Certificate {
+        name: own.name.to_string(),
+        cluster: own.cluster.clone(),
+        groups: own.groups.clone(),
+        issued_at: Time::from_ms(own.made_s * 1000),
+        expires_at: Time::from_ms(own.ends_s * 1000),
+    };
+    output::print(&certificate, output)?;
     if own.ends_s * 1000 < jiff::Timestamp::now().as_millisecond() {
-        stderr::print_line("it has expired");
+        stderr::notice("it has expired", output.format);
         return Ok(Exit::Refused);
     }
     Ok(Exit::Done)

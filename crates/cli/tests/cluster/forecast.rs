@@ -135,6 +135,9 @@ fn a_report_has_the_facts_and_keeps_text_text() {
     assert!(graph.starts_with("<svg ") && graph.contains("side"), "{graph}");
     let json = report("json");
     assert!(json.contains("\"objective_met\": true"));
+    let output = |format: &str| cluster.baton(&["run", "report", &run, "-o", format]).success().stdout;
+    assert_eq!(output("json"), json);
+    assert!(output("yaml").contains("objective_met: true"));
 
     // Anybody can check it later, also without the cluster.
     let verified = cluster.json(&["run", "verify", &run]);

@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use super::events::{fetch_events, fetch_records};
 use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::output;
+use crate::output::{self, Data, Format, Output};
 use crate::plan_file::executable_plan;
 use crate::report::{Report, page, text};
 
@@ -20,18 +20,38 @@ pub(crate) struct ReportArgs {
     /// The run's id
     run: String,
     /// md for wikis and tickets, html for a single printable file, json for programs
-    #[arg(long, value_enum, value_name = "FORMAT", default_value = "md", hide_possible_values = true)]
-    format: Format,
+    #[arg(
+        long = "format",
+        value_enum,
+        value_name = "FORMAT",
+        default_value = "md",
+        hide_possible_values = true,
+        conflicts_with = "format"
+    )]
+    document: Document,
     #[command(flatten)]
     connection: Connection,
+    // The id of `--output` is `format`.
+    #[command(flatten)]
+    output: Output,
 }
 
 /// Values of `--format`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Format {
+enum Document {
     Md,
     Html,
     Json,
+}
+
+impl Data for Report {
+    fn table(&self) -> String {
+        text(self)
+    }
+
+    fn names(&self) -> Vec<String> {
+        vec![self.run.clone()]
+    }
 }
 
 /// Creates the function by which the console gets the HTML report of a run.
@@ -55,16 +75,16 @@ async fn fetch_report(client: &Client, run: &str) -> Result<(RunView, Report), F
 }
 
 pub(crate) async fn run(arguments: ReportArgs) -> Result<Exit, Failure> {
-    let ReportArgs { run, format, connection } = arguments;
+    let ReportArgs { run, document, connection, output } = arguments;
     let client = connection.client()?;
     let (seen, mut report) = fetch_report(&client, &run).await?;
-    output::print_text(&match format {
-        Format::Md => text(&report),
-        Format::Html => page(&report, &graph_of(&seen)),
-        Format::Json => {
-            report.timeline = fetch_records(&client, &run).await?;
-            serde_json::to_string_pretty(&report).map_err(|error| Failure::internal(error.to_string()))?
-                + "\n"
-        }
-    })
+    let format = match document {
+        Document::Md => output.format,
+        Document::Html => return output::print_text(&page(&report, &graph_of(&seen))),
+        Document::Json => Format::Json,
+    };
+    if matches!(format, Format::Json | Format::Yaml) {
+        report.timeline = fetch_records(&client, &run).await?;
+    }
+    output::print(&report, Output { format })
 }
