@@ -34,11 +34,18 @@ fn a_branch_is_repeated_under_another_leader_and_nothing_in_it_takes_effect_twic
 fn a_run_begins_when_its_time_has_come() {
     let cluster = Cluster::start(&REGIONS, "");
     let plan = cluster.plan("shop", "  locks: [shop]\n  steps: [{name: a, noop: {}}]\n");
-    let later = cluster.baton(&["run", "start", &plan, "--at", "2099-01-02 03:04 Europe/Berlin"]).success();
+    let start = |flags: &[&str]| {
+        cluster.baton(&[&["run", "start", plan.as_str(), "--request-id", "r1"], flags].concat())
+    };
+    let later = start(&["--at", "2099-01-02 03:04 Europe/Berlin"]).success();
     assert!(later.stderr.contains("2099-01-02 02:04 UTC"), "{later:?}");
     let waits = cluster.show("shop-1");
     assert_eq!([&waits["status"], &waits["reason"]], ["running", "it begins at 2099-01-02 02:04 UTC"]);
     cluster.baton(&["run", "start", &plan, "--at", "2001-01-02 03:04 UTC"]).fails_with(2, "over");
+    // A repeated request cannot change the time.
+    let repeated = start(&["--at", "2099-01-03 03:04 UTC"]).success();
+    assert!(repeated.stderr.contains("start shop-1 at 2099-01-02 02:04 UTC"), "{repeated:?}");
+    start(&[]).fails_with(7, "was used before");
     // It holds no locks meanwhile.
     cluster.baton(&["run", "start", "shop", "--wait"]).success();
     cluster.baton(&["run", "cancel", "shop-1"]).success();

@@ -13,6 +13,7 @@ use baton_api::{
 use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::command::{Mode, Request as By};
 use baton_engine::run::Run;
+use baton_engine::stamp::utc;
 use baton_engine::{Answer, Batch, Command, State};
 use baton_plan::params::is_region;
 use baton_plan::plan::{Action, ParamKind, Setting};
@@ -52,16 +53,40 @@ pub(super) type Views = Pin<Box<dyn Stream<Item = Result<api::RunView, Status>> 
 
 impl OperatorService {
     pub(super) async fn handle_start_run(&self, request: StartRunRequest) -> Handled<StartRunResponse> {
+        let (request_id, not_before_ms) = (request.request_id.clone(), request.not_before_ms);
         let command = self.start_command(request)?;
         match self.propose(command).await? {
             (revision, Answer::Started { run }) => {
-                let mut warnings = self.region_warnings(&run);
+                let mut warnings = Vec::from_iter(self.check_start_time(&run, &request_id, not_before_ms)?);
+                warnings.extend(self.region_warnings(&run));
                 warnings.extend(self.real_steps_warning(&run));
                 warnings.extend(self.isolation_warning(&run));
                 Ok(StartRunResponse { run, revision, warnings })
             }
             (_, other) => Err(unexpected(&other)),
         }
+    }
+
+    /// Compares the time that a request asks for with that of its run, which differs only if the request id was used before.
+    /// The receipt does not cover the time, because a client that repeats "in 10 minutes" computes another one. So another
+    /// time gets a warning, and only a request to start a delayed run at once is refused.
+    fn check_start_time(&self, run: &str, request_id: &str, asked_ms: i64) -> Result<Option<String>, Status> {
+        let times = self
+            .cluster
+            .machine()
+            .read_run(run, |_, run| (run.started.stamp.wall_ms, run.not_before_wall_ms.0));
+        let Ok(Some((started_ms, delayed_ms))) = times else { return Ok(None) };
+        let due_ms = delayed_ms.max(started_ms);
+        if asked_ms.max(started_ms) == due_ms {
+            return Ok(None);
+        }
+        let text = format!("request id `{request_id}` was used before to start {run} at {}", utc(due_ms));
+        if asked_ms == 0 {
+            return Err(Status::aborted(format!(
+                "{text}; nothing was done: to start a run now, use another id"
+            )));
+        }
+        Ok(Some(format!("{text}; that time still applies")))
     }
 
     /// Starts the run in a copy of the state, and returns the regions that it would isolate although they answer.
