@@ -3,14 +3,15 @@
 
 mod replicate;
 
+use std::pin::Pin;
+
 use baton_api::peer_server::{Peer, PeerServer};
 use baton_api::{Frame, IdentifyRequest, Identity, SET_BACK_METADATA};
 use baton_storage::codec::{self, Record};
-use futures::StreamExt;
+use futures::{Stream, StreamExt};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
 
-use self::replicate::Frames;
 use crate::blocking::run_blocking_io;
 use crate::raft::formats::{
     Append, ArchiveRequest, SnapshotAnswer, SnapshotPart, Transfer, VoteRequestRecord,
@@ -27,6 +28,9 @@ fn refused(refusal: Refusal) -> Status {
 }
 
 type Answer = Result<Response<Frame>, Status>;
+
+/// Frames for another member.
+type Frames = Pin<Box<dyn Stream<Item = Result<Frame, Status>> + Send>>;
 
 /// The `Peer` service of one coordinator.
 #[derive(Clone)]
@@ -117,7 +121,7 @@ impl Peer for PeerService {
     }
 
     async fn replicate(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frames>, Status> {
-        Ok(Response::new(replicate::answers(self.clone(), request.into_inner())))
+        Ok(Response::new(self.handle_replicate(request.into_inner())))
     }
 
     async fn vote(&self, request: Request<Frame>) -> Answer {

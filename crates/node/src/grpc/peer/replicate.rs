@@ -1,7 +1,6 @@
 //! Receives a leader's entries in one stream. Each message is checked and given to Raft before the one before it is
 //! durable. The answers keep the order.
 
-use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 
 use baton_api::Frame;
@@ -9,11 +8,8 @@ use baton_storage::codec;
 use futures::{Stream, StreamExt as _, stream};
 use tonic::{Status, Streaming};
 
-use super::{PeerService, stopped};
+use super::{Frames, PeerService, stopped};
 use crate::raft::{AppendRequest, Appended, Cluster, LeaderConnection, convert};
-
-/// Frames for another member.
-pub(super) type Frames = Pin<Box<dyn Stream<Item = Result<Frame, Status>> + Send>>;
 
 /// What was learned from a stream's frames.
 #[derive(Default)]
@@ -24,16 +20,18 @@ struct StreamState {
     refusal: OnceLock<Status>,
 }
 
-/// Handles a stream of frames, and returns the answers.
-pub(super) fn answers(service: PeerService, frames: Streaming<Frame>) -> Frames {
-    let (cluster, state) = (service.cluster.clone(), Arc::new(StreamState::default()));
-    // An idle stream must not keep the server from ending.
-    let requests = requests(service, frames, Arc::clone(&state)).take_until(cluster.stopped());
-    let appended = cluster.raft().stream_append(requests);
-    let shared = Arc::clone(&state);
-    let answers = appended.map(move |appended| answer(&cluster, &shared, appended));
-    let refusal = stream::once(async move { state.refusal.get().cloned().map(Err) });
-    Box::pin(answers.chain(refusal.filter_map(std::future::ready)))
+impl PeerService {
+    /// Handles a stream of frames, and returns the answers.
+    pub(super) fn handle_replicate(&self, frames: Streaming<Frame>) -> Frames {
+        let (cluster, state) = (self.cluster.clone(), Arc::new(StreamState::default()));
+        // An idle stream must not keep the server from ending.
+        let requests = requests(self.clone(), frames, Arc::clone(&state)).take_until(cluster.stopped());
+        let appended = cluster.raft().stream_append(requests);
+        let shared = Arc::clone(&state);
+        let answers = appended.map(move |appended| answer(&cluster, &shared, appended));
+        let refusal = stream::once(async move { state.refusal.get().cloned().map(Err) });
+        Box::pin(answers.chain(refusal.filter_map(std::future::ready)))
+    }
 }
 
 /// The requests in the frames, up to the first that is refused.
