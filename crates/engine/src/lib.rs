@@ -52,6 +52,7 @@
 //! | What must be checked to know that a plan would work, and what do the answers mean? | [`effect::readiness`] |
 //! | What would a copy of a dataset lose? When does its home move? | `view/data`, `state/datasets`, `apply/automation/dataset` |
 //! | When does a drill start, and what does it check while it runs? | `apply/automation/drill`, `schedule/drill_checks` |
+//! | When does a drill that succeeded not count? | `view/missed_fault` |
 //! | What does a step mean in its plan, item and direction? | `state/scope` |
 //! | What does a restored cluster ask its agents, and what follows from the answers? | `state/reconciliation`; `schedule/reconcile` |
 //! | Which runs leave the state, and which are deleted? | `state/archivable`, `retention` |

@@ -115,6 +115,7 @@ pub(crate) fn running() -> RunView {
         exceptions: 0,
         alarms: Vec::new(),
         promotions: Vec::new(),
+        missed_fault: None,
         params: [("from".to_owned(), "east".to_owned()), ("to".to_owned(), "west".to_owned())].into(),
         operator: "ada@example".into(),
         started_at: time(0),

@@ -57,12 +57,13 @@ pub(crate) struct StepHistory {
 impl Practice {
     /// Computes the statistics from ended runs, which must be sorted newest first.
     pub(crate) fn of(plan: &Plan, runs: &[RunView], now: Time) -> Practice {
-        let succeeded: Vec<_> = runs.iter().filter(|run| run.status == "succeeded").collect();
+        let counted = runs.iter().filter(|run| run.missed_fault.is_none());
+        let succeeded: Vec<_> = counted.clone().filter(|run| run.status == "succeeded").collect();
         let mut took: Vec<_> = succeeded.iter().map(|run| run.recovery.elapsed_ms).collect();
         took.sort_unstable();
         let objective_ms = plan.recovery.rto_ms();
         // A run that a person undid without a failure does not count.
-        let judged: Vec<_> = runs.iter().filter(|run| run.recovery.over || has_failed(run)).collect();
+        let judged: Vec<_> = counted.filter(|run| run.recovery.over || has_failed(run)).collect();
         let meets = |run: &RunView| {
             run.recovery.over && objective_ms.is_some_and(|most_ms| run.recovery.elapsed_ms <= most_ms)
         };
@@ -161,7 +162,7 @@ fn share(some: u64, all: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use baton_client::view::Recovery;
+    use baton_client::view::{Recovery, Verdict};
 
     use super::*;
     use crate::render::samples::{running, step, time};
@@ -182,6 +183,7 @@ mod tests {
             run("succeeded", Some(10_000)),
             run("succeeded", Some(20_000)),
             run("succeeded", None),
+            RunView { missed_fault: Some((Verdict::Stopped, String::new())), ..run("succeeded", Some(1)) },
         ];
         let practice = Practice::of(&plan, &runs, Time::from_ms(0));
         assert_eq!((practice.met_count().as_deref(), practice.met), (Some("3 of 4"), Some(0.75)));

@@ -7,7 +7,7 @@ use super::shared::lock;
 use super::{missing_field_error, non_empty, non_zero};
 use crate::view::{
     Approval, AttemptView, Chance, Choice, Danger, DecisionResult, Doubt, DurationRange, Forecast,
-    Objectives, Recovery, RunList, RunSummary, RunView, StepView, Time,
+    Objectives, Recovery, RunList, RunSummary, RunView, StepView, Time, Verdict,
 };
 use crate::{DecisionKind, Error};
 
@@ -46,6 +46,9 @@ pub(crate) fn run(view: api::RunView) -> Result<RunView, Error> {
         exceptions: view.exceptions,
         alarms: view.alarms,
         promotions: view.promotions.into_iter().map(promotion).collect(),
+        missed_fault: view.missed_fault.map(|missed| {
+            (if missed.stopped { Verdict::Stopped } else { Verdict::Inconclusive }, missed.reason)
+        }),
         params: view.params,
         operator: view.operator,
         started_at: summary.started_at,

@@ -84,7 +84,7 @@ impl RunView {
                     let (took, most) = (duration(self.recovery.elapsed_ms), duration(rto_ms));
                     (Verdict::Failed, format!("it took {took}, and the objective is {most}"))
                 }
-                _ if is_checked => self.missed_fault(expect.is_some()).unwrap_or((Verdict::Passed, reason)),
+                _ if is_checked => self.missed_fault.clone().unwrap_or((Verdict::Passed, reason)),
                 _ => {
                     let why =
                         "nothing was checked: give the plan `objectives.rto`, or the drill a steady state";
@@ -104,25 +104,6 @@ impl RunView {
             }
             _ => (Verdict::Failed, reason),
         }
-    }
-
-    /// The verdict if a fault ended too early for the checks to prove anything.
-    fn missed_fault(&self, expects_recovery: bool) -> Option<(Verdict, String)> {
-        self.steps.iter().filter(|step| step.kind == "fault" && step.status == "succeeded").find_map(|fault| {
-            let name = &fault.step;
-            if let Some(cause) = fault.reason.as_deref().filter(|reason| reason.starts_with("real run ")) {
-                return (!expects_recovery).then(|| (Verdict::Stopped, format!("{cause}, which ended the fault {name}")));
-            }
-            let ended_at = fault.ended_at?;
-            let mut dependents = self.steps.iter().filter(|step| step.needs.contains(name));
-            let late = dependents.find(|step| step.started_at.is_some_and(|started_at| started_at >= ended_at))?;
-            let why = format!(
-                "{} began after the fault {name} had ended; raise its `lasts`, or allow several faults at once with \
-                 `baton resource set faults N`",
-                late.step
-            );
-            Some((Verdict::Inconclusive, why))
-        })
     }
 
     #[doc(hidden)]

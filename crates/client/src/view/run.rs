@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Approval, DurationRange, Lock, Promotion, StepView, Time};
+use super::{Approval, DurationRange, Lock, Promotion, StepView, Time, Verdict};
 
 /// The result of starting a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -107,6 +107,9 @@ pub struct RunView {
     /// The copies that it has promoted, and what was lost.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub promotions: Vec<Promotion>,
+    /// The verdict of a drill whose fault ended too early for it to prove anything, and the reason.
+    #[serde(skip)]
+    pub missed_fault: Option<(Verdict, String)>,
     /// Values of the plan's parameters.
     pub params: BTreeMap<String, String>,
     /// Who started it.

@@ -92,22 +92,13 @@ fn a_drill_passes_if_it_was_undone_for_the_recovery_that_it_expects() {
 
 #[test]
 fn a_drill_does_not_pass_if_its_fault_was_gone() {
-    let verdict = |reason: &str, check_began_ms: i64| {
-        let fault = StepView {
-            kind: "fault".into(),
-            status: "succeeded".into(),
-            reason: Some(reason.into()),
-            ended_at: Some(Time::from_ms(4000)),
-            ..step("disk")
-        };
-        let started_at = Some(Time::from_ms(check_began_ms));
-        let check = StepView { needs: vec!["disk".into()], started_at, ..step("steady-after") };
-        let mut drill =
-            RunView { status: "succeeded".into(), steps: vec![fault, check], ended_at: started_at, ..run() };
-        drill.objectives.rto_ms = None;
+    let verdict = |missed: Option<Verdict>| {
+        let (ended_at, missed_fault) =
+            (Some(Time::from_ms(5000)), missed.map(|verdict| (verdict, String::new())));
+        let drill = RunView { status: "succeeded".into(), ended_at, missed_fault, ..run() };
         drill.drill_verdict(|ms| ms.to_string()).0.word()
     };
-    assert_eq!(verdict("its time of 4s is over", 1000), "passed");
-    assert_eq!(verdict("its time of 4s is over", 5000), "inconclusive");
-    assert_eq!(verdict("real run mail-1 began", 1000), "stopped");
+    assert_eq!(verdict(None), "passed");
+    assert_eq!(verdict(Some(Verdict::Inconclusive)), "inconclusive");
+    assert_eq!(verdict(Some(Verdict::Stopped)), "stopped");
 }

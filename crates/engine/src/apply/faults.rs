@@ -7,6 +7,7 @@ use crate::log::Moment;
 use crate::schedule::transition::Transition;
 use crate::state::automations::is_unlisted;
 use crate::state::{Attempt, Run, State, Status, scope};
+use crate::view::missed_fault::REAL_RUN_PREFIX;
 
 /// Why no fault may run now.
 struct Ban {
@@ -46,7 +47,7 @@ impl State {
         } else if let Some((region, _)) = self.contacts.0.by_region.iter().find(|(_, one)| one.is_silent) {
             format!("region {region} is silent")
         } else {
-            let reason = format!("real run {} began", self.real_run(at)?.id);
+            let reason = format!("{REAL_RUN_PREFIX}{} began", self.real_run(at)?.id);
             return Some(Ban { reason, is_recovery: true });
         };
         Some(Ban { reason, is_recovery: false })

@@ -67,6 +67,9 @@ impl State {
         if run.status != RunStatus::Succeeded || is_part(&run.plan) {
             return;
         }
+        if self.version.0 >= since::LASTING_STEPS && self.missed_fault(run).is_some() {
+            return;
+        }
         let recovery_ms = run.recovery_in(self.version.0, plan, at.stamp.time_ms).elapsed_ms;
         let success = Some(Success { wall_ms: at.stamp.wall_ms, recovery_ms });
         let practice = self.readiness.0.plans.entry(run.plan.clone()).or_default();

@@ -3,6 +3,7 @@
 mod answering;
 pub mod choices;
 pub mod data;
+pub mod missed_fault;
 pub mod recovery;
 pub mod summary;
 pub mod trace;

@@ -94,6 +94,9 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
         exceptions: run.exceptions,
         alarms: alarms(run),
         promotions: run.promotions.0.iter().map(datasets::promotion).collect(),
+        missed_fault: state
+            .missed_fault(run)
+            .map(|missed| api::MissedFaultView { stopped: missed.is_stopped, reason: missed.reason }),
         params: run.frames[0].params.clone(),
         elapsed_ms: run.elapsed_ms(now_ms),
         rto_ms: version.plan.recovery.rto_ms().unwrap_or(0),
