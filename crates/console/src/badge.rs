@@ -46,7 +46,7 @@ pub(crate) fn step_badge(step: &StepView) -> Badge {
 }
 
 pub(crate) fn summary_badge(run: &RunSummary) -> Badge {
-    status_badge(&run.status, run.needs_operator)
+    status_badge(&run.status, run.needs_operator || run.has_question)
 }
 
 /// A run can wait for a person in one branch and continue in others.

@@ -125,6 +125,15 @@ fn the_console_of_a_person_has_a_key_and_the_persons_role() {
 }
 
 #[test]
+fn the_list_shows_a_question_while_another_branch_continues() {
+    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let console = cluster.enable_console(1);
+    let steps = "  steps:\n    - {name: go, approval: 'Go?'}\n    - {name: work, wait: 1h}\n";
+    cluster.run_plan("shop", steps);
+    cluster.wait_until("the question", || get(&console, "/runs").text.contains("needs a decision"));
+}
+
+#[test]
 fn plans_regions_and_automation_have_pages_with_their_decisions() {
     let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
     let console = cluster.enable_console(1);

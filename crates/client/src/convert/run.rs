@@ -29,6 +29,7 @@ fn summary(run: api::RunSummary) -> RunSummary {
         steps_done: run.steps_done,
         drill: run.drill,
         needs_operator: run.needs_operator,
+        has_question: run.has_question,
     }
 }
 

@@ -78,6 +78,8 @@ pub struct RunSummary {
     pub drill: bool,
     /// Whether the run cannot continue until a person decides.
     pub needs_operator: bool,
+    /// Whether a step waits for a person. Other steps may continue meanwhile.
+    pub has_question: bool,
 }
 
 /// The full state of a run.

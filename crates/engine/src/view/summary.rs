@@ -75,12 +75,26 @@ impl Run {
         if self.needs_data_confirmation() {
             return true;
         }
-        let open = |status: Status| self.open.iter().any(|index| self.steps[*index].status == status);
-        let asked = open(Status::InDoubt) || open(Status::AwaitingApproval);
         match self.status {
             RunStatus::Paused | RunStatus::Stuck => !self.is_working(),
-            _ => (asked || self.is_overdue()) && !self.is_moving() && !self.expects_isolation.0,
+            _ => {
+                (self.has_open_question() || self.is_overdue())
+                    && !self.is_moving()
+                    && !self.expects_isolation.0
+            }
         }
+    }
+
+    /// Whether a step waits for a person. Other steps may continue meanwhile.
+    pub fn has_question(&self) -> bool {
+        let undo_failed = self.undoing.iter().any(|index| self.steps[*index].status == Status::UndoFailed);
+        !self.status.has_ended() && (undo_failed || self.has_open_question())
+    }
+
+    fn has_open_question(&self) -> bool {
+        self.open
+            .iter()
+            .any(|index| matches!(self.steps[*index].status, Status::InDoubt | Status::AwaitingApproval))
     }
 
     /// Whether a step waits until a person has said whether machines were restored.

@@ -17,6 +17,7 @@ pub(crate) fn runs() -> RunList {
         steps_done,
         drill: run.drill,
         needs_operator: run.needs_operator,
+        has_question: run.needs_operator,
     };
     RunList { runs: vec![line(running(), 1), line(failed(), 1)], more: true, revision: 40 }
 }

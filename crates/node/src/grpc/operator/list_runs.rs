@@ -7,7 +7,6 @@ use baton_api as api;
 use baton_engine::State;
 use baton_engine::automations::is_unlisted;
 use baton_engine::run::{Run, Status as RunStatus};
-use baton_engine::summary::Summary;
 use tonic::Status;
 
 use super::no_plan;
@@ -73,8 +72,7 @@ pub(super) fn list(
         let before = before.min(began_later);
         let here = state.by_start.range(..before).rev().map(|(number, id)| (*number, &state.runs[id]));
         let here = here.filter(|(_, run)| of_plan(&run.plan) && in_status(run.status) && in_need(run));
-        let here =
-            here.map(|(number, run)| (number, ListedRun::InState(state.summary(run), run.needs_operator())));
+        let here = here.map(|(number, run)| (number, ListedRun::InState(view::summary(state, run))));
         let wanted = |number, row: &Row| {
             !request.needs_person
                 && of_plan(&row.plan)
@@ -92,8 +90,8 @@ pub(super) fn list(
     let since_ms = now_ms.saturating_sub_unsigned(request.since_ms);
     for (_, line) in lines.into_iter().take(limit) {
         let run = match line {
-            ListedRun::InState(summary, needs_operator) => view::summary(summary, needs_operator),
-            ListedRun::Archived(count) => view::summary(archive.summary(count)?, false),
+            ListedRun::InState(summary) => summary,
+            ListedRun::Archived(count) => view::archived_summary(archive.summary(count)?),
         };
         // All that follow began earlier.
         if request.since_ms > 0 && run.started_at_ms < since_ms {
@@ -136,7 +134,6 @@ fn first_run_number_after(machine: &Machine, wall_ms: i64) -> io::Result<u64> {
 
 /// A run in a list: from the state, or the number of its record in the archive.
 enum ListedRun {
-    /// The summary, and whether the run needs a person.
-    InState(Summary, bool),
+    InState(api::RunSummary),
     Archived(u64),
 }

@@ -13,8 +13,14 @@ use serde_json::json;
 
 use super::{datasets, shared, step};
 
-/// A run's summary for lists. Only a run that has not ended can need a person.
-pub(crate) fn summary(summary: Summary, needs_operator: bool) -> api::RunSummary {
+/// A run's summary for lists.
+pub(crate) fn summary(state: &State, run: &Run) -> api::RunSummary {
+    let (needs_operator, has_question) = (run.needs_operator(), run.has_question());
+    api::RunSummary { needs_operator, has_question, ..archived_summary(state.summary(run)) }
+}
+
+/// The same for a run in the archive, which needs nobody.
+pub(crate) fn archived_summary(summary: Summary) -> api::RunSummary {
     api::RunSummary {
         run: summary.id,
         plan: summary.plan,
@@ -26,7 +32,7 @@ pub(crate) fn summary(summary: Summary, needs_operator: bool) -> api::RunSummary
         steps: summary.steps,
         steps_done: summary.done,
         drill: summary.drill.0,
-        needs_operator,
+        ..Default::default()
     }
 }
 
@@ -88,7 +94,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
     let steps = &version.plan.steps;
     let first = critical.first().filter(|_| steps.iter().any(|step| step.estimate_ms.is_some()));
     api::RunView {
-        summary: Some(summary(state.summary(run), run.needs_operator())),
+        summary: Some(summary(state, run)),
         mode: scope::mode_word(run.mode).into(),
         drill: run.drill,
         exceptions: run.exceptions,
