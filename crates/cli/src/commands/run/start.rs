@@ -103,13 +103,13 @@ pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
         }
     }
     let started = client.start_run_with(&start, &terms, &origin).await?;
-    print_warnings(&started, output.format);
     if let Some(at) = &arguments.at {
         let (shown, utc) = (at.strftime("%F %H:%M %Z").to_string(), at.with_time_zone(TimeZone::UTC));
         let utc = utc.strftime("%F %H:%M UTC").to_string();
         let also = if shown == utc { String::new() } else { format!(", which is {utc}") };
         stderr::notice(&format!("it begins at {shown}{also}"), output.format);
     }
+    print_warnings(&started, output.format);
     if !arguments.wait {
         return output::print(&started, output);
     }
