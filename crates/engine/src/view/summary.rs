@@ -100,8 +100,9 @@ impl Run {
     /// Whether a step waits until a person has said whether machines were restored.
     fn needs_data_confirmation(&self) -> bool {
         let mut left = self.open.iter().chain(self.ready.iter().map(|(_, index)| index));
-        // Only a new leader asks about the data, so other runs need no search.
-        self.takeovers > 0 && left.any(|index| waits_for_confirmation(&self.steps[*index]))
+        // Only a new leader asks about the data, for the runs that it took over and for their `finally`.
+        let may_wait = self.takeovers > 0 || self.follows_number.0.is_some();
+        may_wait && left.any(|index| waits_for_confirmation(&self.steps[*index]))
     }
 
     /// Whether a step has waited for its region for so long that a person should know.
