@@ -1,5 +1,5 @@
 //! Cluster time in milliseconds, which only advances. The leader starts from the highest stamp in the log, and adds
-//! what its monotonic clock has measured since it began to lead.
+//! what its monotonic clock has measured since it received that stamp.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -19,9 +19,9 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    /// Continues from a cluster time that is not older than the newest stamp in the log.
-    pub(crate) fn from(base_ms: u64) -> Clock {
-        Clock { base_ms, started: Instant::now() }
+    /// Continues from a cluster time that had been reached at `started`.
+    pub(crate) fn resume(base_ms: u64, started: Instant) -> Clock {
+        Clock { base_ms, started }
     }
 
     /// The current cluster time, with the wall clock's time for people.

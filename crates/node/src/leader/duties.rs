@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use super::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use super::term::LeaderTerm;
 use super::{conditions, contacts, copies, forecasts, handover, objectives, preference, readiness};
-use crate::clock::{Clock, wall_ms};
+use crate::clock::wall_ms;
 use crate::config::Config;
 use crate::raft::{Cluster, Leadership, upgrade};
 
@@ -80,7 +80,7 @@ async fn begin_term(config: &Config, cluster: &Cluster, term: u64) -> Option<Arc
         tokio::time::sleep(CATCH_UP_INTERVAL).await;
     }
     let outage = find_outage(cluster).await;
-    let clock = Clock::from(cluster.machine().time_ms());
+    let clock = cluster.resume_clock();
     let proposer = Proposer::start(cluster.clone(), clock.clone(), term);
     if cluster.read(|state| state.leader.term == 0) {
         begin_with_newest_version(cluster, &proposer).await;

@@ -24,6 +24,7 @@ use super::store::log_store::LogStore;
 use super::store::snapshot::SnapshotFolder;
 use super::store::state_machine::{Machine, Raft};
 use super::types::*;
+use crate::clock::Clock;
 use crate::config::Config;
 
 /// How long a read may wait for a quorum to confirm the leader.
@@ -150,6 +151,16 @@ impl Cluster {
     /// Reads the state as [`Machine::read`].
     pub(crate) fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
         self.0.machine.read(look)
+    }
+
+    /// The clock for a new leader. It counts from when this member received the newest stamp, so that it includes the
+    /// time without a leader: the old leader's last entry is often applied only after the election.
+    pub(crate) fn resume_clock(&self) -> Clock {
+        let stamp_ms = self.read(|state| state.stamp.time_ms);
+        match self.0.store.received_at(stamp_ms) {
+            Some(received_at) => Clock::resume(stamp_ms, received_at),
+            None => Clock::resume(self.0.machine.time_ms(), std::time::Instant::now()),
+        }
     }
 
     /// Who leads, as a value that can be watched.

@@ -2,11 +2,12 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use baton_node::{Config, Platform};
 use turmoil::Sim;
 
+use crate::cluster_time::ClusterTimeLaw;
 use crate::disk::Disk;
 use crate::play::SharedWorld;
 use crate::wire::{PORT, SimulatedNetwork, listen};
@@ -71,7 +72,8 @@ pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, setup: &Setup, membe
 }
 
 fn platform(world: &SharedWorld, disk: &Disk, sync_ms: u64, member: usize) -> Platform {
-    let (disk, world) = (disk.clone(), world.clone());
+    let (disk, observed_disk, world) = (disk.clone(), disk.clone(), world.clone());
+    let law = Mutex::new(ClusterTimeLaw::default());
     Platform {
         open_log: Arc::new(move |_, node, _| {
             let survives = |waited| fastrand::usize(..=waited);
@@ -80,6 +82,11 @@ fn platform(world: &SharedWorld, disk: &Disk, sync_ms: u64, member: usize) -> Pl
         connect: Arc::new(SimulatedNetwork),
         witness: Some(Arc::new(move |index, batch, state| {
             world.lock().record_applied(member, index, batch, state);
+            let is_own = state.leader.node == member as u64 + 1;
+            let mut law = law.lock().unwrap_or_else(PoisonError::into_inner);
+            if let Err(what) = law.check(&observed_disk, index, batch, is_own) {
+                world.lock().record_violation("cluster time", what);
+            }
         })),
         credentials: None,
     }

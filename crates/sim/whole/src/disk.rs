@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use baton_storage::hard_state::Identity;
 use baton_storage::log::{Done, LogDisk, Reached, Recovered, random_id};
@@ -34,6 +34,8 @@ struct DiskContent {
     purged: Option<Position>,
     entries: BTreeMap<u64, (Position, Vec<u8>)>,
     waiting: Vec<Write>,
+    /// When each entry was appended, since the last start or truncation.
+    appended_at: BTreeMap<u64, SystemTime>,
 }
 
 /// The disk of a member. Clones share it, and it survives the member's process.
@@ -75,6 +77,7 @@ impl Disk {
         survives: impl Fn(usize) -> usize,
     ) -> io::Result<(Arc<dyn LogDisk>, Recovered)> {
         let mut content = self.lock();
+        content.appended_at.clear();
         let waited = std::mem::take(&mut content.waiting);
         let survivors = survives(waited.len());
         for write in waited.into_iter().take(survivors) {
@@ -99,6 +102,11 @@ impl Disk {
         drop(content);
         tokio::spawn(sync(self.clone(), Arc::clone(&log.reached), Arc::clone(&log.sync_request), sync_ms));
         Ok((Arc::new(log), found))
+    }
+
+    /// When the running process appended an entry, unless it has truncated the log since.
+    pub(crate) fn appended_at(&self, index: u64) -> Option<SystemTime> {
+        self.lock().appended_at.get(&index).copied()
     }
 
     /// Makes the first `count` waiting writes durable, and calls back in order.
@@ -148,6 +156,7 @@ impl SimulatedLog {
 
 impl LogDisk for SimulatedLog {
     fn append(&self, entries: Vec<(Position, Vec<u8>)>, done: Done) -> io::Result<()> {
+        self.disk.lock().appended_at.extend(entries.iter().map(|(at, _)| (at.index, SystemTime::now())));
         let entries = entries.into_iter().map(|(position, body)| Write::Entry(position, body));
         self.write(entries.chain([Write::Callback(done)]));
         Ok(())
@@ -169,6 +178,7 @@ impl LogDisk for SimulatedLog {
     }
 
     fn truncate_after(&self, after: Option<Position>) -> io::Result<()> {
+        self.disk.lock().appended_at.clear();
         self.flush();
         let mut content = self.disk.lock();
         let first = after.map_or(0, |position| position.index + 1);

@@ -4,9 +4,10 @@
 //!
 //! `play` advances the network and the world in turn. `coordinator`, `agent` and `people` are the hosts, and `wire`,
 //! `disk` and `links` are what they run on. The world comes from `baton-sim`: machines, supervisors, the target,
-//! faults, people and all laws. `driver` plays seeds in separate processes.
+//! faults, people and all laws but `cluster_time`. `driver` plays seeds in separate processes.
 
 mod agent;
+mod cluster_time;
 mod coordinator;
 mod disk;
 mod driver;

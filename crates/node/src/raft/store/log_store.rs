@@ -6,6 +6,7 @@ use std::io;
 use std::ops::RangeBounds;
 use std::path::Path;
 use std::sync::{Arc, RwLock};
+use std::time::Instant;
 
 use baton_storage::codec;
 use baton_storage::hard_state::Identity;
@@ -47,6 +48,8 @@ struct Cache {
     purged: Option<LogId>,
     vote: Option<Vote>,
     committed: Option<LogId>,
+    /// The cluster time of the batch that was appended last, and when that was.
+    received: Option<(u64, Instant)>,
 }
 
 impl LogStore {
@@ -114,6 +117,11 @@ impl LogStore {
     pub(crate) fn last(&self) -> Option<Position> {
         let cache = read_lock(&self.cache);
         cache.entries.last().or(cache.purged).map(convert::position)
+    }
+
+    /// When the last batch was appended, if it has this cluster time and this process appended it.
+    pub(crate) fn received_at(&self, stamp_ms: u64) -> Option<Instant> {
+        read_lock(&self.cache).received.filter(|(time_ms, _)| *time_ms == stamp_ms).map(|(_, at)| at)
     }
 
     /// The newest membership among the entries.
@@ -191,6 +199,9 @@ impl RaftLogStorage<Types> for LogStore {
             // Entries are readable before they are durable, so that a follower's flush overlaps the leader's.
             let mut cache = write_lock(&self.cache);
             for entry in entries {
+                if let EntryPayload::Normal(proposal) = &entry.payload {
+                    cache.received = Some((proposal.batch.stamp.time_ms, Instant::now()));
+                }
                 let body = codec::encode(&convert::payload(&entry));
                 let at = convert::position(entry.log_id);
                 cache.entries.add(entry, body.as_slice().into());

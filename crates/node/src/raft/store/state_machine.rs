@@ -131,8 +131,7 @@ impl Machine {
     }
 
     /// Cluster time in milliseconds, as far as this member can tell: the newest stamp, plus what its monotonic clock
-    /// has measured since it applied that stamp. A new leader continues from there, so that the time without a leader
-    /// counts too.
+    /// has measured since it applied that stamp.
     pub fn time_ms(&self) -> u64 {
         let since = read_lock(&self.applied_at).elapsed();
         let stamp_ms = self.read(|state| state.stamp.time_ms);
