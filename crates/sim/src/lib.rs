@@ -7,7 +7,7 @@
 //! | Which plans, alerts, faults and decisions does a seed produce? | [`script`] |
 //! | How is a schedule played? | `world`: `raft`, `timer`, `leader_term`, `proposal`, `session`, `agent`, `supervisor`, `target` |
 //! | How do faults begin and end? | `world::faults`, `world::fault_end`; `world::links` decides which messages arrive |
-//! | What survives a crash or a restore? | `world::agent_host`, `world::data_dir`, `world::copies` |
+//! | What survives a crash or a restore? | `world::agent_place`, `world::data_dir`, `world::copies` |
 //! | What do people do, and when must every run have ended? | `world::clients`, `world::settling` |
 //! | Where does randomness come from? | `chance` |
 //! | What must always hold? | `laws`, one file for each law |

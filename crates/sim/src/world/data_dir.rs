@@ -4,7 +4,7 @@
 use baton_agent::journal::{Fact, Facts, Open};
 
 use super::World;
-use super::agent_host::{AgentHost, Disk, Journal};
+use super::agent_place::{AgentPlace, Disk, Journal};
 use crate::marks::Mark;
 use crate::sabotage::Sabotage;
 
@@ -93,7 +93,7 @@ impl World {
 }
 
 /// Whether an attempt acted that the journal does not mention, which means that the journal has lost entries.
-fn has_lost_entries(place: &AgentHost, facts: &Facts) -> bool {
+fn has_lost_entries(place: &AgentPlace, facts: &Facts) -> bool {
     place.disk.folders.iter().any(|(token, folder)| {
         let acted = folder.executing || folder.exit.is_some();
         if facts.open.get(token).is_some_and(Open::has_started) || !acted {

@@ -2,7 +2,7 @@
 
 use super::fault_end::{FaultEnd, Frozen};
 use super::links::Link;
-use super::{AgentHost, Machine, World};
+use super::{AgentPlace, Machine, World};
 use crate::marks::Mark;
 use crate::script::{CutDirection, ScriptAction, Who};
 
@@ -202,9 +202,9 @@ impl World {
             }
         };
         let (number, of) = (self.places.len(), &self.places[place]);
-        let empty = AgentHost::new(of.name.clone(), of.region.clone(), of.slots, machine);
+        let empty = AgentPlace::new(of.name.clone(), of.region.clone(), of.slots, machine);
         let (host, disk) = (format!("copy {number}"), of.disk.clone());
-        self.places.push(AgentHost { host, disk, is_copy: true, ..empty });
+        self.places.push(AgentPlace { host, disk, is_copy: true, ..empty });
         self.start_agent(number);
         self.end_fault_after(ms, FaultEnd::RemoveCopy(number));
     }

@@ -1,7 +1,7 @@
 //! The simulated world: a queue of events that concern members, agents, disks, links, people and the target.
 
 mod agent;
-mod agent_host;
+mod agent_place;
 mod clients;
 mod contacts;
 mod convert;
@@ -35,7 +35,7 @@ use crate::sabotage::Sabotage;
 use crate::script::{At, Script, Trigger};
 use crate::totals::Totals;
 
-pub(crate) use agent_host::{AgentHost, Machine};
+pub(crate) use agent_place::{AgentPlace, Machine};
 pub(crate) use clients::Client;
 pub use orders::{Order, Site};
 pub(crate) use raft::{LogEntry, Member};
@@ -112,7 +112,7 @@ pub(crate) struct World {
     pub(crate) members: Vec<Member>,
     pub(crate) applied_log: AppliedLog,
     pub(crate) machines: Vec<Machine>,
-    pub(crate) places: Vec<AgentHost>,
+    pub(crate) places: Vec<AgentPlace>,
     pub(crate) links: links::Links,
     pub(crate) target: Target,
     copy: Option<copies::LogCopy>,
@@ -153,7 +153,7 @@ impl World {
         for number in 0..self.script.world.agents.len() {
             let sketch = self.script.world.agents[number].clone();
             self.machines.push(Machine::new(sketch.fast_ppm));
-            self.places.push(AgentHost::new(format!("a{number}"), sketch.region, sketch.slots, number));
+            self.places.push(AgentPlace::new(format!("a{number}"), sketch.region, sketch.slots, number));
             self.start_agent(number);
         }
         self.register_plans();

@@ -57,7 +57,7 @@ pub(crate) struct Disk {
 
 /// A data folder on a machine, with the processes that use it.
 #[derive(Default)]
-pub(crate) struct AgentHost {
+pub(crate) struct AgentPlace {
     pub(crate) name: String,
     pub(crate) region: String,
     pub(crate) slots: u32,
@@ -75,9 +75,9 @@ pub(crate) struct AgentHost {
     pub(crate) removed: bool,
 }
 
-impl AgentHost {
-    pub(crate) fn new(name: String, region: String, slots: u32, machine: usize) -> AgentHost {
-        AgentHost { host: format!("host of {name}"), name, region, slots, machine, ..AgentHost::default() }
+impl AgentPlace {
+    pub(crate) fn new(name: String, region: String, slots: u32, machine: usize) -> AgentPlace {
+        AgentPlace { host: format!("host of {name}"), name, region, slots, machine, ..AgentPlace::default() }
     }
 
     /// The identity of the agent, if it runs.
