@@ -62,11 +62,12 @@ impl Collector {
     pub(crate) fn take(&mut self, stream: Stream, at_ms: u64, bytes: &[u8]) {
         let partial = &mut self.partial[stream as usize];
         partial.extend_from_slice(bytes);
-        while let Some(end) = partial.iter().position(|byte| *byte == b'\n').or(forced_line_end(partial)) {
-            let rest = partial.split_off(end + 1);
-            let line = std::mem::replace(partial, rest);
-            append_line(&mut self.lines, stream, at_ms, &line);
+        let mut rest = partial.as_slice();
+        while let Some(end) = rest.iter().position(|byte| *byte == b'\n').or(forced_line_end(rest)) {
+            append_line(&mut self.lines, stream, at_ms, &rest[..=end]);
+            rest = &rest[end + 1..];
         }
+        partial.drain(..partial.len() - rest.len());
     }
 
     /// Whether no complete line is buffered.
@@ -255,6 +256,14 @@ mod tests {
         let mut collector = Collector::default();
         collector.take(Stream::Stdout, 0, &[b'x'; MAX_LINE_BYTES * 2 + 5]);
         assert_eq!(collector.lines.lines().count(), 2);
+    }
+
+    /// This would not end if the rest were copied for each line.
+    #[test]
+    fn millions_of_lines_are_taken_at_once() {
+        let mut collector = Collector::default();
+        collector.take(Stream::Stdout, 0, ("123456789\n".repeat(2_000_000) + "rest").as_bytes());
+        assert_eq!((collector.lines.lines().count(), &collector.partial[0][..]), (2_000_000, &b"rest"[..]));
     }
 
     #[test]
