@@ -52,7 +52,7 @@ async fn list_runs(call: Call, query: RunsQuery) -> HandlerResult<RunList> {
     let mut search = Search::default();
     search.filter =
         Filter { limit: limit.map_or(0, NonZeroU32::get), after, plan, status: status.map(variant_name) };
-    search.needs_person = needs_person;
+    (search.needs_person, search.or_question) = (needs_person, true);
     Ok(Response::new(call.client(stale)?.find_runs(&search, stale).await?))
 }
 

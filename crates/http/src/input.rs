@@ -45,7 +45,7 @@ pub(crate) struct RunsQuery {
     pub(crate) plan: Option<String>,
     /// Only runs with this status.
     pub(crate) status: Option<RunStatus>,
-    /// Only runs that cannot continue until a person decides.
+    /// Only runs that wait for a person, even if other steps continue.
     pub(crate) needs_person: bool,
     /// The maximum number of runs; 50 if it is left out.
     #[schemars(range(max = u32::MAX))]

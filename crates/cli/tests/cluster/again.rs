@@ -57,10 +57,11 @@ fn one_decision_is_about_all_runs_that_a_filter_finds() {
     let cluster = Cluster::start(&REGIONS, "");
     let asks = cluster.plan("asks", "  steps: [{name: a, approval: {message: now?}}]\n");
     let rests = cluster.plan("rests", "  steps: [{name: a, wait: 1h}]\n");
-    let runs = [&asks, &asks, &rests].map(|plan| cluster.run(plan));
+    let both = cluster.plan("both", "  steps: [{name: a, approval: {message: now?}}, {name: b, wait: 1h}]\n");
+    let runs = [&asks, &asks, &rests, &both].map(|plan| cluster.run(plan));
     cluster.wait_until("people to be asked", || {
         let found = cluster.baton(&["run", "list", "--needs-person", "-o", "name"]).success();
-        found.stdout.lines().count() == 2
+        found.stdout.lines().count() == 3
     });
     let canceled =
         cluster.baton(&["run", "cancel", "--all-needing", "--reason", "another day", "-o", "name"]).success();

@@ -48,6 +48,8 @@ pub struct Search {
     pub statuses: Vec<String>,
     /// Only runs in which nothing moves until a person decides.
     pub needs_person: bool,
+    /// With `needs_person`: also runs in which one step waits for a person and others continue.
+    pub or_question: bool,
     /// Only runs that began at most this long ago.
     pub since: Option<Duration>,
     /// Only runs that began at least this long ago.
@@ -114,10 +116,11 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn find_runs(&self, search: &Search, stale: bool) -> Result<RunList, Error> {
-        let Search { filter, statuses, needs_person, since, until } = search.clone();
+        let Search { filter, statuses, needs_person, or_question, since, until } = search.clone();
         let request = api::ListRunsRequest {
             statuses,
             needs_person,
+            or_question,
             since_ms: since.map_or(0, convert::to_ms),
             until_ms: until.map_or(0, convert::to_ms),
             limit: filter.limit,

@@ -27,7 +27,7 @@ const ACTIVE_STATUSES: [&str; 4] = ["running", "paused", "unwinding", "stuck"];
 const STATUS_OPTIONS: [(&str, &str); 7] = [
     ("", "Any"),
     ("active", "Active"),
-    ("needs-decision", "Blocked by a question"),
+    ("needs-decision", "Needs a decision"),
     ("succeeded", "Succeeded"),
     ("failed", "Failed"),
     ("undone", "Undone"),
@@ -87,7 +87,7 @@ impl RunQuery {
         search.filter = Filter { limit, after: given(&self.after), plan: given(&self.plan), status: None };
         match self.status.as_str() {
             "active" => search.statuses = ACTIVE_STATUSES.map(str::to_owned).to_vec(),
-            "needs-decision" => search.needs_person = true,
+            "needs-decision" => (search.needs_person, search.or_question) = (true, true),
             _ => search.filter.status = given(&self.status),
         }
         if let Some(days) = given(&self.days) {

@@ -18,7 +18,7 @@ pub(crate) struct ListArgs {
     /// Only runs with this status; separate several with commas
     #[arg(long, value_name = "STATUS", value_delimiter = ',')]
     status: Vec<String>,
-    /// Only runs that cannot continue until a person decides
+    /// Only runs that wait for a person, even if other steps continue
     #[arg(long)]
     needs_person: bool,
     /// Only runs started within this duration (168h) or since this time (2026-12-20, "02:00 UTC")
@@ -47,6 +47,7 @@ pub(crate) async fn run(arguments: ListArgs) -> Result<Exit, Failure> {
     };
     search.filter = Filter { limit, after, plan, status: one };
     (search.statuses, search.needs_person, search.since) = (several, needs_person, since);
+    search.or_question = true;
     search.until = until;
     let runs = read.connection.client()?.find_runs(&search, read.stale).await?;
     output::print(&runs, read.output)

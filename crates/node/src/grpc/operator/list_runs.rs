@@ -58,7 +58,9 @@ pub(super) fn list(
         let one = request.status.is_empty() || status.word() == request.status;
         one && (request.statuses.is_empty() || request.statuses.iter().any(|word| word == status.word()))
     };
-    let in_need = |run: &Run| !request.needs_person || run.needs_operator();
+    let in_need = |run: &Run| {
+        !request.needs_person || run.needs_operator() || request.or_question && run.has_question()
+    };
     let archive = machine.archive();
     let now_ms = machine.read(|state| state.stamp.wall_ms);
     let began_later = match request.until_ms {
