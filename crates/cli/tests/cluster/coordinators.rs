@@ -149,3 +149,22 @@ fn the_status_names_members_and_agents() {
     let idle = |agent: &Value| agent["status"] == "live" && agent["slots"] == 4 && agent["running"] == 0;
     assert!(agents.iter().all(idle));
 }
+
+#[test]
+fn a_new_cluster_begins_with_the_newest_version_although_a_founder_dies() {
+    let mut cluster = Cluster::start(&[], "");
+    for id in 1..=3 {
+        cluster.kill_server(id);
+        cluster.wipe(&id.to_string());
+    }
+    (1..=3).for_each(|id| cluster.start_server(id));
+    cluster.wait_until("the second founding", || {
+        cluster.log("server-1").matches("founding the cluster").count() == 2
+    });
+    cluster.kill_server(3);
+    let upgrade: Value = cluster.wait_for("a leader", || {
+        let status = cluster.baton(&["cluster", "upgrade", "status", "-o", "json"]);
+        serde_json::from_str::<Value>(&status.stdout).ok().filter(|status| status["cluster_version"].is_u64())
+    });
+    assert_eq!(upgrade["cluster_version"], upgrade["newest_version"], "{upgrade}");
+}

@@ -5,15 +5,9 @@ use crate::support::{Cluster, SHORT_LEASES, WEST, copy_folder};
 
 const DOUBTFUL: [&str; 4] = ["succeeded", "succeeded", "succeeded", "in_doubt"];
 
-/// Raises the cluster version. On a busy machine, a new cluster may start with an older one.
-fn finalize(cluster: &Cluster) {
-    cluster.wait_until("version 2", || cluster.baton(&["cluster", "upgrade", "finalize"]).code == 0);
-}
-
 /// Starts a cluster, and copies the data directory of its idle agent.
 fn start_with_agent_copy() -> Cluster {
     let mut cluster = Cluster::start(&WEST, "");
-    finalize(&cluster);
     cluster.kill_agent("west-1");
     copy_folder(&cluster.data_dir("west-1"), &cluster.path("copy"));
     cluster.start_agent("west-1");
@@ -67,8 +61,6 @@ fn assert_run_blocked(cluster: &Cluster, why: &str) -> String {
 #[test]
 fn a12_another_cluster_refuses_an_agent_and_its_steps_continue() {
     let (mut own, other) = (Cluster::start(&WEST, SHORT_LEASES), Cluster::start(&[], ""));
-    finalize(&own);
-    finalize(&other);
     let run = own.start_classes_and_wait();
     own.restart_agent_with("west-1", "--servers", &other.servers());
     assert_run_blocked(&other, "west-1 came and was turned away: its journal belongs to the cluster");
@@ -81,7 +73,6 @@ fn a12_another_cluster_refuses_an_agent_and_its_steps_continue() {
 #[test]
 fn a12_agents_explain_what_to_do_when_coordinators_start_with_empty_data() {
     let mut cluster = Cluster::start(&WEST, "");
-    finalize(&cluster);
     let run =
         cluster.run_plan("one", "  steps: [{name: a, region: west, idempotent: false, command: 'true'}]\n");
     cluster.wait_for_run(&run, "succeeded");
@@ -90,7 +81,7 @@ fn a12_agents_explain_what_to_do_when_coordinators_start_with_empty_data() {
         cluster.wipe(&id.to_string());
     }
     (1..=3).for_each(|id| cluster.start_server(id));
-    finalize(&cluster);
+    cluster.leader();
     let run = assert_run_blocked(&cluster, "or with an empty --data-dir to make it an agent of this one");
     cluster.kill_agent("west-1");
     cluster.wipe("west-1");

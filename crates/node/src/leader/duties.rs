@@ -14,7 +14,7 @@ use super::term::LeaderTerm;
 use super::{conditions, contacts, copies, forecasts, handover, objectives, preference, readiness};
 use crate::clock::wall_ms;
 use crate::config::Config;
-use crate::raft::{Cluster, Leadership, upgrade};
+use crate::raft::{Cluster, Leadership, cluster_id};
 
 /// Pause before a newly elected leader checks again whether it has applied everything.
 const CATCH_UP_INTERVAL: Duration = Duration::from_millis(5);
@@ -124,19 +124,21 @@ async fn find_outage(cluster: &Cluster) -> Option<Command> {
     detect(&cluster.member_uptimes().await)
 }
 
-/// Raises a new cluster to the newest version that all of its members know. No operator needs to decide this, because a
-/// cluster that never had a leader has no older version to return to.
+/// Raises a new cluster to the newest version that all of its members knew when it was founded. No operator needs to
+/// decide this, because a cluster that never had a leader has no older version to return to. No term begins before
+/// that, so the next leader continues if this one dies.
 async fn begin_with_newest_version(cluster: &Cluster, proposer: &Proposer) {
-    let members = cluster.releases().await;
-    for to in cluster.version() + 1..=stored::NEWEST {
-        let waits_for = upgrade::hindrances(&members, to);
-        if !waits_for.is_empty() {
-            let waits_for = waits_for.join("; ");
-            tracing::warn!(%waits_for, "the cluster begins with an older version; `baton cluster upgrade finalize` raises it");
-            return;
+    let first = cluster_id::first_version(&cluster.identity().cluster()).unwrap_or(stored::FIRST);
+    while cluster.version() < first.min(stored::NEWEST) {
+        if let Err(reason) = proposer.propose(Command::RaiseVersion { to: cluster.version() + 1 }).await {
+            tracing::debug!(%reason, "the version cannot be raised yet");
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
-        if proposer.propose(Command::RaiseVersion { to }).await.is_err() {
-            return;
-        }
+    }
+    if cluster.version() < stored::NEWEST {
+        tracing::warn!(
+            "the cluster begins with an older version, because a member ran an older Baton when it was founded; \
+             `baton cluster upgrade finalize` raises it"
+        );
     }
 }

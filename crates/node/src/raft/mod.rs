@@ -21,7 +21,7 @@ pub(crate) use election::stale_data;
 pub use leadership::Leadership;
 pub(crate) use members::identity::Refusal;
 pub use members::{backup, restore};
-pub(crate) use members::{membership, upgrade};
+pub(crate) use members::{cluster_id, membership, upgrade};
 pub(crate) use network::peers::MESSAGE_LIMIT;
 #[cfg(test)]
 pub(crate) use network::pipes;

@@ -2,6 +2,7 @@
 
 pub mod backup;
 mod bootstrap;
+pub(crate) mod cluster_id;
 pub(super) mod identity;
 pub(crate) mod membership;
 pub mod restore;

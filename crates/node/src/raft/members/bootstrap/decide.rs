@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use baton_api::Identity;
+use baton_plan::stored;
 use baton_storage::sabotage::{self, Bug};
 
 use crate::raft::types::Member;
@@ -19,8 +20,8 @@ pub(crate) enum Step {
     WaitForLeader,
     /// An operator has to add this member to the cluster.
     WaitToBeAdded,
-    /// All members have answered, and this one founds the cluster.
-    CreateCluster(BTreeMap<u64, Member>),
+    /// All members have answered, and this one founds the cluster, with the newest version that they all know.
+    CreateCluster(BTreeMap<u64, Member>, u32),
 }
 
 /// Decides from the answers of all members, including this one's own; `None` stands for a member that does not answer.
@@ -64,7 +65,9 @@ pub(crate) fn decide(
         };
         (*id, member)
     };
-    Step::CreateCluster(strangers.map(member).collect())
+    // A member with the first release reports no version.
+    let version = present.map(|other| other.newest_version).min().unwrap_or(0).max(stored::FIRST);
+    Step::CreateCluster(strangers.map(member).collect(), version)
 }
 
 /// Decides for a member that was told to join a cluster, from the answer of the member that `--join` names.

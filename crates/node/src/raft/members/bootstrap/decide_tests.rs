@@ -39,12 +39,21 @@ fn the_cluster_is_not_created_before_all_members_answer() {
 #[test]
 fn the_lowest_id_creates_the_cluster_and_records_every_data_folder() {
     let there = answers([1, 2, 3].map(unformed));
-    let Step::CreateCluster(members) = decide(1, &peers(), &there) else {
+    let Step::CreateCluster(members, _) = decide(1, &peers(), &there) else {
         panic!("member 1 must found");
     };
     assert_eq!(members[&3].incarnation, "data-3");
     assert_eq!(members[&2].address, "127.0.0.1:2");
     assert_eq!(decide(2, &peers(), &there), Step::WaitForLeader);
+}
+
+#[test]
+fn the_cluster_begins_with_the_newest_version_that_all_members_know() {
+    for (third, expected) in [(3, 3), (2, 2), (0, 1)] {
+        let knowing = |(id, newest_version)| Identity { newest_version, ..unformed(id) };
+        let step = decide(1, &peers(), &answers([(1, 3), (2, 3), (3, third)].map(knowing)));
+        assert!(matches!(step, Step::CreateCluster(_, version) if version == expected), "{step:?}");
+    }
 }
 
 #[test]

@@ -7,9 +7,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use baton_storage::log::random_id;
-
 use self::decide::Step;
+use super::cluster_id;
 use crate::blocking::run_blocking_io;
 use crate::config::Config;
 use crate::locks::lock;
@@ -32,7 +31,7 @@ impl Cluster {
             self.log_waiting(describe_wait(&self.0.config, &step));
             match step {
                 Step::Refuse(why) => anyhow::bail!(why),
-                Step::CreateCluster(members) => self.create_cluster(members).await?,
+                Step::CreateCluster(members, version) => self.create_cluster(members, version).await?,
                 Step::WaitForLeader | Step::WaitToBeAdded | Step::WaitFor(_) => {}
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
@@ -75,9 +74,10 @@ impl Cluster {
         Ok(self.0.raft.is_initialized().await?)
     }
 
-    async fn create_cluster(&self, members: BTreeMap<u64, Member>) -> anyhow::Result<()> {
-        if self.0.identity.cluster().is_empty() {
-            self.join(random_id()?).await?;
+    async fn create_cluster(&self, members: BTreeMap<u64, Member>, version: u32) -> anyhow::Result<()> {
+        // A founding that was interrupted may have left an id, and members may run other releases since.
+        if cluster_id::first_version(&self.0.identity.cluster()) != Some(version) {
+            self.join(cluster_id::create(version)?).await?;
         }
         tracing::info!(cluster = self.0.identity.cluster(), "founding the cluster");
         self.0.raft.initialize(members).await?;
@@ -110,7 +110,7 @@ impl Cluster {
 fn describe_wait(config: &Config, step: &Step) -> Option<String> {
     let (id, region, at) = (config.id, &config.region, &config.advertise);
     match step {
-        Step::Refuse(_) | Step::CreateCluster(_) => None,
+        Step::Refuse(_) | Step::CreateCluster(..) => None,
         Step::WaitForLeader => Some("the cluster is being formed".into()),
         Step::WaitToBeAdded => Some(format!(
             "server {id} waits to be added: `baton cluster add --id {id} --region {region} --address {at}`"
