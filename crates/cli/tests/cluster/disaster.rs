@@ -85,6 +85,57 @@ fn what_was_done_after_the_backup_is_not_done_again() {
     assert!(tokens.len() > 1);
 }
 
+/// Restores the backup into this folder, starts coordinator 1 on it, and returns the epoch.
+fn restore_and_start(cluster: &mut Cluster, backup: &str, folder: &str) -> u64 {
+    let (data, address) = (cluster.file(folder), cluster.address(1).to_owned());
+    let target = ["--data-dir", &data, "--id", "1", "--region", "east", "--address", &address];
+    let made = cluster.json(&[&["cluster", "restore", backup][..], &target].concat());
+    let data = cluster.path(folder);
+    cluster.start_server_alone(1, &data);
+    cluster.wait_until_ready();
+    made["epoch"].as_u64().expect("an epoch")
+}
+
+#[test]
+fn a_second_restore_of_a_backup_keeps_the_agents_and_repeats_nothing() {
+    let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
+    let plan =
+        chain(&cluster, [("a", "", "east"), ("b", "a", "west"), ("c", "b", "north"), ("d", "c", "east")]);
+    let run = cluster.run(&plan);
+    cluster.wait_for_witness("a");
+    let backup = cluster.file("backup");
+    cluster.json(&["cluster", "backup", &backup]);
+    (1..=3).for_each(|id| cluster.kill_server(id));
+
+    // Under the first restore, one step ends, the next is done, and the third is under way.
+    let first = restore_and_start(&mut cluster, &backup, "first");
+    cluster.release("go-a");
+    cluster.wait_for_witness("b");
+    cluster.release("go-b");
+    cluster.wait_for_witness("c");
+    cluster.kill_server(1);
+
+    assert!(restore_and_start(&mut cluster, &backup, "second") > first);
+    for name in ["a", "b"] {
+        cluster.wait_for_step(&run, name, "in_doubt");
+        cluster.resolve(&run, name, "succeeded", "its line is there");
+    }
+    cluster.wait_for_step(&run, "c", "running");
+    cluster.release("go-c");
+    cluster.release("go-d");
+    cluster.wait_for_run(&run, "succeeded");
+    assert_each_ran_once(&cluster, &run, &["a", "b", "c", "d"]);
+    let tokens = ["a", "b", "c", "d"].map(|name| cluster.tokens(name)[0]);
+    assert!(tokens.is_sorted(), "{tokens:?}");
+
+    // Agents do not go back, not even after a restart.
+    cluster.kill_server(1);
+    cluster.restart_agent("east-1", &[]);
+    let data = cluster.path("first");
+    cluster.start_server_alone(1, &data);
+    cluster.wait_until("the refusal", || cluster.log("agent-east-1").contains("which was restored earlier"));
+}
+
 #[test]
 fn a_new_cluster_is_forced_from_what_a_minority_has() {
     let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);

@@ -27,7 +27,7 @@ pub fn over_at_ms(epoch: u64) -> i64 {
 }
 
 /// The token before the first of an epoch.
-pub(crate) fn base(epoch: u64) -> u64 {
+pub fn base(epoch: u64) -> u64 {
     epoch << COUNT_BITS
 }
 

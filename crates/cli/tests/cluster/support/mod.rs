@@ -180,8 +180,9 @@ impl Cluster {
     /// Starts a coordinator on another data folder, without `--peers`.
     pub(crate) fn start_server_alone(&mut self, id: u64, data: &Path) {
         let arguments = &mut self.server(id).arguments;
-        let at = arguments.iter().position(|one| one == "--peers").expect("--peers");
-        arguments.drain(at..at + 2);
+        if let Some(at) = arguments.iter().position(|one| one == "--peers") {
+            arguments.drain(at..at + 2);
+        }
         self.server(id).set("--data-dir", &data.display().to_string());
         self.start_server(id);
     }

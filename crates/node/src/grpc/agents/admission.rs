@@ -3,10 +3,12 @@
 //! of the other cluster.
 
 use baton_api as api;
-use baton_engine::{Command, State};
+use baton_engine::{Command, State, epoch};
 use baton_identity::accept::Caller;
 use baton_identity::name::Name;
 use baton_plan::since;
+
+use crate::raft::cluster_id::parse_restored;
 
 /// Why an agent is refused whose certificate names another one.
 pub(super) fn certificate_mismatch(caller: &Caller, hello: &api::Hello) -> Option<String> {
@@ -27,8 +29,20 @@ pub(super) fn journal_mismatch(hello: &api::Hello, own: &str, state: &State) -> 
     let api::Hello { name, cluster, .. } = hello;
     let elsewhere = "start it with the addresses of its own cluster, where what it did is waited for, or with an empty \
                      --data-dir to make it an agent of this one";
+    let newest = hello.held.iter().map(|key| key.token).max().unwrap_or(0).max(hello.newest_token);
     if !cluster.is_empty() && cluster != own && !state.ancestors.0.contains(cluster) {
-        return Some(format!("its journal belongs to the cluster {cluster}, and this is {own}: {elsewhere}"));
+        let mismatch = format!("its journal belongs to the cluster {cluster}, and this is {own}");
+        let related = parse_restored(cluster).filter(|(origin, _)| state.ancestors.0.contains(*origin));
+        let Some((_, their_epoch)) = related else { return Some(format!("{mismatch}: {elsewhere}")) };
+        // What an agent did under an earlier restore lies in this cluster's lost time, and is reconciled. It never goes
+        // back, because a cluster asks only once what a journal holds.
+        let own_epoch = parse_restored(own).map_or(0, |(_, epoch)| epoch);
+        if their_epoch >= own_epoch || newest > epoch::base(own_epoch) {
+            return Some(format!(
+                "{mismatch}, which was restored earlier: start it with the addresses of its own cluster. If that is \
+                 lost, keep the agent's data, and restore again on a machine whose clock is right"
+            ));
+        }
     }
     if let Some(other) = journal_agent(hello, state).filter(|other| other != name) {
         return Some(format!(
@@ -37,7 +51,6 @@ pub(super) fn journal_mismatch(hello: &api::Hello, own: &str, state: &State) -> 
         ));
     }
     // After a restore the state may be older than the agents' journals, so a newer token proves nothing.
-    let newest = hello.held.iter().map(|key| key.token).max().unwrap_or(0).max(hello.newest_token);
     (cluster.is_empty() && state.reconciliation.epoch == 0 && newest > state.tokens).then(|| {
         format!(
             "its journal knows the token {newest}, which this cluster, {own}, has never granted, so it belongs to \
@@ -102,6 +115,21 @@ mod tests {
         );
         state.ancestors.0.insert("c1".into());
         assert_eq!(refusal(&other, &state), "");
+    }
+
+    #[test]
+    fn a_journal_moves_only_to_a_later_restore_of_the_same_origin() {
+        let mut state = State::default();
+        state.ancestors.0.insert("c1".into());
+        let refusal = |cluster: &str, newest_token: u64| {
+            let hello = api::Hello { newest_token, ..of(hello("w1", "1"), cluster, "w1") };
+            journal_mismatch(&hello, "c1.20.b", &state).unwrap_or_default()
+        };
+        assert_eq!(refusal("c1.10.a", epoch::base(10) + 1), "");
+        for (cluster, token) in [("c1.30.a", 0), ("c1.20.a", 0), ("c1.10.a", epoch::base(20) + 1)] {
+            assert!(refusal(cluster, token).contains("which was restored earlier"), "{cluster}");
+        }
+        assert!(refusal("c9.10.a", 0).contains("with an empty --data-dir"));
     }
 
     #[test]

@@ -24,6 +24,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::backup::{self, Backup};
+use super::cluster_id;
 use crate::clock::wall_ms;
 use crate::raft::archive::RunArchive;
 use crate::raft::network::peers::Peers;
@@ -196,13 +197,13 @@ fn write(copy: RestoredData, founder: &Founder, running_members: Vec<String>) ->
         );
     }
     let at = Position { term: at.term + 1, index: at.index + 1 };
-    record_ancestor(&mut state, at, cluster)?;
+    record_ancestor(&mut state, at, cluster.clone())?;
     let epoch = match founder.has_older_agents && !state.active.is_empty() {
         true => distrust_journals(&mut state, at)?,
         false => begin_epoch(&mut state, at, cause)?,
     };
     let restored = Restored {
-        cluster: random_id()?,
+        cluster: cluster_id::derive(&cluster, epoch)?,
         epoch,
         revision: at.index - 1,
         active: state.active.len(),
