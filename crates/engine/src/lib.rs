@@ -38,7 +38,7 @@
 //! | When do the steps of `finally` start? | `apply/finally` |
 //! | Who may approve a step? | `apply/decide/approve` |
 //! | When is a step attempted again, and when does it time out? | `schedule/retry`, `timeout`, `deadline` |
-//! | How long did a recovery take, and is its objective met? | `view/recovery`; `schedule/objective` |
+//! | How long did a recovery take, and is its objective met? | `view/recovery`, `state/run_clock`; `schedule/objective` |
 //! | When does a step with `lasts` end? What ends a fault? | `schedule/lasting`, `apply/faults` |
 //! | Why is a repeated request done only once? | `apply_once` in `apply`, `state/requests` |
 //! | What happens when an agent joins, or its lease has expired? | `apply/join_agent`, `expire_agent` |

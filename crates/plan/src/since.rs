@@ -106,7 +106,8 @@ pub const LASTING_CONDITIONS: u32 = 3;
 pub const SPARED_PLANS: u32 = 3;
 /// Stopped processes and the failure of a single machine do not count as the loss of a region.
 pub const DOUBTED_SILENCE: u32 = 3;
-/// The log records times without a leader. Recoveries include them, and old data needs a confirmation.
+/// The log records times without a leader. Recoveries and their objectives include them, a delayed run counts from
+/// the time at which it was to begin, and old data needs a confirmation.
 pub const OUTAGES: u32 = 3;
 /// The leader hands over to a member that reaches a region that it does not reach.
 pub const HANDOVER_FOR_CONTACT: u32 = 3;

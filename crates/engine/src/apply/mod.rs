@@ -45,15 +45,16 @@ use crate::state::{State, name_matching};
 impl State {
     /// Applies one log entry; `index` is its position in the log.
     pub fn apply(&mut self, index: u64, batch: &Batch) -> Vec<Reply> {
-        let before_ms = self.stamp.time_ms;
+        let before = self.stamp;
         self.stamp =
             Stamp { time_ms: self.stamp.time_ms.max(batch.stamp.time_ms), wall_ms: batch.stamp.wall_ms };
         let at = Moment { index, stamp: self.stamp };
         if self.version.0 >= since::REGION_CONTACTS
             && matches!(batch.commands.first(), Some(Command::BeginTerm { .. }))
         {
-            self.contacts.0.exclude_leaderless_time(before_ms, at.stamp.time_ms);
+            self.contacts.0.exclude_leaderless_time(before.time_ms, at.stamp.time_ms);
         }
+        self.note_gap(before, at, batch);
         if self.version.0 >= since::RETENTION {
             self.retention.0.advance(at.stamp.time_ms);
         }

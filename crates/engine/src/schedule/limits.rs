@@ -34,6 +34,9 @@ impl Transition<'_> {
         if self.run.unattended.0 && self.run.status == RunStatus::Paused {
             return false;
         }
+        if self.cluster_version >= since::OUTAGES {
+            self.run.follow_start_time(self.at.stamp);
+        }
         let due_ms = self.run.not_before_wall_ms.0;
         if due_ms > self.at.stamp.wall_ms {
             // The wall clock may change, so a later time is looked at again after a while.

@@ -18,6 +18,7 @@ impl Transition<'_> {
         let stop = plan.recovery.stop().map(|stop| self.run.steps[stop].status);
         let is_over = matches!(stop, Some(Status::Succeeded | Status::Skipped));
         let late_ms = self.run.counts_from_ms().saturating_add(objective_ms).saturating_add(1);
+        let late_ms = late_ms.saturating_sub(self.run.outages_ms(self.at.index));
         if !is_over && self.now_ms() < late_ms {
             return self.alarm_at(late_ms);
         }

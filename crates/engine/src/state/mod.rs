@@ -25,6 +25,7 @@ pub mod requests;
 pub mod resources;
 pub mod retention;
 pub mod run;
+mod run_clock;
 pub mod scope;
 pub mod step;
 

@@ -14,6 +14,7 @@ use crate::state::datasets::Promotion;
 use crate::state::drill_checks::DrillChecks;
 use crate::state::forecast::{Forecast, Objective};
 use crate::state::locks::Owner;
+use crate::state::run_clock::RunClock;
 use crate::state::step::{Status as StepStatus, StepState};
 
 pub use crate::log::run_status::RunStatus as Status;
@@ -163,13 +164,12 @@ pub struct Run {
     pub drill_checks: Since<3, Option<Box<DrillChecks>>>,
     /// For the steps of `finally`: the number of the run that they follow.
     pub follows_number: Since<3, Option<u64>>,
+    /// What it knows about its time besides cluster time.
+    pub clock: Since<3, RunClock>,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: DirtySteps,
 }
-
-/// By how much the wall clocks of two coordinators may differ.
-const MAX_CLOCK_SKEW_MS: u64 = 5000;
 
 impl Run {
     /// Whether it has begun, or is queued and waits neither for its time nor for a person.
@@ -206,34 +206,6 @@ impl Run {
     /// Whether the run only sends a notification.
     pub fn is_notification(&self) -> bool {
         is_notification(&self.plan)
-    }
-
-    /// The cluster time from which the run counts: its start, or the later time at which it was to begin.
-    pub fn counts_from_ms(&self) -> u64 {
-        let early_ms = self.not_before_wall_ms.0.saturating_sub(self.started.stamp.wall_ms);
-        self.started.stamp.time_ms + u64::try_from(early_ms).unwrap_or(0)
-    }
-
-    /// Milliseconds from its beginning to its end, or to `now_ms`.
-    pub fn elapsed_ms(&self, now_ms: u64) -> u64 {
-        let end_ms = self.ended.map_or(now_ms, |ended| ended.stamp.time_ms);
-        end_ms.saturating_sub(self.counts_from_ms()) + self.outages_ms(end_ms)
-    }
-
-    /// How long all coordinators were down during the run, until this cluster time. Cluster time stops meanwhile, and
-    /// only the wall clock tells. Small differences are those between the clocks of two leaders.
-    pub(crate) fn outages_ms(&self, until_ms: u64) -> u64 {
-        if self.takeovers == 0 {
-            return 0;
-        }
-        let pairs = self.timeline.windows(2).take_while(|pair| pair[1].at.stamp.time_ms <= until_ms);
-        let taken_over = pairs.filter(|pair| matches!(pair[1].event, Event::RunTakenOver { .. }));
-        let missing = taken_over.map(|pair| {
-            let (before, after) = (pair[0].at.stamp, pair[1].at.stamp);
-            let wall_ms = u64::try_from(after.wall_ms.saturating_sub(before.wall_ms)).unwrap_or(0);
-            wall_ms.saturating_sub(after.time_ms.saturating_sub(before.time_ms))
-        });
-        missing.filter(|missing_ms| *missing_ms >= MAX_CLOCK_SKEW_MS).sum()
     }
 
     /// How long it was paused after `since_ms`, without a pause that has not ended.

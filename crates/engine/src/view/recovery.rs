@@ -9,7 +9,7 @@ use crate::state::Run;
 /// The duration of a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Recovery {
-    /// Milliseconds of cluster time.
+    /// Milliseconds, including outages of all coordinators.
     pub elapsed_ms: u64,
     /// The recovery is complete, so the duration is final.
     pub is_over: bool,
@@ -32,14 +32,16 @@ impl Run {
             };
             self.timeline.iter().rev().find(|record| is_done(&record.event))
         });
-        let elapsed_ms = |until_ms: u64| {
-            let outages_ms = if cluster_version < since::OUTAGES { 0 } else { self.outages_ms(until_ms) };
+        let elapsed_ms = |until_ms: u64, until_index: u64| {
+            let outages_ms = if cluster_version < since::OUTAGES { 0 } else { self.outages_ms(until_index) };
             until_ms.saturating_sub(self.counts_from_ms()) + outages_ms
         };
         match stopped {
-            Some(record) => Recovery { elapsed_ms: elapsed_ms(record.at.stamp.time_ms), is_over: true },
+            Some(record) => {
+                Recovery { elapsed_ms: elapsed_ms(record.at.stamp.time_ms, record.at.index), is_over: true }
+            }
             None => Recovery {
-                elapsed_ms: elapsed_ms(self.ended.map_or(now_ms, |ended| ended.stamp.time_ms)),
+                elapsed_ms: elapsed_ms(self.ended.map_or(now_ms, |ended| ended.stamp.time_ms), u64::MAX),
                 is_over: stop.is_none() && self.status == RunStatus::Succeeded,
             },
         }
