@@ -93,6 +93,8 @@ pub const LASTING_STEPS: u32 = 3;
 pub const COMPLETE_FINALLY: u32 = 3;
 /// After a restore, the `finally` steps of an older run are not repeated.
 pub const RECONCILED_FINALLY: u32 = 3;
+/// An attempt that timed out without effect counts against `retry.attempts`, and not among the lost ones.
+pub const COUNTED_TIMEOUTS: u32 = 3;
 
 // Cluster version 3: the cluster.
 

@@ -52,6 +52,7 @@ fn step_outcome(ended: &ActionEnd, of: &Assignment) -> (Outcome, Option<i32>, St
             let reason = format!("killed by signal {signal}{name}, which Baton did not send");
             (Outcome::Unknown, None, reason)
         }
+        // The engine recognizes a timeout by the first two words.
         ActionEnd::TimedOut { note } => {
             (cut_short, None, format!("timed out after {}{note}", duration::format(of.timeout_ms)))
         }

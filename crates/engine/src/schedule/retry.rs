@@ -11,6 +11,9 @@ use crate::state::Attempt;
 /// must not be repeated forever.
 const MAX_LOSSES: u32 = 10;
 
+/// How the agents of every release begin the reason of an attempt that ran into its timeout.
+const TIMED_OUT: &str = "timed out";
+
 impl Transition<'_> {
     /// Schedules another attempt. After a failure it waits for the plan's backoff. After a first loss it starts at
     /// once, and after further losses with a growing pause.
@@ -27,9 +30,17 @@ impl Transition<'_> {
         }
         let (step, attempt) = self.end_attempt(index, Outcome::Unknown, None);
         self.release_step(index);
+        if let Some(timeout) = self.timeout_without_effect(index) {
+            let why = format!("{timeout}, and {reason}");
+            self.state(index).failures += 1;
+            if self.run.steps[index].failures >= self.retries(index).attempts {
+                return self.fail(index, why);
+            }
+        }
         let after_ms = self.count_and_back_off(index);
         if self.run.steps[index].losses > MAX_LOSSES {
-            self.fail(index, format!("{MAX_LOSSES} attempts were lost without an answer"));
+            let lost = MAX_LOSSES + u32::from(self.cluster_version >= since::COUNTED_TIMEOUTS);
+            self.fail(index, format!("{lost} attempts were lost without an answer"));
             return;
         }
         self.state(index).reason = Some(reason.clone());
@@ -46,6 +57,15 @@ impl Transition<'_> {
         };
         self.set_status(index, self.idle_status(index), Some(format!("{reason}{until}")));
         self.record(Event::StepRetrying { step, attempt, after_ms, reason, direction });
+    }
+
+    /// The reason of the newest attempt, if it timed out and its probe found no effect. That is the step's own failure.
+    fn timeout_without_effect(&self, index: StepIndex) -> Option<&str> {
+        let attempt = self.run.steps[index].current()?;
+        let counts = self.cluster_version >= since::COUNTED_TIMEOUTS
+            && attempt.outcome == Some(Outcome::Unknown)
+            && attempt.had_no_effect;
+        attempt.reason.as_deref().filter(|reason| counts && reason.starts_with(TIMED_OUT))
     }
 
     /// Leaves the step with its silent agent, which nobody can replace.
@@ -105,8 +125,9 @@ impl Transition<'_> {
     fn count_and_back_off(&mut self, index: StepIndex) -> u64 {
         let retry = self.retries(index);
         let identity = (self.run.id.clone(), index, self.run.steps[index].attempts.len());
+        let timed_out = self.timeout_without_effect(index).is_some();
         let state = self.state(index);
-        let failed = |attempt: &Attempt| attempt.outcome == Some(Outcome::Failed);
+        let failed = |attempt: &Attempt| timed_out || attempt.outcome == Some(Outcome::Failed);
         if state.attempt().is_some_and(|attempt| failed(attempt) || attempt.took_effect_without_outputs()) {
             let doubled = 1u64.checked_shl(state.failures.saturating_sub(1)).unwrap_or(u64::MAX);
             let whole_ms = retry.backoff_ms.saturating_mul(doubled).min(retry.max_backoff_ms);

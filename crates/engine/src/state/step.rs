@@ -268,7 +268,7 @@ pub struct StepState {
     pub ready_ms: Option<u64>,
     /// Its region, with references filled in.
     pub region: Option<String>,
-    /// How many attempts failed, according to the action itself.
+    /// How many attempts failed, according to the action itself, or timed out without effect.
     pub failures: u32,
     /// How many attempts were lost without an answer and repeated.
     pub losses: u32,

@@ -109,7 +109,11 @@ pub(crate) static RETRY: Object = Object {
     name: "retry",
     doc: "How often to try, and how long to wait between.",
     keys: &[
-        required("attempts", OpenWhole(1, 100), "The total number of attempts."),
+        required(
+            "attempts",
+            OpenWhole(1, 100),
+            "How many attempts may fail or time out, including the first. Attempts that are lost, for example with their agent or by a signal, do not count: up to 10 of them are made again.",
+        ),
         key(
             "backoff",
             OpenDuration,
