@@ -1,6 +1,8 @@
 //! Describes a step that waits for a person: what is known, and what each possible decision would do.
 
-use baton_plan::plan::{Action, Approval, OnFailure, StepIndex, Work};
+use std::collections::BTreeSet;
+
+use baton_plan::plan::{Action, Approval, Manual, OnFailure, StepIndex, Work};
 use baton_plan::shell::quoted;
 use baton_plan::since;
 
@@ -117,9 +119,22 @@ impl StepAdvisor<'_> {
             Choice::Resolve(Retry) => ("resolve", format!("--as retry {REASON}")),
             _ => (choice.word(), String::new()),
         };
-        let command = format!("baton run {verb} {} {} {flags}", self.run.id, quoted(&self.name));
+        let roles = self.role_flags(choice);
+        let command = format!("baton run {verb} {} {}{roles} {flags}", self.run.id, quoted(&self.name));
         let decision = Some(Decision::Step { step: self.name.clone(), choice });
         ChoiceText { decision, ..Self::other(command.trim_end().to_owned(), effect) }
+    }
+
+    /// Claims the first of the roles that the decision takes. A cluster with certificates ignores the claim.
+    fn role_flags(&self, choice: Choice) -> String {
+        let roles: BTreeSet<&String> = match (choice, &self.work().action) {
+            (
+                Choice::Approve | Choice::Decline | Choice::Finish,
+                Action::Approval(Approval { roles, .. }) | Action::Manual(Manual { roles, .. }),
+            ) => roles.iter().take(1).collect(),
+            _ => BTreeSet::new(),
+        };
+        roles.into_iter().map(|role| format!(" --role {}", quoted(role))).collect()
     }
 
     fn about_run(&self, decision: Decision, verb: &str, effect: &str) -> ChoiceText {
