@@ -36,7 +36,7 @@
 //! | Which decisions is a person offered? Does a run need a person? | `view/choices`; `view/summary` |
 //! | What does a pause or a cancellation take back? | `schedule/cancel` |
 //! | When do the steps of `finally` start? | `apply/finally` |
-//! | Who may approve a step? | `apply/decide/approve` |
+//! | Who may approve a step, or let a run go on without an approval? | `apply/decide/approve`; `state/bypass` |
 //! | When is a step attempted again, and when does it time out? | `schedule/retry`, `timeout`, `deadline` |
 //! | How long did a recovery take, and is its objective met? | `view/recovery`, `state/run_clock`; `schedule/objective` |
 //! | When does a step with `lasts` end? What ends a fault? | `schedule/lasting`, `apply/faults` |

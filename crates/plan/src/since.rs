@@ -95,6 +95,8 @@ pub const COMPLETE_FINALLY: u32 = 3;
 pub const RECONCILED_FINALLY: u32 = 3;
 /// An attempt that timed out without effect counts against `retry.attempts`, and not among the lost ones.
 pub const COUNTED_TIMEOUTS: u32 = 3;
+/// Only a person who could give an approval can let a run go on without it.
+pub const GUARDED_APPROVALS: u32 = 3;
 
 // Cluster version 3: the cluster.
 

@@ -6,6 +6,7 @@ pub mod alerts;
 pub mod archivable;
 pub mod audit;
 pub mod automations;
+pub(crate) mod bypass;
 pub mod contacts;
 pub mod datasets;
 pub mod doubt;

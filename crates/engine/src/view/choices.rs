@@ -9,6 +9,7 @@ use baton_plan::since;
 use crate::log::command::Resolution::{Failed, Retry, Succeeded};
 use crate::log::{Choice, Decision, Direction, RunStatus};
 use crate::schedule::doubt::must_probe_first;
+use crate::state::bypass::bypassed_approvals;
 use crate::state::locks::format_age;
 use crate::state::{Heading, Run, State, Status, StepState, regions, scope};
 
@@ -132,9 +133,16 @@ impl StepAdvisor<'_> {
                 Choice::Approve | Choice::Decline | Choice::Finish,
                 Action::Approval(Approval { roles, .. }) | Action::Manual(Manual { roles, .. }),
             ) => roles.iter().take(1).collect(),
+            (Choice::Skip | Choice::Resolve(Succeeded), _) => {
+                self.bypassed().into_iter().filter_map(|approval| approval.roles.first()).collect()
+            }
             _ => BTreeSet::new(),
         };
         roles.into_iter().map(|role| format!(" --role {}", quoted(role))).collect()
+    }
+
+    fn bypassed(&self) -> Vec<&Approval> {
+        bypassed_approvals(self.run, &self.state.plans, self.index, self.state.version.0)
     }
 
     fn about_run(&self, decision: Decision, verb: &str, effect: &str) -> ChoiceText {
@@ -419,10 +427,18 @@ impl StepAdvisor<'_> {
             }
             (false, false) => "it is attempted again, and the run goes on",
         };
-        let happened = self.with_danger("it happened after all: the run goes on");
+        let bypassed = self.bypassed();
+        let who = match bypassed.iter().any(|approval| approval.two_person) {
+            true => {
+                format!("; an approval is missing, so this takes a person other than {}", self.run.operator)
+            }
+            false if bypassed.is_empty() => String::new(),
+            false => "; an approval is missing, so this takes a person".to_owned(),
+        };
+        let happened = self.with_danger(&format!("it happened after all: the run goes on{who}"));
         vec![
             self.choice(Choice::Retry, retry),
-            self.choice(Choice::Skip, self.with_danger("the run goes on without it")),
+            self.choice(Choice::Skip, self.with_danger(&format!("the run goes on without it{who}"))),
             self.choice(Choice::Resolve(Succeeded), happened),
             self.about_run(Decision::Undo, "undo", "what was done is undone, in reverse order"),
             self.about_run(Decision::Cancel { undo: false }, "cancel", "the run ends here"),

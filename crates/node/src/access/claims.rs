@@ -139,6 +139,12 @@ pub(crate) fn authorize_decision(
     let is_asked = request.roles.iter().any(|role| asked_for.contains(role));
     // A caller who may not answer an approval may not bypass it either.
     if !answers && !asked_for.is_empty() && !is_asked && !has_role(&roles, "admin") {
+        let bypasses = ["skip", "resolve_succeeded"].contains(&request.decision.as_str());
+        if bypasses && matches!(name, Name::Program(_)) {
+            return refused(format!(
+                "only a person can let the run go on without an approval, and this is {name}"
+            ));
+        }
         return refused(describe_missing(name, asked_for, plan));
     }
     let is_asked = answers && is_asked;
@@ -186,5 +192,8 @@ mod tests {
         assert!(!may("skip", "operator", &dba) && may("skip", "admin", &dba) && may("skip", "operator", &[]));
         assert!(!may("approve", "dba", &[]) && !may("finish", "dba", &dba) && !may("cancel", "dba", &dba));
         assert!(may("finish", "operator", &[]) && !may("approve", "viewer", &[]));
+        let refusal =
+            authorize_decision(&caller("program/ci"), &request("skip", "operator"), Some("shop"), &dba);
+        assert!(refusal.unwrap_err().message().starts_with("only a person"));
     }
 }

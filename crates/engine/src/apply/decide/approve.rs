@@ -7,6 +7,7 @@ use super::StepDecision;
 use crate::log::{Choice, Event, Rejection};
 use crate::schedule::transition::Transition;
 use crate::state::Status;
+use crate::state::bypass::bypassed_approvals;
 use crate::state::name_matching::{is_among, is_same_person};
 use crate::state::step::Signoff;
 
@@ -37,21 +38,12 @@ impl Transition<'_> {
         }
         match (action, decision.choice) {
             (Action::Approval(approval), Choice::Approve) => {
-                self.require_role(decision, &approval.roles)?;
-                let (you, starter) = (&decision.request.operator, &self.run.operator);
-                if approval.two_person && is_same_person(self.cluster_version, you, starter) {
-                    let mut why = "it takes two people, and you started the run".to_owned();
-                    if you != starter {
-                        why += &format!(
-                            " as {starter}; if that was somebody else, say who you are with `--operator`"
-                        );
-                    }
-                    return Err(decision.refused(&why));
-                }
+                self.require_role(decision, &approval.roles, "it")?;
+                self.require_second_person(decision, approval, "it")?;
                 self.approve(index, approval, decision.request, decision.reason);
             }
             (Action::Manual(manual), Choice::Finish | Choice::Approve) => {
-                self.require_role(decision, &manual.roles)?;
+                self.require_role(decision, &manual.roles, "it")?;
                 self.record_decision(index, decision);
                 self.succeed(index, Some(decision.recorded_reason()));
             }
@@ -59,7 +51,7 @@ impl Transition<'_> {
                 Action::Approval(Approval { roles, .. }) | Action::Manual(Manual { roles, .. }),
                 Choice::Decline,
             ) => {
-                self.require_role(decision, roles)?;
+                self.require_role(decision, roles, "it")?;
                 self.decline(index, decision);
             }
             (Action::Gate(_), Choice::Override) => {
@@ -116,12 +108,56 @@ impl Transition<'_> {
         }
     }
 
-    fn require_role(&self, decision: &StepDecision<'_>, roles: &[String]) -> Result<(), Rejection> {
+    /// Refuses to let the run go on without an approval, unless a person decides so who could give it. An administrator
+    /// needs none of its roles.
+    pub(super) fn check_bypass(
+        &self,
+        index: StepIndex,
+        decision: &StepDecision<'_>,
+    ) -> Result<(), Rejection> {
+        let (request, subject) = (decision.request, "the run would go on without an approval that");
+        for approval in bypassed_approvals(self.run, self.plans, index, self.cluster_version) {
+            decision.refuse_if(
+                request.operator.starts_with("program/"),
+                "only a person can let the run go on without an approval",
+            )?;
+            self.require_second_person(decision, approval, subject)?;
+            if !request.roles.iter().any(|role| role == "admin") {
+                self.require_role(decision, &approval.roles, subject)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn require_second_person(
+        &self,
+        decision: &StepDecision<'_>,
+        approval: &Approval,
+        subject: &str,
+    ) -> Result<(), Rejection> {
+        let (you, starter) = (&decision.request.operator, &self.run.operator);
+        if approval.two_person && is_same_person(self.cluster_version, you, starter) {
+            let mut why = format!("{subject} takes two people, and you started the run");
+            if you != starter {
+                why +=
+                    &format!(" as {starter}; if that was somebody else, say who you are with `--operator`");
+            }
+            return Err(decision.refused(&why));
+        }
+        Ok(())
+    }
+
+    fn require_role(
+        &self,
+        decision: &StepDecision<'_>,
+        roles: &[String],
+        subject: &str,
+    ) -> Result<(), Rejection> {
         let has = |role: &String| is_among(self.cluster_version, role, &decision.request.roles);
         if roles.is_empty() || roles.iter().any(has) {
             return Ok(());
         }
         let next = "say yours with `--role`, or in a cluster with certificates have it granted by `baton access grant --person NAME --role ROLE`";
-        Err(decision.refused(&format!("it takes one of the roles {}; {next}", roles.join(", "))))
+        Err(decision.refused(&format!("{subject} takes one of the roles {}; {next}", roles.join(", "))))
     }
 }

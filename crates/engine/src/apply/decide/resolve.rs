@@ -39,6 +39,9 @@ impl Transition<'_> {
         if status == Status::Failed && resolution == Resolution::Retry {
             return self.decide_retry(index, decision);
         }
+        if resolution == Resolution::Succeeded {
+            self.check_bypass(index, decision)?;
+        }
         self.record_decision(index, decision);
         if status == Status::InDoubt && resolution == Resolution::Retry && self.can_contradict(index) {
             self.mark_without_effect(index);

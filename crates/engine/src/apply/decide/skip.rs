@@ -19,6 +19,7 @@ impl Transition<'_> {
             (Status::Waiting | Status::Failed | Status::AwaitingApproval, Direction::Do) => {
                 decision.refuse_if(state.unwind, "what was done for it is undone; start the run again")?;
                 self.check_decidable(index, decision)?;
+                self.check_bypass(index, decision)?;
                 self.record_decision(index, decision);
                 self.skip(index, decision.recorded_reason());
             }
