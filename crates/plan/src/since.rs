@@ -91,7 +91,7 @@ pub const OWN_ISOLATIONS: u32 = 3;
 pub const LASTING_STEPS: u32 = 3;
 /// `finally` can refer to the ended run in `isolates`, in its choice of agents, and in the conditions of undos and modes.
 pub const COMPLETE_FINALLY: u32 = 3;
-/// After a restore, the `finally` steps of an older run are not repeated.
+/// A run of `finally` is named after the run that it follows, and a restore does not repeat its steps.
 pub const RECONCILED_FINALLY: u32 = 3;
 /// An attempt that timed out without effect counts against `retry.attempts`, and not among the lost ones.
 pub const COUNTED_TIMEOUTS: u32 = 3;

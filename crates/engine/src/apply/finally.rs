@@ -36,14 +36,16 @@ impl State {
             // A plan can have versions without `finally`, so its numbers differ from those of the plan.
             let Some(own) = versions.iter().rfind(|one| one.source == version.source) else { continue };
             let request = Request::new(&format!("{plan}/{id}/{}", at.index), &run.operator);
-            // A person's request is random, so it also makes these requests unique among clusters.
-            let salt = if run.salt.0.is_empty() { request.id.clone() } else { run.salt.0.clone() };
+            let is_stable = self.version.0 >= since::RECONCILED_FINALLY;
+            // A run of the first release has no salt. The request cannot replace it, because a restore changes the index.
+            let salt =
+                if run.salt.0.is_empty() && !is_stable { request.id.clone() } else { run.salt.0.clone() };
             let start = Start::new(&request, &plan, &run.frames[0].params, &salt);
             let follows = self.outcome(&run, &own.plan);
-            let is_reconciled =
-                self.version.0 >= since::RECONCILED_FINALLY && !sabotage::planted(Bug::RepeatedFinally);
+            let is_reconciled = is_stable && !sabotage::planted(Bug::RepeatedFinally);
             let follows_number = is_reconciled.then_some(run.number);
             let start = Start {
+                id: is_stable.then(|| finally_id(&run, self.plans[&plan].runs)),
                 version: Some(own.version),
                 mode: run.mode,
                 drill: run.drill,
@@ -56,7 +58,6 @@ impl State {
                 self.transition(at, &id, |transition| transition.record(Event::FinallyBegan { run }));
             }
         }
-        self.drop_evidence_of_finally();
     }
 
     /// Remembers when a plan was last practised, and whether it met its objective.
@@ -111,6 +112,20 @@ impl State {
             }
         }
         known
+    }
+}
+
+/// The id of the run of `finally` that follows this end of a run: `finally:shop-7`, then `finally:shop-7.2`. A restore
+/// does not change it, so the steps keep their idempotency keys.
+///
+/// Cluster version 2 gave the numbers up to `numbered` to other runs of `finally`, so these always get the suffix.
+fn finally_id(run: &Run, numbered: u64) -> String {
+    let earlier =
+        run.timeline.iter().filter(|entry| matches!(entry.event, Event::FinallyBegan { .. })).count();
+    let number = run.id.rsplit_once('-').and_then(|(_, number)| number.parse::<u64>().ok());
+    match earlier == 0 && number.is_some_and(|number| number > numbered) {
+        true => format!("{FOLLOW_UP_PREFIX}{}", run.id),
+        false => format!("{FOLLOW_UP_PREFIX}{}.{}", run.id, earlier + 1),
     }
 }
 

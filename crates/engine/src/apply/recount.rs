@@ -4,7 +4,7 @@ use baton_plan::since;
 
 use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Outcome, Rejection, Reply};
 use crate::schedule::transition::Transition;
-use crate::state::reconciliation::{Evidence, finally_key};
+use crate::state::reconciliation::{Evidence, followed_id};
 use crate::state::{State, scope};
 
 impl State {
@@ -53,18 +53,20 @@ impl State {
         instance: &AgentInstance,
         host: &str,
     ) {
-        let Some(run) = self.runs.get(&key.run).filter(|run| run.number <= self.reconciliation.runs) else {
-            return self.keep_evidence_of_finally(key, held, instance, host);
-        };
-        let index = scope::find(run, &self.plans, &key.step);
-        let attempts = index.map_or(&[][..], |index| &run.steps[index].attempts);
-        if attempts.iter().any(|attempt| attempt.token == key.token) {
-            let awaited = |index: &usize| {
-                let newest = run.steps[*index].attempt().filter(|attempt| attempt.token == key.token);
-                !held
-                    && newest.is_some_and(|attempt| attempt.is_under_way() && *attempt.instance == *instance)
-            };
-            if let Some(index) = index.filter(awaited) {
+        let older = |id: &str| self.runs.get(id).filter(|run| self.reconciliation.predates_epoch(run));
+        let run = older(&key.run);
+        // A run of `finally` that began in the lost time begins again, with the same id.
+        let followed = followed_id(&key.run).and_then(older);
+        if run.is_none() && (followed.is_none() || self.version.0 < since::RECONCILED_FINALLY) {
+            return;
+        }
+        if let Some(run) = run
+            && let Some(index) = scope::find(run, &self.plans, &key.step)
+            && run.steps[index].attempts.iter().any(|attempt| attempt.token == key.token)
+        {
+            let newest = run.steps[index].attempt().filter(|attempt| attempt.token == key.token);
+            if !held && newest.is_some_and(|attempt| attempt.is_under_way() && *attempt.instance == *instance)
+            {
                 self.transition(at, &key.run, |transition| transition.end_reported_before_restore(index));
             }
             return;
@@ -81,39 +83,7 @@ impl State {
         self.reconciliation.evidence.insert(place, evidence);
         let (step, agent) = (key.step.clone(), instance.agent.clone());
         let event = Event::EvidenceHeard { step, agent, token, held };
-        self.transition(at, &key.run, |transition| transition.record(event));
-    }
-
-    /// Remembers an attempt in a run of `finally` that began in the lost time, because that run begins again.
-    fn keep_evidence_of_finally(
-        &mut self,
-        key: &AttemptKey,
-        held: bool,
-        instance: &AgentInstance,
-        host: &str,
-    ) {
-        let Some(run) = finally_key(&key.run) else { return };
-        if self.version.0 < since::RECONCILED_FINALLY || !self.reconciliation.may_be_lost(key.token) {
-            return;
-        }
-        let place = (run.to_owned(), key.step.clone());
-        // An attempt that may still act counts more than one that is over.
-        if held || !self.reconciliation.evidence.contains_key(&place) {
-            let (token, instance, host) = (key.token, instance.clone(), host.to_owned());
-            self.reconciliation
-                .evidence
-                .insert(place, Evidence { token, instance, host, held, ending: None });
-        }
-    }
-
-    /// Drops that evidence when all older runs have ended, because evidence slows down every run.
-    pub(super) fn drop_evidence_of_finally(&mut self) {
-        let is_key = |run: &str| finally_key(run) == Some(run);
-        if self.reconciliation.evidence.keys().any(|(run, _)| is_key(run))
-            && !self.active_runs().any(|run| self.reconciliation.predates_epoch(run))
-        {
-            self.reconciliation.evidence.retain(|(run, _), _| !is_key(run));
-        }
+        self.record_of_lost_time(at, &key.run, event);
     }
 }
 

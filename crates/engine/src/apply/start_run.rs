@@ -19,6 +19,8 @@ use crate::state::{Frame, Owner, PlanVersion, Run, State};
 pub(super) struct Start<'a> {
     pub(super) request: &'a Request,
     pub(super) plan: &'a str,
+    /// The id of the run, if it does not get the plan's next number.
+    pub(super) id: Option<String>,
     pub(super) version: Option<u32>,
     pub(super) params: &'a BTreeMap<String, String>,
     pub(super) mode: Mode,
@@ -48,6 +50,7 @@ impl<'a> Start<'a> {
         Start {
             request,
             plan,
+            id: None,
             version: None,
             params,
             mode: Mode::Ungraceful,
@@ -77,11 +80,11 @@ impl State {
             .map_err(|problems| Rejection::Invalid(problems.join("\n")))?;
         let pins = self.pin_child_plans(&version.plan)?;
         let number = self.plans.get(start.plan).map_or(0, |history| history.runs) + 1;
-        let id = match self.reconciliation.epoch {
+        let id = start.id.clone().unwrap_or_else(|| match self.reconciliation.epoch {
             0 => format!("{}-{number}", start.plan),
             // The next number may have been used in the lost time, so the epoch makes the id unique.
             epoch => format!("{}-{epoch}-{number}", start.plan),
-        };
+        });
         let mut run = new_run(at, start, &version, id.clone(), params);
         let (plan, operator) = (start.plan.to_owned(), start.request.operator.clone());
         run.record(at, Event::RunStarted { plan, version: version.version, operator }, self.version.0);
@@ -126,7 +129,9 @@ impl State {
             }
         }
         self.started += 1;
-        self.plans.entry(start.plan.to_owned()).or_default().runs = number;
+        if start.id.is_none() {
+            self.plans.entry(start.plan.to_owned()).or_default().runs = number;
+        }
         self.by_start.insert(run.number, id.clone());
         self.runs.insert(id.clone(), Arc::new(run));
         self.transition_and_wake(at, &id, |transition| {

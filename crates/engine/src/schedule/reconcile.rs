@@ -11,7 +11,7 @@ use crate::log::{AgentInstance, AttemptKey, AttemptResult, Event, Moment, Outcom
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
 use crate::state::epoch::base;
-use crate::state::reconciliation::{Evidence, finally_key, is_withheld};
+use crate::state::reconciliation::{Evidence, followed_id, is_withheld};
 use crate::state::{Attempt, State, Status};
 
 impl State {
@@ -48,9 +48,16 @@ impl State {
                 (key.step.clone(), key.attempt, ending.outcome, ending.exit_code);
             let direction = Default::default();
             let event = Event::LateReport { step, attempt, agent, outcome, exit_code, direction };
-            self.transition(at, &key.run, |transition| transition.record(event));
+            self.record_of_lost_time(at, &key.run, event);
         }
         true
+    }
+
+    /// Records news about the lost time in a run, unless it is a run of `finally` that has not begun again.
+    pub(crate) fn record_of_lost_time(&mut self, at: Moment, run: &str, event: Event) {
+        if self.runs.contains_key(run) {
+            self.transition(at, run, |transition| transition.record(event));
+        }
     }
 }
 
@@ -139,17 +146,21 @@ impl Transition<'_> {
         self.reconciliation.evidence.get(&place).filter(|evidence| evidence.token > known).cloned()
     }
 
-    /// An attempt that must be assumed, because an agent in the region will never report what it did, or because a
-    /// lost run of the same `finally` had one. Only for steps that must not happen twice.
+    /// An attempt that must be assumed, because an agent in the region will never report what it did, or because
+    /// `finally` had one after a later end of the same run, which may now end only once. Only for steps that
+    /// must not happen twice.
     fn assume_evidence(&mut self, index: StepIndex, region: &str) -> Option<Evidence> {
         let newest = self.run.steps[index].attempt();
         let granted_since = newest.is_some_and(|attempt| attempt.token > base(self.reconciliation.epoch));
         if self.work(index).idempotent || granted_since {
             return None;
         }
-        let place = finally_key(&self.run.id).map(|run| (run.to_owned(), self.name(index)));
-        if let Some(evidence) = place.and_then(|place| self.reconciliation.evidence.get(&place)).cloned() {
-            // Several runs can assume this attempt, and no two attempts may have the same token.
+        let (id, name) = (&self.run.id, self.name(index));
+        let later = self.reconciliation.evidence.iter().find(|((run, step), _)| {
+            run > id && *step == name && followed_id(run).is_some_and(|run| followed_id(id) == Some(run))
+        });
+        if let Some(evidence) = later.map(|(_, evidence)| evidence.clone()) {
+            // Its own run can still adopt this attempt, and no two attempts may have the same token.
             return Some(Evidence { token: self.next_token(), ..evidence });
         }
         let instance = self.reconciliation.blank.get(region)?.clone();

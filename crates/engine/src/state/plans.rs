@@ -119,7 +119,7 @@ pub struct TemplateVersion {
 pub struct PlanHistory {
     /// Oldest first; version n is at index n - 1.
     pub versions: Vec<Arc<PlanVersion>>,
-    /// How many runs of it were ever started, for the number of the next one.
+    /// How many of its runs have got a number. From cluster version 3 on, runs of `finally` get none.
     pub runs: u64,
     /// By version: the cluster time at which the last run ended that had used it.
     pub used_ms: Since<3, BTreeMap<u32, u64>>,

@@ -36,8 +36,7 @@ pub struct Reconciliation {
     pub reported: BTreeSet<AgentInstance>,
     /// Regions with an agent whose actions in the lost time will never be known, and that agent.
     pub blank: BTreeMap<String, AgentInstance>,
-    /// The newest attempt of the lost time at each step, by run and step. For lost runs of `finally`, `finally_key`
-    /// stands in place of the run.
+    /// The newest attempt of the lost time at each step, by run and step. A run of `finally` may not have begun again yet.
     pub evidence: BTreeMap<(String, String), Evidence>,
     /// All machines may have been put back to an older copy, and nobody has said yet whether they were.
     pub unconfirmed: Since<3, Option<Unconfirmed>>,
@@ -140,12 +139,10 @@ fn origin(run: &Run) -> u64 {
     run.follows_number.0.unwrap_or(run.number)
 }
 
-/// The key of the evidence about `finally` steps, for the id of their run. `None` for any other run.
-///
-/// The id of a lost run does not tell which run it followed. So the evidence counts for all older runs of the plan.
-pub(crate) fn finally_key(run: &str) -> Option<&str> {
-    let key = run.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');
-    key.starts_with(FOLLOW_UP_PREFIX).then_some(key)
+/// The id of the run that a run of `finally` follows, from its own id. `None` for any other run. An id that cluster
+/// version 2 gave may name another run.
+pub(crate) fn followed_id(id: &str) -> Option<&str> {
+    id.strip_prefix(FOLLOW_UP_PREFIX)?.split('.').next()
 }
 
 /// Whether the step's reason says that it waits for journals, or for a person to confirm the data.

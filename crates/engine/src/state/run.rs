@@ -75,7 +75,7 @@ impl Frame {
 /// One execution of a plan version.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
-    /// The plan's name and a number; after a restore, with the epoch in between.
+    /// The plan's name and a number; after a restore, with the epoch in between. For `finally`, see `apply/finally`.
     pub id: String,
     /// Its position in the order of all starts.
     pub number: u64,

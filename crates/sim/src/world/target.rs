@@ -27,7 +27,6 @@ pub(crate) struct PlannedExecution {
 /// One effect.
 #[derive(Debug, Clone)]
 pub(crate) struct Effect {
-    /// Empty while a lost run of `finally` has not begun again.
     pub(crate) run: String,
     /// For a step of `finally`: the run that it follows.
     follows: Option<String>,
@@ -58,23 +57,14 @@ pub(crate) struct Target {
 
 impl Target {
     /// Forgets the runs that this state does not know. Others may get their names. What `finally` did for a known
-    /// run is kept.
+    /// run is kept, because its run begins again with the same id.
     pub(crate) fn forget_runs(&mut self, state: &State) {
         let is_known = |run: &String| state.runs.contains_key(run);
         self.effects.retain(|effect| is_known(effect.follows.as_ref().unwrap_or(&effect.run)));
-        self.effects.iter_mut().filter(|effect| !is_known(&effect.run)).for_each(|effect| effect.run.clear());
         self.fences.retain(|(run, _), _| is_known(run));
         self.probe_answers.retain(|(run, ..), _| is_known(run));
         self.cut_off.retain(|(_, run), _| is_known(run));
         self.confirmed.retain(|(run, _)| is_known(run));
-    }
-
-    /// Gives the effects of a lost run of `finally` to the run that replaces it, so that laws, probes and people see them.
-    pub(crate) fn carry_over_finally(&mut self, state: &State) {
-        for effect in self.effects.iter_mut().filter(|effect| effect.run.is_empty()) {
-            let again = state.active.iter().find(|id| followed_run(state, id) == effect.follows.as_ref());
-            effect.run = again.cloned().unwrap_or_default();
-        }
     }
 
     /// How often an effect happened.

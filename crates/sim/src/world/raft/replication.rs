@@ -159,7 +159,6 @@ impl World {
         self.applied_log.replies.push(replies.unwrap_or_default());
         if let Some(batch) = &entry.batch {
             self.totals.commands += batch.commands.len() as u64;
-            self.target.carry_over_finally(&self.applied_log.state);
             crate::laws::after_apply(self, index, batch);
         }
     }
