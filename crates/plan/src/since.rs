@@ -97,6 +97,8 @@ pub const RECONCILED_FINALLY: u32 = 3;
 pub const COUNTED_TIMEOUTS: u32 = 3;
 /// Only a person who could give an approval can let a run go on without it.
 pub const GUARDED_APPROVALS: u32 = 3;
+/// A run of `finally` has no recovery time objective.
+pub const UNJUDGED_FINALLY: u32 = 3;
 
 // Cluster version 3: the cluster.
 

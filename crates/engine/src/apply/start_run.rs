@@ -12,6 +12,7 @@ use crate::schedule::fan_out::first_duplicate;
 use crate::schedule::group::{MAX_DEPTH, MAX_NODES};
 use crate::schedule::limits::delayed_start_reason;
 use crate::state::automations::is_part;
+use crate::state::forecast::Objective;
 use crate::state::scope::LockScope;
 use crate::state::{Frame, Owner, PlanVersion, Run, State};
 
@@ -106,6 +107,10 @@ impl State {
         run.drill_checks.0 = drill_checks;
         (run.unattended.0, run.follows.0) = (start.unattended, start.follows.clone());
         run.follows_number.0 = start.follows_number;
+        // The plan of `finally` keeps the objectives, because its conditions can read them.
+        if self.version.0 >= since::UNJUDGED_FINALLY && !start.follows.is_empty() {
+            run.objective.0 = Objective::Exempt;
+        }
         let is_early = self.version.0 >= since::DELAYED_STARTS && start.not_before_wall_ms > at.stamp.wall_ms;
         match &start.question {
             None if is_early => {

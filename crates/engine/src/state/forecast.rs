@@ -57,6 +57,8 @@ pub enum Objective {
     Missed,
     /// Not decided, and it will probably be missed.
     AtRisk,
+    /// The objective is not for this run: it does the steps of `finally`. Since cluster version 3.
+    Exempt,
 }
 
 impl Objective {

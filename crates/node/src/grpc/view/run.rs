@@ -2,7 +2,7 @@
 
 use baton_api as api;
 use baton_engine::event::TimelineEntry;
-use baton_engine::forecast::{DurationRange, Forecast};
+use baton_engine::forecast::{DurationRange, Forecast, Objective};
 use baton_engine::locks::Owner;
 use baton_engine::run::Run;
 use baton_engine::summary::Summary;
@@ -105,7 +105,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
             .map(|missed| api::MissedFaultView { stopped: missed.is_stopped, reason: missed.reason }),
         params: run.frames[0].params.clone(),
         elapsed_ms: run.elapsed_ms(now_ms),
-        rto_ms: version.plan.recovery.rto_ms().unwrap_or(0),
+        rto_ms: version.plan.recovery.rto_ms().filter(|_| run.objective.0 != Objective::Exempt).unwrap_or(0),
         rpo_ms: version.plan.rpo_ms.unwrap_or(0),
         critical_path: critical.iter().map(|index| steps[*index].name.clone()).collect(),
         takeovers: run.takeovers,
