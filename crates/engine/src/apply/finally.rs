@@ -71,7 +71,7 @@ impl State {
         if self.version.0 >= since::LASTING_STEPS && self.missed_fault(run).is_some() {
             return;
         }
-        let recovery_ms = run.recovery_in(self.version.0, plan, at.stamp.time_ms).elapsed_ms;
+        let recovery_ms = run.recovery(plan, at.stamp.time_ms).elapsed_ms;
         let success = Some(Success { wall_ms: at.stamp.wall_ms, recovery_ms });
         let practice = self.readiness.0.plans.entry(run.plan.clone()).or_default();
         match run.drill {

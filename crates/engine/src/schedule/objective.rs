@@ -22,7 +22,7 @@ impl Transition<'_> {
         if !is_over && self.now_ms() < late_ms {
             return self.alarm_at(late_ms);
         }
-        if self.run.recovery_in(self.cluster_version, plan, self.now_ms()).elapsed_ms <= objective_ms {
+        if self.run.recovery(plan, self.now_ms()).elapsed_ms <= objective_ms {
             self.run.objective.0 = Objective::Kept;
         } else {
             self.run.objective.0 = Objective::Missed;

@@ -1,7 +1,5 @@
 //! Describes a step that waits for a person: what is known, and what each possible decision would do.
 
-use std::collections::BTreeSet;
-
 use baton_plan::plan::{Action, Approval, Manual, OnFailure, StepIndex, Work};
 use baton_plan::shell::quoted;
 use baton_plan::since;
@@ -120,29 +118,21 @@ impl StepAdvisor<'_> {
             Choice::Resolve(Retry) => ("resolve", format!("--as retry {REASON}")),
             _ => (choice.word(), String::new()),
         };
-        let roles = self.role_flags(choice);
-        let command = format!("baton run {verb} {} {}{roles} {flags}", self.run.id, quoted(&self.name));
+        let role = self.role_flag(choice);
+        let command = format!("baton run {verb} {} {}{role} {flags}", self.run.id, quoted(&self.name));
         let decision = Some(Decision::Step { step: self.name.clone(), choice });
         ChoiceText { decision, ..Self::other(command.trim_end().to_owned(), effect) }
     }
 
-    /// Claims the first of the roles that the decision takes. A cluster with certificates ignores the claim.
-    fn role_flags(&self, choice: Choice) -> String {
-        let roles: BTreeSet<&String> = match (choice, &self.work().action) {
+    /// Claims the first of the roles that an answer takes. A cluster with certificates ignores the claim.
+    fn role_flag(&self, choice: Choice) -> String {
+        match (choice, &self.work().action) {
             (
                 Choice::Approve | Choice::Decline | Choice::Finish,
                 Action::Approval(Approval { roles, .. }) | Action::Manual(Manual { roles, .. }),
-            ) => roles.iter().take(1).collect(),
-            (Choice::Skip | Choice::Resolve(Succeeded), _) => {
-                self.bypassed().into_iter().filter_map(|approval| approval.roles.first()).collect()
-            }
-            _ => BTreeSet::new(),
-        };
-        roles.into_iter().map(|role| format!(" --role {}", quoted(role))).collect()
-    }
-
-    fn bypassed(&self) -> Vec<&Approval> {
-        bypassed_approvals(self.run, &self.state.plans, self.index, self.state.version.0)
+            ) => roles.first().map_or_else(String::new, |role| format!(" --role {}", quoted(role))),
+            _ => String::new(),
+        }
     }
 
     fn about_run(&self, decision: Decision, verb: &str, effect: &str) -> ChoiceText {
@@ -427,13 +417,16 @@ impl StepAdvisor<'_> {
             }
             (false, false) => "it is attempted again, and the run goes on",
         };
-        let bypassed = self.bypassed();
+        let bypassed = bypassed_approvals(self.run, &self.state.plans, self.index, self.state.version.0);
         let who = match bypassed.iter().any(|approval| approval.two_person) {
             true => {
-                format!("; an approval is missing, so this takes a person other than {}", self.run.operator)
+                format!(
+                    "; an approval is missing, so with certificates this takes a person other than {}",
+                    self.run.operator
+                )
             }
             false if bypassed.is_empty() => String::new(),
-            false => "; an approval is missing, so this takes a person".to_owned(),
+            false => "; an approval is missing, so with certificates this takes a person".to_owned(),
         };
         let happened = self.with_danger(&format!("it happened after all: the run goes on{who}"));
         vec![

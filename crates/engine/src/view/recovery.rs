@@ -1,7 +1,6 @@
 //! The duration of a recovery: from the start of the run to the end of the step that the plan names, or of the run.
 
 use baton_plan::plan::Plan;
-use baton_plan::since;
 
 use crate::log::{Event, RunStatus};
 use crate::state::Run;
@@ -19,11 +18,6 @@ impl Run {
     /// The duration of the recovery until `now_ms`. If a run ends without success and without reaching the named step,
     /// it has not recovered, and its duration is that of the run.
     pub fn recovery(&self, plan: &Plan, now_ms: u64) -> Recovery {
-        self.recovery_in(since::OUTAGES, plan, now_ms)
-    }
-
-    /// The same as the members of a cluster of this version compute it.
-    pub(crate) fn recovery_in(&self, cluster_version: u32, plan: &Plan, now_ms: u64) -> Recovery {
         let stop = plan.recovery.stop().map(|stop| plan.steps[stop].name.as_str());
         let stopped = stop.and_then(|stop| {
             let is_done = |event: &Event| match event {
@@ -33,8 +27,7 @@ impl Run {
             self.timeline.iter().rev().find(|record| is_done(&record.event))
         });
         let elapsed_ms = |until_ms: u64, until_index: u64| {
-            let outages_ms = if cluster_version < since::OUTAGES { 0 } else { self.outages_ms(until_index) };
-            until_ms.saturating_sub(self.counts_from_ms()) + outages_ms
+            until_ms.saturating_sub(self.counts_from_ms()) + self.outages_ms(until_index)
         };
         match stopped {
             Some(record) => {
