@@ -18,9 +18,13 @@ impl State {
         let unreported = agents.map(|instance| (instance.agent, instance.incarnation)).collect();
         // Agents that an earlier epoch still waited for must also report its lost time.
         let before = if earlier.unreported.is_empty() { self.tokens } else { earlier.before };
+        // A restore raises the version of older data in the same entry.
+        let named_from =
+            earlier.finally_named_from.0.filter(|index| *index == at.index || !earlier.unreported.is_empty());
         let (runs, evidence, blank) = (self.started, earlier.evidence, earlier.blank);
         self.reconciliation =
             Reconciliation { epoch, before, runs, unreported, evidence, blank, ..Reconciliation::default() };
+        self.reconciliation.finally_named_from.0 = named_from;
         self.tokens = epoch::base(epoch);
         let waits_for: Vec<_> = self.reconciliation.unreported.keys().cloned().collect();
         self.transition_all(at, |transition| {

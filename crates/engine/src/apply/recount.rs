@@ -4,7 +4,7 @@ use baton_plan::since;
 
 use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Outcome, Rejection, Reply};
 use crate::schedule::transition::Transition;
-use crate::state::reconciliation::{Evidence, followed_id};
+use crate::state::reconciliation::{Evidence, finally_key, followed_id};
 use crate::state::{State, scope};
 
 impl State {
@@ -56,10 +56,13 @@ impl State {
         let older = |id: &str| self.runs.get(id).filter(|run| self.reconciliation.predates_epoch(run));
         let run = older(&key.run);
         // A run of `finally` that began in the lost time begins again, with the same id.
-        let followed = followed_id(&key.run).and_then(older);
-        if run.is_none() && (followed.is_none() || self.version.0 < since::RECONCILED_FINALLY) {
-            return;
-        }
+        let followed =
+            followed_id(&key.run).and_then(older).filter(|_| self.version.0 >= since::RECONCILED_FINALLY);
+        // But if an older cluster version gave that id, the attempt may belong to any run of the plan.
+        let is_known = run.is_some_and(|run| run.number <= self.reconciliation.runs);
+        let of_any_run =
+            finally_key(&key.run).filter(|_| !is_known && self.reconciliation.finally_named_from.0.is_some());
+        let Some(id) = of_any_run.or(run.or(followed).map(|_| key.run.as_str())) else { return };
         if let Some(run) = run
             && let Some(index) = scope::find(run, &self.plans, &key.step)
             && run.steps[index].attempts.iter().any(|attempt| attempt.token == key.token)
@@ -74,7 +77,7 @@ impl State {
         if key.token <= self.reconciliation.before {
             return;
         }
-        let place = (key.run.clone(), key.step.clone());
+        let place = (id.to_owned(), key.step.clone());
         if self.reconciliation.evidence.get(&place).is_some_and(|known| known.token >= key.token) {
             return;
         }
@@ -83,7 +86,7 @@ impl State {
         self.reconciliation.evidence.insert(place, evidence);
         let (step, agent) = (key.step.clone(), instance.agent.clone());
         let event = Event::EvidenceHeard { step, agent, token, held };
-        self.record_of_lost_time(at, &key.run, event);
+        self.record_of_lost_time(at, id, event);
     }
 }
 

@@ -9,6 +9,7 @@ use baton_plan::stored::Since;
 use crate::log::{Direction, Event, Outcome, ProbeAnswer, Resolution};
 use crate::sabotage::{self, Bug};
 use crate::schedule::transition::Transition;
+use crate::state::reconciliation::OTHER_IDS_REASON;
 use crate::state::step::Question;
 use crate::state::{Attempt, Status, StepState};
 
@@ -51,6 +52,14 @@ pub fn decide(work: &Work, state: &StepState, attempt: &Attempt) -> Verdict {
         None => Verdict::Ask,
         Some(Question { answer: None, .. }) => Verdict::Await,
         Some(Question { answer: Some(ProbeAnswer::Happened), .. }) => Verdict::Happened,
+        Some(Question { answer: Some(ProbeAnswer::DidNotHappen), .. })
+            if !attempt.had_no_effect && attempt.reason.as_deref() == Some(OTHER_IDS_REASON) =>
+        {
+            Verdict::Park(format!(
+                "{}, and its probe may have looked for other ids",
+                describe_evidence(attempt)
+            ))
+        }
         Some(Question { answer: Some(ProbeAnswer::DidNotHappen), asked_after_end, .. }) => {
             let counts = *asked_after_end
                 || attempt.had_no_effect

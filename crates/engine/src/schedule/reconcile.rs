@@ -11,7 +11,7 @@ use crate::log::{AgentInstance, AttemptKey, AttemptResult, Event, Moment, Outcom
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
 use crate::state::epoch::base;
-use crate::state::reconciliation::{Evidence, followed_id, is_withheld};
+use crate::state::reconciliation::{Evidence, OTHER_IDS_REASON, finally_key, followed_id, is_withheld};
 use crate::state::{Attempt, State, Status};
 
 impl State {
@@ -96,7 +96,9 @@ impl Transition<'_> {
         }
         let reported = self.evidence(index);
         let awaited = reported.as_ref().is_some_and(|evidence| evidence.held);
-        let Some(evidence) = reported.or_else(|| self.assume_evidence(index, region)) else {
+        let other = reported.is_none().then(|| self.evidence_of_other_finally(index)).flatten();
+        let has_other_ids = other.is_some();
+        let Some(evidence) = reported.or(other).or_else(|| self.assume_evidence(index, region)) else {
             return Ok(false);
         };
         let available = self.available();
@@ -104,6 +106,9 @@ impl Transition<'_> {
         available.check_units(index)?;
         self.lock(index)?;
         self.adopt(index, evidence, awaited);
+        if let Some(attempt) = self.attempt(index).filter(|_| has_other_ids) {
+            attempt.reason = Some(OTHER_IDS_REASON.into());
+        }
         Ok(true)
     }
 
@@ -146,24 +151,30 @@ impl Transition<'_> {
         self.reconciliation.evidence.get(&place).filter(|evidence| evidence.token > known).cloned()
     }
 
-    /// An attempt that must be assumed, because an agent in the region will never report what it did, or because
-    /// `finally` had one after a later end of the same run, which may now end only once. Only for steps that
-    /// must not happen twice.
-    fn assume_evidence(&mut self, index: StepIndex, region: &str) -> Option<Evidence> {
+    /// Whether an attempt of the lost time may be assumed: the step must not happen twice, and has had none since.
+    fn may_assume(&self, index: StepIndex) -> bool {
         let newest = self.run.steps[index].attempt();
-        let granted_since = newest.is_some_and(|attempt| attempt.token > base(self.reconciliation.epoch));
-        if self.work(index).idempotent || granted_since {
-            return None;
-        }
+        !self.work(index).idempotent
+            && newest.is_none_or(|attempt| attempt.token <= base(self.reconciliation.epoch))
+    }
+
+    /// For a step of `finally`: an attempt that may have been its own under another id. That is one after a later end of
+    /// the same run, which may now end only once, or one whose id does not tell which run it followed.
+    fn evidence_of_other_finally(&mut self, index: StepIndex) -> Option<Evidence> {
+        self.run.follows_number.0.filter(|_| self.may_assume(index))?;
         let (id, name) = (&self.run.id, self.name(index));
-        let later = self.reconciliation.evidence.iter().find(|((run, step), _)| {
-            run > id && *step == name && followed_id(run).is_some_and(|run| followed_id(id) == Some(run))
-        });
-        if let Some(evidence) = later.map(|(_, evidence)| evidence.clone()) {
-            // Its own run can still adopt this attempt, and no two attempts may have the same token.
-            return Some(Evidence { token: self.next_token(), ..evidence });
-        }
-        let instance = self.reconciliation.blank.get(region)?.clone();
+        let is_related = |run: &String| {
+            Some(run.as_str()) == finally_key(id) || run > id && followed_id(run) == followed_id(id)
+        };
+        let mut all = self.reconciliation.evidence.iter();
+        let evidence = all.find(|((run, step), _)| *step == name && is_related(run))?.1.clone();
+        // Other runs can take this attempt too, and no two attempts may have the same token.
+        Some(Evidence { token: self.next_token(), ..evidence })
+    }
+
+    /// An attempt that must be assumed, because an agent in the region will never report what it did.
+    fn assume_evidence(&mut self, index: StepIndex, region: &str) -> Option<Evidence> {
+        let instance = self.reconciliation.blank.get(region).filter(|_| self.may_assume(index))?.clone();
         let token = self.next_token();
         Some(Evidence { token, instance, host: String::new(), held: false, ending: None })
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use crate::log::{AttemptKey, Batch, Command};
 use crate::state::State;
+use crate::state::reconciliation::followed_id;
 use crate::state::run::Run;
 
 impl State {
@@ -123,5 +124,6 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::ChangeAccess { .. }
         | Command::Note { .. } => (None, &[], &[]),
     };
-    one.into_iter().chain(held.iter().chain(over).map(|key| &key.run)).map(String::as_str)
+    let recounted = held.iter().chain(over).map(|key| key.run.as_str());
+    one.into_iter().map(String::as_str).chain(recounted.clone()).chain(recounted.filter_map(followed_id))
 }

@@ -21,6 +21,10 @@ const JOURNAL_WAIT_REASON: &str =
 const CONFIRMATION_WAIT_REASON: &str = "it waits for a person: was any machine restored from an older copy? `baton cluster confirm-data \
                            current` if not, else `baton cluster confirm-data restored`";
 
+/// The reason of an attempt that another run of `finally` made. It had another `BATON_RUN` and `BATON_REQUEST_ID`.
+pub(crate) const OTHER_IDS_REASON: &str =
+    "it was made in the lost time, under the ids of another run of `finally`";
+
 /// What agents must report since the newest epoch began, and what they have reported.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reconciliation {
@@ -37,9 +41,13 @@ pub struct Reconciliation {
     /// Regions with an agent whose actions in the lost time will never be known, and that agent.
     pub blank: BTreeMap<String, AgentInstance>,
     /// The newest attempt of the lost time at each step, by run and step. A run of `finally` may not have begun again yet.
+    /// If its id does not tell which run it followed, `finally_key` stands in its place.
     pub evidence: BTreeMap<(String, String), Evidence>,
     /// All machines may have been put back to an older copy, and nobody has said yet whether they were.
     pub unconfirmed: Since<3, Option<Unconfirmed>>,
+    /// The log index from which runs of `finally` are named after the run that they follow. It is forgotten with an
+    /// epoch whose lost time came after it.
+    pub finally_named_from: Since<3, Option<u64>>,
 }
 
 /// What the state knew when all coordinators started together.
@@ -85,10 +93,7 @@ impl Reconciliation {
 
     /// Whether reconciliation does not concern this run.
     pub(crate) fn is_irrelevant_to(&self, run: &Run) -> bool {
-        !self.predates_epoch(run)
-            && self.evidence.is_empty()
-            && self.unreported.is_empty()
-            && !self.is_unconfirmed(run)
+        !self.predates_epoch(run) && self.unreported.is_empty() && !self.is_unconfirmed(run)
     }
 
     /// Whether an attempt from before the restore must wait until all journals are heard. A later attempt at the same
@@ -143,6 +148,12 @@ fn origin(run: &Run) -> u64 {
 /// version 2 gave may name another run.
 pub(crate) fn followed_id(id: &str) -> Option<&str> {
     id.strip_prefix(FOLLOW_UP_PREFIX)?.split('.').next()
+}
+
+/// What the ids of all runs of one plan's `finally` have in common. `None` for any other run.
+pub(crate) fn finally_key(id: &str) -> Option<&str> {
+    let key = id.trim_end_matches(|letter: char| letter.is_ascii_digit() || "-.".contains(letter));
+    key.starts_with(FOLLOW_UP_PREFIX).then_some(key)
 }
 
 /// Whether the step's reason says that it waits for journals, or for a person to confirm the data.

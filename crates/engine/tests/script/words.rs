@@ -23,6 +23,7 @@ impl Script {
                 self.state.version = FormatVersion(number(words[1]) as u32);
                 return vec![format!("(the cluster has version {})", words[1])];
             }
+            "raise" => Command::RaiseVersion { to: number(words[1]) as u32 },
             "turned-away" => {
                 let (agent, region, reason) = (words[1].into(), words[2].into(), rest(3));
                 Command::RefuseAgent { agent, region, reason }
