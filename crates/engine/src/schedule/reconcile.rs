@@ -158,13 +158,13 @@ impl Transition<'_> {
             && newest.is_none_or(|attempt| attempt.token <= base(self.reconciliation.epoch))
     }
 
-    /// For a step of `finally`: an attempt that may have been its own under another id. That is one after a later end of
-    /// the same run, which may now end only once, or one whose id does not tell which run it followed.
+    /// For a step of `finally`: an attempt that may have been its own under another id. A run can end more or less often
+    /// than in the lost time, and an id of an older cluster version does not tell which run it followed.
     fn evidence_of_other_finally(&mut self, index: StepIndex) -> Option<Evidence> {
         self.run.follows_number.0.filter(|_| self.may_assume(index))?;
         let (id, name) = (&self.run.id, self.name(index));
         let is_related = |run: &String| {
-            Some(run.as_str()) == finally_key(id) || run > id && followed_id(run) == followed_id(id)
+            Some(run.as_str()) == finally_key(id) || run != id && followed_id(run) == followed_id(id)
         };
         let mut all = self.reconciliation.evidence.iter();
         let evidence = all.find(|((run, step), _)| *step == name && is_related(run))?.1.clone();
