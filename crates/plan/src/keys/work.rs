@@ -112,7 +112,7 @@ pub(crate) static RETRY: Object = Object {
         required(
             "attempts",
             OpenWhole(1, 100),
-            "How many attempts may fail or time out, including the first. Attempts that are lost, for example with their agent or by a signal, do not count: up to 10 of them are made again.",
+            "How many attempts may fail or time out, including the first. Lost attempts do not count.",
         ),
         key(
             "backoff",
