@@ -9,6 +9,7 @@ use baton_engine::run::{Run, Status};
 use baton_engine::{Command, State};
 use baton_forecast::{PastRun, can_forecast, forecast_run};
 use baton_plan::since;
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use crate::blocking::has_threads;
@@ -119,13 +120,28 @@ pub(super) async fn run_low_priority<T: Send + 'static>(
         return Some(work());
     }
     let (answer, answered) = oneshot::channel();
+    let runtime = Handle::current();
     // The box makes the compiler build the code for the thread once.
     let work: Box<dyn FnOnce() + Send> = Box::new(move || {
         // On Linux, this sets the priority of the thread. If it fails, the work runs at normal priority.
         let _ = rustix::process::setpriority_process(None, NICE);
+        // A damaged run in the archive is read from another member, which needs the runtime.
+        let _entered = runtime.enter();
         // Nobody receives the answer after the term.
         let _ = answer.send(work());
     });
     std::thread::Builder::new().name("forecast".into()).spawn(work).ok()?;
     answered.await.ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn work_at_low_priority_can_wait_for_the_runtime_as_a_repair_does() {
+        let work =
+            || tokio::task::block_in_place(|| Handle::current().block_on(tokio::spawn(async { 7 })).ok());
+        assert_eq!(run_low_priority(work).await, Some(Some(7)));
+    }
 }
