@@ -1,8 +1,8 @@
 //! A small language for talking to the engine, so that a test reads like what happened.
 
 mod commands;
+mod interpreter;
 mod queries;
-mod words;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! What each word of a script does.
+//! Carries out one line of a script.
 
 use baton_engine::Command;
 use baton_engine::command::{
