@@ -26,6 +26,7 @@
 //! | How long are election timeouts and leases? | [`config`]: `Profile` has the defaults |
 //! | When does an election start? Why does old data neither vote nor win? | `raft/election` |
 //! | How is a cluster created, changed, upgraded, backed up and restored? | `raft/members` |
+//! | Which members does a write need? Who finishes an interrupted change? | `raft/members/quorum`, `raft/members/finish`; `raft/warnings` tells operators |
 //! | Which settings exist? What is monitoring told? | [`config`], `observe` |
 //! | What does a simulator replace? | `platform`: sled and TCP |
 //! | What is allowed without certificates? | `Caller::Unsecured` in `access/requirement` and `access/layer` |

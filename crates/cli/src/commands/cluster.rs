@@ -20,6 +20,8 @@ use crate::{prompt, region_name, stderr};
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Show the leader, the members, and how much of the log each has applied
+    ///
+    /// A cluster of several coordinators can lose any one of them if the status names a leader and has no warning.
     Status(QueryArgs),
     /// Add a coordinator as a learner
     ///

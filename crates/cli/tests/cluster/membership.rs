@@ -183,6 +183,51 @@ fn what_would_lose_the_quorum_is_refused() {
     assert_run_succeeds(&cluster, &plan);
 }
 
+#[test]
+fn a_learner_that_does_not_answer_gets_no_vote() {
+    let mut cluster = Cluster::start(&REGIONS, SLOW_ELECTIONS);
+    let leader = cluster.leader();
+    cluster.join_server(4, "east", leader);
+    let address = cluster.address(4).to_owned();
+    let add = ["cluster", "add", "--id", "4", "--region", "east", "--address", &address];
+    retry_until_accepted(&cluster, "it to be added", &add);
+    cluster.wait_until_caught_up(4);
+    cluster.kill_server(4);
+    cluster.kill_server(leader % 3 + 1);
+    cluster.baton(&["cluster", "promote", "4"]).fails_with(7, "it does not answer");
+    cluster.plan("noops", NOOPS);
+}
+
+#[test]
+fn a_new_leader_sends_a_snapshot_that_is_older_than_its_membership() {
+    let mut cluster = Cluster::start(&REGIONS, "snapshot_after = 40\n");
+    let plan = cluster.plan("noops", NOOPS);
+    let has_snapshot = |cluster: &Cluster| {
+        let files = std::fs::read_dir(cluster.data_dir("1").join("snapshots"));
+        files.is_ok_and(|mut files| files.next().is_some())
+    };
+    while !has_snapshot(&cluster) {
+        assert_run_succeeds(&cluster, &plan);
+    }
+    cluster.join_server(4, "east", 1);
+    add_voter(&cluster, 4, "east");
+    retry_until_accepted(&cluster, "4 to lead", &["cluster", "transfer-leader", "--to", "4"]);
+    cluster.join_server(5, "north", 4);
+    add_voter(&cluster, 5, "north");
+}
+
+#[test]
+fn a_cluster_that_is_being_founded_asks_for_no_upgrade() {
+    let mut cluster = Cluster::start(&[], "");
+    for id in 1..=3 {
+        cluster.kill_server(id);
+        cluster.wipe(&id.to_string());
+    }
+    cluster.start_server(1);
+    cluster.wait_until("it to answer", || cluster.baton(&["cluster", "status"]).code == 0);
+    cluster.baton(&["agent", "drain", "east-1", "--timeout", "1s"]).with_code(5);
+}
+
 /// A new run of the plan succeeds.
 #[track_caller]
 fn assert_run_succeeds(cluster: &Cluster, plan: &str) {

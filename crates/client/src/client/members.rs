@@ -21,7 +21,8 @@ impl Client {
     /// Gives a learner a vote, or does nothing if it has one already. Returns the revision.
     ///
     /// # Errors
-    /// [`Error::NotFound`], or [`Error::Refused`] while the learner is too far behind.
+    /// [`Error::NotFound`], or [`Error::Refused`] while the learner does not answer or has not caught up, or if
+    /// the new voters would have no quorum.
     pub async fn promote_member(&self, id: u64) -> Result<u64, Error> {
         let request = api::MemberRequest { id };
         Ok(self.with_whole_deadline().ask(WRITE_WITHOUT_ID, request, rpc!(promote_member)).await?.revision)

@@ -38,7 +38,8 @@ impl AccessLayer {
         }
         let path = request.uri().path().to_owned();
         let need = requirement_for(&path);
-        let reason = self.cluster.read(|state| refusal(&caller, need, &state.access.0, &state.retired));
+        let removed = self.cluster.removed_ids();
+        let reason = self.cluster.read(|state| refusal(&caller, need, &state.access.0, &removed));
         if let Some(reason) = reason {
             let refused = self.refuse(&caller, &path, "", &reason);
             // Programs that know no gRPC get a text from the service.

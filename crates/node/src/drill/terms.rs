@@ -52,7 +52,10 @@ impl Cluster {
         });
         let (voters, clocks): (Vec<_>, Vec<_>) = futures::future::join_all(asked).await.into_iter().unzip();
         let recoveries = if despite_runs { Vec::new() } else { self.read(recoveries) };
-        let hindrances = hindrances(how, &voters, &recoveries);
+        let mut hindrances = hindrances(how, &voters, &recoveries);
+        if hindrances.is_empty() && how != DrillFault::Transfer {
+            hindrances.extend(self.quorum_warning().await);
+        }
         DrillTerms { hindrances, clocks: clocks.into_iter().flatten().collect() }
     }
 }

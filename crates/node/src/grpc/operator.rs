@@ -104,9 +104,11 @@ impl OperatorService {
         Ok(leader_term)
     }
 
-    /// Refuses with this text what older members cannot read.
+    /// Refuses with this text what older members cannot read. Only a leader refuses, because any other member may not
+    /// have applied the newest version yet.
     fn require_version(&self, version: u32, refusal: &str) -> Result<(), Status> {
-        if self.cluster.version() < version { Err(Status::aborted(refusal)) } else { Ok(()) }
+        let leader_term = self.require_leader();
+        if self.cluster.version() < version { leader_term.and(Err(Status::aborted(refusal))) } else { Ok(()) }
     }
 
     /// Puts the caller's proven name into the request.

@@ -16,7 +16,7 @@ use crate::blocking::run_blocking_io;
 use crate::raft::formats::{
     Append, ArchiveRequest, SnapshotAnswer, SnapshotPart, Transfer, VoteRequestRecord,
 };
-use crate::raft::{AppendRequest, Cluster, MESSAGE_LIMIT, Refusal, convert, stale_data};
+use crate::raft::{AppendRequest, Cluster, MESSAGE_LIMIT, Member, Refusal, convert, stale_data};
 
 /// The answer to a member whose frame is refused.
 fn refused(refusal: Refusal) -> Status {
@@ -92,6 +92,15 @@ impl PeerService {
         blocker.map_or(Ok(record), |blocker| Err(Status::unavailable(blocker)))
     }
 
+    /// The sender of a snapshot. It may have joined or moved since the snapshot was taken, and since the last entry that
+    /// this member has, so memberships count only if an older release sends no address.
+    fn sender_of(&self, frame: &Frame, in_snapshot: Option<&Member>) -> Member {
+        let membership = self.cluster.membership();
+        let known = in_snapshot.or(membership.get_node(&frame.from)).cloned().unwrap_or_default();
+        let address = if frame.address.is_empty() { known.address } else { frame.address.clone() };
+        Member { address, incarnation: frame.incarnation.clone(), ..known }
+    }
+
     fn answer<R: Record>(&self, to: &Frame, record: &R) -> Answer {
         let body = codec::encode(record);
         Ok(Response::new(self.cluster.identity().frame(&to.incarnation, body)))
@@ -152,9 +161,15 @@ impl Peer for PeerService {
         }
         let (frame, vote) = last.ok_or_else(|| Status::invalid_argument("a snapshot without a part came"))?;
         let (snapshot, archived) = run_blocking_io(move || incoming.finish()).await.map_err(internal)?;
-        let members = snapshot.meta.last_membership.membership();
-        let sender = members.get_node(&frame.from).ok_or_else(|| internal("its sender is no member"))?;
-        self.cluster.fetch_archive(sender, archived).await.map_err(internal)?;
+        let sender = self.sender_of(&frame, snapshot.meta.last_membership.membership().get_node(&frame.from));
+        let fetched = self.cluster.fetch_archive(&sender, archived).await;
+        // The leader logs a refusal with this code.
+        fetched.map_err(|error| {
+            Status::failed_precondition(format!(
+                "the ended runs of the snapshot cannot be fetched from member {} at `{}`: {error}",
+                frame.from, sender.address
+            ))
+        })?;
         let raft = self.cluster.raft();
         let response = raft.install_full_snapshot(convert::vote(vote), snapshot).await;
         let vote = convert::vote_record(&response.map_err(stopped)?.vote);

@@ -61,6 +61,7 @@ async fn lead(
     tokio::join!(
         leader_term.expire_leases(),
         leader_term.propose_ticks(),
+        cluster.finish_changes(),
         conditions::evaluate(&leader_term),
         copies::follow(&leader_term),
         preference::follow(config, cluster),

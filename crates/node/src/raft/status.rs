@@ -4,19 +4,25 @@ use std::time::Duration;
 
 use baton_api::{ClusterStatus, Identity, Known, MemberView};
 use baton_plan::stored;
+use baton_storage::position::Position;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use openraft::async_runtime::WatchReceiver;
+use tokio::time::Instant;
 
 use super::cluster::Cluster;
+use super::members::quorum::{Quorum, staying_voters};
+use super::store::convert;
 use super::types::*;
-use super::warnings::{self, can_commit, have_majority};
+use super::warnings::{self, is_able};
 use crate::clock::wall_ms;
 
 /// How long a member may take to answer before it counts as unreachable: this long, or `REACH_TIMEOUT_HEARTBEATS`
 /// heartbeats if that is longer, for members that are far apart.
 const REACH_TIMEOUT: Duration = Duration::from_millis(400);
 const REACH_TIMEOUT_HEARTBEATS: u64 = 3;
+/// Pause before a member that lacks entries is asked again.
+const CATCH_UP_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a leader that stops looks for a successor.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How many entries may still be on their way to a successor. It waits for them before it stands for election, and the
@@ -57,7 +63,7 @@ impl Cluster {
             cannot_write: self.cannot_write().unwrap_or_default(),
             applied: metrics.last_applied.map_or(0, |last| last.index),
             remembered: None,
-            retired: self.read(|state| state.retired.iter().copied().collect()),
+            retired: self.removed_ids().into_iter().collect(),
             running_ms: u64::try_from(self.uptime().as_millis()).unwrap_or(u64::MAX),
             release: baton_api::RELEASE.to_owned(),
             newest_version: stored::NEWEST,
@@ -71,35 +77,14 @@ impl Cluster {
 
     /// The cluster as this member sees it, after asking every other member. The caller adds the agents.
     pub async fn status(&self) -> ClusterStatus {
+        let (mut members, misplaced) = tokio::join!(self.examine(self.members()), self.placement_warning());
         let leadership = self.leadership().borrow().clone();
-        let leader = leadership.leader_id();
-        let membership = self.membership();
-        let voters: Vec<u64> = membership.voter_ids().collect();
-        let digests = self.machine().digests();
-        let views = membership.nodes().map(async |(id, member)| {
-            let answer = self.reach(*id, member).await;
-            let answer = answer.as_ref();
-            MemberView {
-                id: *id,
-                region: member.region.clone(),
-                address: member.address.clone(),
-                role: role(*id, leader, &voters).into(),
-                reachable: answer.is_some(),
-                last_log: answer.map(|answer| answer.last_log),
-                applied: answer.map(|answer| answer.applied),
-                cannot_write: answer.map(|answer| answer.cannot_write.clone()).filter(|why| !why.is_empty()),
-                console: answer.map(|answer| answer.console.clone()).unwrap_or_default(),
-                differs_at: answer.and_then(|answer| digests.first_difference(&answer.digests)),
-            }
-        });
-        let (mut members, misplaced) =
-            tokio::join!(futures::future::join_all(views), self.placement_warning());
-        let leader = leader.filter(|leader| leads(*leader, &members));
-        if leader.is_none() {
-            let old = members.iter_mut().filter(|member| member.role == "leader");
-            old.for_each(|member| member.role = "follower".into());
+        let quorum = Quorum::of(&self.membership());
+        let leader = leadership.leader_id().filter(|leader| leads(*leader, &quorum, &members));
+        for member in members.iter_mut().filter(|member| Some(member.id) == leader) {
+            member.role = "leader".into();
         }
-        let mut warnings = warnings::of(&members);
+        let mut warnings = warnings::of(&members, &quorum, &self.quorum_during_change());
         warnings.extend(self.waits_for());
         warnings.extend(misplaced);
         ClusterStatus {
@@ -113,6 +98,50 @@ impl Cluster {
             preferred_region: self.read(|state| state.preferred_region.clone()),
             runs_kept_days: None,
         }
+    }
+
+    /// A warning, if the cluster cannot lose any one of its members.
+    pub(crate) async fn quorum_warning(&self) -> Option<String> {
+        let members = self.examine(self.members()).await;
+        warnings::quorum_warning(&members, &Quorum::of(&self.membership()), &self.quorum_during_change())
+    }
+
+    /// Asks these members whether they could help to commit something. The leader is shown as a follower.
+    pub(super) async fn examine(&self, members: Vec<(u64, Member)>) -> Vec<MemberView> {
+        let (membership, digests) = (self.membership(), self.machine().digests());
+        let applied = self.raft().metrics().borrow_watched().last_applied.map(convert::position);
+        let views = members.into_iter().map(async |(id, member)| {
+            let answer = self.reach_caught_up(id, &member, applied).await;
+            let answer = answer.as_ref();
+            MemberView {
+                id,
+                region: member.region,
+                address: member.address,
+                role: if is_voter(&membership, id) { "follower" } else { "learner" }.into(),
+                reachable: answer.is_some(),
+                last_log: answer.map(|answer| answer.last_log),
+                applied: answer.map(|answer| answer.applied),
+                cannot_write: answer.and_then(|answer| write_blocker(answer, applied)),
+                console: answer.map(|answer| answer.console.clone()).unwrap_or_default(),
+                differs_at: answer.and_then(|answer| digests.first_difference(&answer.digests)),
+            }
+        });
+        futures::future::join_all(views).await
+    }
+
+    /// As [`Cluster::reach`], but a member that lacks a committed entry gets a moment to receive it.
+    async fn reach_caught_up(&self, id: u64, member: &Member, entry: Option<Position>) -> Option<Identity> {
+        let deadline = Instant::now() + self.reach_timeout();
+        let mut answer = self.reach(id, member).await?;
+        while answer.cannot_write.is_empty() && lacks(&answer, entry) {
+            let again = async {
+                tokio::time::sleep(CATCH_UP_INTERVAL).await;
+                self.reach(id, member).await
+            };
+            let Ok(newer) = tokio::time::timeout_at(deadline, again).await else { break };
+            answer = newer?;
+        }
+        Some(answer)
     }
 
     /// Hands over leadership, if this member leads: to the first follower that answers and has almost all of the log.
@@ -168,7 +197,7 @@ impl Cluster {
             .collect()
     }
 
-    /// The other members with a vote that have almost all of this leader's log.
+    /// The other members that keep their vote and have almost all of this leader's log.
     fn caught_up(&self) -> Vec<(u64, Member)> {
         let metrics = self.raft().metrics().borrow_watched().clone();
         let membership = metrics.membership_config.membership();
@@ -176,7 +205,8 @@ impl Cluster {
         // A follower further behind could not win, and the cluster would wait in vain.
         let least = metrics.last_log_index.unwrap_or(0).saturating_sub(MAX_SUCCESSOR_LAG);
         let has_log = |id| replication.get(&id).copied().flatten().is_some_and(|at| at.index >= least);
-        members_where(membership, |id| id != self.0.config.id && is_voter(membership, id) && has_log(id))
+        let voters = staying_voters(membership, &self.retired());
+        members_where(membership, |id| id != self.0.config.id && voters.contains(&id) && has_log(id))
     }
 
     /// For how long the processes of the members that answer have been running.
@@ -233,16 +263,38 @@ impl Cluster {
 
 /// Whether the leader that this member knows really leads: it must answer, and a majority must be able to follow it.
 /// Otherwise the status would name an old leader in the very outage that it is asked about.
-fn leads(leader: u64, members: &[MemberView]) -> bool {
-    members.iter().any(|member| member.id == leader && can_commit(member)) && have_majority(members)
+fn leads(leader: u64, quorum: &Quorum, members: &[MemberView]) -> bool {
+    is_able(members, leader) && quorum.is_met(|id| is_able(members, id))
 }
 
-fn role(id: u64, leader: Option<u64>, voters: &[u64]) -> &'static str {
-    if leader == Some(id) {
-        "leader"
-    } else if voters.contains(&id) {
-        "follower"
-    } else {
-        "learner"
+/// Why a member that answers could not help to commit the entry after this committed one.
+fn write_blocker(answer: &Identity, entry: Option<Position>) -> Option<String> {
+    if !answer.cannot_write.is_empty() {
+        return Some(answer.cannot_write.clone());
+    }
+    let entry = entry.filter(|_| lacks(answer, entry))?;
+    Some(format!("it has not caught up: it has applied {} of {} log entries", answer.applied, entry.index))
+}
+
+/// Whether a member lacks a committed entry. An older release does not report the term of its last entry.
+fn lacks(answer: &Identity, entry: Option<Position>) -> bool {
+    entry.is_some_and(|entry| {
+        answer.applied < entry.index && (answer.last_term, answer.last_log) < (entry.term, entry.index)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_that_lacks_a_committed_entry_takes_no_writes() {
+        let blocker = |last_term: u64, last_log: u64, applied: u64| {
+            let answer = Identity { last_term, last_log, applied, ..Identity::default() };
+            write_blocker(&answer, Some(Position { term: 3, index: 20 }))
+        };
+        assert_eq!(blocker(3, 19, 7).unwrap(), "it has not caught up: it has applied 7 of 20 log entries");
+        assert!(blocker(2, 25, 7).is_some(), "these are the entries of an old leader");
+        assert_eq!((blocker(3, 20, 7), blocker(0, 20, 20)), (None, None));
     }
 }

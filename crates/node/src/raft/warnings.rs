@@ -2,47 +2,48 @@
 
 use baton_api::MemberView;
 
-/// Whether a member could help to commit something.
-pub(super) fn can_commit(member: &MemberView) -> bool {
-    member.reachable && member.cannot_write.is_none()
+use super::members::quorum::Quorum;
+
+/// Whether the member with this id could help to commit something.
+pub(super) fn is_able(members: &[MemberView], id: u64) -> bool {
+    members.iter().any(|member| member.id == id && member.reachable && member.cannot_write.is_none())
 }
 
-/// Whether a majority of the voters could help to commit something.
-pub(super) fn have_majority(members: &[MemberView]) -> bool {
-    let voters = || members.iter().filter(|member| member.role != "learner");
-    2 * voters().filter(|member| can_commit(member)).count() > voters().count()
-}
-
-/// One warning for each member that accepts no writes, and one if the cluster cannot lose another member.
-pub(super) fn of(members: &[MemberView]) -> Vec<String> {
+/// One warning for each member that accepts no writes, and the [`quorum_warning`].
+pub(super) fn of(members: &[MemberView], now: &Quorum, during_change: &Quorum) -> Vec<String> {
     let unable = members.iter().filter_map(|member| {
         let why = member.cannot_write.as_ref().filter(|_| member.reachable)?;
         Some(format!("server {} in {} takes no writes: {why}", member.id, member.region))
     });
-    unable.chain(quorum_warning(members)).collect()
+    unable.chain(quorum_warning(members, now, during_change)).collect()
 }
 
-fn quorum_warning(members: &[MemberView]) -> Option<String> {
-    let voters: Vec<_> = members.iter().filter(|member| member.role != "learner").collect();
-    let missing: Vec<_> = voters
-        .iter()
-        .filter(|member| !can_commit(member))
-        .map(|member| describe_unavailable(member))
-        .collect();
-    let (able, majority) = (voters.len() - missing.len(), voters.len() / 2 + 1);
-    let of = format!("{able} of {} servers with a vote can write ({})", voters.len(), missing.join(", "));
-    match able {
-        _ if missing.is_empty() => None,
-        able if able < majority => Some(format!("nothing can be done until one is back: only {of}")),
-        able if able == majority => Some(format!("one more loss stops the cluster: only {of}")),
-        _ => None,
+/// A warning, unless the cluster can lose any one member. A cluster of one member needs no such reminder.
+pub(super) fn quorum_warning(members: &[MemberView], now: &Quorum, during_change: &Quorum) -> Option<String> {
+    let is_able = |id: u64| is_able(members, id);
+    let (consequence, (voters, spare)) = match now.is_met(is_able) {
+        true if members.len() == 1 => return None,
+        true => ("one more loss stops the cluster", during_change.weakest(is_able)?),
+        false => ("nothing can be done until one is back", now.weakest(is_able)?),
+    };
+    if spare > 0 {
+        return None;
     }
+    let missing = voters.iter().filter(|id| !is_able(**id));
+    let missing: Vec<String> = missing.map(|id| describe_unavailable(members, *id)).collect();
+    let (all, able) = (voters.len(), voters.len() - missing.len());
+    let cause = match missing.is_empty() {
+        true => format!("it needs every server with a vote, and has only {all}"),
+        false => format!("only {able} of {all} servers with a vote can write ({})", missing.join(", ")),
+    };
+    let change = if during_change.is_changing() { ", while a change of members is in progress" } else { "" };
+    Some(format!("{consequence}: {cause}{change}"))
 }
 
-fn describe_unavailable(member: &MemberView) -> String {
-    match member.reachable {
-        true => format!("server {} takes no writes", member.id),
-        false => format!("server {} does not answer", member.id),
+fn describe_unavailable(members: &[MemberView], id: u64) -> String {
+    match members.iter().any(|member| member.id == id && member.reachable) {
+        true => format!("server {id} takes no writes"),
+        false => format!("server {id} does not answer"),
     }
 }
 
@@ -54,6 +55,25 @@ mod tests {
         let (role, region) = ("follower".into(), "west".into());
         let cannot_write = cannot_write.map(str::to_owned);
         MemberView { id, role, region, reachable, cannot_write, ..MemberView::default() }
+    }
+
+    /// The warnings if all these members have a vote.
+    fn of(members: &[MemberView]) -> Vec<String> {
+        let quorum = Quorum::new([members.iter().map(|member| member.id).collect()]);
+        super::of(members, &quorum, &quorum)
+    }
+
+    #[test]
+    fn no_warning_means_that_any_member_may_be_lost() {
+        let members = [1, 2, 3].map(|id| member(id, true, None));
+        let two = "one more loss stops the cluster: it needs every server with a vote, and has only 2";
+        assert_eq!(of(&members[..2]), [two]);
+        let joint = Quorum::new([[1, 2].into(), [1, 2, 3].into()]);
+        assert_eq!(
+            super::of(&members, &joint, &joint),
+            [format!("{two}, while a change of members is in progress")]
+        );
+        assert_eq!(of(&members[..1]), Vec::<String>::new());
     }
 
     #[test]
@@ -73,7 +93,6 @@ mod tests {
             "nothing can be done until one is back: only 1 of 3 servers with a vote can write (server 2 does not answer, \
              server 3 takes no writes)"
         );
-        assert!(!have_majority(&stopped) && have_majority(&[well(1)]));
     }
 
     #[test]

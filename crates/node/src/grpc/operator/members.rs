@@ -46,13 +46,13 @@ impl OperatorService {
         self.member_changed(self.cluster.promote_member(id).await)
     }
 
-    /// Removes a member. Its id is retired first: if this leader dies in between, the id can never return, and the same
-    /// command still removes the member.
+    /// Removes a member. Its id is retired first: from then on the id can never return, and every leader finishes the
+    /// removal.
     pub(super) async fn handle_remove_member(&self, id: u64) -> Handled<api::MemberChanged> {
         self.confirm_leader().await?;
         self.cluster.check_removable(id).await.map_err(|error| self.change_error_status(error))?;
         self.propose(Command::RetireMember { node: id }).await?;
-        self.member_changed(self.cluster.remove_member(id).await)
+        self.member_changed(self.cluster.finish_change().await)
     }
 
     pub(super) async fn handle_transfer_leader(
@@ -98,6 +98,7 @@ impl OperatorService {
         request: ConfirmDataRequest,
     ) -> Handled<ConfirmDataResponse> {
         let ConfirmDataRequest { request_id, restored, reason, operator, roles } = request;
+        self.require_leader()?;
         if self.cluster.version() < since::OUTAGES {
             return Err(Status::failed_precondition(
                 "this needs cluster version 3; run `baton cluster upgrade finalize`",

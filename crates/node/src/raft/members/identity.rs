@@ -133,6 +133,7 @@ impl MemberIdentity {
             to: to.to_owned(),
             reach: Some(wire_reach(self.reach())),
             remembered: self.recall(to),
+            address: String::new(),
         }
     }
 

@@ -1,24 +1,24 @@
 //! The cluster's members, and how they change while it runs. The leader makes one change at a time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use baton_api::MemberView;
 use baton_plan::stored;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::time::timeout;
 
+use super::quorum::{Quorum, staying_voters};
 use crate::raft::cluster::Cluster;
 use crate::raft::types::*;
+use crate::raft::warnings::is_able;
 
 /// How long a new member may take to identify itself.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a change may take before its outcome counts as unknown.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
-/// How many entries a learner may lack when it becomes a voter: only those that arrive while it is asked. A voter
-/// further behind could not help to commit anything.
-const MAX_PROMOTION_LAG: u64 = 100;
+pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Why the members were not changed.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +33,7 @@ pub(crate) enum ChangeError {
     Unknown(String),
 }
 
-type ChangeResult = Result<(), ChangeError>;
+pub(super) type ChangeResult = Result<(), ChangeError>;
 
 fn refused(text: String) -> ChangeResult {
     Err(ChangeError::Refused(text))
@@ -69,11 +69,10 @@ impl Cluster {
             ));
         }
         let member = Member { address, region, incarnation: found.incarnation };
-        let membership = self.membership();
-        match membership.get_node(&id) {
+        match self.settle_membership().await?.get_node(&id) {
             Some(known) if *known == member => return Ok(()),
             Some(known) if known.incarnation == member.incarnation => {
-                return self.change(ChangeMembers::SetNodes([(id, member)].into()), true).await;
+                return self.change(ChangeMembers::SetNodes([(id, member)].into())).await;
             }
             Some(known) => {
                 return refused(format!(
@@ -122,80 +121,50 @@ impl Cluster {
         })
     }
 
-    /// Gives a vote to a learner that has caught up.
+    /// Gives a vote to a learner that answers and has caught up. A membership counts as soon as it is appended, so one
+    /// without a majority could not even be taken back.
     pub(crate) async fn promote_member(&self, id: u64) -> ChangeResult {
         let _one_at_a_time = self.0.changing.lock().await;
-        let membership = self.membership();
-        let member = membership.get_node(&id).ok_or_else(|| not_found(id))?;
-        let voters = membership.get_joint_config();
-        if voters.iter().all(|voters| voters.contains(&id)) {
+        let membership = self.settle_membership().await?;
+        if membership.get_node(&id).is_none() || self.retired().contains(&id) {
+            return Err(not_found(id));
+        }
+        if is_voter(&membership, id) {
             return Ok(());
         }
-        if let Some(answer) = self.reach(id, member).await
-            && !answer.cannot_write.is_empty()
-        {
+        let voters: BTreeSet<u64> = membership.voter_ids().chain([id]).collect();
+        let members = self.examine(members_where(&membership, |other| voters.contains(&other))).await;
+        if let Some(learner) = members.iter().find(|member| member.id == id && !is_able(&members, id)) {
             return refused(format!(
-                "member {id} could not help to commit anything: {}",
-                answer.cannot_write
+                "member {id} could not help to commit anything: {}; `baton cluster status` shows when it takes writes",
+                learner.cannot_write.as_deref().unwrap_or("it does not answer")
             ));
         }
-        let metrics = self.raft().metrics().borrow_watched().clone();
-        let last = metrics.last_log_index.unwrap_or(0);
-        let matched = metrics.replication.and_then(|all| all.get(&id).copied().flatten()).map(|at| at.index);
-        if matched.is_none_or(|matched| matched + MAX_PROMOTION_LAG < last) {
-            return refused(format!(
-                "member {id} is too far behind to vote: it has {} of {last} log entries; `baton cluster status` shows \
-                 when it has caught up",
-                matched.unwrap_or(0)
-            ));
-        }
-        self.change(ChangeMembers::AddVoterIds([id].into()), true).await
+        require_majority(&format!("with member {id}"), voters, &members)?;
+        self.change(ChangeMembers::AddVoterIds([id].into())).await
     }
 
     /// Checks that a member can be removed without losing the quorum. If this member is to be removed, it hands over
     /// leadership first.
     pub(crate) async fn check_removable(&self, id: u64) -> ChangeResult {
-        let membership = self.membership();
+        let (membership, retired) = (self.membership(), self.retired());
         if membership.get_node(&id).is_none() {
-            return match self.read(|state| state.retired.contains(&id)) {
-                true => Ok(()),
-                false => Err(not_found(id)),
-            };
+            return if retired.contains(&id) { Ok(()) } else { Err(not_found(id)) };
         }
-        let rest = members_where(&membership, |other| other != id && is_voter(&membership, other));
+        let mut rest = staying_voters(&membership, &retired);
+        rest.remove(&id);
         if rest.is_empty() {
             return refused(format!(
                 "member {id} is the only one with a vote: add and promote another first"
             ));
         }
-        let answers = self.reach_all(&rest).await.into_iter().flatten();
-        let answering = answers.filter(|answer| answer.cannot_write.is_empty()).count();
-        if 2 * answering <= rest.len() {
-            return refused(format!(
-                "without member {id}, {answering} of the {} members with a vote would answer and take writes, which is no \
-                 majority: bring back or replace another first; `baton cluster status` says what each of them lacks",
-                rest.len()
-            ));
-        }
+        let members = self.examine(members_where(&membership, |other| rest.contains(&other))).await;
+        require_majority(&format!("without member {id}"), rest, &members)?;
         if id == self.0.config.id {
             self.transfer(None).await?;
             return Err(ChangeError::NotLeader);
         }
         Ok(())
-    }
-
-    /// Removes a member whose id was retired.
-    pub(crate) async fn remove_member(&self, id: u64) -> ChangeResult {
-        let _one_at_a_time = self.0.changing.lock().await;
-        let membership = self.membership();
-        if membership.get_node(&id).is_none() {
-            return Ok(());
-        }
-        if is_voter(&membership, id) {
-            self.change(ChangeMembers::RemoveVoters([id].into()), false).await
-        } else {
-            self.change(ChangeMembers::RemoveNodes([id].into()), false).await
-        }
     }
 
     /// Hands leadership over, to one member or to the first that can take over, and waits until another leads.
@@ -229,8 +198,9 @@ impl Cluster {
         }
     }
 
-    async fn change(&self, change: ChangeMembers<u64, Member>, retain: bool) -> ChangeResult {
-        outcome(timeout(CHANGE_TIMEOUT, self.raft().change_membership(change, retain)).await)
+    /// Writes a change. A member that loses its vote does not stay as a learner.
+    pub(super) async fn change(&self, change: ChangeMembers<u64, Member>) -> ChangeResult {
+        outcome(timeout(CHANGE_TIMEOUT, self.raft().change_membership(change, false)).await)
     }
 
     /// The members' addresses, for clients that look for the leader.
@@ -255,11 +225,9 @@ impl Cluster {
         let id = self.0.config.id;
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;
-            let membership = self.membership();
             // A new member reads the log from its beginning, where the membership does not name it yet. So only the
             // retired id counts.
-            let retired = self.read(|state| state.retired.contains(&id));
-            if retired && membership.get_node(&id).is_none() || self.is_retired_elsewhere(&membership).await {
+            if self.removed_ids().contains(&id) || self.is_retired_elsewhere(&self.membership()).await {
                 return anyhow::anyhow!(
                     "member {id} has been removed from the cluster, and its id is never used again: to bring the machine \
                      back, start it with another --id, an empty --data-dir and --join"
@@ -283,6 +251,18 @@ impl Cluster {
             other.cluster == cluster && !member && other.retired.contains(&own)
         })
     }
+}
+
+/// Refuses a change after which these voters could commit nothing.
+fn require_majority(change: &str, voters: BTreeSet<u64>, members: &[MemberView]) -> ChangeResult {
+    let (all, able) = (voters.len(), voters.iter().filter(|id| is_able(members, **id)).count());
+    if Quorum::new([voters]).is_met(|id| is_able(members, id)) {
+        return Ok(());
+    }
+    refused(format!(
+        "{change}, {able} of the {all} members with a vote would answer and take writes, which is no majority: bring \
+         back or replace another first; `baton cluster status` says what each of them lacks"
+    ))
 }
 
 fn not_found(id: u64) -> ChangeError {

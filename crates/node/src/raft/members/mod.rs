@@ -3,7 +3,9 @@
 pub mod backup;
 mod bootstrap;
 pub(crate) mod cluster_id;
+mod finish;
 pub(super) mod identity;
 pub(crate) mod membership;
+pub(super) mod quorum;
 pub mod restore;
 pub(crate) mod upgrade;

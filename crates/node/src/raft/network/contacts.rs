@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::peers::Peers;
 use crate::locks::lock;
 use crate::raft::cluster::Cluster;
+use crate::raft::members::quorum::Quorum;
 use crate::raft::types::Member;
 use crate::tasks::spawn;
 
@@ -55,12 +56,11 @@ impl Cluster {
 
     /// Whether a majority of the voters has answered lately and takes writes, this member included.
     pub(crate) fn has_majority(&self) -> bool {
-        let voters: Vec<u64> = self.membership().voter_ids().collect();
+        let quorum = Quorum::of(&self.membership());
         let own = self.0.config.id;
         let able = self.cannot_write().is_none();
         let table = self.contacts();
-        let can_commit = |id: &&u64| if **id == own { able } else { table.can_commit(**id) };
-        voters.iter().filter(can_commit).count() > voters.len() / 2
+        quorum.is_met(|id| if id == own { able } else { table.can_commit(id) })
     }
 
     /// What this member and all others that answer say about other regions.
@@ -101,9 +101,9 @@ impl Cluster {
 
     /// What to ask the other members.
     fn questions(&self) -> Vec<PeerPoll> {
+        self.membership().nodes().for_each(|(_, member)| self.0.peers.note_address(member));
         let question = |(id, member)| {
             let (peers, asker) = (self.0.peers.clone(), self.0.identity.introduction());
-            peers.note_address(&member);
             PeerPoll { id, member, peers, asker, within: self.reach_timeout() }
         };
         self.other_members().into_iter().map(question).collect()

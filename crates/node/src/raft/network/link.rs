@@ -8,6 +8,7 @@ use baton_api::peer_client::PeerClient;
 use baton_api::{Frame, SET_BACK_METADATA};
 use baton_storage::codec::{self, Record};
 use baton_storage::position::Vote as VoteRecord;
+use futures::StreamExt as _;
 use openraft::errors::{NetworkError, RPCError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::StreamAppendResult;
@@ -176,6 +177,7 @@ impl Link {
         let mut client = self.client(Purpose::Snapshot)?;
         let identity = Arc::clone(&self.identity);
         let to = self.target.incarnation.clone();
+        let address = self.peers.noted_address(identity.incarnation()).unwrap_or_default();
         let frames = futures::stream::unfold(Some(0), move |at: Option<u64>| {
             let (identity, to, snapshot) = (Arc::clone(&identity), to.clone(), snapshot.clone());
             async move {
@@ -189,6 +191,7 @@ impl Link {
                 Some((identity.frame(&to, codec::encode(&part)), next))
             }
         });
+        let frames = frames.map(move |frame| Frame { address: address.clone(), ..frame });
         self.answer(SNAPSHOT_TIMEOUT, client.snapshot(frames)).await
     }
 }

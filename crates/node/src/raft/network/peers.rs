@@ -65,7 +65,12 @@ impl Peers {
 
     /// Where a member is now.
     pub(crate) fn address_of(&self, member: &Member) -> String {
-        lock(&self.addresses).get(&member.incarnation).unwrap_or(&member.address).clone()
+        self.noted_address(&member.incarnation).unwrap_or_else(|| member.address.clone())
+    }
+
+    /// Where the member with this data folder was last noted to be.
+    pub(crate) fn noted_address(&self, incarnation: &str) -> Option<String> {
+        lock(&self.addresses).get(incarnation).cloned()
     }
 
     /// A client for the member at `address`.

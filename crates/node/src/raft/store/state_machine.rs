@@ -340,6 +340,7 @@ impl RaftStateMachine<Types> for MachineStore {
         let loaded = run_blocking_io(move || snapshots.install(&bytes, &machine.archive)).await?;
         self.last = meta.last_log_id;
         self.membership = meta.last_membership.clone();
+        self.machine.archive.set_members(self.membership.membership());
         let applied = meta.last_log_id.map_or(0, |last| last.index);
         self.machine.write(|state| {
             self.machine.changed_by.store(applied, Ordering::Relaxed);
