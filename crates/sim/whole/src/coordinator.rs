@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use baton_node::{Config, Platform};
+use baton_node::{Config, Platform, Witness};
 use turmoil::Sim;
 
 use crate::cluster_time::ClusterTimeLaw;
@@ -42,7 +42,7 @@ impl Setup {
         }
     }
 
-    fn config(&self, member: usize, region: String) -> Config {
+    pub(crate) fn config(&self, member: usize, region: String) -> Config {
         let peers = (0..self.members).map(|one| (one as u64 + 1, address(one))).collect();
         let listen = SocketAddr::from((Ipv4Addr::UNSPECIFIED, PORT));
         let folder = self.folder.join(name(member));
@@ -61,7 +61,8 @@ pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, setup: &Setup, membe
     let (world, setup, disk) = (world.clone(), setup.clone(), Disk::default());
     let region = world.lock().region(member);
     sim.host(name(member), move || {
-        let platform = platform(&world, &disk, setup.sync_ms, member);
+        let platform =
+            Platform { witness: Some(witness(&world, &disk, member)), ..platform(&disk, setup.sync_ms) };
         let config = setup.config(member, region.clone());
         async move {
             let connections = listen().await?;
@@ -71,23 +72,29 @@ pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, setup: &Setup, membe
     });
 }
 
-fn platform(world: &SharedWorld, disk: &Disk, sync_ms: u64, member: usize) -> Platform {
-    let (disk, observed_disk, world) = (disk.clone(), disk.clone(), world.clone());
-    let law = Mutex::new(ClusterTimeLaw::default());
+/// A platform with this disk and the simulated network.
+pub(crate) fn platform(disk: &Disk, sync_ms: u64) -> Platform {
+    let disk = disk.clone();
     Platform {
         open_log: Arc::new(move |_, node, _| {
             let survives = |waited| fastrand::usize(..=waited);
             Ok(disk.open(node, sync_ms, survives)?)
         }),
         connect: Arc::new(SimulatedNetwork),
-        witness: Some(Arc::new(move |index, batch, state| {
-            world.lock().record_applied(member, index, batch, state);
-            let is_own = state.leader.node == member as u64 + 1;
-            let mut law = law.lock().unwrap_or_else(PoisonError::into_inner);
-            if let Err(what) = law.check(&observed_disk, index, batch, is_own) {
-                world.lock().record_violation("cluster time", what);
-            }
-        })),
+        witness: None,
         credentials: None,
     }
+}
+
+fn witness(world: &SharedWorld, disk: &Disk, member: usize) -> Witness {
+    let (disk, world) = (disk.clone(), world.clone());
+    let law = Mutex::new(ClusterTimeLaw::default());
+    Arc::new(move |index, batch, state| {
+        world.lock().record_applied(member, index, batch, state);
+        let is_own = state.leader.node == member as u64 + 1;
+        let mut law = law.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Err(what) = law.check(&disk, index, batch, is_own) {
+            world.lock().record_violation("cluster time", what);
+        }
+    })
 }

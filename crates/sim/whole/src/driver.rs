@@ -45,16 +45,19 @@ fn parse_cpu_seconds(output: &Output) -> f64 {
     text.lines().last().and_then(|line| line.parse().ok()).unwrap_or_default()
 }
 
-fn parse_seeds(text: &str) -> anyhow::Result<std::ops::Range<u64>> {
+pub(crate) fn parse_seeds(text: &str) -> anyhow::Result<std::ops::Range<u64>> {
     let (from, to) = text.split_once("..").context("write seeds as `A..B`")?;
     Ok(from.parse()?..to.parse()?)
 }
 
-/// Plays these seeds, `jobs` at a time.
-pub(crate) fn play_seeds(seeds: &str, required: &[String], jobs: usize) -> anyhow::Result<ExitCode> {
-    let seeds = parse_seeds(seeds)?;
-    let next = AtomicU64::new(seeds.start);
-    let sum = Mutex::new((Marks::default(), Totals::default(), Vec::new(), 0.0));
+/// Plays these seeds with these flags, `jobs` at a time, and passes on what each has printed.
+pub(crate) fn for_each_seed(
+    seeds: std::ops::Range<u64>,
+    flags: &[&str],
+    jobs: usize,
+    record: impl FnMut(u64, Output) + Send,
+) {
+    let (next, record) = (AtomicU64::new(seeds.start), Mutex::new(record));
     thread::scope(|scope| {
         for _ in 0..jobs.max(1) {
             scope.spawn(|| {
@@ -63,21 +66,31 @@ pub(crate) fn play_seeds(seeds: &str, required: &[String], jobs: usize) -> anyho
                     if seed >= seeds.end {
                         return;
                     }
-                    let Ok(output) = run_child(&["--seed", &seed.to_string()]) else { return };
-                    let (played, cpu_s) = (parse_outcome(&output), parse_cpu_seconds(&output));
-                    let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
-                    sum.0.add(&played.marks);
-                    sum.1.add(&played.totals);
-                    sum.3 += cpu_s;
-                    if let Some((law, what)) = played.broken {
-                        println!("seed {seed} BROKEN {law} {what}");
-                        sum.2.push(seed);
-                    }
+                    let Ok(output) = run_child(&[flags, &["--seed", &seed.to_string()]].concat()) else {
+                        return;
+                    };
+                    record.lock().unwrap_or_else(PoisonError::into_inner)(seed, output);
                 }
             });
         }
     });
-    let (marks, totals, broken, cpu_s) = sum.into_inner().unwrap_or_else(PoisonError::into_inner);
+}
+
+/// Plays these seeds, `jobs` at a time.
+pub(crate) fn play_seeds(seeds: &str, required: &[String], jobs: usize) -> anyhow::Result<ExitCode> {
+    let seeds = parse_seeds(seeds)?;
+    let (mut marks, mut totals, mut broken, mut cpu_s) =
+        (Marks::default(), Totals::default(), Vec::new(), 0.0);
+    for_each_seed(seeds.clone(), &[], jobs, |seed, output| {
+        let played = parse_outcome(&output);
+        marks.add(&played.marks);
+        totals.add(&played.totals);
+        cpu_s += parse_cpu_seconds(&output);
+        if let Some((law, what)) = played.broken {
+            println!("seed {seed} BROKEN {law} {what}");
+            broken.push(seed);
+        }
+    });
     println!("{marks}");
     println!("{}", serde_json::to_string(&totals)?);
     let simulated_s = totals.simulated_ms as f64 / 1000.0;

@@ -4,9 +4,11 @@
 //!
 //! `play` advances the network and the world in turn. `coordinator`, `agent` and `people` are the hosts, and `wire`,
 //! `disk` and `links` are what they run on. The world comes from `baton-sim`: machines, supervisors, the target,
-//! faults, people and all laws but `cluster_time`. `driver` plays seeds in separate processes.
+//! faults, people and all laws but `cluster_time`. `driver` plays seeds in separate processes. `changes` plays
+//! changes of members instead.
 
 mod agent;
+mod changes;
 mod cluster_time;
 mod coordinator;
 mod disk;
@@ -36,6 +38,9 @@ struct Args {
     /// A script, as a failing seed was printed, in this process.
     #[arg(long, conflicts_with_all = ["seeds", "seed"])]
     script: Option<PathBuf>,
+    /// Found a cluster and change its members, with interruptions and kills.
+    #[arg(long, conflicts_with_all = ["script", "shrink", "twice", "require"])]
+    changes: bool,
     /// Print what happened.
     #[arg(long)]
     trace: bool,
@@ -61,6 +66,8 @@ fn main() -> anyhow::Result<ExitCode> {
     fastrand::seed(seed);
     let arguments = Args::parse();
     match script {
+        Some(_) if arguments.changes => changes::play_and_print(seed, arguments.trace),
+        None if arguments.changes => changes::play_seeds(&arguments.seeds, arguments.jobs),
         Some(script) if arguments.shrink => driver::shrink(&script),
         Some(script) => play::play_and_print(&script, arguments.trace),
         None if arguments.twice => driver::play_twice(&arguments.seeds),

@@ -21,6 +21,9 @@ const TICK: Duration = Duration::from_millis(1);
 const LOSS_PER_PERCENT: f64 = 0.0001;
 /// Longer than any script plays.
 const MAX_DURATION: Duration = Duration::from_secs(100_000);
+/// What a trace shows of the logs.
+pub(crate) const LOG_FILTER: &str =
+    "info,turmoil=error,baton_node=debug,baton_agent=debug,baton_client=debug";
 
 /// The simulated world, shared by all hosts.
 #[derive(Clone)]
@@ -89,9 +92,21 @@ fn capture_logs() {
             Ok(())
         }
     }
-    let filter = "info,turmoil=error,baton_node=debug,baton_agent=debug,baton_client=debug";
-    let format = tracing_subscriber::fmt().with_env_filter(filter).without_time().with_ansi(false);
+    let format = tracing_subscriber::fmt().with_env_filter(LOG_FILTER).without_time().with_ansi(false);
     format.with_writer(|| LogWriter).init();
+}
+
+/// A network without losses, on which a message takes up to `delay_ms`.
+pub(crate) fn network(seed: u64, delay_ms: u64) -> Builder {
+    let mut network = Builder::new();
+    network
+        .simulation_duration(MAX_DURATION)
+        .tick_duration(TICK)
+        .min_message_latency(Duration::from_millis(1))
+        .max_message_latency(Duration::from_millis(delay_ms.max(2)))
+        .tcp_capacity(1 << 16)
+        .rng_seed(seed);
+    network
 }
 
 /// Everything that is needed to play one script.
@@ -109,14 +124,8 @@ struct Simulation<'a> {
 impl Simulation<'_> {
     fn new(script: &Script, traced: bool, folder: &std::path::Path) -> Self {
         let setting = &script.world;
-        let mut sim = Builder::new()
-            .simulation_duration(MAX_DURATION)
-            .tick_duration(TICK)
-            .min_message_latency(Duration::from_millis(1))
-            .max_message_latency(Duration::from_millis(setting.delay_ms.max(2)))
+        let mut sim = network(setting.seed, setting.delay_ms)
             .fail_rate(f64::from(setting.drops) * LOSS_PER_PERCENT)
-            .tcp_capacity(1 << 16)
-            .rng_seed(setting.seed)
             .build();
         let world = SharedWorld(Arc::new(Mutex::new(ExternalWorld::new(script.clone(), traced))));
         let requests = people::start(&mut sim, &world, setting.members);

@@ -22,3 +22,8 @@ fn no_law_is_broken_and_the_rows_are_produced() {
 fn a_seed_played_twice_is_the_same_to_the_last_byte() {
     simulate(&["--seeds", "0..3", "--twice"]);
 }
+
+#[test]
+fn changes_of_members_lose_no_quorum_that_the_status_promised() {
+    simulate(&["--changes", "--seeds", "0..4"]);
+}
