@@ -16,6 +16,8 @@ use crate::problem::Problem;
 
 /// The longest name of an operator or a role, and the longest idempotency key.
 pub(crate) const MAX_NAME_CHARS: usize = 200;
+/// The query of a redirected write begins with this, because a redirect cannot add a header.
+pub(crate) const KEY_QUERY: &str = "idempotency_key=";
 /// How long a body may take to arrive.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How much of a body that is too large is still read. A sender that is cut off while it sends never sees the answer.
@@ -68,7 +70,7 @@ where
         let detail = "the body must be JSON, with the header `Content-Type: application/json`";
         return Err(Problem::usage(StatusCode::UNSUPPORTED_MEDIA_TYPE, detail));
     }
-    if head.uri.query().is_some_and(|query| !query.is_empty()) {
+    if head.uri.query().is_some_and(|query| !query.is_empty()) && redirected_key(head).is_none() {
         return Err(Problem::malformed("a POST has no query parameters; put the fields into the JSON body"));
     }
     // Some editors and PowerShell begin a file with a byte-order mark.
@@ -77,6 +79,13 @@ where
         json @ [b'{', ..] => Ok(json.to_vec()),
         _ => Err(Problem::malformed("the body must be a JSON object in UTF-8")),
     }
+}
+
+/// The request ID that a coordinator has put into the address of a redirect.
+pub(crate) fn redirected_key(head: &Parts) -> Option<&str> {
+    let key = head.uri.query()?.strip_prefix(KEY_QUERY)?;
+    let is_hex = key.bytes().all(|byte| byte.is_ascii_hexdigit());
+    (is_hex && (1..=MAX_NAME_CHARS).contains(&key.len())).then_some(key)
 }
 
 /// The request ID that the sender has chosen.

@@ -23,9 +23,11 @@ mod problem;
 mod session;
 
 use std::error::Error;
+use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use baton_client::new_request_id;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use http::{HeaderValue, Method, Request, Response};
 use http_body::Body;
@@ -46,7 +48,20 @@ pub async fn handle<B>(request: Request<B>, session: Result<Session, Problem>) -
 where
     B: Body<Error: Into<Box<dyn Error + Send + Sync>>> + Unpin,
 {
-    let mut response = dispatch(request, session).await.unwrap_or_else(Problem::into_response);
+    handle_until_deposed(request, session, pending()).await
+}
+
+/// As [`handle`], for a session that cannot follow the leader. If `leader` completes with its `https://HOST:PORT` before
+/// there is an answer, the request is redirected there.
+pub async fn handle_until_deposed<B>(
+    request: Request<B>,
+    session: Result<Session, Problem>,
+    leader: impl Future<Output = String>,
+) -> Response<String>
+where
+    B: Body<Error: Into<Box<dyn Error + Send + Sync>>> + Unpin,
+{
+    let mut response = dispatch(request, session, leader).await.unwrap_or_else(Problem::into_response);
     let headers = response.headers_mut();
     headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static("application/json"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
@@ -58,6 +73,7 @@ where
 async fn dispatch<B>(
     request: Request<B>,
     session: Result<Session, Problem>,
+    leader: impl Future<Output = String>,
 ) -> Result<Response<String>, Problem>
 where
     B: Body<Error: Into<Box<dyn Error + Send + Sync>>> + Unpin,
@@ -79,8 +95,15 @@ where
     let denied = Arc::new(AtomicBool::new(false));
     session.client = session.client.with_denial_flag(Arc::clone(&denied));
     let command = operation.command_for(&name);
-    let call = Call { session, name, head };
-    (operation.handler)(call, input).await.map_err(|problem| match denied.load(Ordering::Relaxed) {
+    let default_key = guard::redirected_key(&head).map_or_else(new_request_id, str::to_owned);
+    let call = Call { session, name, head, default_key };
+    let target = call.target_for_repeat(operation.is_write);
+    let answer = tokio::select! {
+        biased;
+        answer = (operation.handler)(call, input) => answer,
+        leader = leader => Err(Problem::redirect(&format!("{leader}{target}"))),
+    };
+    answer.map_err(|problem| match denied.load(Ordering::Relaxed) {
         true => Problem::forbidden(problem.detail),
         false => problem.with_default_command(command),
     })

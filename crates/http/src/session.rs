@@ -1,6 +1,6 @@
 //! In whose name a request is sent to the cluster.
 
-use baton_client::{Client, Origin, new_request_id};
+use baton_client::{Client, Origin};
 use http::request::Parts;
 
 use crate::guard::{self, MAX_NAME_CHARS};
@@ -26,16 +26,29 @@ pub(crate) struct Call {
     /// The run or the plan in the path, decoded. Empty if the path has none.
     pub(crate) name: String,
     pub(crate) head: Parts,
+    /// The key of a write without `Idempotency-Key`.
+    pub(crate) default_key: String,
 }
 
 impl Call {
+    /// The path and the query of the request.
+    fn target(&self) -> String {
+        self.head.uri.path_and_query().map(ToString::to_string).unwrap_or_default()
+    }
+
+    /// The target for a redirect after the request was passed to the cluster. A write may have happened by then, so it
+    /// must keep its key.
+    pub(crate) fn target_for_repeat(&self, is_write: bool) -> String {
+        match is_write && guard::idempotency_key(&self.head.headers).is_ok_and(|key| key.is_none()) {
+            true => format!("{}?{}{}", self.head.uri.path(), guard::KEY_QUERY, self.default_key),
+            false => self.target(),
+        }
+    }
+
     /// The client for a request that needs the leader, unless it is `stale`.
     pub(crate) fn client(&self, stale: bool) -> Result<&Client, Problem> {
         match &self.session.redirect {
-            Some(leader) if !stale => {
-                let path = self.head.uri.path_and_query().map_or("", |path| path.as_str());
-                Err(Problem::redirect(&format!("{leader}{path}")))
-            }
+            Some(leader) if !stale => Err(Problem::redirect(&format!("{leader}{}", self.target()))),
             _ => Ok(&self.session.client),
         }
     }
@@ -52,7 +65,8 @@ impl Call {
         }
         let operator = operator.filter(|name| !name.trim().is_empty()).unwrap_or_else(|| ANONYMOUS.into());
         let (operator, roles) = self.session.operator.clone().unwrap_or((operator, roles));
-        let request_id = guard::idempotency_key(&self.head.headers)?.unwrap_or_else(new_request_id);
+        let request_id =
+            guard::idempotency_key(&self.head.headers)?.unwrap_or_else(|| self.default_key.clone());
         Ok(Origin { request_id, operator, roles })
     }
 }

@@ -8,7 +8,7 @@ use http_body::Frame;
 use http_body_util::StreamBody;
 use serde_json::{Value, json};
 
-use crate::{Problem, Session, handle};
+use crate::{Problem, Session, handle, handle_until_deposed};
 
 const JSON: (&str, &str) = ("content-type", "application/json");
 const START: &str = r#"{"plan": "shop"}"#;
@@ -43,6 +43,7 @@ async fn malformed_requests_are_refused_with_the_cause() {
         ("POST /api/v1/runs", r#"{"plan": "shop", "plan_version": 1.5}"#, 400, "whole number"),
         ("POST /api/v1/runs", r#"{"plan": "shop", "plan_version": 2.0}"#, PASSED, "leader.invalid"),
         ("POST /api/v1/runs?drill=true", START, 400, "JSON body"),
+        ("POST /api/v1/runs?idempotency_key=1f&drill=true", START, 400, "JSON body"),
         ("POST /api/v1/runs", r#"{"plan": "shop", "operator": "a\nb"}"#, 400, "printable"),
         ("POST /api/v1/runs", &too_large, 413, "1 MiB"),
         ("POST /api/v1/runs/a/decisions", r#"{"decision": "dance"}"#, 400, "`approve`"),
@@ -53,6 +54,27 @@ async fn malformed_requests_are_refused_with_the_cause() {
     }
     assert_eq!(send("POST /api/v1/runs", &[JSON, ("idempotency-key", "")], START).await.0, 400);
     assert_eq!(send("POST /api/v1/runs", &[JSON], &format!("\u{feff}{START}\r\n")).await.0, PASSED);
+}
+
+#[tokio::test]
+async fn a_write_keeps_its_key_through_every_redirect() {
+    let redirect = async |method: &str, target: &str, session| {
+        let request = Request::builder().method(method).uri(target).header(JSON.0, JSON.1);
+        let leader = async { "https://leader.invalid:7001".to_owned() };
+        let response = handle_until_deposed(request.body(START.to_owned()).unwrap(), session, leader).await;
+        assert_eq!(response.status(), 307);
+        response.headers()["location"].to_str().unwrap().replace("https://leader.invalid:7001", "")
+    };
+    let deposed = || {
+        let client = Client::connect(&["127.0.0.1:1"]).unwrap();
+        Ok(Session { client, operator: None, redirect: None })
+    };
+    assert_eq!(redirect("GET", "/api/v1/runs?plan=shop", deposed()).await, "/api/v1/runs?plan=shop");
+    let first = redirect("POST", "/api/v1/runs", deposed()).await;
+    assert!(first.starts_with("/api/v1/runs?idempotency_key="), "{first}");
+    assert_eq!(redirect("POST", &first, deposed()).await, first);
+    assert_eq!(redirect("POST", &first, follower()).await, first);
+    assert_ne!(redirect("POST", "/api/v1/runs", deposed()).await, first);
 }
 
 #[tokio::test]

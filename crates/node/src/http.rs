@@ -3,6 +3,7 @@
 //! Each request becomes gRPC calls over a connection inside this process. That connection carries the sender's identity, so
 //! the calls pass the same checks and the same audit as all others. A follower cannot prove that identity to the leader,
 //! and must not use its own: it redirects a sender with a certificate, and passes on only requests that have none.
+//! A leader that is replaced during a request does the same.
 
 use std::io;
 use std::sync::{Arc, OnceLock};
@@ -15,6 +16,7 @@ use futures::FutureExt as _;
 use hyper_util::rt::TokioIo;
 use tokio::io::{DuplexStream, duplex};
 use tokio::runtime::{Handle, Runtime};
+use tokio::sync::watch;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response, Uri};
 use tonic::transport::{Channel, Endpoint};
@@ -42,7 +44,13 @@ impl HttpRouter {
     pub(crate) fn new(services: AccessLayer, address: &str) -> Self {
         let (cluster, services) = (services.cluster.clone(), Arc::new(services));
         let (caller, runtime) = (Caller::Unsecured, Handle::current());
-        let local = LocalConnect { services, address: address.into(), caller, runtime };
+        let local = LocalConnect {
+            services,
+            address: address.into(),
+            caller,
+            runtime,
+            leader: watch::Sender::default(),
+        };
         Self { cluster, unsecured: local.clone().into_client(), local }
     }
 
@@ -51,24 +59,32 @@ impl HttpRouter {
         if !request.uri().path().starts_with(baton_http::PREFIX) {
             return Arc::clone(&self.local.services).answer(request).await;
         }
-        let session = self.session(caller_of(request.extensions()));
+        let (leader, mut named) = watch::channel(None);
+        let session = self.session(caller_of(request.extensions()), leader);
+        let leader = async move {
+            let leader = named.wait_for(Option::is_some).await.ok().and_then(|leader| leader.clone());
+            match leader {
+                Some(leader) => leader,
+                None => std::future::pending().await,
+            }
+        };
         // Writing a large run as JSON must not delay heartbeats.
         static THREAD: OnceLock<Option<Runtime>> = OnceLock::new();
         let thread = THREAD.get_or_init(|| serving::start_runtime("http", 1));
         let thread = thread.as_ref().map_or(&self.local.runtime, Runtime::handle);
-        let handled = thread.spawn(baton_http::handle(request, session)).await;
+        let handled = thread.spawn(baton_http::handle_until_deposed(request, session, leader)).await;
         let handled = handled.map_err(|error| Problem::from(baton_client::Error::Other(error.to_string())));
         handled.unwrap_or_else(Problem::into_response).map(Body::new)
     }
 
-    fn session(&self, caller: Caller) -> Result<Session, Problem> {
+    fn session(&self, caller: Caller, leader: watch::Sender<Option<String>>) -> Result<Session, Problem> {
         let (client, redirect) = match caller {
             Caller::Unsecured => (self.unsecured.clone()?, None),
             Caller::Anonymous => return Err(Problem::without_certificate()),
             caller => {
                 let leadership = self.cluster.leadership().borrow().clone();
                 let other = leadership.leader.filter(|_| !leadership.leads);
-                let client = LocalConnect { caller, ..self.local.clone() }.into_client()?;
+                let client = LocalConnect { caller, leader, ..self.local.clone() }.into_client()?;
                 (client, other.map(|(_, leader)| format!("https://{}", leader.address)))
             }
         };
@@ -84,6 +100,8 @@ struct LocalConnect {
     caller: Caller,
     /// Where the services run.
     runtime: Handle,
+    /// Gets the URL of another coordinator when the client is sent there.
+    leader: watch::Sender<Option<String>>,
 }
 
 impl LocalConnect {
@@ -110,6 +128,9 @@ impl LocalConnect {
 
     async fn open_pipe(self, to: Uri) -> io::Result<TokioIo<DuplexStream>> {
         if !self.is_own(&to) {
+            // A new leader names itself until it is ready, and after a move that is not the address that it knows.
+            let other = to.authority().filter(|_| !self.services.cluster.leadership().borrow().leads);
+            self.leader.send_replace(other.map(|leader| format!("https://{leader}")));
             return Err(io::Error::other("the leader has changed; send the request again"));
         }
         let (near, far) = duplex(PIPE_BYTES);

@@ -8,28 +8,29 @@ mod cloudevents;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use baton_api::SendSignalRequest;
 use baton_api::operator_client::OperatorClient;
 use baton_identity::accept::Caller;
-use baton_transport::connect::Connect;
+use baton_transport::connect::{Connect, endpoint};
 use futures::stream::{self, StreamExt};
 use http_body_util::{BodyExt, Full, Limited};
-use tokio::sync::OnceCell;
+use tokio::time::{Instant, sleep};
 use tonic::body::Body;
 use tonic::codegen::http::header::{ALLOW, CONTENT_TYPE};
 use tonic::codegen::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode};
 use tonic::codegen::{BoxFuture, Bytes, Service};
 use tonic::server::NamedService;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use crate::access::claims::caller_of;
 use crate::blocking::in_place;
 use crate::grpc::operator::OperatorService;
+use crate::locks::lock;
 
 /// The largest body, bytes. Alertmanager sends all alerts of a group at once, and never again what is too large.
 const MAX_BODY_BYTES: usize = 32 << 20;
@@ -37,8 +38,13 @@ const MAX_BODY_BYTES: usize = 32 << 20;
 const MAX_DISCARDED_BYTES: usize = 64 << 20;
 /// How many signals of one message are on their way into the log at a time. As many fit into one entry.
 const MAX_IN_FLIGHT: usize = 512;
-/// How long the leader may take to answer.
+/// How long the leader may take to answer, and how long a signal waits for one.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause before a signal is repeated that no leader has taken.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The connections of one message, by address.
+type Leaders = Mutex<BTreeMap<String, Channel>>;
 
 /// The service for `/signals/…`.
 #[derive(Clone)]
@@ -124,10 +130,10 @@ impl SignalService {
         let body = read_body(body).await?;
         let signals = in_place(|| read(&head.headers, &body)).map_err(bad_request)?;
         let (count, at_once) = (signals.len(), if has_repeats(&signals) { 1 } else { MAX_IN_FLIGHT });
-        let leader = OnceCell::new();
+        let leaders = Leaders::default();
         let recorded = stream::iter(signals).map(|signal| async {
             match signal {
-                Ok(signal) => self.record(signal, &caller, &leader).await.map_err(refusal),
+                Ok(signal) => self.record(signal, &caller, &leaders).await.map_err(refusal),
                 Err(why) => Err(bad_request(why)),
             }
         });
@@ -145,29 +151,55 @@ impl SignalService {
         })
     }
 
-    /// Writes a signal into the log: here, or through the coordinator that leads, with one connection for a whole message.
+    /// Writes a signal into the log, also if the leader changes meanwhile.
     async fn record(
         &self,
         mut signal: SendSignalRequest,
         caller: &Caller,
-        leader: &OnceCell<OperatorClient<Channel>>,
+        leaders: &Leaders,
     ) -> Result<(), Status> {
         self.operator.scope_signal(&mut signal, caller);
-        let refused = match self.operator.handle_send_signal(signal.clone(), caller).await {
-            Ok(_) => return Ok(()),
-            Err(status) if status.code() == Code::FailedPrecondition => status,
-            Err(status) => return Err(status),
-        };
-        let connected = leader.get_or_try_init(async || {
-            let leads = refused.metadata().get(baton_api::LEADER_METADATA);
-            let leads = leads.and_then(|leader| leader.to_str().ok()).ok_or_else(|| refused.clone())?;
-            let endpoint = Endpoint::from_shared(format!("http://{leads}"));
-            let endpoint = endpoint.map_err(|error| Status::unavailable(error.to_string()))?;
-            Ok::<_, Status>(OperatorClient::new(self.connect.connect_lazy(&endpoint.timeout(LEADER_TIMEOUT))))
-        });
-        let mut operator = connected.await?.clone();
-        operator.send_signal(signal).await.map(|_| ())
+        let deadline = Instant::now() + LEADER_TIMEOUT;
+        loop {
+            match self.send_to_leader(&signal, caller, leaders).await {
+                Err(status) if lacks_leader(&status) && Instant::now() < deadline => {
+                    sleep(RETRY_INTERVAL).await
+                }
+                result => return result,
+            }
+        }
     }
+
+    /// Handles a signal here, or passes it on to the coordinator that leads.
+    async fn send_to_leader(
+        &self,
+        signal: &SendSignalRequest,
+        caller: &Caller,
+        leaders: &Leaders,
+    ) -> Result<(), Status> {
+        let mut leadership = self.operator.cluster.leadership();
+        leadership.mark_unchanged();
+        let Err(refused) = self.operator.handle_send_signal(signal.clone(), caller).await else {
+            return Ok(());
+        };
+        let named =
+            refused.metadata().get(baton_api::LEADER_METADATA).and_then(|leader| leader.to_str().ok());
+        let Some(leader) = named.map(str::to_owned) else { return Err(refused) };
+        let endpoint = endpoint(&leader).map_err(Status::unavailable)?.timeout(LEADER_TIMEOUT);
+        let channel =
+            lock(leaders).entry(leader).or_insert_with(|| self.connect.connect_lazy(&endpoint)).clone();
+        let mut operator = OperatorClient::new(channel);
+        tokio::select! {
+            answer = operator.send_signal(signal.clone()) => answer.map(drop),
+            // A leader that hangs is replaced long before its answer is given up.
+            _ = leadership.changed() => Err(Status::unavailable("the leader has changed; try again")),
+        }
+    }
+}
+
+/// Whether a signal failed because its leader is gone, or there is none yet.
+fn lacks_leader(status: &Status) -> bool {
+    matches!(status.code(), Code::FailedPrecondition | Code::Unavailable | Code::Cancelled | Code::Unknown)
 }
 
 async fn read_body(mut body: Body) -> Result<Bytes, Refusal> {
