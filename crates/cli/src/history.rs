@@ -76,7 +76,7 @@ pub(crate) async fn samples(
 ) -> Result<Vec<Sample>, Failure> {
     let mut samples = Vec::new();
     for run in client.find_runs(&ended_runs(plan, since), false).await?.runs {
-        samples.extend(run_samples(&client.get_run(&run.run, false).await?));
+        samples.extend(client.get_kept_run(&run.run, false).await?.iter().flat_map(run_samples));
     }
     Ok(samples)
 }

@@ -124,11 +124,18 @@ async fn objectives(arguments: ObjectivesArgs) -> Result<Exit, Failure> {
 }
 
 async fn line(client: &Client, plan: &Plan, since: Option<Duration>) -> Result<Line, Failure> {
-    let mut runs = Vec::new();
+    let (mut runs, mut deleted) = (Vec::new(), Vec::new());
     for run in client.find_runs(&ended_runs(&plan.name, since), false).await?.runs {
-        runs.push(client.get_run(&run.run, false).await?);
+        match client.get_kept_run(&run.run, false).await? {
+            Some(kept) => runs.push(kept),
+            None => deleted.push(run),
+        }
     }
-    let practice = Practice::of(plan, &runs, now());
+    let mut practice = Practice::of(plan, &runs, now());
+    // The list still says when a deleted run succeeded, so the report need not say "never".
+    let last = |drill| deleted.iter().find(|run| run.status == "succeeded" && run.drill == drill)?.ended_at;
+    practice.last_run = practice.last_run.or_else(|| last(false));
+    practice.last_drill = practice.last_drill.or_else(|| last(true));
     Ok(Line { plan: plan.name.clone(), owner: plan.owner.clone().unwrap_or_default(), practice })
 }
 
@@ -172,6 +179,9 @@ impl Report {
     fn failure(&self) -> Option<Failure> {
         let judged = self.plans.iter().filter(|line| line.practice.objective_ms.is_some());
         let unproven = judged.filter(|line| !line.practice.latest_met).map(|line| match line.practice.runs {
+            0 if line.practice.last_run.or(line.practice.last_drill).is_some() => {
+                format!("no run of plan {} that is still kept has proven its objective", line.plan)
+            }
             0 => format!("plan {} has never proven its objective", line.plan),
             _ => format!("plan {} did not meet its objective the last time", line.plan),
         });

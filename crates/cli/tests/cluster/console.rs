@@ -31,6 +31,11 @@ fn request(address: &str, method: &str, path: &str, headers: &str, body: &str) -
     Some(Page { status, head: head.to_owned(), text: text.to_owned() })
 }
 
+/// The status of a page, for a visitor who has this key.
+pub(crate) fn page_status(address: &str, path: &str, key: &str) -> u16 {
+    request(address, "GET", path, &format!("Cookie: baton-console={key}\r\n"), "").expect("a page").status
+}
+
 fn get(address: &str, path: &str) -> Page {
     request(address, "GET", path, "", "").expect("a page")
 }

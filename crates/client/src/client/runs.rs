@@ -111,7 +111,7 @@ impl Client {
         Ok(self.ask(None, request, rpc!(get_answering_regions)).await?.regions)
     }
 
-    /// Lists runs, newest first.
+    /// Lists runs, newest first, also deleted ones. Read them with [`Client::get_kept_run`].
     ///
     /// # Errors
     /// As for every read.
@@ -171,6 +171,18 @@ impl Client {
     pub async fn get_run(&self, run: &str, stale: bool) -> Result<RunView, Error> {
         let request = api::GetRunRequest { run: run.to_owned(), stale };
         convert::run(self.ask(None, request, rpc!(get_run)).await?)
+    }
+
+    /// As [`Client::get_run`], for a run that a list has named. `None` if the cluster no longer keeps it: lists also
+    /// have the runs that were deleted because of their age.
+    ///
+    /// # Errors
+    /// As for every read.
+    pub async fn get_kept_run(&self, run: &str, stale: bool) -> Result<Option<RunView>, Error> {
+        match self.get_run(run, stale).await {
+            Err(Error::NotFound(_)) => Ok(None),
+            found => found.map(Some),
+        }
     }
 
     /// The events of a run. Prefer a large limit: if the run has ended, the coordinator reads it completely from disk for

@@ -35,9 +35,9 @@ impl Data {
         for run in runs.runs.iter().filter(|run| run.drill).take(MAX_DRILLS) {
             // An ended drill is read only once.
             let known = before.and_then(|before| before.drills.iter().find(|known| known.run == run.run));
-            drills.push(match known.filter(|known| known.ended_at == run.ended_at && known.has_ended()) {
-                Some(known) => Arc::clone(known),
-                None => Arc::new(client.get_run(&run.run, true).await?),
+            drills.extend(match known.filter(|known| known.ended_at == run.ended_at && known.has_ended()) {
+                Some(known) => Some(Arc::clone(known)),
+                None => client.get_kept_run(&run.run, true).await?.map(Arc::new),
             });
         }
         Ok(Data { scheduled, drills })

@@ -70,7 +70,7 @@ pub(crate) async fn find_everywhere(client: &Client, query: SearchQuery) -> Resu
     )?;
     let others = active.runs.iter().map(|run| &run.run).filter(|run| query.run.as_ref() != Some(run));
     let ids = query.run.iter().chain(others.take(MAX_ACTIVE_RUNS));
-    let views = try_join_all(ids.map(|id| client.get_run(id, true))).await?;
+    let views = try_join_all(ids.map(|id| client.get_kept_run(id, true))).await?;
 
     let scope = "The search covers plans, runs, automation, regions, agents, and the steps of the ten newest active runs. \
                  To find a step of another run, search from the page of that run.";
@@ -88,7 +88,7 @@ pub(crate) async fn find_everywhere(client: &Client, query: SearchQuery) -> Resu
     let runs =
         runs.runs.iter().map(|run| hit(&run.run, address::run(&run.run), html! { (summary_badge(run)) }));
     results.groups.extend([plans, Group { title: "Runs".into(), hits: runs.collect(), more }]);
-    views.iter().for_each(|run| results.add_steps(run));
+    views.iter().flatten().for_each(|run| results.add_steps(run));
     for (title, address, list) in [
         ("Triggers", "/automation#triggers", triggers),
         ("Notifications", "/automation#notifications", notifications),

@@ -101,8 +101,7 @@ fn compute_forecast(machine: &Machine, state: &State, run: &str) -> io::Result<O
     let wanted = |_, row: &Row| *row.plan == *this.plan && row.status == Status::Succeeded;
     let mut past = Vec::new();
     for (_, row) in archive.newest_first(this.number, MAX_PAST_RUNS, wanted) {
-        let Some(run) = archive.run(row.count)? else { continue };
-        past.push(machine.read(|known| PastRun::of(known, &run, this)));
+        past.extend(machine.read_archived(row.count, |known, run| PastRun::of(known, run, this))?);
     }
     Ok(forecast_run(state, run, &past))
 }

@@ -119,7 +119,7 @@ pub(super) async fn list(ReadArgs { stale, connection, output }: ReadArgs) -> Re
     let mut rows = Vec::new();
     for drill in drills.automations {
         let last = match find_newest_run(&client, &drill.name).await? {
-            Some(run) => Some(DrillReport::of(&client.get_run(&run, stale).await?)),
+            Some(run) => client.get_kept_run(&run, stale).await?.as_ref().map(DrillReport::of),
             None => None,
         };
         let skipped = drill.firings.first().filter(|firing| firing.result == "held").cloned();

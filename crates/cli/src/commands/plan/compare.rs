@@ -122,7 +122,8 @@ async fn data_loss_ms(client: &Client, plan: &Plan) -> Option<u64> {
     search.filter.status = Some("succeeded".into());
     let mut worst_ms = None;
     for run in client.find_runs(&search, false).await.ok()?.runs {
-        worst_ms = worst_ms.max(loss_ms(plan, &client.get_run(&run.run, false).await.ok()?));
+        let kept = client.get_kept_run(&run.run, false).await.ok()?;
+        worst_ms = worst_ms.max(kept.and_then(|run| loss_ms(plan, &run)));
     }
     worst_ms
 }

@@ -141,7 +141,7 @@ async fn find_unreviewed(
         if run.drill || run.ended_at.is_none() || known.contains(run.run.as_str()) {
             continue;
         }
-        let run = client.get_run(&run.run, false).await?;
+        let Some(run) = client.get_kept_run(&run.run, false).await? else { continue };
         let Some(why) = review_reason(&run) else { continue };
         let waits_ms = now.timestamp().as_millisecond() - run.ended_at.map_or(0, Time::as_ms);
         let overdue = u128::try_from(waits_ms).is_ok_and(|waits_ms| waits_ms > within.as_millis());

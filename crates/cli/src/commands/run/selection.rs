@@ -53,8 +53,12 @@ impl RunSelection {
             false => !matches!(status, "succeeded" | "failed" | "undone" | "canceled"),
         };
         let meant = found.runs.iter().filter(|run| !self.all_status.is_empty() || open(&run.status));
-        let mut runs: Vec<_> = meant.map(|run| (run.run.clone(), run.status.clone())).collect();
-        runs.reverse();
+        let mut runs = Vec::new();
+        for run in meant.rev() {
+            if run.ended_at.is_none() || client.get_kept_run(&run.run, false).await?.is_some() {
+                runs.push((run.run.clone(), run.status.clone()));
+            }
+        }
         if runs.is_empty() {
             return Err(Failure::new(Exit::NotFound, "no run matches the filter"));
         }

@@ -6,8 +6,9 @@ use baton_engine::run::Run;
 use baton_engine::{Command, State, scope};
 use baton_plan::since;
 use baton_plan::stored::Since;
-use tonic::{Request, Status};
+use tonic::{Code, Request, Status};
 
+use super::runs::require_run;
 use super::{Handled, OperatorService};
 use crate::access::claims;
 use crate::grpc::{convert, view};
@@ -59,11 +60,19 @@ impl OperatorService {
         let request = By { id: request_id, operator, roles };
         let command =
             Command::Decide { request, run: run.clone(), decision, reason, question: Since(question) };
-        let revision = self.commit(command).await?;
+        let machine = self.cluster.machine();
+        let revision = match self.commit(command).await {
+            // The engine cannot tell a deleted run from one that never existed.
+            Err(missing) if missing.code() == Code::NotFound => {
+                require_run(machine, &run, machine.read_run(&run, |_, _| ()))?;
+                return Err(missing);
+            }
+            committed => committed?,
+        };
         let standing =
             |state: &State, run: &Run| decision_response(state, run, step.as_deref(), self.now_ms(state));
         // The decision is in the log, even if the run cannot be read now.
-        let standing = self.cluster.machine().read_run(&run, standing).ok().flatten();
+        let standing = machine.read_run(&run, standing).ok().flatten();
         Ok(DecisionResponse { revision, ..standing.unwrap_or_default() })
     }
 }

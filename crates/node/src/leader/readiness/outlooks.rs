@@ -56,6 +56,6 @@ fn past_runs(machine: &Machine, survey: &Survey) -> Vec<PastRun> {
     let archive = machine.archive();
     let is_wanted = |_, row: &Row| *row.plan == *survey.scenario.plan && row.status == Status::Succeeded;
     let rows = archive.newest_first(machine.read(|state| state.started) + 1, MAX_RUNS, is_wanted);
-    let runs = rows.into_iter().filter_map(|(_, row)| archive.run(row.count).ok().flatten());
-    runs.map(|run| machine.read(|state| past_run(state, &run, survey))).collect()
+    let read = |row: &Row| machine.read_archived(row.count, |state, run| past_run(state, run, survey));
+    rows.iter().filter_map(|(_, row)| read(row).ok().flatten()).collect()
 }

@@ -76,11 +76,19 @@ impl Machine {
         match seen {
             Ok(seen) => Ok(Some(seen)),
             Err((_, None)) => Ok(None),
-            Err((look, Some((_, row)))) => {
-                let Some(run) = self.archive.run(row.count)? else { return Ok(None) };
-                Ok(self.read(|state| (!state.is_deleted(&run)).then(|| look(state, &run))))
-            }
+            Err((look, Some((_, row)))) => self.read_archived(row.count, look),
         }
+    }
+
+    /// As [`Machine::read_run`], for the run of a record in the archive. The record of a deleted run can outlast the
+    /// plan version without which it cannot be read.
+    pub(crate) fn read_archived<T>(
+        &self,
+        count: u64,
+        look: impl FnOnce(&State, &Run) -> T,
+    ) -> io::Result<Option<T>> {
+        let Some(run) = self.archive.run(count)? else { return Ok(None) };
+        Ok(self.read(|state| (!state.is_deleted(&run)).then(|| look(state, &run))))
     }
 
     /// Returns a run for work that is too long to hold the state's lock. `None` if there is no such run. Blocks.
