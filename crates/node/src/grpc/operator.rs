@@ -477,6 +477,7 @@ impl Operator for OperatorService {
             state.reconciliation.question()
         });
         status.warnings.extend(question);
+        status.warnings.extend(view::drain_warnings(&status.agents));
         status.answered_by = self.config.id;
         Ok(Response::new(status))
     }

@@ -16,7 +16,7 @@ pub(crate) use plans::{plan, template};
 pub(crate) use readiness::readiness;
 pub(crate) use remaining::remaining;
 pub(crate) use run::{archived_summary, events, run, summary};
-pub(crate) use shared::{agents, locks, regions, resources};
+pub(crate) use shared::{agents, drain_warnings, locks, regions, resources};
 pub(crate) use step::approval;
 
 #[cfg(test)]

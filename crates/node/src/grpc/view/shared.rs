@@ -27,6 +27,23 @@ pub(crate) fn agents(state: &State) -> Vec<api::AgentView> {
     agents.map(view).collect()
 }
 
+/// A warning for each region whose live agents are all drained.
+pub(crate) fn drain_warnings(agents: &[api::AgentView]) -> Vec<String> {
+    let mut drained: BTreeMap<_, _> =
+        agents.iter().filter(|agent| agent.drained).map(|agent| (&agent.region, &agent.name)).collect();
+    for agent in agents.iter().filter(|agent| agent.status == "live" && !agent.drained) {
+        drained.remove(&agent.region);
+    }
+    let warning = |(region, agent): (&String, &String)| {
+        format!(
+            "no step can run in {region}, because every live agent there is drained or being stopped: start one, or run \
+             `baton agent resume {}`",
+            baton_plan::shell::quoted(agent)
+        )
+    };
+    drained.into_iter().map(warning).collect()
+}
+
 /// Every region that has a member or an agent, or was declared lost. `members` are the coordinators.
 pub(crate) fn regions(state: &State, members: &[(u64, String)], leader: Option<u64>) -> Vec<api::RegionView> {
     let mut regions = BTreeMap::<String, api::RegionView>::new();
