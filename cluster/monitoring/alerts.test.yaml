@@ -74,8 +74,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, cluster: shop, region: east}
             exp_annotations:
-              summary: "No agent in region east is live: no step can run there."
-              action: "Start an agent there, or fail over if the region is gone."
+              summary: "No agent in region east is live and takes steps: no step can run there."
+              action: "Start or resume an agent there, or fail over if the region is gone."
               runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonregionhasnoagent"
       - eval_time: 10m
         alertname: BatonAgentIsDown
@@ -238,6 +238,20 @@ tests:
           - exp_labels: {severity: page, instance: a}
             exp_annotations:
               summary: "The certificate of a expires in less than 14 days, and was not renewed."
+              action: "Its log says why; `baton cert show DIR` says until when it is valid."
+              runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batoncertificateexpires"
+  - name: an agent does not renew its certificate
+    interval: 1m
+    input_series:
+      - {series: 'baton_certificate_expiry_timestamp_seconds{job="baton-agents", instance="east-1"}', values: "1200000x130"}
+      - {series: 'baton_certificate_expiry_timestamp_seconds{job="baton-agents", instance="east-2"}', values: "5200000x130"}
+    alert_rule_test:
+      - eval_time: 2h
+        alertname: BatonCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: page, job: baton-agents, instance: east-1}
+            exp_annotations:
+              summary: "The certificate of east-1 expires in less than 14 days, and was not renewed."
               action: "Its log says why; `baton cert show DIR` says until when it is valid."
               runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batoncertificateexpires"
   - name: a copy falls behind

@@ -148,6 +148,7 @@ async fn run_with(
             held: held_now.clone(),
             slots: config.slots,
             data_dir: config.data_dir.clone(),
+            credentials: config.certs.as_ref().map(Folder::at).map(Credentials::open).transpose()?,
         };
         let address = baton_observe::serve(address, Arc::new(observation))
             .await

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use baton_identity::credentials::Credentials;
 use baton_observe::{Check, Kind, Metric, Observed, Sample};
 use baton_storage::ballast::{LOW_BYTES, free_bytes};
 use tokio::sync::watch;
@@ -24,6 +25,8 @@ pub(crate) struct Observation {
     pub(crate) slots: u32,
     /// The folder of its journal.
     pub(crate) data_dir: PathBuf,
+    /// In a cluster with certificates.
+    pub(crate) credentials: Option<Credentials>,
 }
 
 impl Observation {
@@ -50,6 +53,8 @@ impl Observed for Observation {
             let help = "Free space on the disk of this agent's data";
             metrics.push(Metric::gauge("disk_free_bytes", help, bytes as f64));
         }
+        let own = self.credentials.as_ref().and_then(Credentials::own);
+        metrics.extend(own.map(|own| Metric::certificate_expiry(own.ends_s)));
         metrics.extend(host_pressure());
         metrics
     }

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use baton_client::Client;
+use baton_client::{Client, check_address};
 use baton_identity::folder::Folder;
 
 use crate::failure::Failure;
@@ -68,6 +68,22 @@ impl Connection {
             None => Client::connect(&servers)?,
         };
         Ok(client.with_deadline(self.timeout.unwrap_or(DEFAULT_TIMEOUT)))
+    }
+}
+
+/// Where to ask for a certificate.
+#[derive(Debug, clap::Args)]
+pub(crate) struct IssuerArgs {
+    /// Addresses of coordinators to ask before those that the certificate directory or the invitation has
+    #[arg(long, env = "BATON_SERVERS", value_name = "HOST:PORT,…", hide_env_values = true)]
+    servers: Option<String>,
+}
+
+impl IssuerArgs {
+    pub(crate) fn servers(&self) -> Result<Vec<String>, Failure> {
+        let servers = split_list(self.servers.as_deref().unwrap_or_default());
+        servers.iter().try_for_each(|server| check_address(server)).map_err(Failure::usage)?;
+        Ok(servers)
     }
 }
 

@@ -20,6 +20,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use baton_api::operator_client::OperatorClient;
+use baton_identity::folder::Folder;
 use baton_transport::connect::{Connect, Tcp};
 use baton_transport::connections::Connections;
 use futures::future::BoxFuture;
@@ -55,6 +56,10 @@ const WRITE_WITHOUT_ID: Option<&str> = Some("");
 #[derive(Debug, Clone)]
 pub struct Client {
     servers: Arc<Vec<String>>,
+    /// The members' addresses, as [`Client::follow_members`] saw them last.
+    members: Arc<Mutex<Vec<String>>>,
+    /// The certificate folder from which `servers` were read.
+    folder: Option<Arc<Folder>>,
     connections: Connections,
     leader: Arc<Mutex<Option<String>>>,
     deadline: Duration,
@@ -103,6 +108,8 @@ impl Client {
         }
         Ok(Self {
             servers: Arc::new(servers),
+            members: Arc::default(),
+            folder: None,
             connections: Connections::new(connect, endpoint),
             leader: Arc::default(),
             deadline: DEFAULT_DEADLINE,
@@ -130,6 +137,13 @@ impl Client {
     /// The configured addresses of the coordinators.
     pub fn servers(&self) -> &[String] {
         &self.servers
+    }
+
+    /// The addresses to ask: those of the members, if the client follows them, and then the configured ones.
+    fn known_servers(&self) -> Vec<String> {
+        let members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
+        let others = self.servers.iter().filter(|server| !members.contains(server));
+        members.iter().chain(others).cloned().collect()
     }
 
     /// A client that gives a single coordinator the whole deadline. For requests that need a quorum, a second
@@ -174,7 +188,7 @@ impl Client {
     async fn ask_until_answered(&self, write: Option<&str>, call: Call<'_, Answer>) -> Result<Answer, Error> {
         let deadline = Instant::now() + self.deadline;
         let left = || deadline.saturating_duration_since(Instant::now());
-        let mut route = Route::new(&self.servers, self.known_leader());
+        let mut route = Route::new(&self.known_servers(), self.known_leader());
         let mut failure = self.no_quorum(write);
         let mut asked = FuturesUnordered::new();
         let mut wait_time = Duration::ZERO;
@@ -298,7 +312,7 @@ impl Client {
 
     pub(crate) fn no_quorum(&self, write: Option<&str>) -> NoQuorum {
         NoQuorum {
-            servers: self.servers.to_vec(),
+            servers: self.known_servers(),
             waited: Duration::ZERO,
             last: None,
             request_id: write.map(str::to_owned),

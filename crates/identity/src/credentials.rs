@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 
 use rustls::client::{Resumption, WantsClientCert};
 use rustls::crypto::ring::Ticketer;
-use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
@@ -90,7 +90,7 @@ impl Credentials {
     /// # Errors
     /// If they were never valid here, or the request is somebody else's.
     pub fn verify_expired(&self, certificates: &str, request: &str) -> Result<VerifiedIdentity, Error> {
-        let chain = parse_chain(certificates)?;
+        let chain = parse_chain(CERTIFICATE, certificates)?;
         let (first, others) = chain.split_first().ok_or_else(|| unusable_error("there is none"))?;
         let proven = VerifiedIdentity::read(first)?;
         let at = UnixTime::since_unix_epoch(Duration::from_secs(proven.made_s.unsigned_abs()));
@@ -161,14 +161,24 @@ fn client_builder(roots: RootCertStore) -> Result<ConfigBuilder<ClientConfig, Wa
         .with_root_certificates(roots))
 }
 
-fn parse_chain(pem: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
-    CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().map_err(unusable_error)
+/// The library's own text for a PEM error is a list of bytes.
+fn damaged_error(file: &str, error: &pem::Error) -> Error {
+    let problem = match error {
+        pem::Error::MissingSectionEnd { .. } => "is cut off",
+        _ => "is not valid PEM",
+    };
+    unusable_error(format!("{file} {problem}; copy it again, or ask for another invitation"))
+}
+
+fn parse_chain(file: &str, pem: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
+    let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>();
+    chain.map_err(|error| damaged_error(file, &error))
 }
 
 fn roots(pem: &str) -> Result<RootCertStore, Error> {
     let mut roots = RootCertStore::empty();
-    for root in CertificateDer::pem_slice_iter(pem.as_bytes()) {
-        roots.add(root.map_err(unusable_error)?).map_err(unusable_error)?;
+    for root in parse_chain(ROOT, pem)? {
+        roots.add(root).map_err(unusable_error)?;
     }
     if roots.is_empty() {
         return Err(unusable_error(format!("there is no certificate in {ROOT}")));
@@ -188,11 +198,14 @@ fn load(folder: Folder) -> Result<LoadedCredentials, Error> {
     // Read before the files, so that a file that changes meanwhile is loaded again.
     let modification_times = folder.modification_times();
     let root = roots(&folder.read(ROOT)?)?;
-    let chain = parse_chain(&folder.read(CERTIFICATE)?)?;
+    let chain = parse_chain(CERTIFICATE, &folder.read(CERTIFICATE)?)?;
     let first =
         chain.first().ok_or_else(|| unusable_error(format!("there is no certificate in {CERTIFICATE}")))?;
     let own = VerifiedIdentity::read(first)?;
-    let key = || PrivateKeyDer::from_pem_slice(folder.read(KEY)?.as_bytes()).map_err(unusable_error);
+    let key = || {
+        PrivateKeyDer::from_pem_slice(folder.read(KEY)?.as_bytes())
+            .map_err(|error| damaged_error(KEY, &error))
+    };
     let mut client =
         client_builder(root.clone())?.with_client_auth_cert(chain.clone(), key()?).map_err(unusable_error)?;
     client.alpn_protocols = vec![b"h2".to_vec()];
@@ -282,6 +295,17 @@ mod tests {
             std::fs::copy(other.path().join(file), dir.path().join(file)).unwrap();
         }
         assert_eq!(credentials.own().unwrap().name, Name::Person("ben".into()));
+    }
+
+    #[test]
+    fn a_file_that_is_cut_off_is_named() {
+        for file in [ROOT, CERTIFICATE, KEY] {
+            let (dir, _) = folder(&Name::Person("ana".into()), 90);
+            let folder = Folder::at(dir.path());
+            folder.write(file, &folder.read(file).unwrap()[..100]).unwrap();
+            let error = Credentials::open(folder).unwrap_err();
+            assert!(error.0.contains(&format!("{file} is cut off")), "{error}");
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@
 
 use std::fs;
 use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -71,15 +71,42 @@ impl Folder {
         let path = self.0.join(file);
         let written = || {
             fs::create_dir_all(&self.0)?;
-            let new = self.0.join(format!(".{file}.new"));
+            let new = self.0.join(format!(".{file}.{}.new", std::process::id()));
             let mut out =
                 fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
+            if let Ok(old) = fs::metadata(&path) {
+                // A service must still be able to read what root renews for it. Other users cannot give files away.
+                let _ = fchown(&out, Some(old.uid()), Some(old.gid()));
+            }
             out.write_all(text.as_bytes())?;
             out.sync_all()?;
             fs::rename(&new, &path)?;
             fs::File::open(&self.0)?.sync_all()
         };
         written().map_err(|error| Error::of(format!("cannot write {}", path.display()), error))
+    }
+
+    /// These addresses of coordinators, followed by the others that the folder has.
+    pub fn servers_after(&self, first: &[String]) -> Vec<String> {
+        let stored = self.read(SERVERS).unwrap_or_default();
+        let mut servers = Vec::new();
+        for server in first.iter().map(String::as_str).chain(stored.split(',').map(str::trim)) {
+            if !server.is_empty() && !servers.iter().any(|known| known == server) {
+                servers.push(server.to_owned());
+            }
+        }
+        servers
+    }
+
+    /// Replaces the coordinators' addresses, unless the folder has exactly these.
+    ///
+    /// # Errors
+    /// If they cannot be written.
+    pub fn keep_servers(&self, servers: &[String]) -> Result<(), Error> {
+        if self.servers_after(&[]) == servers {
+            return Ok(());
+        }
+        self.write(SERVERS, &(servers.join(",") + "\n"))
     }
 
     pub(crate) fn check_writable(&self) -> Result<(), Error> {

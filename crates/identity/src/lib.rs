@@ -4,7 +4,7 @@
 //! |---|---|
 //! | Which names can a certificate have? | [`name`] |
 //! | Who signs a certificate, and how long is it valid? | [`authority`] |
-//! | Which files does a certificate folder have? | [`folder`] |
+//! | Which files does a certificate folder have, and which coordinators does it name? | [`folder`] |
 //! | Which certificates does a process present and trust? | [`credentials`] |
 //! | How is a connection opened, and how accepted? | [`connect`], [`accept`] |
 //! | How does a process get its first certificate, and the next ones? | [`invitation`], [`renewal`] |

@@ -13,7 +13,7 @@ use crate::Error;
 use crate::authority::{CertifiedKey, create_key_and_request, create_request_for_key, host, hosts};
 use crate::connect::Tls;
 use crate::credentials::Credentials;
-use crate::folder::{CERTIFICATE, Folder, INVITATION, KEY, ROOT, SERVERS};
+use crate::folder::{CERTIFICATE, Folder, INVITATION, KEY, ROOT};
 use crate::invitation::{Invitation, digest_of};
 use crate::name::{Name, VerifiedIdentity};
 use crate::oidc::Provider;
@@ -103,19 +103,33 @@ async fn fill_folder(
     let connect = Tls::new(Credentials::without_certificate(&known.cluster, &known.root)?);
     let (key, request) = create_key_and_request()?;
     let request = CertificateRequest::Enroll(EnrollRequest { secret, request, token });
-    let enrolled = request_certificate(&connect, &known.servers, &request).await?;
+    let answer = request_certificate(&connect, &known.servers, &request).await?;
     folder.write(ROOT, &known.root)?;
-    folder.write(SERVERS, &(known.servers.join(",") + "\n"))?;
-    folder.keep(&CertifiedKey { certificates: enrolled.certificates, key })?;
+    folder.keep_servers(&known.servers)?;
+    keep_answer(folder, answer, key)?;
     Credentials::open(folder.clone())
 }
 
-/// Asks the cluster for a new certificate with a new key, and puts it into the folder.
+/// Stores a new certificate, and where to ask for the next one.
+fn keep_answer(folder: &Folder, (server, enrolled): (String, Enrolled), key: String) -> Result<(), Error> {
+    let Enrolled { certificates, servers: members, .. } = enrolled;
+    folder.keep(&CertifiedKey { certificates, key })?;
+    // Whoever comes through a proxy or a tunnel may be unable to reach the members' own addresses.
+    let is_direct = members.contains(&server);
+    folder.keep_servers(&if is_direct { members } else { folder.servers_after(&[server]) })
+}
+
+/// Puts a new certificate with a new key into the folder. It asks these coordinators, and then those that the folder
+/// has. A coordinator signs its own certificate instead.
 ///
 /// # Errors
 /// If no coordinator can be reached, or the certificate is no longer valid.
 pub async fn renew(credentials: &Credentials, servers: &[String]) -> Result<(), Error> {
     let (folder, own) = (credentials.folder(), credentials.own());
+    if let Some(VerifiedIdentity { name: Name::Coordinator(id), cluster, .. }) = &own {
+        let known = hosts(&folder.read(CERTIFICATE)?, cluster)?;
+        return folder.keep(&folder.authority(cluster)?.coordinator(*id, &known)?);
+    }
     let (key, request, connect) = match own.filter(|own| own.ends_s <= now_s()) {
         // An expired certificate fails the handshake, but its key still proves who is asking.
         Some(own) => {
@@ -130,8 +144,9 @@ pub async fn renew(credentials: &Credentials, servers: &[String]) -> Result<(), 
             (key, request, Tls::new(credentials.clone()))
         }
     };
-    let enrolled = request_certificate(&connect, servers, &CertificateRequest::Renew(request)).await?;
-    folder.keep(&CertifiedKey { certificates: enrolled.certificates, key })
+    let servers = folder.servers_after(servers);
+    let answer = request_certificate(&connect, &servers, &CertificateRequest::Renew(request)).await?;
+    keep_answer(&folder, answer, key)
 }
 
 /// Renews a certificate whenever a third of its time is over. Never returns.
@@ -217,12 +232,12 @@ impl CertificateRequest {
 }
 
 /// Asks each coordinator in turn, and follows redirects to the leader. Retries during an election, so that a person
-/// does not have to log in twice.
+/// does not have to log in twice. Returns the address that answered, and its answer.
 async fn request_certificate(
     connect: &Tls,
     servers: &[String],
     ask: &CertificateRequest,
-) -> Result<Enrolled, Error> {
+) -> Result<(String, Enrolled), Error> {
     let mut last = "no coordinator is named".to_owned();
     for _ in 0..MAX_ELECTION_TRIES {
         let mut is_electing = false;
@@ -230,7 +245,7 @@ async fn request_certificate(
         let mut asked = Vec::new();
         while let Some(server) = leader.take().or_else(|| left.next().cloned()) {
             let status = match ask.send_to(connect, &server).await? {
-                Ok(enrolled) => return Ok(enrolled),
+                Ok(enrolled) => return Ok((server, enrolled)),
                 Err(status) => status,
             };
             match status.code() {
@@ -254,7 +269,10 @@ async fn request_certificate(
         }
         tokio::time::sleep(ELECTION_RETRY_INTERVAL).await;
     }
-    Err(Error(format!("no coordinator gave a certificate; the last one said: {last}")))
+    Err(Error(format!(
+        "no coordinator gave a certificate; the last one said: {last}. If the coordinators have moved, name one with \
+         --servers or BATON_SERVERS"
+    )))
 }
 
 #[cfg(test)]
@@ -263,7 +281,23 @@ mod tests {
     use crate::authority::Authority;
 
     #[test]
-    fn a_coordinator_gets_the_host_at_which_others_reach_it() {
+    fn the_members_replace_the_stored_addresses_unless_the_answer_came_through_a_proxy() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = Folder::at(dir.path());
+        let list = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
+        let after_answer_of = |server: &str| {
+            let enrolled = Enrolled { servers: list("c:1 d:1"), ..Enrolled::default() };
+            keep_answer(&folder, (server.into(), enrolled), String::new()).unwrap();
+            folder.servers_after(&[])
+        };
+        folder.keep_servers(&list("a:1 b:1")).unwrap();
+        assert_eq!(folder.servers_after(&list("x:1 b:1")), list("x:1 b:1 a:1"));
+        assert_eq!(after_answer_of("proxy:1"), list("proxy:1 a:1 b:1"));
+        assert_eq!(after_answer_of("d:1"), list("c:1 d:1"));
+    }
+
+    #[tokio::test]
+    async fn a_coordinator_gets_the_host_at_which_others_reach_it_and_keeps_it() {
         let dir = tempfile::tempdir().unwrap();
         let folder = Folder::at(dir.path());
         let (root, own) = Authority::root("shop").unwrap();
@@ -276,6 +310,9 @@ mod tests {
         assert_eq!(renew_own(&folder, &own, host("10.0.1.5:7001")), Ok(false));
         assert_eq!(renew_own(&folder, &own, host("0.0.0.0:7001")), Ok(false));
         assert_eq!(renew_own(&folder, &own, host("baton-2:7001")), Ok(true));
+        let before = folder.read(CERTIFICATE).unwrap();
+        renew(&Credentials::open(folder.clone()).unwrap(), &[]).await.unwrap();
+        assert_ne!(folder.read(CERTIFICATE).unwrap(), before);
         let now = hosts(&folder.read(CERTIFICATE).unwrap(), "shop").unwrap();
         assert_eq!(now, ["10.0.1.5", "baton-2"].map(str::to_owned).into());
     }

@@ -7,6 +7,7 @@
 //! | How does an alert arrive over HTTP? | `signals` |
 //! | How is a request to the HTTP interface served? | `http` |
 //! | In which order does a coordinator start and stop? | `server`, `raft/start` |
+//! | When is its own certificate renewed, and for which hosts? | `certificate` |
 //! | Which connections are accepted, and on which threads? | `connections`, `serving` |
 //! | How does a command get into the log? | `leader/propose`, the only way |
 //! | What does a leader do when its term begins, and during it? | `leader/duties`, `leader/term`; `clock` keeps cluster time |
@@ -33,6 +34,7 @@
 
 mod access;
 mod blocking;
+mod certificate;
 mod clock;
 pub mod config;
 mod connections;

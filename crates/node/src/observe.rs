@@ -110,7 +110,8 @@ impl Observed for Observation {
             let help = "Free space on the disk of this coordinator's data";
             metrics.push(Metric::gauge("disk_free_bytes", help, count(bytes)));
         }
-        metrics.extend(self.credentials.as_ref().and_then(certificate_expiry));
+        let own = self.credentials.as_ref().and_then(Credentials::own);
+        metrics.extend(own.map(|own| Metric::certificate_expiry(own.ends_s)));
         // A coordinator that has fallen behind omits these, because stale values would hide what has happened since.
         if self.cluster.cannot_write().is_none() && self.cluster.has_majority() {
             metrics.extend(self.cluster.read(state_metrics));
@@ -122,13 +123,6 @@ impl Observed for Observation {
     fn checks(&self) -> Vec<Check> {
         vec![Check::new("leader", self.leader_problem()), Check::new("disk", self.cluster.cannot_write())]
     }
-}
-
-/// When this process must have a new certificate.
-fn certificate_expiry(credentials: &Credentials) -> Option<Metric> {
-    let help = "When the certificate of this process expires, Unix seconds";
-    let ends_s = credentials.own()?.ends_s.unsigned_abs();
-    Some(Metric::gauge("certificate_expiry_timestamp_seconds", help, count(ends_s)))
 }
 
 fn bool_value(condition: bool) -> f64 {
@@ -189,9 +183,9 @@ fn state_metrics(state: &State) -> Vec<Metric> {
     let mut slots = BTreeMap::<&str, u64>::new();
     for agent in state.agents.by_name.values() {
         let region = agent.join.region.as_str();
-        let (live, silent) = if agent.live { (1, 0) } else { (0, 1) };
-        *agents.entry((region, "live")).or_default() += live;
-        *agents.entry((region, "silent")).or_default() += silent;
+        *agents.entry((region, "live")).or_default() += u64::from(agent.live && !agent.is_drained());
+        *agents.entry((region, "drained")).or_default() += u64::from(agent.live && agent.is_drained());
+        *agents.entry((region, "silent")).or_default() += u64::from(!agent.live);
         *slots.entry(region).or_default() += if agent.live { u64::from(agent.free_slots()) } else { 0 };
     }
     let region = |region: &str| ("region", region.to_owned());

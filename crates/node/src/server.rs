@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -13,19 +13,20 @@ use baton_identity::connect::Tls;
 use baton_identity::credentials::Credentials;
 use baton_identity::folder::Folder;
 use baton_identity::name::Name;
-use baton_identity::renewal::keep_signing;
 use futures::future::BoxFuture;
 use futures::{FutureExt as _, Stream, StreamExt, TryStreamExt as _};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::service::Routes;
 use tonic::transport::server::{Connected, TcpIncoming};
 
 use crate::access::layer::AccessLayer;
 use crate::access::refusals::Refusals;
+use crate::certificate;
 use crate::config::Config;
 use crate::connections::{Connection, limit_connections};
 use crate::grpc::agents::AgentsService;
@@ -78,15 +79,12 @@ async fn listen_and_serve(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow
     };
     let credentials = Credentials::open(Folder::at(folder))?;
     require_own_certificate(&credentials, config.id)?;
-    let renewing = tokio::spawn(keep_signing(credentials.clone(), config.advertise.clone()));
     let connections =
         accept(TcpListenerStream::new(listener).then(pause_after_error), credentials.clone(), config.plain);
     let connect = Arc::new(Tls { credentials: credentials.clone(), plain: config.plain });
     let platform = Platform { connect, credentials: Some(credentials), ..Platform::default() };
     let connections = limit_connections(connections.map_ok(Connection::accepted), files);
-    let ended = coordinate(config, platform, connections, shutdown).await;
-    renewing.abort();
-    ended
+    coordinate(config, platform, connections, shutdown).await
 }
 
 /// Refuses the certificate of another coordinator, which others would take this one for.
@@ -156,7 +154,13 @@ async fn coordinate(
     crate::sabotage::plant();
     let config = Arc::new(config);
     let (connect, credentials) = (Arc::clone(&platform.connect), platform.credentials.clone());
+    // The set ends its task when this function returns.
+    let (mut renewing, opened) = (JoinSet::new(), Arc::new(OnceLock::new()));
+    if let Some(credentials) = credentials.clone() {
+        renewing.spawn(certificate::keep_current(credentials, Arc::clone(&config), Arc::clone(&opened)));
+    }
     let cluster = Cluster::open(Arc::clone(&config), platform).await?;
+    opened.get_or_init(|| cluster.clone());
     let (leader_term, current) = watch::channel(None);
     if let Some(address) = config.observe {
         let observation = Observation::new(cluster.clone(), credentials.clone(), current.clone());

@@ -51,6 +51,13 @@ impl Metric {
         Metric { kind: Kind::Counter, ..Metric::gauge(name, help, value) }
     }
 
+    /// When the certificate of a coordinator or an agent expires.
+    #[expect(clippy::cast_precision_loss, reason = "Prometheus keeps numbers as floating-point numbers")]
+    pub fn certificate_expiry(unix_s: i64) -> Metric {
+        let help = "When the certificate of this process expires, Unix seconds";
+        Metric::gauge("certificate_expiry_timestamp_seconds", help, unix_s as f64)
+    }
+
     /// A gauge with a value for each set of labels.
     pub fn gauges(name: &'static str, help: &'static str, samples: Vec<Sample>) -> Metric {
         Metric { name, help, kind: Kind::Gauge, samples }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use baton_client::view::{ChangeResult, Grant, IdentityProvider};
 use baton_client::{AccessChange, Client, Origin};
 use baton_identity::credentials::Credentials;
-use baton_identity::folder::{Folder, ROOT, SERVERS};
+use baton_identity::folder::{Folder, ROOT};
 use baton_identity::invitation::{Invitation, digest_of, secret};
 use baton_identity::name::{Name, group};
 use clap::Subcommand;
@@ -13,7 +13,7 @@ use clap::builder::NonEmptyStringValueParser;
 
 use crate::commands::cert::parse_identity_name;
 use crate::commands::flags::{ChangeArgs, ReadArgs};
-use crate::connection::{Connection, duration, split_list};
+use crate::connection::{Connection, duration};
 use crate::failure::{Exit, Failure};
 use crate::operator::derived_origin;
 use crate::output;
@@ -243,10 +243,7 @@ fn encode_invitation(
     let invitation = Invitation {
         name: name.clone(),
         cluster: own.map(|own| own.cluster).unwrap_or_default(),
-        servers: match client.servers() {
-            [] => split_list(&folder.read(SERVERS)?),
-            servers => servers.to_vec(),
-        },
+        servers: client.servers().to_vec(),
         secret,
         root: folder.read(ROOT)?,
     };

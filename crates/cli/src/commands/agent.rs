@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use baton_client::{Client, check_address, view};
-use baton_identity::folder::{Folder, SERVERS};
+use baton_identity::folder::Folder;
 use baton_identity::invitation::Invitation;
 use baton_identity::name::Name;
 use baton_identity::renewal::enroll;
@@ -113,7 +113,7 @@ struct StartArgs {
     /// An invitation from `baton agent invite`, which provides the name, region, coordinators and a certificate
     ///
     /// The invitation is used once. Later starts with the same command use the stored certificate.
-    #[arg(long, value_name = "WORD", conflicts_with_all = ["name", "region", "servers"])]
+    #[arg(long, value_name = "WORD", conflicts_with_all = ["name", "region"])]
     invite: Option<String>,
     /// Certificate directory, in a cluster with certificates [default with --invite: DATA_DIR/certs]
     #[arg(long, value_name = "DIR")]
@@ -268,8 +268,11 @@ impl StartArgs {
         let invited = self.invite.as_deref().map(Invitation::decode).transpose()?;
         let config = self.config(invited.as_ref())?;
         logging::start(format, config.observe.is_some());
-        if let (Some(invited), Some(certs)) = (&invited, &config.certs) {
-            enroll(&Folder::at(certs), invited).await.map_err(|error| Failure::refused(error.to_string()))?;
+        if let (Some(invited), Some(certs)) = (invited, &config.certs) {
+            let invited = Invitation { servers: config.servers.clone(), ..invited };
+            enroll(&Folder::at(certs), &invited)
+                .await
+                .map_err(|error| Failure::refused(error.to_string()))?;
         }
         baton_agent::run_and_drain(config, Box::pin(shutdown_signal()), drain).await?;
         Ok(Exit::Done)
@@ -279,20 +282,17 @@ impl StartArgs {
         let settings = self.config.as_deref().map(read_settings).transpose()?.unwrap_or_default();
         let from_outside =
             || std::env::var_os("BATON_SERVERS").map(|servers| servers.to_string_lossy().into_owned());
-        let servers = match invited {
-            Some(invited) => invited.servers.clone(),
-            None => split_list(&self.servers.or_else(from_outside).unwrap_or_default()),
-        };
+        let mut servers = split_list(&self.servers.or_else(from_outside).unwrap_or_default());
+        servers.extend(invited.iter().flat_map(|invited| invited.servers.clone()));
         let (name, region) = match invited {
             Some(invited) => invited_name_and_region(invited)?,
             None => (self.name.unwrap_or_default(), self.region.unwrap_or_default()),
         };
         let certs = self.certs.or_else(|| invited.map(|_| self.data_dir.join("certs")));
         // The coordinators may have moved since the command was written.
-        let known = certs.as_ref().and_then(|certs| Folder::at(certs).read(SERVERS).ok());
-        let known = split_list(&known.unwrap_or_default());
-        let new: Vec<_> = known.into_iter().filter(|server| !servers.contains(server)).collect();
-        let servers = [servers, new].concat();
+        if let Some(certs) = &certs {
+            servers = Folder::at(certs).servers_after(&servers);
+        }
         if servers.is_empty() {
             return Err(Failure::usage("no coordinator is named").hint("give --servers HOST:PORT,…"));
         }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use baton_client::AccessChange;
 use baton_client::view::Time;
 use baton_identity::credentials::Credentials;
-use baton_identity::folder::{Folder, SERVERS};
+use baton_identity::folder::Folder;
 use baton_identity::name::{Name, is_word};
 use baton_identity::renewal::renew;
 use clap::Subcommand;
@@ -15,7 +15,7 @@ use serde::Serialize;
 use crate::address::{parse_address, parse_peers};
 use crate::certs::Certs;
 use crate::commands::flags::ChangeArgs;
-use crate::connection::split_list;
+use crate::connection::IssuerArgs;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Data, Output};
 use crate::render::AccessChanged;
@@ -81,7 +81,12 @@ pub(crate) enum Command {
     /// Get a new certificate from the cluster
     ///
     /// Coordinators and agents renew theirs automatically after a third of its lifetime.
-    Renew(CertDirArgs),
+    Renew {
+        #[command(flatten)]
+        of: CertDirArgs,
+        #[command(flatten)]
+        issuers: IssuerArgs,
+    },
     /// Revoke the current certificates of a name, such as agent/east/east-7 or person/ana
     ///
     /// The same name can get a new certificate with a new invitation.
@@ -127,10 +132,8 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             output::print_text(&format!("start the agent with --certs {}\n", dir.join(name).display()))
         }
         Command::Show(of) => show(&of.dir, of.output),
-        Command::Renew(of) => {
-            let folder = Folder::at(&of.dir);
-            let servers = split_list(&folder.read(SERVERS)?);
-            renew(&Credentials::open(folder)?, &servers).await?;
+        Command::Renew { of, issuers } => {
+            renew(&Credentials::open(Folder::at(&of.dir))?, &issuers.servers()?).await?;
             show(&of.dir, of.output)
         }
         Command::Revoke { name, change: ChangeArgs { request, connection, output } } => {

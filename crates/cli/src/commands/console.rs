@@ -33,7 +33,7 @@ pub(crate) async fn run(arguments: ConsoleArgs) -> Result<Exit, Failure> {
     client.cluster_status().await?;
     let listener = TcpListener::bind(listen).await.map_err(io(format!("cannot listen on {listen}")))?;
     let address = listener.local_addr().map_err(io("cannot read the address of the listening socket"))?;
-    let key = new_key();
+    let (key, follower) = (new_key(), client.clone());
     output::write(&format!("http://{address}/?key={key}\n"))?;
     let console = Console {
         has_certificate: connection.certs().is_some(),
@@ -44,6 +44,7 @@ pub(crate) async fn run(arguments: ConsoleArgs) -> Result<Exit, Failure> {
     };
     tokio::select! {
         served = serve(listener, console) => served.map_err(io("the console has stopped"))?,
+        never = follower.follow_members() => match never {},
         () = shutdown_signal() => {}
     }
     Ok(Exit::Done)

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use baton_client::view::Time;
 use baton_identity::credentials::Credentials;
-use baton_identity::folder::{Folder, ROOT, SERVERS};
+use baton_identity::folder::{Folder, ROOT};
 use baton_identity::invitation::Invitation;
 use baton_identity::name::Name;
 use baton_identity::oidc::device::{Prompt, login};
 use baton_identity::renewal::{enroll, enroll_with_token, provider};
 
-use crate::connection::{default_certs_dir, split_list};
+use crate::connection::{IssuerArgs, default_certs_dir};
 use crate::failure::{Exit, Failure};
 use crate::{output, stderr};
 
@@ -22,6 +22,8 @@ pub(crate) struct LoginArgs {
     /// The directory in which to store the certificate [default: ~/.config/baton]
     #[arg(long, value_name = "DIR")]
     certs: Option<PathBuf>,
+    #[command(flatten)]
+    issuers: IssuerArgs,
 }
 
 pub(crate) async fn run(arguments: LoginArgs) -> Result<Exit, Failure> {
@@ -30,10 +32,12 @@ pub(crate) async fn run(arguments: LoginArgs) -> Result<Exit, Failure> {
             .hint("choose a directory for the certificate with --certs")
     };
     let folder = arguments.certs.clone().or_else(default_certs_dir).ok_or_else(home)?;
-    let invitation = match &arguments.invitation {
+    let mut invitation = match &arguments.invitation {
         Some(word) => Invitation::decode(word)?,
         None => invitation_from_certificate(&Folder::at(&folder))?,
     };
+    invitation.servers =
+        Folder::at(&folder).servers_after(&[arguments.issuers.servers()?, invitation.servers].concat());
     if invitation.secret.is_empty() {
         return login_at_provider(&Folder::at(&folder), &invitation).await;
     }
@@ -65,7 +69,7 @@ fn invitation_from_certificate(folder: &Folder) -> Result<Invitation, Failure> {
     Ok(Invitation {
         name: own.name,
         cluster: own.cluster,
-        servers: split_list(&folder.read(SERVERS)?),
+        servers: Vec::new(),
         secret: String::new(),
         root: folder.read(ROOT)?,
     })

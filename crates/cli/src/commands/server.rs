@@ -132,7 +132,9 @@ async fn spawn_console(address: SocketAddr, config: &Config) -> Result<(), Failu
     let listener = TcpListener::bind(address).map_err(io(format!("cannot listen on {address}")))?;
     listener.set_nonblocking(true).map_err(io(format!("cannot listen on {address}")))?;
     let servers = [&config.advertise].into_iter().chain(config.peers.values()).chain(&config.join);
-    let servers: Vec<_> = servers.cloned().collect();
+    let mut servers: Vec<_> = servers.cloned().collect();
+    // After a move, the addresses in an old --peers may all be gone.
+    servers.extend(Some(config.listen.to_string()).filter(|own| *own != config.advertise));
     let (begins, began) = oneshot::channel();
     let work = move || {
         // On Linux, this affects only this thread and those that it starts. If it fails, the console keeps the normal

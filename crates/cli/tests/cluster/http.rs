@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::support::{Cluster, SLOW_ELECTIONS};
@@ -57,12 +58,17 @@ impl Curl {
         curl
     }
 
-    fn get(&self, path: &str) -> Reply {
+    /// The headers and the body of the answer to a request for any path.
+    fn send(&self, path: &str) -> String {
         let mut curl = Command::new("curl");
         curl.args(["--disable", "--silent", "--show-error", "--include", "--noproxy", "*"]).args(&self.flags);
-        let output = curl.arg(format!("{}/api/v1{path}", self.url)).output().expect("curl runs");
+        let output = curl.arg(format!("{}{path}", self.url)).output().expect("curl runs");
         assert!(output.status.success(), "{output:?}");
-        let text = String::from_utf8(output.stdout).expect("UTF-8");
+        String::from_utf8(output.stdout).expect("UTF-8")
+    }
+
+    fn get(&self, path: &str) -> Reply {
+        let text = self.send(&format!("/api/v1{path}"));
         let (headers, body) = text.rsplit_once("\r\n\r\n").expect("a response");
         let last = headers.rsplit("\r\n\r\n").next().and_then(|head| head.split(' ').nth(1));
         Reply {
@@ -78,10 +84,10 @@ impl Curl {
 }
 
 /// A server that prints its address, and ends with the test.
-struct Server(Child);
+pub(crate) struct Server(Child);
 
 impl Server {
-    fn start(command: &mut Command) -> (Server, String) {
+    pub(crate) fn start(command: &mut Command) -> (Server, String) {
         let mut server =
             Server(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the server starts"));
         let mut line = String::new();
@@ -265,6 +271,70 @@ fn certificates_decide_about_roles_and_a_follower_redirects() {
     cluster.baton(&["cert", "revoke", "person/ana"]).success();
     as_("ana").get("/runs").expect(403);
     as_("ana").post("/plans/shop/check", &json!({"source": ""})).expect(403);
+}
+
+#[test]
+fn a_redirect_reaches_a_coordinator_that_has_moved() {
+    if !are_installed(&["curl"]) {
+        return;
+    }
+    let mut cluster = Cluster::start_secured(SLOW_ELECTIONS, &[]);
+    cluster.stop_server(3);
+    cluster.move_server(3, "north");
+    cluster.start_server(3);
+    let certificate = || std::fs::read(cluster.path("certs/3/cert.pem")).expect("its certificate");
+    let before = certificate();
+    let add = ["cluster", "add", "--id", "3", "--region", "north", "--address", cluster.address(3)];
+    cluster.wait_until("it to be found", || cluster.baton(&add).code == 0);
+    cluster.wait_until("a new certificate", || certificate() != before);
+    cluster.baton(&["cert", "renew", &cluster.certs_of("3")]).success();
+    cluster
+        .wait_until("it to lead", || cluster.baton(&["cluster", "transfer-leader", "--to", "3"]).code == 0);
+    Curl::secured(&cluster, 1, "admin").with(&["--location"]).get("/regions").expect(200);
+}
+
+#[test]
+fn requests_at_a_leader_that_is_replaced_reach_the_new_one_and_count_once() {
+    if !are_installed(&["curl"]) {
+        return;
+    }
+    let cluster = Cluster::start_secured(SLOW_ELECTIONS, &["--plain", "accept"]);
+    cluster.plan("shop", APPROVAL_SPEC);
+    let old = cluster.leader();
+    let others = [old % 3 + 1, (old + 1) % 3 + 1];
+    let ports = [Curl::secured(&cluster, old, "admin"), Curl::plain(cluster.address(old))];
+    let alert = r#"{"alerts": [{"status": "firing", "labels": {"alertname": "Down"}, "startsAt": "2026-01-01T00:00:00Z"}]}"#;
+    let requests = [
+        ("/api/v1/regions", None, " 200"),
+        ("/api/v1/runs", Some(r#"{"plan": "shop"}"#), " 201"),
+        ("/signals/alertmanager", Some(alert), " 200"),
+    ];
+    // Without its followers, the leader can answer nothing.
+    others.iter().for_each(|id| cluster.signal_server(*id, Signal::STOP));
+    std::thread::scope(|scope| {
+        let mut traces = Vec::new();
+        for (port, (path, body, status)) in ports.iter().flat_map(|port| requests.map(|one| (port, one))) {
+            let trace = cluster.file(&format!("trace-{}", traces.len()));
+            let mut curl = port.with(&["--location", "--trace-ascii", &trace]);
+            if let Some(body) = body {
+                curl = curl.with(&["--header", "Content-Type: application/json", "--data-raw", body]);
+            }
+            traces.push(trace);
+            scope.spawn(move || {
+                let answer = curl.send(path);
+                let last = answer.lines().rfind(|line| line.starts_with("HTTP/"));
+                assert!(last.is_some_and(|line| line.contains(status)), "{}{path}: {answer}", curl.url);
+            });
+        }
+        let is_sent = |trace| std::fs::read_to_string(trace).is_ok_and(|text| text.contains("Send header"));
+        cluster.wait_until("all requests to be sent", || traces.iter().all(is_sent));
+        cluster.signal_server(old, Signal::STOP);
+        others.iter().for_each(|id| cluster.signal_server(*id, Signal::CONT));
+        let servers = others.map(|id| cluster.address(id)).join(",");
+        cluster.wait_until("another leader", || cluster.baton_at(&servers, &["plan", "list"]).code == 0);
+        cluster.signal_server(old, Signal::CONT);
+    });
+    assert_eq!(cluster.baton(&["run", "list", "-o", "name"]).success().stdout, "shop-2\nshop-1\n");
 }
 
 #[test]

@@ -35,6 +35,7 @@ mod preference;
 mod readiness;
 mod region_loss;
 mod regions;
+mod renewal;
 mod retention;
 mod runbooks;
 mod secured;

@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 
-use crate::support::Cluster;
+use crate::support::{Cluster, SLOW_ELECTIONS};
 
 /// The status and the text of an answer; none while nobody listens.
 fn http_get(address: &str, path: &str) -> Option<(u16, String)> {
@@ -69,6 +69,34 @@ fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
         let text = file(name);
         let unknown: Vec<_> = metric_names(&text).difference(&told).copied().collect();
         assert_eq!(unknown, Vec::<&str>::new(), "{name}");
+    }
+}
+
+#[test]
+fn an_agent_reports_when_its_certificate_expires() {
+    let mut cluster = Cluster::start_secured(SLOW_ELECTIONS, &[]);
+    cluster.add_agent("w1", "west", 4);
+    cluster.invite_agent("w1", "west");
+    cluster.wait_until_ready();
+    let agent = cluster.observe_agent("w1");
+    cluster.wait_until("the expiry", || {
+        metrics(&agent).contains("\nbaton_certificate_expiry_timestamp_seconds ")
+    });
+}
+
+#[test]
+fn a_region_whose_agents_are_all_drained_has_no_live_agent() {
+    let mut cluster = Cluster::start(&[("w1", "west"), ("w2", "west")], "");
+    let server = cluster.observe_server(1);
+    cluster.wait_until_ready();
+    for (change, agent, live) in [("drain", "w1", 1), ("drain", "w2", 0), ("resume", "w1", 1)] {
+        cluster.baton(&["agent", change, agent]).success();
+        for (status, count) in [("live", live), ("drained", 2 - live)] {
+            let line = format!("\nbaton_agents{{region=\"west\",status=\"{status}\"}} {count}.0\n");
+            cluster.wait_until(&line, || metrics(&server).contains(&line));
+        }
+        let warnings = cluster.json(&["cluster", "status"])["warnings"].to_string();
+        assert_eq!(warnings.contains("no step can run in west"), live == 0, "{warnings}");
     }
 }
 

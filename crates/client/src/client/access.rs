@@ -48,7 +48,7 @@ pub enum AccessChange {
 
 impl Client {
     /// As [`Client::connect`], for a cluster with certificates. `certs` is the folder with the caller's own. Without
-    /// servers, the folder says where the cluster is.
+    /// servers, the folder says where the cluster is, and [`Client::cluster_status`] keeps that up to date.
     ///
     /// # Errors
     /// [`Error::Usage`] if the folder has no valid certificate, or an address is invalid.
@@ -70,7 +70,8 @@ impl Client {
             return Self::connect_over(connect, servers);
         }
         let known = folder.read(SERVERS).map_err(wrong)?;
-        Self::connect_over(connect, &known.trim().split(',').collect::<Vec<_>>())
+        let client = Self::connect_over(connect, &known.trim().split(',').collect::<Vec<_>>())?;
+        Ok(Self { folder: Some(Arc::new(folder)), ..client })
     }
 
     /// Changes who may do what.

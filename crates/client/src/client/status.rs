@@ -1,5 +1,7 @@
 //! The status of the cluster, which is available even without a leader.
 
+use std::convert::Infallible;
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use baton_api as api;
@@ -16,6 +18,9 @@ use crate::{Client, Error, convert};
 /// Limit for collecting the reasons of a failure. A coordinator asks all others for less than half a second before it
 /// answers.
 const WARNINGS_TIMEOUT: Duration = Duration::from_millis(1500);
+
+/// How often [`Client::follow_members`] asks.
+const MEMBERS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// TLS errors for a certificate from another authority.
 const FOREIGN_AUTHORITY_ERRORS: [&str; 2] =
@@ -36,7 +41,33 @@ fn is_from_leader(status: &api::ClusterStatus) -> bool {
     status.leader == Some(status.answered_by)
 }
 
+/// The members' addresses. `None` without a leader, because the coordinator that answered may have been left behind.
+fn member_addresses(status: &ClusterStatus) -> Option<Vec<String>> {
+    status.leader.map(|_| status.members.iter().map(|member| member.address.clone()).collect())
+}
+
 impl Client {
+    /// Lets this client and its clones ask the cluster's present members too, so that a program that runs for a long
+    /// time outlasts the coordinators with which it began. Never returns.
+    pub async fn follow_members(&self) -> Infallible {
+        loop {
+            if let Some(members) = self.cluster_status().await.ok().as_ref().and_then(member_addresses) {
+                *self.members.lock().unwrap_or_else(PoisonError::into_inner) = members;
+            }
+            sleep(MEMBERS_INTERVAL).await;
+        }
+    }
+
+    /// Stores the members' addresses in the folder that named the coordinators, unless it names only proxies or tunnels.
+    fn store_members(&self, status: &ClusterStatus) {
+        if let Some((folder, members)) = self.folder.as_ref().zip(member_addresses(status))
+            && folder.servers_after(&[]).iter().any(|server| members.contains(server))
+            && let Err(error) = folder.keep_servers(&members)
+        {
+            tracing::debug!(%error, "the coordinators' new addresses cannot be kept");
+        }
+    }
+
     /// The cluster's status from its leader or, if there is none, from one of the coordinators.
     ///
     /// # Errors
@@ -46,7 +77,11 @@ impl Client {
         let mut failure = self.no_quorum(None);
         loop {
             match timeout_at(deadline, self.ask_all()).await {
-                Ok(Ok(status)) => return Ok(convert::cluster_status(status)),
+                Ok(Ok(status)) => {
+                    let status = convert::cluster_status(status);
+                    self.store_members(&status);
+                    return Ok(status);
+                }
                 // Asking again changes nothing.
                 Ok(Err(StatusError { error: Some(error), .. })) => return Err(error),
                 Ok(Err(StatusError { text, error: None })) => failure.last = Some(text),
@@ -85,8 +120,9 @@ impl Client {
     /// Asks all coordinators at once. Returns the leader's answer as soon as it arrives, otherwise the one with the
     /// highest term.
     async fn ask_all(&self) -> Result<api::ClusterStatus, StatusError> {
+        let servers = self.known_servers();
         let mut answers: FuturesUnordered<_> =
-            self.servers.iter().map(|address| self.ask_status(address)).collect();
+            servers.iter().map(|address| self.ask_status(address)).collect();
         let mut best: Option<api::ClusterStatus> = None;
         let mut last = StatusError::default();
         let mut unknown_names = 0;
@@ -100,7 +136,7 @@ impl Client {
                 Err(_) => {}
             }
         }
-        if unknown_names == self.servers.len() {
+        if unknown_names == servers.len() {
             last.error = Some(Error::NotFound(format!(
                 "{}: check --servers or BATON_SERVERS, and the name server of this machine; whether the cluster works is not known",
                 last.text

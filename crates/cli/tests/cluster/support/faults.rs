@@ -37,9 +37,9 @@ impl Cluster {
         std::fs::remove_dir_all(self.data_dir(name)).expect("its data is gone");
     }
 
-    /// From its next start on, a coordinator has another address and region.
+    /// From its next start on, a coordinator has another host and region.
     pub(crate) fn move_server(&mut self, id: u64, region: &str) {
-        let address = free_addresses(&self.host, 1).remove(0);
+        let address = free_addresses(&super::unique_loopback_host(), 1).remove(0);
         self.server(id).set("--listen", &address);
         self.server(id).set("--region", region);
         self.addresses[id as usize - 1] = address;

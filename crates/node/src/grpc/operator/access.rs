@@ -77,11 +77,11 @@ impl OperatorService {
 
     /// Issues a certificate for the secret of an invitation, or for an ID token.
     pub(super) async fn handle_enroll(&self, request: EnrollRequest) -> Handled<api::Enrolled> {
-        let credentials = self.credentials()?.clone();
+        self.credentials()?;
         if !request.token.is_empty() {
             let person = self.logins.person(&self.provider()?, &request.token, now_s()).await?;
             let name = self.admit_person(&person, &request.request).await?;
-            return sign(&credentials, &request.request, &Name::Person(name), &person.groups, LOGIN);
+            return self.sign(&request.request, &Name::Person(name), &person.groups, LOGIN);
         }
         let digest = digest_of(&request.secret);
         // The same request again, after a leader has died, gets the same name.
@@ -90,7 +90,7 @@ impl OperatorService {
             self.admit(without_roles(id, "invitation".into()), AccessChange::Accept { digest }).await?;
         let name = Name::parse(&name).ok_or_else(|| Status::internal(format!("`{name}` is no name")))?;
         let time = if matches!(name, Name::Agent { .. }) { AGENT } else { PERSON };
-        sign(&credentials, &request.request, &name, &[], time)
+        self.sign(&request.request, &name, &[], time)
     }
 
     /// Proposes a change that lets somebody in, and returns the name that the cluster has for them.
@@ -127,7 +127,7 @@ impl OperatorService {
         caller: Caller,
         request: &RenewCertificateRequest,
     ) -> Handled<api::Enrolled> {
-        let credentials = self.credentials()?;
+        self.credentials()?;
         let proven = match caller {
             Caller::Proven(proven) => proven,
             _ if request.expired.is_empty() => {
@@ -144,7 +144,17 @@ impl OperatorService {
         {
             return Err(Status::aborted(format!("log in again at {}: `baton login`", provider.issuer)));
         }
-        sign(credentials, &request.request, &proven.name, &proven.groups, time)
+        self.sign(&request.request, &proven.name, &proven.groups, time)
+    }
+
+    fn sign(&self, request: &str, name: &Name, groups: &[String], time: Duration) -> Handled<api::Enrolled> {
+        let credentials = self.credentials()?;
+        let own = credentials.own().ok_or_else(|| Status::internal("this coordinator has no certificate"))?;
+        let signed = credentials.folder().authority(&own.cluster);
+        let signed = signed.and_then(|authority| authority.sign(request, name, groups, time));
+        let certificates = signed.map_err(|error| Status::aborted(error.to_string()))?;
+        tracing::info!(%name, "signed a certificate");
+        Ok(api::Enrolled { certificates, name: name.to_string(), servers: self.cluster.addresses() })
     }
 
     fn verify_expired_agent(&self, certificates: &str, request: &str) -> Result<VerifiedIdentity, Status> {
@@ -177,21 +187,6 @@ impl OperatorService {
             Status::aborted("this cluster has no identity provider; ask an administrator for an invitation")
         })
     }
-}
-
-fn sign(
-    credentials: &Credentials,
-    request: &str,
-    name: &Name,
-    groups: &[String],
-    time: Duration,
-) -> Result<api::Enrolled, Status> {
-    let own = credentials.own().ok_or_else(|| Status::internal("this coordinator has no certificate"))?;
-    let signed = credentials.folder().authority(&own.cluster);
-    let signed = signed.and_then(|authority| authority.sign(request, name, groups, time));
-    let certificates = signed.map_err(|error| Status::aborted(error.to_string()))?;
-    tracing::info!(%name, "signed a certificate");
-    Ok(api::Enrolled { certificates, name: name.to_string() })
 }
 
 /// Reads a change. The error says what is wrong with it.
