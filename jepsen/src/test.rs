@@ -59,14 +59,17 @@ pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<N
         Sandbox::Isolated => PathBuf::from("/run/jepsen"),
         Sandbox::Loopback(_) => store.path("data"),
     };
-    let bends_clocks =
-        setup.rounds.iter().flat_map(|round| &round.cards).any(|card| card.starts_with("clock/"));
+    let cards = || setup.rounds.iter().flat_map(|round| &round.cards);
+    let bends_clocks = cards().any(|card| card.starts_with("clock/"));
+    let only_changes_members =
+        cards().next().is_some() && cards().all(|card| card.starts_with("membership/"));
     let layout = Layout {
         secure: setup.test.secure,
         binary: setup.from.as_ref().unwrap_or(&setup.binary).clone(),
         logs: store.path("logs"),
         data,
         distance: Distance { round_trip_ms: setup.test.round_trip_ms, jitter_ms: setup.test.jitter_ms },
+        snapshot_after: if only_changes_members { 30 } else { 300 },
         faketime: faketime().filter(|_| bends_clocks),
         outposts: setup.workloads.iter().flat_map(|workload| workload.outposts()).copied().collect(),
     };

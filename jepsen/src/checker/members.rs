@@ -1,9 +1,23 @@
-//! INV7: after everything was healed, all coordinators hold the same timelines.
+//! The laws about members.
 
 use std::collections::BTreeMap;
 
 use super::{Evidence, Verdict};
+use crate::nemesis::NOTE_ALLOWED_LOSS;
 
+/// Whenever `cluster status` says that a member may be lost, losing it stops no writes.
+pub(super) fn check_quorum(evidence: &Evidence) -> Verdict {
+    let stopped = evidence.ops(NOTE_ALLOWED_LOSS).filter_map(|op| {
+        let (after, lost, error) = (op.text("after")?, op.text("lost")?, op.text("error")?);
+        Some(format!(
+            "after `cluster {after}`, the status allowed the loss of {lost}, which stopped writes: {error}"
+        ))
+    });
+    let note = format!("{} losses that the status allowed", evidence.ops(NOTE_ALLOWED_LOSS).count());
+    Verdict::from_findings(note, stopped.collect())
+}
+
+/// INV7: after everything was healed, all coordinators hold the same timelines.
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let last = match evidence.last() {
         Ok(last) => last,
@@ -28,8 +42,18 @@ mod tests {
     use serde_json::json;
 
     use super::super::Valid;
-    use super::super::fixtures::{evidence, run};
+    use super::super::fixtures::{evidence, history, note, run};
     use super::*;
+
+    #[test]
+    fn an_allowed_loss_that_stops_writes_is_found() {
+        let valid = |error: &str| {
+            let fields = format!(":after \"promote 6\" :lost \"c2\" :error {error}");
+            check_quorum(&history(&note(0, NOTE_ALLOWED_LOSS, &fields))).valid
+        };
+        assert_eq!(valid("nil"), Valid::True);
+        assert_eq!(valid("\"no quorum\""), Valid::False);
+    }
 
     #[test]
     fn members_that_do_not_agree_are_found() {

@@ -143,7 +143,7 @@ pub(crate) type NamedVerdict = (&'static str, Verdict);
 type Checker = fn(&Evidence) -> Verdict;
 
 /// All checkers with their names, in the order of the report.
-const CHECKERS: [(&str, Checker); 25] = [
+const CHECKERS: [(&str, Checker); 26] = [
     ("at-most-once", at_most_once::check),
     ("acknowledged", acknowledged::check),
     ("one-run", one_run::check),
@@ -161,6 +161,7 @@ const CHECKERS: [(&str, Checker); 25] = [
     ("alerts", alerts::check),
     ("declined", declined::check),
     ("members", members::check),
+    ("quorum", members::check_quorum),
     ("timeline", chain::check),
     ("lost-data", lost_data::check),
     ("alive", alive::check),

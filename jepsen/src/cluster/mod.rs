@@ -29,11 +29,11 @@ const AGENTS: [(&str, &str); 4] =
     [("east-1", "east"), ("west-1", "west"), ("north-1", "north"), ("west-2", "west")];
 
 /// Formats settings with a quick takeover, and a lease that is short enough to expire in a test.
-fn format_settings(distance: Distance) -> String {
+fn format_settings(&Layout { distance, snapshot_after, .. }: &Layout) -> String {
     // Timeouts grow with the round trip.
     let far_ms = distance.round_trip_ms + distance.jitter_ms;
     format!(
-        "heartbeat_ms = {}\nelection_ms = [{}, {}]\nlease_ms = {}\nrenew_ms = {}\nsnapshot_after = 300\n",
+        "heartbeat_ms = {}\nelection_ms = [{}, {}]\nlease_ms = {}\nrenew_ms = {}\nsnapshot_after = {snapshot_after}\n",
         50 + far_ms / 4,
         200 + 3 * far_ms,
         400 + 4 * far_ms,
@@ -55,6 +55,8 @@ pub(crate) struct Layout {
     pub(crate) data: PathBuf,
     /// How far regions are from each other.
     pub(crate) distance: Distance,
+    /// After how many log entries a coordinator takes a snapshot.
+    pub(crate) snapshot_after: u64,
     /// The library that shifts the wall clock, if this test needs it.
     pub(crate) faketime: Option<PathBuf>,
     /// More agents, in regions without a coordinator.
@@ -229,7 +231,7 @@ pub(crate) async fn wait_until_ready(
 fn nodes(layout: &Layout, isolated: bool) -> anyhow::Result<Vec<Node>> {
     let settings = layout.data.join("settings.toml");
     std::fs::create_dir_all(&layout.data)?;
-    std::fs::write(&settings, format_settings(layout.distance))?;
+    std::fs::write(&settings, format_settings(layout))?;
     let agents = [&AGENTS[..], &layout.outposts].concat();
     let count = MEMBERS.len() + agents.len();
     let hosts: Vec<String> = match isolated {

@@ -23,6 +23,7 @@ mod upgrade;
 
 pub(crate) use context::{Outcome, TestContext};
 pub(crate) use data::{NOTE_CLONE_ADMITTED, NOTE_EMPTY_MEMBER_ADMITTED};
+pub(crate) use membership::NOTE_ALLOWED_LOSS;
 pub(crate) use repair::repair;
 pub(crate) use replies::NOTE_DEAF_AGENT_LIVE;
 pub(crate) use trigger::{Trigger, wait_for_trigger};

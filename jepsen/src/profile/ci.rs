@@ -17,7 +17,7 @@ const TESTS: [Scenario; 7] = [
     (
         "ci-kill",
         "effects,probed,undo",
-        "kill/agent,kill/host,kill/supervisor,kill/leaders-region,kill/majority,kill/all,data,membership",
+        "kill/agent,kill/host,kill/supervisor,kill/leaders-region,kill/majority,kill/all,data,membership/transfer-leader,membership/replace",
         54,
     ),
     PARTITION,
