@@ -22,8 +22,9 @@ enum Power {
     Scrapped,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Orders {
+    disks: BTreeMap<u64, Disk>,
     power: BTreeMap<u64, Power>,
     /// The machines whose power has changed since the last step.
     changed: BTreeSet<u64>,
@@ -32,7 +33,7 @@ struct Orders {
 }
 
 /// The operator's handle to the machines, by member id.
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub(super) struct Machines(Rc<RefCell<Orders>>);
 
 impl Machines {
@@ -55,6 +56,15 @@ impl Machines {
 
     pub(super) fn allow_exit(&self, id: u64) {
         self.0.borrow_mut().leaving.insert(id);
+    }
+
+    /// Whether the running coordinator has appended this entry to its log.
+    pub(super) fn has_appended(&self, id: u64, entry: u64) -> bool {
+        self.disk(id).appended_at(entry).is_some()
+    }
+
+    fn disk(&self, id: u64) -> Disk {
+        self.0.borrow_mut().disks.entry(id).or_default().clone()
     }
 
     /// The id for a new machine.
@@ -126,7 +136,7 @@ impl Hosts {
             let join = self.machines.ids().first().copied().map(address);
             config = Config { peers: BTreeMap::new(), join, advertise: address(id), ..config };
         }
-        let (machines, disk, sync_ms) = (self.machines.clone(), Disk::default(), self.setup.sync_ms);
+        let (machines, disk, sync_ms) = (self.machines.clone(), self.machines.disk(id), self.setup.sync_ms);
         sim.host(coordinator::name(index(id)), move || {
             let (machines, config) = (machines.clone(), config.clone());
             let platform = coordinator::platform(&disk, sync_ms);

@@ -42,7 +42,7 @@ pub(crate) fn play_and_print(seed: u64, traced: bool) -> anyhow::Result<ExitCode
         members: [3, 2, 3, 1, 5][(seed % 5) as usize],
         delay_ms: fastrand::u64(5..10),
         sync_ms: fastrand::u64(1..10),
-        snapshot_after: [4, 10, 25][(seed % 3) as usize],
+        snapshot_after: [4, 15, 70][(seed % 3) as usize],
         folder: folder.clone(),
     };
     let tally = Tally::default();

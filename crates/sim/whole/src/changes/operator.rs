@@ -32,6 +32,15 @@ impl Change {
         id
     }
 
+    /// One of its log entries, counted from 1. Mostly it is the one with the joint configuration.
+    fn pick_entry(self) -> u64 {
+        match self {
+            Change::Add(_) => 1,
+            Change::Promote(_) => pick(&[1, 1, 1, 2]),
+            Change::Remove(_) => pick(&[1, 2, 2, 2, 3]),
+        }
+    }
+
     fn is_done(self, status: &ClusterStatus) -> bool {
         let is_member = status.members.iter().any(|member| member.id == self.subject());
         match self {
@@ -45,7 +54,7 @@ impl Change {
 /// What happens to a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Mishap {
-    /// A member is down before it begins, and the cluster works without it.
+    /// As many members as the cluster can spare are down before it begins, among them the one that it names.
     MemberIsDown,
     Interrupted,
     LeaderKilled,
@@ -67,16 +76,13 @@ impl Operator {
 
     pub(super) async fn work(self) -> Law {
         self.found().await?;
+        // The first snapshot then knows only the founders.
+        self.start_runs(self.setup.snapshot_after / 2).await;
         let mut status = self.heal().await?;
         for _ in 0..COMMANDS {
-            if allows_loss(&status) && fastrand::u8(..3) == 0 {
-                // It misses this change, and needs a snapshot afterwards.
-                self.lose_voter(&status).await?;
-            }
-            self.start_runs().await;
             let change = self.choose_change(&status).await;
-            self.give_command(change).await?;
-            self.recover().await?;
+            self.give_command(change, &status).await?;
+            self.recover(change).await?;
             status = self.complete(change).await?;
         }
         Ok(())
@@ -91,11 +97,11 @@ impl Operator {
             self.machines.kill(if fastrand::bool() { 1 } else { pick(&founders) });
             self.tally.count("kills during the founding");
             sleep(Duration::from_millis(fastrand::u64(1..400))).await;
-            self.test_promise().await?;
+            self.test_promise(None).await?;
             self.machines.start_all();
         }
         self.heal().await?;
-        self.test_promise().await?;
+        self.test_promise(None).await?;
         self.machines.start_all();
         let registered = self.machines.client().register_plan(PLAN, &Origin::new("operator")).await;
         registered.map(drop).map_err(|error| format!("the plan cannot be registered: {error}"))
@@ -107,10 +113,10 @@ impl Operator {
         laws::require_health(self.machines.client()).await
     }
 
-    async fn start_runs(&self) {
+    async fn start_runs(&self, count: u64) {
         let (client, mode) = (self.machines.client(), "graceful".into());
         let start = Start { plan: "p".into(), mode, queue: true, ..Start::default() };
-        for _ in 0..fastrand::u64(..=self.setup.snapshot_after / 4) {
+        for _ in 0..count {
             // The runs only fill the log and the archive.
             let _ = client.start_run(&start, &Origin::new("operator")).await;
         }
@@ -120,7 +126,7 @@ impl Operator {
     async fn choose_change(&self, status: &ClusterStatus) -> Change {
         let voters = voters(status);
         let learner = status.members.iter().map(|member| member.id).find(|id| !voters.contains(id));
-        let shrinks = status.members.len() >= MAX_MEMBERS || voters.len() > fastrand::usize(1..5);
+        let shrinks = status.members.len() >= MAX_MEMBERS || voters.len() > pick(&[1, 2, 2, 2, 2, 2, 3, 3]);
         match learner {
             Some(id) if fastrand::u8(..8) == 0 => Change::Remove(id),
             Some(id) => Change::Promote(id),
@@ -135,7 +141,7 @@ impl Operator {
     }
 
     /// Gives a command, which meets a mishap at any point.
-    async fn give_command(&self, change: Change) -> Law {
+    async fn give_command(&self, change: Change, status: &ClusterStatus) -> Law {
         use Mishap::*;
         let mishap = pick(&[
             MemberIsDown,
@@ -143,9 +149,15 @@ impl Operator {
             Interrupted,
             LeaderKilled,
             InterruptedAndLeaderKilled,
+            InterruptedAndLeaderKilled,
             SubjectKilled,
         ]);
         let subject = change.subject();
+        if allows_loss(status) && (mishap == MemberIsDown || fastrand::u8(..4) == 0) {
+            // It misses this change, and may need a snapshot afterwards.
+            self.lose_voter(status, Some(change)).await?;
+        }
+        self.start_runs(fastrand::u64(..3)).await;
         // The client finds the leader first, so that the mishap meets the change and not the search.
         let client = self.machines.client();
         laws::require_write(client.clone(), "the runs were started").await?;
@@ -155,22 +167,20 @@ impl Operator {
         }
         println!("{:?}: {change:?}, {mishap:?}, voters {:?}", turmoil::elapsed(), voters(&before));
         let mut command = Box::pin(timeout(COMMAND_TIMEOUT, self.send(client, change)));
-        let moment = if mishap == MemberIsDown {
-            2 * COMMAND_TIMEOUT
-        } else {
-            self.hops(if matches!(change, Change::Add(_)) { 8 } else { 12 })
+        let was_running = tokio::select! {
+            _ = &mut command => false,
+            () = self.wait_for_moment(change, &before), if mishap != MemberIsDown => true,
         };
-        let ended = timeout(moment, &mut command).await;
         match mishap {
             LeaderKilled | InterruptedAndLeaderKilled => self.machines.kill(before.leader.unwrap_or(subject)),
             SubjectKilled => self.machines.kill(subject),
             MemberIsDown | Interrupted => {}
         }
-        if ended.is_err() && matches!(mishap, LeaderKilled | SubjectKilled) {
+        if was_running && matches!(mishap, LeaderKilled | SubjectKilled) {
             let _ = (&mut command).await;
         }
         drop(command);
-        self.count(change, mishap, ended.is_err());
+        self.count(change, mishap, was_running);
         // A request that is still on its way would be a new change, of which no status can know.
         sleep(Duration::from_millis(4 * self.setup.delay_ms)).await;
         if matches!(mishap, MemberIsDown | Interrupted) {
@@ -178,6 +188,19 @@ impl Operator {
             laws::require_write(self.machines.client(), &after).await?;
         }
         Ok(())
+    }
+
+    /// Waits for any moment of a command, and mostly for one of the short ones between its log entries.
+    async fn wait_for_moment(&self, change: Change, before: &ClusterStatus) {
+        let leader = before.members.iter().find(|member| member.role == "leader");
+        let Some(leader) = leader.filter(|_| fastrand::u8(..4) > 0) else { return self.pause(12).await };
+        let entry = leader.last_log.unwrap_or(0) + change.pick_entry();
+        while !self.machines.has_appended(leader.id, entry) {
+            sleep(Duration::from_millis(1)).await;
+        }
+        if fastrand::u8(..4) == 0 {
+            self.pause(2).await;
+        }
     }
 
     fn count(&self, change: Change, mishap: Mishap, was_running: bool) {
@@ -204,11 +227,11 @@ impl Operator {
     }
 
     /// Tests the status that follows a command. Then makes the newest voter the leader, if possible.
-    async fn recover(&self) -> Law {
+    async fn recover(&self, change: Change) -> Law {
         if fastrand::bool() {
             self.pause(60).await;
         }
-        self.test_promise().await?;
+        self.test_promise(Some(change)).await?;
         if let Some(newest) = self.status().await.and_then(|status| status.leader.and(voters(&status).pop()))
         {
             // Its snapshot may be older than its membership. A refusal changes nothing.
@@ -220,6 +243,8 @@ impl Operator {
 
     /// Repeats the command, unless it has taken effect. A cluster that is healthy again must accept it.
     async fn complete(&self, change: Change) -> Law<ClusterStatus> {
+        self.heal().await?;
+        self.test_promise(Some(change)).await?;
         let mut status = self.heal().await?;
         if change.is_done(&status) {
             self.tally.count("changes that were complete without another command");
@@ -239,15 +264,18 @@ impl Operator {
     }
 
     /// If the status says that a member may be lost, kills one and expects a write.
-    async fn test_promise(&self) -> Law {
+    async fn test_promise(&self, change: Option<Change>) -> Law {
         let Some(status) = self.status().await.filter(allows_loss) else { return Ok(()) };
-        self.machines.start(self.lose_voter(&status).await?);
+        self.machines.start(self.lose_voter(&status, change).await?);
         Ok(())
     }
 
     /// Kills a voter that this status allows to lose, and expects a write. Returns its id.
-    async fn lose_voter(&self, status: &ClusterStatus) -> Law<u64> {
-        let lost = if fastrand::u8(..3) == 0 { status.answered_by } else { pick(&voters(status)) };
+    async fn lose_voter(&self, status: &ClusterStatus, change: Option<Change>) -> Law<u64> {
+        let mut others = voters(status);
+        // The member that comes or goes is in fewer majorities than the others, so its loss proves less.
+        others.retain(|id| Some(*id) != change.map(Change::subject));
+        let lost = pick(&others);
         println!("{:?}: member {lost} is lost, of {:?}", turmoil::elapsed(), voters(status));
         self.machines.kill(lost);
         self.tally.count(laws::PROMISES);
