@@ -25,6 +25,7 @@
 //! | What if no agent is there? | `schedule/absence` |
 //! | How do fan-outs, child plans, barriers and approvals work? | `schedule/fan_out`, `child_plan`, `barrier`, `approvals` |
 //! | How is a run named, and when is a start refused? | `apply/start_run` |
+//! | How large may a command, a step and a run be? | `log/command/size`, `state/size`; `schedule/size`, `index/run_size` |
 //! | Who gets a lock? | `state/locks`; for a run `apply/start_run`, for a queued run or a step `schedule/limits` |
 //! | Which waiting run gets a free slot? | `schedule/wake` |
 //! | Where is a fencing token made? | `next_token` in `schedule/transition`; its upper bits in `state/epoch` |

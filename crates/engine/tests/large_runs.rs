@@ -150,11 +150,11 @@ fn crowds() -> Vec<(&'static str, String, Vec<u32>)> {
     let limited = spec("", &format!("{{name: all, {item}, {each}, parallel: 3}}}}"));
     let pauses = plan("", "command: [\"true\"], deadline: 1h, retry: {attempts: 2, backoff: 1m}");
     vec![
-        ("a fan-out", spec("", &format!("{{name: all, {item}, {each}}}}}")), vec![1, 2, 3]),
-        ("a limited fan-out", limited, vec![1, 2, 3]),
-        ("a resource", draws, vec![3]),
-        ("a lock", plan("", "locks: [zone], noop: {}"), vec![3]),
-        ("a pause", pauses, vec![1, 2, 3]),
+        ("a fan-out", spec("", &format!("{{name: all, {item}, {each}}}}}")), vec![1, 2, 3, 4]),
+        ("a limited fan-out", limited, vec![1, 2, 3, 4]),
+        ("a resource", draws, vec![3, 4]),
+        ("a lock", plan("", "locks: [zone], noop: {}"), vec![3, 4]),
+        ("a pause", pauses, vec![1, 2, 3, 4]),
     ]
 }
 
@@ -180,7 +180,7 @@ fn an_undo_visits_few_of_many_steps_per_command() {
         "    - {{name: last, needs: [{}], region: east, idempotent: true, command: [\"false\"]}}\n",
         needs.join(", ")
     );
-    for version in 1..=3 {
+    for version in 1..=4 {
         let mut two = Two::in_version(version).start(&spec, 4);
         let most = two.carry_out();
         let run = &two.state.runs["large-1"];

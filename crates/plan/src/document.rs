@@ -53,6 +53,16 @@ impl Node {
         if let Value::List(items) = &self.value { items } else { &[] }
     }
 
+    /// How many `${` its texts have. Recursive, but the nesting is limited.
+    pub(crate) fn count_references(&self) -> usize {
+        match &self.value {
+            Value::Text(text) => text.matches("${").count(),
+            Value::List(items) => items.iter().map(Node::count_references).sum(),
+            Value::Map(entries) => entries.iter().map(|(_, value)| value.count_references()).sum(),
+            Value::Null | Value::Bool(..) | Value::Number(_) => 0,
+        }
+    }
+
     /// The value, if it is a text.
     pub(crate) fn text(&self) -> Option<&str> {
         if let Value::Text(text) = &self.value { Some(text) } else { None }

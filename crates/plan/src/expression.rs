@@ -3,6 +3,7 @@
 mod bounds;
 mod describe;
 mod facts;
+mod memory;
 mod names;
 mod satisfiable;
 
@@ -136,6 +137,8 @@ impl Expression {
         let (program, _) = compile(&self.source, scope)?;
         let mut context = Context::default();
         facts.bind(&mut context)?;
+        memory::check(program.expression(), &context)
+            .map_err(|why| format!("`{}` has no answer: {why}", self.source))?;
         match program.execute(&context) {
             Ok(Value::Bool(answer)) => Ok(answer),
             Ok(other) => {

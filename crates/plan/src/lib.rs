@@ -8,7 +8,8 @@
 //! | Is a file valid, and what are its defaults? | `check`, which alone makes a [`Plan`] |
 //! | How does a reader of a key report a problem? | `check/field` |
 //! | What does `plan check -o json` print? | [`CheckReport`] |
-//! | How large may a file or an expression be? | `document`, `expression/bounds` |
+//! | How large may a file or an expression be? | `document`, `expression/bounds`, `expression/memory` |
+//! | How large may a step or a run be, once its references are replaced? | [`size`] |
 //! | What is allowed, but can do harm? | [`review()`] |
 //! | What does `--strict` find? | `review/codes` lists the findings; the rules are in `review/safety` and its siblings |
 //! | How does a file accept a finding? | `review/accepted` |
@@ -60,6 +61,7 @@ mod schema;
 pub mod shell;
 pub mod signal_value;
 pub mod since;
+pub mod size;
 mod stack;
 mod step_references;
 mod step_source;

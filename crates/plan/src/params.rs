@@ -124,7 +124,8 @@ impl Param {
         let Some(default) = &self.default else { return Ok(None) };
         let known = |name: &str| above.iter().any(|param| param.name == name);
         match default::parse_with_params(default, known).filter(|_| version >= since::PARAMETER_SYNTAX) {
-            Some(open) => open.render(&ParamScope(values)).map(Some),
+            // No type takes a value of that length, so the start is enough to refuse it.
+            Some(open) => open.render_start(&ParamScope(values), 2 * check::MAX_VALUE_BYTES).map(Some),
             None => Ok(Some(default.clone())),
         }
     }

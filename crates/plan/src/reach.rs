@@ -52,7 +52,8 @@ pub(crate) fn reach(step: &Step, params: &[Param]) -> Reach {
     if let Some(reach) = builtin.and_then(|uses| template_reach(&uses.name, step, params)) {
         return reach;
     }
-    let filled = |text: &Template| text_in_plan(&substitute_params(text, &step.with), params);
+    let filled =
+        |text: &Template| text_in_plan(substitute_params(text, &step.with).as_ref().unwrap_or(text), params);
     let of_command = |command: &Command| match command {
         Command::Native(native) => native_reach(native, &filled),
         _ if builtin.is_some() => Reach::AnyHost,
@@ -140,14 +141,14 @@ fn template_reach(name: &str, step: &Step, params: &[Param]) -> Option<Reach> {
     })
 }
 
-/// A text of the plan with the defaults of its parameters.
+/// A text of the plan with the defaults of its parameters, unless it would be too large with them.
 pub(crate) fn text_in_plan(text: &Template, params: &[Param]) -> String {
     let default = |name: &str| params.iter().find(|param| param.name == name)?.default.as_ref();
     let filled = text.replace_references(|reference| match reference {
         Reference::Param(name) => default(name).map(Template::literal),
         _ => None,
     });
-    filled.to_string()
+    filled.as_ref().unwrap_or(text).to_string()
 }
 
 #[cfg(test)]

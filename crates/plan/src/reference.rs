@@ -7,6 +7,12 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
+use crate::size::{self, Lengths};
+
+/// What a reference counts at least, because replacing it takes time even if its value is empty.
+const MIN_REFERENCE_BYTES: usize = 4;
+/// The largest text in which references were replaced by other texts with references.
+const MAX_REPLACED_BYTES: usize = 1 << 20;
 
 /// Text with references in it, such as `${params.to}` or `--lag=${steps.lag.outputs.seconds}`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -152,19 +158,41 @@ impl Template {
         parse::pieces(text).map(|pieces| Self { pieces })
     }
 
-    /// Replaces the references by their values.
+    /// Replaces the references by their values. The result can have any length: check [`Self::size`] first, or use
+    /// [`Self::render_start`].
     ///
     /// # Errors
     /// The first reference without a value.
     pub fn render(&self, scope: &dyn Scope) -> Result<String, Missing> {
+        self.render_start(scope, usize::MAX)
+    }
+
+    /// Like [`Self::render`], but stops as soon as the text is longer than `most` bytes.
+    ///
+    /// # Errors
+    /// The first reference without a value, up to there.
+    pub fn render_start(&self, scope: &dyn Scope, most: usize) -> Result<String, Missing> {
         let mut text = String::new();
         for piece in &self.pieces {
             match piece {
+                _ if text.len() > most => break,
                 Piece::Text(literal) => text.push_str(literal),
                 Piece::Reference(reference) => text.push_str(&value(reference, scope)?),
             }
         }
         Ok(text)
+    }
+
+    /// An upper bound for the length of the text, once its references are replaced.
+    pub fn size(&self, lengths: Lengths<'_>) -> usize {
+        let sizes = self.pieces.iter().map(|piece| match piece {
+            Piece::Text(text) => text.len(),
+            Piece::Reference(reference @ Reference::OutputOr { otherwise, .. }) => {
+                lengths(reference).max(otherwise.len()).max(MIN_REFERENCE_BYTES)
+            }
+            Piece::Reference(reference) => lengths(reference).max(MIN_REFERENCE_BYTES),
+        });
+        sizes.fold(0, usize::saturating_add)
     }
 
     /// The text, if it has no references.
@@ -182,22 +210,27 @@ impl Template {
         (self.to_string() == format!("${{params.{name}}}")).then_some(name)
     }
 
-    /// Replaces some references by other text.
-    pub(crate) fn replace_references(&self, by: impl Fn(&Reference) -> Option<Template>) -> Self {
-        let mut pieces: Vec<Piece> = Vec::new();
+    /// Replaces some references by other text. `None` if the result would be too large.
+    pub(crate) fn replace_references(&self, by: impl Fn(&Reference) -> Option<Template>) -> Option<Self> {
+        let (mut pieces, mut bytes) = (Vec::<Piece>::new(), 0);
         for piece in &self.pieces {
             let other = match piece {
                 Piece::Reference(reference) => by(reference).map(|template| template.pieces),
                 Piece::Text(_) => None,
             };
-            for piece in other.unwrap_or_else(|| vec![piece.clone()]) {
+            let other = other.unwrap_or_else(|| vec![piece.clone()]);
+            bytes += size::of(&other);
+            if bytes > MAX_REPLACED_BYTES {
+                return None;
+            }
+            for piece in other {
                 match (pieces.last_mut(), piece) {
                     (Some(Piece::Text(before)), Piece::Text(text)) => before.push_str(&text),
                     (_, piece) => pieces.push(piece),
                 }
             }
         }
-        Self { pieces }
+        Some(Self { pieces })
     }
 
     /// All references, in their order in the text.

@@ -9,6 +9,7 @@ use crate::graph::Graph;
 use crate::plan::{Action, AgentChoice, Items, Plan, Setting, Step};
 use crate::reach::text_in_plan;
 use crate::reference::{Reference, Template};
+use crate::size::MAX_NAME_BYTES;
 
 /// A region, and the steps that cannot run once it is lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -50,14 +51,16 @@ fn add_region_needs(plan: &Plan, needs: &mut BTreeMap<String, Vec<String>>) {
 /// The names of a region in a step. A fan-out over a list has one for each item.
 fn regions(region: Option<&Template>, step: &Step, plan: &Plan) -> Vec<String> {
     let Some(region) = region else { return Vec::new() };
+    let name =
+        |text: &Template| Some(text_in_plan(text, &plan.params)).filter(|name| name.len() <= MAX_NAME_BYTES);
     let items = match step.for_each.as_ref().map(|for_each| &for_each.items) {
         Some(Items::List(items)) if region.references().any(|asked| *asked == Reference::Item) => items,
-        _ => return vec![text_in_plan(region, &plan.params)],
+        _ => return Vec::from_iter(name(region)),
     };
     let of_item = |item: &Template| {
         region.replace_references(|reference| (*reference == Reference::Item).then(|| item.clone()))
     };
-    items.iter().map(|item| text_in_plan(&of_item(item), &plan.params)).collect()
+    items.iter().filter_map(|item| name(&of_item(item)?)).collect()
 }
 
 /// Whether an agent does the step, and none of another region may.

@@ -127,3 +127,8 @@ pub const HIDDEN_SECRET_VALUES: u32 = 3;
 pub const RETENTION: u32 = 3;
 /// Plans are checked for readiness, and can say how.
 pub const READINESS: u32 = 3;
+
+// Cluster version 4: runs.
+
+/// Steps and runs have the limits of [`crate::size`]. A large run keeps no printed text, and long reasons are cut.
+pub const SIZE_LIMITS: u32 = 4;

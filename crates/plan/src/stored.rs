@@ -13,7 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub const FIRST: u32 = 1;
 
 /// The newest cluster version that this Baton can write and apply.
-pub const NEWEST: u32 = 3;
+pub const NEWEST: u32 = 4;
 
 thread_local! {
     static VERSION: Cell<u32> = const { Cell::new(NEWEST) };

@@ -336,3 +336,13 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn aliases_cannot_multiply_texts_or_references_without_limit() {
+    let repeated = |text: String, times: usize| {
+        let aliases = ", *t".repeat(times);
+        format!("{HEAD}  - {{name: a, region: east, idempotent: true, command: [&t '{text}'{aliases}]}}\n")
+    };
+    says(&repeated("${run.id}".repeat(7000), 40), "more than 250000 references");
+    refused(&repeated("x".repeat(60_000), 900));
+}

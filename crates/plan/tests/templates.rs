@@ -252,3 +252,20 @@ fn a_field_that_takes_no_reference_says_so() {
         assert_eq!(problems[0].message, format!("`{key}` cannot come from a parameter or another reference"));
     }
 }
+
+#[test]
+fn a_step_template_cannot_multiply_a_plan_without_limit() {
+    let refusal = |params: &str, argument: &str, steps: usize| {
+        let head = "apiVersion: baton/v1\nkind: StepTemplate\nmetadata: {name: t}\nspec:\n  params:\n";
+        let first = format!("    p0: {{type: string, default: {}}}\n", "x".repeat(60_000));
+        let step = format!("  region: east\n  idempotent: true\n  command: [echo, '{argument}']\n");
+        let shelf = Shelf(vec![template(&format!("{head}{first}{params}{step}"))]);
+        let steps: String = (0..steps).map(|step| format!("    - {{name: s{step}, uses: t}}\n")).collect();
+        plan(&format!("  steps:\n{steps}"), &shelf).map(drop).unwrap_err().remove(0).message
+    };
+    let doubled =
+        |n: usize| format!("    p{}: {{type: string, default: '${{params.p{n}}}${{params.p{n}}}'}}\n", n + 1);
+    assert!(refusal(&(0..10).map(doubled).collect::<String>(), "a", 1).contains("more than 1 MiB"));
+    assert!(refusal("", &"${params.p0}".repeat(300), 1).contains("16 MiB is the most"));
+    assert!(refusal("", "a", 600).contains("32 MiB is the most"));
+}

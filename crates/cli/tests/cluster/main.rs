@@ -41,6 +41,7 @@ mod runbooks;
 mod secured;
 mod set_back;
 mod shape;
+mod sizes;
 mod takeover;
 mod told;
 mod under_fire;

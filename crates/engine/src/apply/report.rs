@@ -118,6 +118,7 @@ impl Transition<'_> {
         let (at, lacks) = (self.at, self.missing_outputs(index, ending).is_some());
         let reason = (!ending.reason.is_empty()).then(|| ending.reason.clone());
         let footprint = ending.footprint.0.clone().filter(|_| self.cluster_version >= since::FOOTPRINTS);
+        let keeps_printed_text = self.keeps_printed_text();
         let Some(attempt) = self.attempt(index) else { return };
         attempt.footprint.0 = footprint;
         // Its agent knows how it ended, so an expired lease does not matter.
@@ -126,7 +127,9 @@ impl Transition<'_> {
         (attempt.exit_code, attempt.reason) = (ending.exit_code, reason.clone());
         attempt.cut_short = outcome == Outcome::Failed && ending.exit_code.is_none();
         attempt.lacks_outputs.0 = lacks;
-        (attempt.stdout, attempt.stderr) = (ending.stdout.clone(), ending.stderr.clone());
+        if keeps_printed_text {
+            (attempt.stdout, attempt.stderr) = (ending.stdout.clone(), ending.stderr.clone());
+        }
         let (number, exit_code, instance, token) =
             (attempt.number, attempt.exit_code, AgentInstance::clone(&attempt.instance), attempt.token);
         if self.cluster_version >= since::OLD_JOURNAL_DETECTION

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use baton_plan::plan::Items;
+use baton_plan::size::known_lengths;
 use baton_plan::stored::Since;
 use baton_plan::{Plan, params, since};
 
@@ -14,6 +15,7 @@ use crate::schedule::limits::delayed_start_reason;
 use crate::state::automations::is_part;
 use crate::state::forecast::Objective;
 use crate::state::scope::LockScope;
+use crate::state::size::{self, SizeLimits};
 use crate::state::{Frame, Owner, PlanVersion, Run, State};
 
 /// The fields of a `StartRun` command.
@@ -79,6 +81,9 @@ impl State {
             .plan
             .resolve_params(&self.choose_params(&version.plan, start.params), self.version.0)
             .map_err(|problems| Rejection::Invalid(problems.join("\n")))?;
+        if self.version.0 >= since::SIZE_LIMITS {
+            size::check_start(&version.plan, &params).map_err(Rejection::Invalid)?;
+        }
         let pins = self.pin_child_plans(&version.plan)?;
         let number = self.plans.get(start.plan).map_or(0, |history| history.runs) + 1;
         let id = start.id.clone().unwrap_or_else(|| match self.reconciliation.epoch {
@@ -208,6 +213,7 @@ impl State {
     fn locks_of(&self, run: &Run) -> Result<Vec<String>, String> {
         let scope = LockScope { run, params: &run.frames[0].params };
         let plan = &self.version_of(run).plan;
+        SizeLimits::of(self.version.0).check_locks(plan, scope.params)?;
         let own = plan.locks.iter().map(|lock| lock.render(&scope).map_err(|missing| missing.to_string()));
         let mut names: Vec<_> = own.collect::<Result<_, _>>()?;
         for (name, version) in &run.pins {
@@ -280,10 +286,12 @@ impl State {
 fn check_fan_out_sizes(plan: &Plan, run: &Run, cluster_version: u32) -> Result<(), String> {
     let (scope, most) =
         (LockScope { run, params: &run.frames[0].params }, params::max_items(cluster_version));
+    let lengths = known_lengths(scope.params, None);
     let mut steps = plan.steps.len();
     for step in plan.steps.iter().filter(|step| step.when.is_none() && step.modes.is_empty()) {
         let items = match step.for_each.as_ref().map(|each| &each.items) {
             None => continue,
+            Some(Items::Text(text)) if text.size(&lengths) > size::MAX_BYTES_BEFORE_LIMITS => continue,
             Some(Items::List(items)) => items.len(),
             Some(Items::Text(text)) => {
                 let Ok(text) = text.render(&scope) else { continue };

@@ -3,23 +3,41 @@
 use std::collections::BTreeMap;
 
 use baton_plan::plan::StepIndex;
-use baton_plan::since;
+use baton_plan::{since, size};
 
 use crate::effect::environment::environment;
 use crate::effect::{AgentAction, Assignment, Effect, render};
 use crate::log::AttemptKey;
 use crate::schedule::deadline::deadline_ms;
+use crate::state::size::MAX_BYTES_BEFORE_LIMITS;
 use crate::state::{Attempt, RunScope, State, scope};
 
 impl State {
     /// The effects that an agent has not been told yet. `was_told` gets the token, and whether the effect is a stop. A
     /// new leader has told the agent nothing, so it gets the same effects again.
     pub fn effects_for(&self, agent: &str, was_told: impl Fn(u64, bool) -> bool) -> Vec<Effect> {
-        let Some(agent) = self.agents.by_name.get(agent).filter(|agent| agent.live) else {
-            return Vec::new();
-        };
-        let open = agent.open.iter();
-        open.filter_map(|(token, (run, index))| self.effect(*token, run, *index, &was_told)).collect()
+        self.sized_effects(agent, was_told).map(|(effect, _)| effect).collect()
+    }
+
+    /// The same effects with their rough sizes in bytes. Each is built only when it is taken.
+    pub(crate) fn sized_effects(
+        &self,
+        agent: &str,
+        was_told: impl Fn(u64, bool) -> bool,
+    ) -> impl Iterator<Item = (Effect, usize)> {
+        let agent = self.agents.by_name.get(agent).filter(|agent| agent.live);
+        agent.into_iter().flat_map(|agent| &agent.open).filter_map(move |(token, (run, index))| {
+            let effect = self.effect(*token, run, *index, &was_told)?;
+            let bytes = match &effect {
+                Effect::Assign(assignment) => {
+                    let scope = RunScope { run: &self.runs[run], plans: &self.plans, index: *index };
+                    let work = scope::work(scope.run, scope.plans, scope.index);
+                    scope.size() + size::of(&(work, &assignment.environment))
+                }
+                Effect::Stop { reason, .. } => reason.len(),
+            };
+            Some((effect, bytes))
+        })
     }
 
     fn effect(
@@ -52,6 +70,10 @@ impl State {
             let reason =
                 own.or_else(|| run.reason.clone()).unwrap_or_else(|| "it is done otherwise now".into());
             return Some(Effect::Stop { key, reason });
+        }
+        // An older program can have granted a step of any size.
+        if scope.size() > MAX_BYTES_BEFORE_LIMITS {
+            return None;
         }
         let action = render::agent_action(&work.action, |template| template.render(&scope))?.ok()?;
         let action = scope.with_times(action);

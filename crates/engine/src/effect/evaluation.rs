@@ -11,18 +11,35 @@ use crate::state::scope::{mode, mode_word, step, version};
 use crate::state::{Plans, Run, RunScope, State, Status, scope};
 
 impl State {
-    /// All expressions that must be evaluated.
+    /// All expressions that must be evaluated. Each has its own copy of the facts.
     pub fn evaluations(&self) -> Vec<Evaluation> {
-        let mut evaluations = Vec::new();
-        for id in &self.awaiting_evaluation {
-            let run = &self.runs[id];
-            for (index, subject, expression) in pending_expressions(run, &self.plans) {
-                let step = scope::name(run, &self.plans, index);
-                let facts = facts(&RunScope { run, plans: &self.plans, index }, subject);
-                evaluations.push(Evaluation { run: id.clone(), step, subject, expression, facts });
+        self.pending_evaluations()
+            .filter_map(|(run, index, subject)| self.evaluation(run, index, subject))
+            .collect()
+    }
+
+    /// The run, the step and the purpose of all expressions that must be evaluated.
+    pub fn pending_evaluations(&self) -> impl Iterator<Item = (&str, StepIndex, Subject)> {
+        self.awaiting_evaluation.iter().flat_map(|id| {
+            let pending = pending_expressions(&self.runs[id], &self.plans);
+            pending.map(|(index, subject, _)| (id.as_str(), index, subject))
+        })
+    }
+
+    /// One of these expressions with its facts; `None` if it is no longer awaited.
+    pub fn evaluation(&self, id: &str, index: StepIndex, subject: Subject) -> Option<Evaluation> {
+        let (run, plans) = (self.runs.get(id)?, &self.plans);
+        let state = run.steps.get(index)?;
+        let pending = match subject {
+            Subject::Success(_) => pending_success(run, plans, index),
+            _ if state.status == Status::Waiting && state.unmet == 0 => {
+                pending_when_or_gate(run, plans, index)
             }
-        }
-        evaluations
+            _ => None,
+        };
+        let (_, _, expression) = pending.filter(|(_, awaited, _)| *awaited == subject)?;
+        let (step, facts) = (scope::name(run, plans, index), facts(&RunScope { run, plans, index }, subject));
+        Some(Evaluation { run: id.to_owned(), step, subject, expression, facts })
     }
 }
 
@@ -39,13 +56,15 @@ fn pending_expressions<'a>(
     let going = run.status == RunStatus::Running && !run.queued;
     let ready = run.dirty_steps.without_value(&run.ready).filter(move |_| going);
     let before = ready.filter_map(|index| pending_when_or_gate(run, plans, index));
-    let after = run.dirty_steps.open(&run.open).filter_map(|index| {
-        let state = &run.steps[index];
-        let (_, attempt) = (state.awaiting_success.as_ref()?, state.attempt()?);
-        let success = scope::work(run, plans, index).success.clone()?;
-        Some((index, Subject::Success(attempt.token), success))
-    });
-    before.chain(after)
+    before.chain(run.dirty_steps.open(&run.open).filter_map(|index| pending_success(run, plans, index)))
+}
+
+/// The `success` of a step whose attempt has ended, if it has no value yet.
+fn pending_success(run: &Run, plans: &Plans, index: StepIndex) -> Option<(StepIndex, Subject, Expression)> {
+    let state = &run.steps[index];
+    let (_, attempt) = (state.awaiting_success.as_ref()?, state.attempt()?);
+    let success = scope::work(run, plans, index).success.clone()?;
+    Some((index, Subject::Success(attempt.token), success))
 }
 
 /// The `when` or the gate of a ready step, if it has no value yet. It decides whether, or how, the step begins.

@@ -13,6 +13,7 @@ use baton_plan::plan::StepIndex;
 
 pub use crate::index::queue::Rank;
 use crate::index::queue::{Queue, Shortage};
+use crate::index::run_size::RunSize;
 use crate::state::{Status, StepState};
 
 /// What to check; `None` means everything.
@@ -48,6 +49,7 @@ struct StepSets {
     settled_before: BTreeMap<StepIndex, StepIndex>,
     /// Cache of the regions in which the run has no step.
     foreign: BTreeSet<String>,
+    size: RunSize,
 }
 
 /// The order of undos.
@@ -103,6 +105,7 @@ impl DirtySteps {
             known.open.insert(index);
             known.ready.unblock(index);
             known.frames.insert(frame);
+            known.size.mark(index);
             if is_undone {
                 known.undoing.add(undo_rank(index));
             }
@@ -158,6 +161,11 @@ impl DirtySteps {
     /// The ready steps; `None` while everything must be checked.
     pub(crate) fn ready_queue(&mut self) -> Option<&mut Queue> {
         self.0.as_mut().map(|known| &mut known.ready)
+    }
+
+    /// What is known of the run's size; `None` while everything must be checked.
+    pub(crate) fn size(&mut self) -> Option<&mut RunSize> {
+        self.0.as_mut().map(|known| &mut known.size)
     }
 
     /// The steps to be undone; `None` while everything must be checked.

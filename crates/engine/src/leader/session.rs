@@ -8,6 +8,8 @@ use crate::state::State;
 
 /// How many tokens of ended attempts a session keeps before it removes them.
 const MAX_ENDED_TOKENS: usize = 1024;
+/// How many bytes of effects are built before they must be sent. Every step has its own copy of parameters and outputs.
+const MAX_BYTES_AT_ONCE: usize = 1 << 20;
 
 /// The command that lets an agent join. An agent that returns unchanged after a takeover needs none. A join would give
 /// steps to an agent that is being stopped, so one that is still `leaving` counts as unchanged.
@@ -38,12 +40,13 @@ pub struct Dispatcher {
     /// The agent's last change that was sent.
     changed: u64,
     busy: bool,
+    full: bool,
 }
 
 impl Dispatcher {
     /// Starts a session under this cluster version.
     pub fn new(version: u32) -> Dispatcher {
-        Dispatcher { version, sent: BTreeSet::new(), changed: 0, busy: false }
+        Dispatcher { version, sent: BTreeSet::new(), changed: 0, busy: false, full: false }
     }
 
     /// Whether the agent had attempts at the last call of [`Dispatcher::next_effects`].
@@ -51,7 +54,13 @@ impl Dispatcher {
         self.busy
     }
 
-    /// The effects that were not sent yet. `None` if the agent must connect again: its lease has expired, a new cluster
+    /// Whether the last call of [`Dispatcher::next_effects`] stopped at its limit of bytes. Call it again once those
+    /// effects are sent.
+    pub fn is_full(&self) -> bool {
+        self.full
+    }
+
+    /// The next effects that were not sent yet. `None` if the agent must connect again: its lease has expired, a new cluster
     /// version changes what its journal may contain, or a new epoch needs the content of its journal.
     pub fn next_effects(&mut self, state: &State, instance: &AgentInstance) -> Option<Vec<Effect>> {
         let agent = state.agents.by_name.get(&instance.agent)?;
@@ -59,11 +68,21 @@ impl Dispatcher {
         if !is_current || state.version.0 != self.version || state.reconciliation.wants(instance) {
             return None;
         }
-        if agent.changed <= self.changed {
+        if agent.changed <= self.changed && !self.full {
             return Some(Vec::new());
         }
         (self.changed, self.busy) = (agent.changed, !agent.open.is_empty());
-        let effects = state.effects_for(&instance.agent, |token, stop| self.sent.contains(&(token, stop)));
+        let (mut effects, mut total) = (Vec::new(), 0);
+        for (effect, bytes) in
+            state.sized_effects(&instance.agent, |token, stop| self.sent.contains(&(token, stop)))
+        {
+            effects.push(effect);
+            total += bytes;
+            if total >= MAX_BYTES_AT_ONCE {
+                break;
+            }
+        }
+        self.full = total >= MAX_BYTES_AT_ONCE;
         if self.sent.len() > 2 * agent.open.len() + MAX_ENDED_TOKENS {
             self.sent.retain(|(token, _)| agent.open.contains_key(token));
         }

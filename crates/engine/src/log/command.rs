@@ -6,6 +6,7 @@ mod agent;
 mod answer;
 mod observation;
 mod request;
+mod size;
 
 use std::collections::{BTreeMap, BTreeSet};
 

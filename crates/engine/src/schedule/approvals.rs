@@ -14,11 +14,19 @@ use crate::state::{RunScope, Status};
 impl Transition<'_> {
     /// Asks people. The question ends after the timeout, if there is one.
     pub(crate) fn ask_people(&mut self, index: StepIndex, message: &Template, timeout_ms: Option<u64>) {
-        let scope = RunScope { run: self.run, plans: self.plans, index };
-        match message.render(&scope) {
+        match self.render_question(index, message) {
             Ok(text) => self.await_people(index, text, timeout_ms),
-            Err(missing) => self.fail(index, missing.to_string()),
+            Err(reason) => self.fail(index, reason),
         }
+    }
+
+    fn render_question(&mut self, index: StepIndex, message: &Template) -> Result<String, String> {
+        self.check_step_size(index)?;
+        let scope = RunScope { run: self.run, plans: self.plans, index };
+        let text = message.render(&scope).map_err(|missing| missing.to_string())?;
+        // Both the step and the timeline keep it.
+        self.require_room(index, 2 * text.len())?;
+        Ok(text)
     }
 
     pub(crate) fn await_people(&mut self, index: StepIndex, question: String, timeout_ms: Option<u64>) {

@@ -57,6 +57,10 @@ impl Transition<'_> {
         }
         let instance = self.choose_free_agent(index, region)?;
         self.lock(index)?;
+        if let Err(reason) = self.require_room(index, 0) {
+            self.fail(index, reason);
+            return Ok(());
+        }
         self.draw(index);
         self.assign(index, instance, region);
         Ok(())
@@ -64,6 +68,10 @@ impl Transition<'_> {
 
     /// The step's region. Fails if any reference in the step has no value.
     fn region(&mut self, index: StepIndex) -> Result<Option<String>, String> {
+        // An undo can refer to outputs that its step did not have when it began.
+        if self.direction(index) == Direction::Undo {
+            self.check_step_size(index)?;
+        }
         let (step, work) = (self.step(index), self.work(index));
         let scope = RunScope { run: self.run, plans: self.plans, index };
         let why = |missing| why_missing(&scope, &missing, self.cluster_version);

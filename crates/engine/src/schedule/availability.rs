@@ -18,6 +18,7 @@ use crate::state::locks::Locks;
 use crate::state::regions::LostRegions;
 use crate::state::resources::Resources;
 use crate::state::scope::LockScope;
+use crate::state::size::SizeLimits;
 use crate::state::{Agent, OuterScope, Owner, Plans, Run, RunScope, State, Status, scope};
 
 /// The stored reason of a step that waits for something shared. [`State::reason`] replaces it with what the step lacks
@@ -307,6 +308,9 @@ impl<'a> Availability<'a> {
         let params =
             given.collect::<Option<_>>().map(|given| plan.resolve_params(&given, self.cluster_version));
         let Some(Ok(params)) = params else { return Vec::new() };
+        if SizeLimits::of(self.cluster_version).check_locks(plan, &params).is_err() {
+            return Vec::new();
+        }
         let names = LockScope { run: self.run, params: &params };
         open.into_iter().filter_map(|lock| lock.render(&names).ok()).collect()
     }
@@ -314,11 +318,16 @@ impl<'a> Availability<'a> {
     /// The names of the locks that the step takes when it begins, if all of them are free.
     pub(crate) fn locks_to_take(&self, index: StepIndex) -> Result<Vec<String>, Blocker> {
         let templates = &scope::step(self.run, self.plans, index).locks;
+        let scope = RunScope { run: self.run, plans: self.plans, index };
+        let is_child = matches!(scope::work(self.run, self.plans, index).action, Action::Child(_));
+        // A step that is too large fails with that reason, and needs no lock.
+        if templates.is_empty() && !is_child || scope.check_size(self.cluster_version).is_err() {
+            return Ok(Vec::new());
+        }
         let of_child = self.locks_of_child(index);
         if templates.is_empty() && of_child.is_empty() || !self.run.steps[index].locks.is_empty() {
             return Ok(Vec::new());
         }
-        let scope = RunScope { run: self.run, plans: self.plans, index };
         // If the name of a lock has no value, the step waits as if the lock were held.
         let names = templates.iter().map(|template| template.render(&OuterScope(&scope)));
         let names = names.chain(of_child.into_iter().map(Ok)).collect::<Result<Vec<_>, _>>();

@@ -4,17 +4,19 @@ use std::collections::BTreeMap;
 
 use baton_plan::plan::{Child, StepIndex};
 use baton_plan::reference::Template;
+use baton_plan::size;
 
 use crate::effect::render::why_missing;
 use crate::log::Event;
 use crate::schedule::group::MAX_NODES;
 use crate::schedule::transition::Transition;
+use crate::state::size::SizeLimits;
 use crate::state::{Frame, OuterScope, RunScope, Status};
 
 impl Transition<'_> {
     /// Begins the child plan of a step.
     pub(crate) fn begin_child(&mut self, index: StepIndex, child: &Child) {
-        match self.child_frame(index, child) {
+        match self.child_frame(index, child).and_then(|frame| self.require_room_for_frame(index, frame)) {
             Err(reason) => self.fail(index, reason),
             Ok(frame) => {
                 let (plan, version) = (frame.plan.clone(), frame.version);
@@ -26,11 +28,33 @@ impl Transition<'_> {
     }
 
     /// The outputs of a child plan. An output whose references have no value is left out.
-    pub(crate) fn outputs_of(&self, frame: usize) -> BTreeMap<String, String> {
-        let outputs = &self.version(frame).plan.outputs.0;
-        let scope = RunScope { run: self.run, plans: self.plans, index: self.run.frames[frame].first };
+    pub(crate) fn outputs_of(
+        &mut self,
+        parent: StepIndex,
+        frame: usize,
+    ) -> Result<BTreeMap<String, String>, String> {
+        let (outputs, index) = (&self.version(frame).plan.outputs.0, self.run.frames[frame].first);
+        let scope = RunScope { run: self.run, plans: self.plans, index };
+        let bytes =
+            size::of_texts(outputs.iter().map(|(_, text)| text), &|reference| scope.length(reference));
+        SizeLimits::of(self.cluster_version).check_texts("the outputs of its plan", bytes)?;
+        if !outputs.is_empty() {
+            self.require_room(parent, bytes)?;
+        }
+        let scope = RunScope { run: self.run, plans: self.plans, index };
         let value = |text: &Template| text.render(&OuterScope(&scope)).ok();
-        outputs.iter().filter_map(|(name, text)| Some((name.clone(), value(text)?))).collect()
+        Ok(outputs.iter().filter_map(|(name, text)| Some((name.clone(), value(text)?))).collect())
+    }
+
+    fn require_room_for_frame(&mut self, index: StepIndex, frame: Frame) -> Result<Frame, String> {
+        let plan = &self.plans[&frame.plan].versions[frame.version as usize - 1].plan;
+        SizeLimits::of(self.cluster_version).check_locks(plan, &frame.params)?;
+        let planned = {
+            let lengths = size::known_lengths(&frame.params, self.run.item(index));
+            self.planned_bytes(plan.steps.iter().map(|step| step.size(false, &lengths)))
+        };
+        self.require_room(index, planned.saturating_add(size::of(&frame.params)))?;
+        Ok(frame)
     }
 
     fn child_frame(&self, index: StepIndex, child: &Child) -> Result<Frame, String> {

@@ -88,11 +88,13 @@ impl Transition<'_> {
         }
         let why = self.run.frames[frame].reason.clone().unwrap_or_default();
         match status {
-            RunStatus::Succeeded => {
-                let outputs = self.outputs_of(frame);
-                self.state(parent).outputs = outputs.into();
-                self.succeed(parent, None);
-            }
+            RunStatus::Succeeded => match self.outputs_of(parent, frame) {
+                Ok(outputs) => {
+                    self.state(parent).outputs = outputs.into();
+                    self.succeed(parent, None);
+                }
+                Err(reason) => self.fail(parent, reason),
+            },
             RunStatus::Canceled => self.cancel_step(parent),
             RunStatus::Undone => self.fail(parent, format!("{why}; what it had done was undone")),
             _ => self.fail(parent, why),

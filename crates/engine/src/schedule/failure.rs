@@ -1,14 +1,21 @@
 //! Applies a plan's policy for failures.
 
 use baton_plan::plan::{OnFailure, StepIndex};
+use baton_plan::{since, size};
 
 use crate::log::{Direction, Event, RunStatus};
 use crate::schedule::transition::Transition;
 use crate::state::{Heading, Status, scope};
 
+/// The longest reason of a failure. Every plan around the step repeats it.
+const MAX_REASON_BYTES: usize = 32 << 10;
+
 impl Transition<'_> {
     /// Ends a step, or its undo, as failed for good. The plan says what that means for the run.
-    pub fn fail(&mut self, index: StepIndex, reason: String) {
+    pub fn fail(&mut self, index: StepIndex, mut reason: String) {
+        if self.cluster_version >= since::SIZE_LIMITS {
+            size::cut(&mut reason, MAX_REASON_BYTES);
+        }
         self.release_step(index);
         if self.direction(index) == Direction::Undo {
             return self.fail_undo(index, reason);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::{Items, StepIndex};
 use baton_plan::reference::Template;
-use baton_plan::{params, since};
+use baton_plan::{params, since, size};
 
 use crate::effect::render::why_missing;
 use crate::log::Event;
@@ -27,7 +27,7 @@ pub(crate) fn first_duplicate(items: &[String]) -> Option<&String> {
 impl Transition<'_> {
     /// Adds one member for each item of the list.
     pub(crate) fn fan_out(&mut self, index: StepIndex) {
-        let items = match self.items(index) {
+        let items = match self.items(index).and_then(|items| self.require_room_for_items(index, items)) {
             Ok(items) => items,
             Err(reason) => return self.fail(index, reason),
         };
@@ -39,6 +39,17 @@ impl Transition<'_> {
             self.add_node(Origin { frame, definition, parent: Some(index), item: Some(item) }, 0);
         }
         self.state(index).members = first..self.run.steps.len();
+    }
+
+    fn require_room_for_items(
+        &mut self,
+        index: StepIndex,
+        items: Vec<String>,
+    ) -> Result<Vec<String>, String> {
+        let (step, params) = (self.step(index), &self.run.frame(index).params);
+        let sizes = items.iter().map(|item| step.size(true, &size::known_lengths(params, Some(item))));
+        self.require_room(index, self.planned_bytes(sizes))?;
+        Ok(items)
     }
 
     fn items(&self, index: StepIndex) -> Result<Vec<String>, String> {
@@ -109,12 +120,17 @@ impl Transition<'_> {
         let done = with(Status::Succeeded).count() + with(Status::Skipped).count() - left_out;
         let wanted = self.step(index).for_each.as_ref().and_then(|each| each.at_least);
         if done >= wanted.map_or(all, |wanted| self.number(index, wanted, all) as usize) {
-            let outputs = self.collect_outputs(index);
-            let length: usize = outputs.values().map(String::len).sum();
+            let lengths = self.output_lengths(index);
+            let length: usize = lengths.values().sum();
             if length > MAX_OUTPUT_BYTES && self.cluster_version >= since::FAN_OUT_CHECKS {
-                return self.fail(index, oversized_outputs_reason(&outputs, length));
+                return self.fail(index, oversized_outputs_reason(&lengths, length));
             }
-            self.state(index).outputs = outputs.into();
+            if length > 0
+                && let Err(reason) = self.require_room(index, length)
+            {
+                return self.fail(index, reason);
+            }
+            self.state(index).outputs = self.collect_outputs(index).into();
             let reason = match all {
                 0 => Some("the condition leaves every item out".to_owned()),
                 all => (done < all).then(|| format!("{done} of {all}")),
@@ -132,11 +148,26 @@ impl Transition<'_> {
         self.fail(index, reason);
     }
 
+    /// The outputs of the items that were not left out.
+    fn outputs_of_items(&self, index: StepIndex) -> impl Iterator<Item = &BTreeMap<String, String>> {
+        let members = self.run.steps[index].members.clone().map(|member| &self.run.steps[member]);
+        members.filter(|member| member.when != Some(false)).map(|member| &*member.outputs)
+    }
+
+    /// The length of each value of [`Self::collect_outputs`]. Items with keys of their own make these far larger than
+    /// their outputs.
+    fn output_lengths(&self, index: StepIndex) -> BTreeMap<String, usize> {
+        let all_empty = 1 + r#""","#.len() * self.outputs_of_items(index).count();
+        let mut lengths = BTreeMap::new();
+        for (key, value) in self.outputs_of_items(index).flatten() {
+            *lengths.entry(key.clone()).or_insert(all_empty) += quoted(value).len() - quoted("").len();
+        }
+        lengths
+    }
+
     /// For each key, the values of all items as a JSON array in the order of the items.
     fn collect_outputs(&self, index: StepIndex) -> BTreeMap<String, String> {
-        let members = self.run.steps[index].members.clone().map(|member| &self.run.steps[member]);
-        let members =
-            || members.clone().filter(|member| member.when != Some(false)).map(|member| &*member.outputs);
+        let members = || self.outputs_of_items(index);
         let keys: BTreeSet<_> = members().flat_map(BTreeMap::keys).cloned().collect();
         let array = |key: &String| {
             let values = members().map(|outputs| quoted(outputs.get(key).map_or("", String::as_str)));
@@ -147,8 +178,8 @@ impl Transition<'_> {
 }
 
 /// The reason for a fan-out whose items succeeded but left too much output.
-fn oversized_outputs_reason(outputs: &BTreeMap<String, String>, length: usize) -> String {
-    let longest = outputs.iter().max_by_key(|(_, value)| value.len()).map_or("", |(key, _)| key);
+fn oversized_outputs_reason(lengths: &BTreeMap<String, usize>, length: usize) -> String {
+    let longest = lengths.iter().max_by_key(|(_, length)| **length).map_or("", |(key, _)| key);
     format!(
         "all items are done, but their outputs come to {length} bytes, and {MAX_OUTPUT_BYTES} can be passed on; the longest is \
          `{longest}`: leave it in a file of your own"

@@ -24,6 +24,10 @@ impl<'a> Transition<'a> {
         if !self.is_wanted(index)? {
             return Ok(());
         }
+        if let Err(reason) = self.check_step_size(index) {
+            self.fail(index, reason);
+            return Ok(());
+        }
         if self.fans_out(index) {
             self.fan_out(index);
             return Ok(());

@@ -38,6 +38,7 @@ pub mod reconcile;
 mod repeat;
 pub mod retry;
 pub mod settle;
+mod size;
 pub mod timeout;
 pub mod transition;
 pub mod unwind;

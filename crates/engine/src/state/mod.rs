@@ -28,6 +28,7 @@ pub mod retention;
 pub mod run;
 mod run_clock;
 pub mod scope;
+pub mod size;
 pub mod step;
 
 use std::collections::{BTreeMap, BTreeSet};

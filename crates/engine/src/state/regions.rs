@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::{ParamKind, StepIndex};
 use baton_plan::reference::RunField;
+use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::state::contacts::{Contacts, Lost};
 use crate::state::plans::Plans;
@@ -28,11 +29,12 @@ pub(crate) fn lost_for<'a>(lost: &'a LostRegions, contacts: &Contacts, run: &Run
     Cow::Owned(lost.clone().into_iter().chain(own).collect())
 }
 
-/// The region of a step: the one it was granted in, or else the plan's, if all its references can be filled in.
+/// The region of a step: the one it was granted in, or else the plan's, if all its references can be filled in. A
+/// text that is far too long for a name is not complete.
 pub fn region(run: &Run, plans: &Plans, index: StepIndex) -> Option<String> {
     let planned = || {
         let scope = RunScope { run, plans, index };
-        scope::step(run, plans, index).region.as_ref()?.render(&OuterScope(&scope)).ok()
+        scope::step(run, plans, index).region.as_ref()?.render_start(&OuterScope(&scope), MAX_NAME_BYTES).ok()
     };
     run.steps[index].region.clone().or_else(planned)
 }

@@ -11,6 +11,7 @@ use baton_plan::since;
 use crate::log::{Direction, Mode};
 use crate::state::plans::{PlanVersion, Plans};
 use crate::state::run::Run;
+use crate::state::size::MAX_BYTES_BEFORE_LIMITS;
 use crate::state::step::Status;
 
 /// The plan version that a frame carries out.
@@ -58,7 +59,12 @@ pub(crate) fn isolating_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
 /// The region that a step isolates, as soon as it is known.
 pub(crate) fn isolates(run: &Run, plans: &Plans, index: StepIndex) -> Option<String> {
     let scope = RunScope { run, plans, index };
-    step(run, plans, index).isolates.0.as_ref()?.render(&OuterScope(&scope)).ok()
+    step(run, plans, index)
+        .isolates
+        .0
+        .as_ref()?
+        .render_start(&OuterScope(&scope), MAX_BYTES_BEFORE_LIMITS)
+        .ok()
 }
 
 /// The regions that the run can isolate, as far as they are known, in the order of the steps.
@@ -204,11 +210,21 @@ impl RunScope<'_> {
         Some(self.run.frames[self.frame()].first + definition)
     }
 
+    pub(crate) fn find_output(&self, step: &str, key: &str) -> Option<&String> {
+        match self.local(step) {
+            Some(step) => self.run.steps[step].outputs.get(key),
+            None => self.run.follows.0.get(&ended_output(step, key)),
+        }
+    }
+
     /// The parameters that the step sees: those of its template if it uses one, otherwise the plan's.
     pub(crate) fn params(&self) -> BTreeMap<String, String> {
         let step = step(self.run, self.plans, self.index);
         if step.uses.is_none() {
             return self.run.frames[self.frame()].params.clone();
+        }
+        if self.size() > MAX_BYTES_BEFORE_LIMITS {
+            return BTreeMap::new();
         }
         let outer = OuterScope(self);
         let bound = step.with.iter().filter_map(|binding| {
@@ -253,10 +269,7 @@ impl Scope for RunScope<'_> {
         run_field(self.run, mode(self.run, self.index), field)
     }
     fn output(&self, step: &str, key: &str) -> Option<String> {
-        match self.local(step) {
-            Some(step) => self.run.steps[step].outputs.get(key).cloned(),
-            None => self.run.follows.0.get(&ended_output(step, key)).cloned(),
-        }
+        self.find_output(step, key).cloned()
     }
     fn item(&self) -> Option<String> {
         self.run.item(self.index).map(str::to_owned)

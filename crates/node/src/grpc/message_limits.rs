@@ -1,8 +1,11 @@
 //! Makes assignments small enough for their agent. One that is too large would end the session, and with it all other
 //! work of the agent. Instead, the step runs without some outputs that it may not need, or fails on its own.
+//!
+//! Also makes reports small enough for the log, because a report is never dropped.
 
 use baton_api as api;
 use baton_api::action::Action;
+use baton_plan::size;
 
 /// What one agent accepts, in bytes.
 #[derive(Debug, Clone, Copy)]
@@ -53,6 +56,23 @@ impl Limits {
         if total > self.all {
             (assignment.action, assignment.lasting) = (Some(refusal(total, self.all)), None);
         }
+    }
+}
+
+/// The longest text and the most outputs in a report. Baton's agents send far less.
+const MAX_REPORTED_TEXT_BYTES: usize = 16 << 10;
+const MAX_REPORTED_OUTPUT_BYTES: usize = 128 << 10;
+
+/// Cuts long texts. Outputs that are too large are left out, and the report says that it lacks them.
+pub(crate) fn shorten_report(report: &mut api::Report) {
+    if size::of(&report.outputs) > MAX_REPORTED_OUTPUT_BYTES {
+        report.outputs.clear();
+        report.lacks = Some(format!("they come to more than {}", size::format(MAX_REPORTED_OUTPUT_BYTES)));
+    }
+    for text in
+        [&mut report.reason, &mut report.stdout, &mut report.stderr].into_iter().chain(&mut report.lacks)
+    {
+        size::cut(text, MAX_REPORTED_TEXT_BYTES);
     }
 }
 
@@ -108,6 +128,27 @@ mod tests {
         let mut long = assignment(&[("BATON_OUTPUT_A_B", 200_000)], 10);
         Limits::of("0.2.0").truncate_outputs(&mut long);
         assert_eq!(names(&long), ["BATON_OUTPUT_A_B"]);
+    }
+
+    #[test]
+    fn a_report_of_any_size_fits_into_the_log() {
+        let long = "x".repeat(1 << 20);
+        let mut report = api::Report {
+            key: Some(api::AttemptKey::default()),
+            outcome: api::Outcome::Succeeded.into(),
+            outputs: [("key".to_owned(), long.clone())].into(),
+            reason: long.clone(),
+            stdout: long.clone(),
+            stderr: long,
+            ..api::Report::default()
+        };
+        let fits = |report: &api::Report| {
+            crate::grpc::convert::report(Default::default(), report.clone()).unwrap().check_size().is_ok()
+        };
+        assert!(!fits(&report));
+        shorten_report(&mut report);
+        assert!(fits(&report));
+        assert_eq!(report.lacks.as_deref(), Some("they come to more than 128 KiB"));
     }
 
     #[test]

@@ -7,6 +7,9 @@ use std::time::Duration;
 use baton_engine::command::Subject;
 use baton_engine::{Command, Evaluation};
 use baton_plan::expression::{Expression, Facts};
+use baton_plan::plan::StepIndex;
+use baton_plan::size;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 
 use crate::blocking::{has_threads, run_blocking};
@@ -14,23 +17,44 @@ use crate::leader::copies;
 use crate::leader::propose::{ProposeError, RETRY_INTERVAL};
 use crate::leader::term::LeaderTerm;
 
-/// Identifies an expression: its run, its step and its purpose.
-type Question = (String, String, Subject);
+/// How many expressions are evaluated at once. Each has a thread, and a copy of its run's parameters and outputs.
+const MAX_EVALUATING: usize = 4;
+/// How many wait for measurements of datasets at once, each with such a copy.
+const MAX_MEASURING: usize = 16;
+/// The longest reason why an expression has no value. It can quote the values.
+const MAX_REASON_BYTES: usize = 8 << 10;
 
-fn question(evaluation: &Evaluation) -> Question {
-    (evaluation.run.clone(), evaluation.step.clone(), evaluation.subject)
+/// Identifies an expression: its run, its step and its purpose.
+type Question = (String, StepIndex, Subject);
+
+/// The turns that expressions wait for.
+struct Turns {
+    evaluating: Arc<Semaphore>,
+    measuring: Semaphore,
 }
 
 /// Evaluates the expressions that steps wait for, each on a thread of its own.
 pub(super) async fn evaluate(term: &Arc<LeaderTerm>) {
     let mut applied = term.cluster.machine().applied();
+    let evaluating = Arc::new(Semaphore::new(MAX_EVALUATING));
+    let turns = Arc::new(Turns { evaluating, measuring: Semaphore::new(MAX_MEASURING) });
     let mut under_way: HashSet<Question> = HashSet::new();
     let mut answered = JoinSet::new();
     loop {
         applied.borrow_and_update();
-        for evaluation in term.cluster.read(|state| state.evaluations()) {
-            if under_way.insert(question(&evaluation)) {
-                answered.spawn(evaluate_one(Arc::clone(term), evaluation));
+        let pending: Vec<Question> = term.cluster.read(|state| {
+            state
+                .pending_evaluations()
+                .map(|(run, index, subject)| (run.to_owned(), index, subject))
+                .collect()
+        });
+        for question in pending {
+            if under_way.insert(question.clone()) {
+                let (term, turns) = (Arc::clone(term), Arc::clone(&turns));
+                answered.spawn(async move {
+                    evaluate_one(&term, &turns, &question).await;
+                    question
+                });
             }
         }
         tokio::select! {
@@ -38,16 +62,32 @@ pub(super) async fn evaluate(term: &Arc<LeaderTerm>) {
             // Once its answer is applied, a question can come again, for example when a gate is tried again.
             Some(Ok(question)) = answered.join_next() => drop(under_way.remove(&question)),
         }
+        while let Some(Ok(question)) = answered.try_join_next() {
+            under_way.remove(&question);
+        }
     }
 }
 
-/// Returns the question once its answer is applied.
-async fn evaluate_one(term: Arc<LeaderTerm>, evaluation: Evaluation) -> Question {
-    let question = question(&evaluation);
-    let Evaluation { run, step, subject, expression, mut facts } = evaluation;
-    copies::add_facts(&term, &expression, &mut facts).await;
-    let result = run_blocking(move || evaluate_with_deadline(expression, facts)).await;
-    let result = result.unwrap_or_else(|_| Err("its evaluation was cut off".into()));
+/// Returns once the answer is applied, or no longer awaited.
+async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &Question) -> Option<()> {
+    let read = || term.cluster.read(|state| state.evaluation(run, *index, *subject));
+    let take_turn = || Arc::clone(&turns.evaluating).acquire_owned();
+    let mut turn = take_turn().await.ok()?;
+    let mut evaluation = read()?;
+    if copies::may_read_data(&evaluation.expression) {
+        // A measurement can take seconds, which must not hold up other expressions.
+        drop((turn, evaluation));
+        let _measuring = turns.measuring.acquire().await.ok()?;
+        evaluation = read()?;
+        copies::add_facts(term, &evaluation.expression, &mut evaluation.facts).await;
+        turn = take_turn().await.ok()?;
+    }
+    let Evaluation { run, step, subject, expression, facts } = evaluation;
+    let result = run_blocking(move || evaluate_with_deadline(expression, facts, turn)).await;
+    let mut result = result.unwrap_or_else(|_| Err("its evaluation was cut off".into()));
+    if let Err(reason) = &mut result {
+        size::cut(reason, MAX_REASON_BYTES);
+    }
     let command = Command::Evaluate { run, step, subject, result };
     loop {
         match term.proposer.propose(command.clone()).await {
@@ -55,13 +95,17 @@ async fn evaluate_one(term: Arc<LeaderTerm>, evaluation: Evaluation) -> Question
             Err(ProposeError::Unknown(_) | ProposeError::NotLeader) => {
                 tokio::time::sleep(RETRY_INTERVAL).await
             }
-            Ok(_) | Err(ProposeError::Rejected(_)) => return question,
+            Ok(_) | Err(ProposeError::Rejected(_)) => return Some(()),
         }
     }
 }
 
-/// Evaluates with a deadline, so that an expression cannot hold up the leader.
-fn evaluate_with_deadline(expression: Expression, facts: Facts) -> Result<bool, String> {
+/// Evaluates with a deadline, so that an expression cannot hold up its step. The turn lasts as long as the thread.
+fn evaluate_with_deadline(
+    expression: Expression,
+    facts: Facts,
+    turn: OwnedSemaphorePermit,
+) -> Result<bool, String> {
     if !has_threads() {
         return expression.evaluate(&facts);
     }
@@ -69,6 +113,7 @@ fn evaluate_with_deadline(expression: Expression, facts: Facts) -> Result<bool, 
     let evaluate = move || {
         // Nobody receives the answer after the deadline.
         let _ = answer.send(expression.evaluate(&facts));
+        drop((facts, turn));
     };
     let spawned = std::thread::Builder::new().name("condition".into()).spawn(evaluate);
     spawned.map_err(|error| format!("no thread could be started for it: {error}"))?;

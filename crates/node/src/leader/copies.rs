@@ -68,11 +68,13 @@ fn schedule(state: &State) -> BTreeMap<CopyId, (u64, Duration)> {
     entries.collect()
 }
 
+/// Whether a condition may need [`add_facts`]. It is not parsed for this.
+pub(super) fn may_read_data(expression: &Expression) -> bool {
+    expression.source().contains("data")
+}
+
 /// Measures the copies that a condition can read, and adds them to its facts.
 pub(super) async fn add_facts(term: &LeaderTerm, expression: &Expression, facts: &mut Facts) {
-    if !expression.source().contains("data") {
-        return;
-    }
     let expression = expression.clone();
     let named = run_blocking(move || expression.references().data).await.unwrap_or_default();
     for (data, mut regions) in named {

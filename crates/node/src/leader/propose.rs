@@ -17,6 +17,8 @@ use crate::tasks::spawn;
 
 /// The most commands in one entry. It must be small enough to be replicated well within the election timeout.
 const MAX_BATCH: usize = 512;
+/// An entry takes no further command once it has so many bytes, for the same reason.
+const MAX_BATCH_BYTES: usize = 1 << 20;
 /// How long an entry collects commands while others are under way. If the quorum is near, those finish earlier.
 const BATCH_WINDOW: Duration = Duration::from_millis(10);
 /// The most entries that are under way at once.
@@ -29,7 +31,7 @@ pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Why a proposal failed, or has an unknown outcome.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum ProposeError {
-    /// The engine refused the command; nothing changed.
+    /// The engine refused the command, or it is too large; nothing changed.
     #[error("{0}")]
     Rejected(Rejection),
     /// This coordinator does not lead; nothing was written.
@@ -45,6 +47,7 @@ type Proposed = Result<(u64, Answer), ProposeError>;
 
 struct Proposal {
     command: Command,
+    bytes: usize,
     reply: oneshot::Sender<Proposed>,
 }
 
@@ -69,8 +72,9 @@ impl Proposer {
 
     /// Waits until the command is committed and applied, or refused.
     pub(crate) async fn propose(&self, command: Command) -> Proposed {
+        let bytes = command.check_size().map_err(ProposeError::Rejected)?;
         let (reply, answer) = oneshot::channel();
-        let sent = self.proposals.send(Proposal { command, reply }).await;
+        let sent = self.proposals.send(Proposal { command, bytes, reply }).await;
         sent.map_err(|_| ProposeError::NotLeader)?;
         answer.await.unwrap_or(Err(ProposeError::NotLeader))
     }
@@ -87,7 +91,10 @@ async fn propose_all(cluster: Cluster, clock: Clock, term: u64, mut waiting: mps
             if !alone {
                 sleep_until(next).await;
             }
-            waiting.recv_many(&mut proposals, MAX_BATCH).await
+            match proposals.len() {
+                0 => waiting.recv_many(&mut proposals, MAX_BATCH).await,
+                left => left,
+            }
         };
         let taken = tokio::select! {
             biased;
@@ -98,7 +105,14 @@ async fn propose_all(cluster: Cluster, clock: Clock, term: u64, mut waiting: mps
             break;
         }
         next = Instant::now() + BATCH_WINDOW;
-        let (commands, callers) = proposals.drain(..).map(|p| (p.command, p.reply)).unzip();
+        let mut bytes = 0;
+        let fits = |proposal: &&Proposal| {
+            let has_room = bytes < MAX_BATCH_BYTES;
+            bytes += proposal.bytes;
+            has_room
+        };
+        let fitting = proposals.iter().take_while(fits).count();
+        let (commands, callers) = proposals.drain(..fitting).map(|p| (p.command, p.reply)).unzip();
         in_flight.push(write_and_reply(&cluster, Batch { stamp: clock.now(), term, commands }, callers));
     }
     while in_flight.next().await.is_some() {}

@@ -23,6 +23,10 @@ use crate::step_source::StepSource;
 use crate::stored::Since;
 use crate::template::{Catalogue, StepTemplate};
 
+/// The most `${…}` in a file.
+const MAX_REFERENCES: usize = 250_000;
+const MAX_TRIGGER_REFERENCES: usize = 1000;
+
 /// A valid plan, with warnings and findings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checked {
@@ -104,6 +108,14 @@ pub(super) fn read(
     let defect = |message: String| file_problem(&message, "nothing was changed");
     let parsed = with_large_stack(|| document::parse(source)).map_err(defect)?;
     let document = parsed.map_err(|(at, fault)| vec![problem("", at, fault)])?;
+    // A trigger fills its references in for every signal.
+    let most = if header::kind(&document) == Kind::Trigger { MAX_TRIGGER_REFERENCES } else { MAX_REFERENCES };
+    if document.count_references() > most {
+        let message = format!(
+            "the file has more than {most} references, with all aliases written out, which is the most"
+        );
+        return Err(file_problem(&message, "split the file, or use fewer `${…}`"));
+    }
     let as_plan = automation::as_plan(header::kind(&document), &document);
     let templates = catalogue
         .map(|catalogue| UsedTemplates::of(as_plan.as_ref().unwrap_or(&document), catalogue))

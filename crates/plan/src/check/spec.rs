@@ -24,6 +24,7 @@ use crate::plan::work::DEFAULT_TIMEOUT_MS;
 use crate::plan::{Limits, OnFailure, Param, Pattern, Plan, RecoveryTime, Step, StepIndex};
 use crate::reference::Template;
 use crate::since;
+use crate::size::{self, MAX_PLAN_BYTES, MAX_STEP_BYTES};
 use crate::step_source::StepSource;
 use crate::stored::Since;
 
@@ -189,7 +190,7 @@ fn steps(
     if field.is_empty_list() {
         field.report("the plan has no steps", "add one: `- name: hello`, with `noop: {}` below it");
     }
-    let mut outlines: Vec<Outline> = nodes.into_iter().map(|node| step::read(node, context)).collect();
+    let mut outlines = read_within_limits(nodes, context)?;
     let by_name = index_by_name(field, &outlines);
     links::check(field, &mut outlines, &by_name, declared);
     let stop = clock.and_then(|field| clock::stop(field, &by_name));
@@ -197,6 +198,32 @@ fn steps(
     let steps: Vec<Step> = outlines.into_iter().map(|outline| outline.step).collect::<Option<_>>()?;
     isolation::check_needs(field, &steps, &written);
     Some((steps, written, stop))
+}
+
+/// Reads steps until they are too large. Step templates and defaults make a step larger than its text in the file.
+fn read_within_limits(nodes: Vec<Field<'_>>, context: &StepContext<'_>) -> Option<Vec<Outline>> {
+    let (mut outlines, mut plan_bytes) = (Vec::new(), 0);
+    for node in nodes {
+        let outline = step::read(node, context);
+        plan_bytes += size::of(&outline.step);
+        let step_bytes = outline.step.as_ref().map_or(0, |step| step.size(false, &|_| 0));
+        for (what, bytes, most) in [
+            ("the texts of the step", step_bytes, MAX_STEP_BYTES),
+            ("the steps up to here", plan_bytes, MAX_PLAN_BYTES),
+        ] {
+            if bytes > most {
+                let (size, most) = (size::format(bytes), size::format(most));
+                return node.refuse(
+                    format!(
+                        "with step templates and defaults, {what} come to {size}, and {most} is the most"
+                    ),
+                    "split the plan, or keep long texts in files on the agents' hosts",
+                );
+            }
+        }
+        outlines.push(outline);
+    }
+    Some(outlines)
 }
 
 /// All steps by name. If several have the same name, the first one.

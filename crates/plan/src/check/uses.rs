@@ -1,7 +1,7 @@
 //! Reads a step that is made from a step template: `uses` and `with`.
 
 use super::context::StepContext;
-use super::field::Field;
+use super::field::{Field, optional};
 use super::fields::Fields;
 use super::outline::StepBody;
 use super::texts::region;
@@ -16,6 +16,7 @@ use crate::params::list::rewrite_for_first_release;
 use crate::plan::step::substitute_params;
 use crate::plan::{Binding, Param, ParamKind, Uses, Work};
 use crate::reference::{Reference, Template};
+use crate::size::{self, MAX_STEP_BYTES};
 use crate::stored::FIRST;
 use crate::template::StepTemplate;
 
@@ -64,10 +65,12 @@ pub(super) fn read(
     let with = bindings(fields, field, &template)?;
     let region = match own_region {
         Some(region) => Some(region?),
-        None => template.region.as_ref().map(|region| substitute_params(region, &with)),
+        None => optional(template.region.as_ref().map(|region| substitute(region, &with, field)))?,
     };
     work::warn_about_unused_keys(fields, Some(&template.work.action));
-    let used = |work: Work| work.without_unused(&|text| substitute_params(text, &with));
+    let used = |work: Work| {
+        work.without_unused(&|text| substitute_params(text, &with).unwrap_or_else(|| text.clone()))
+    };
     let mut work = used(template.work);
     work.action = modes::with_wait_timeout(work.action, timeout_ms);
     work.timeout_ms = timeout_ms.unwrap_or(work.timeout_ms);
@@ -135,6 +138,9 @@ fn bindings(fields: &Fields<'_>, uses: Field<'_>, template: &StepTemplate) -> Op
             None => default_value(param, template, &bindings, place),
         };
         bindings.extend(value.map(|value| Binding { name: param.name.clone(), kind: param.kind, value }));
+        if size::of(&bindings) > MAX_STEP_BYTES {
+            return refuse_large_values(place);
+        }
     }
     // All problems are reported, and not only the first one.
     (bindings.len() == template.params.len()).then_some(bindings)
@@ -164,13 +170,25 @@ fn default_value(
     if let Some(default) = &param.default {
         let open =
             default::parse_with_params(default, |name| above.iter().any(|binding| binding.name == name));
-        return Some(open.map_or_else(|| Template::literal(default), |open| substitute_params(&open, above)));
+        return open.map_or_else(|| Some(Template::literal(default)), |open| substitute(&open, above, place));
     }
     let message = format!("step template `{}` needs a value for `{}`", template.name, param.name);
     let what = param.description.as_deref().map(|what| format!(" ({})", shortened(what)));
     let help = format!("add `{}: …` under `with`{}", param.name, what.unwrap_or_default());
     place.report_at_key(message, help);
     None
+}
+
+fn substitute(text: &Template, with: &[Binding], place: Field<'_>) -> Option<Template> {
+    substitute_params(text, with).or_else(|| refuse_large_values(place))
+}
+
+fn refuse_large_values<T>(place: Field<'_>) -> Option<T> {
+    place.refuse(
+        "with these values, a default or the region of the step template would come to more than 1 MiB, or all its \
+         parameters to more than 16 MiB",
+        "keep long values in files, and pass the names of the files",
+    )
 }
 
 /// Renames references to the template's own outputs: in the plan, the outputs belong to the step.
@@ -184,5 +202,8 @@ fn rename_own_outputs(undo: Work, template: &str, name: &str) -> Work {
         }
         Some(Template::of(reference))
     };
-    undo.with_texts(&|text| *text = text.replace_references(renamed))
+    undo.with_texts(&|text| {
+        // Names are short, so the text cannot become too large.
+        *text = text.replace_references(renamed).unwrap_or_else(|| text.clone());
+    })
 }

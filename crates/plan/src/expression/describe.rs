@@ -36,7 +36,7 @@ pub(super) fn describe(condition: &IdedExpr, facts: &Facts) -> Description {
         return Description::Unavailable;
     }
     let mut context = Context::default();
-    match facts.bind(&mut context) {
+    match facts.bind(&mut context).and_then(|()| super::memory::check(condition, &context)) {
         Ok(()) => Describer { context: &context }.clause(condition, false).0,
         Err(_) => Description::Unavailable,
     }

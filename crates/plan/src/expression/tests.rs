@@ -181,3 +181,25 @@ fn hostile_conditions_are_refused_and_the_largest_ones_fit_the_stack() {
         assert_eq!(read, Ok(Ok(true)), "{}", &source[..20]);
     }
 }
+
+#[test]
+fn a_condition_that_could_fill_the_memory_has_no_answer() {
+    let mut facts = facts();
+    let hosts: Vec<_> = (0..10_000).map(|host| format!("h{host}")).collect();
+    facts.params.insert("hosts".into(), (ParamKind::List, hosts.join(",")));
+    facts.params.insert("long".into(), (ParamKind::String, "x".repeat(10_000)));
+    let evaluate = |text: &str| Expression::parse(text).unwrap().evaluate(&facts);
+    for text in [
+        format!("size([params.long]{}) > 0", ".map(x, x + x)".repeat(14)),
+        format!("size([[params.long]]{}) > 0", ".map(x, [x[0] + x[0]])".repeat(14)),
+        "size(params.hosts.map(host, host + params.long)) > 0".to_owned(),
+        "size([params.hosts][0].map(host, {host: params.long})) > 0".to_owned(),
+    ] {
+        assert!(evaluate(&text).unwrap_err().contains("more than 64 MiB"), "{text}");
+    }
+    assert_eq!(evaluate("params.hosts.all(host, !params.long.contains(host))"), Ok(true));
+    assert_eq!(
+        evaluate("size(params.hosts.filter(host, host == 'h1').map(host, host + '.example')) == 1"),
+        Ok(true)
+    );
+}

@@ -15,6 +15,8 @@ use crate::stored::FIRST;
 pub(crate) const MAX_ITEMS: usize = 10_000;
 /// The same in clusters with a version before [`since::LONG_LISTS`].
 const MAX_ITEMS_BEFORE_LONG_LISTS: usize = 1000;
+/// The longest value, in bytes.
+pub(super) const MAX_VALUE_BYTES: usize = 64 << 10;
 /// The longest item in characters.
 pub(crate) const MAX_ITEM: usize = 200;
 /// The largest compiled regular expression, in bytes.
@@ -185,5 +187,5 @@ fn format_regex_error(error: &regex::Error) -> String {
 
 /// Whether a value fits into an environment variable, by which steps get it.
 fn fits_env_variable(value: &str) -> bool {
-    value.len() <= 64 << 10 && !value.contains('\0')
+    value.len() <= MAX_VALUE_BYTES && !value.contains('\0')
 }

@@ -55,7 +55,7 @@ impl Command {
     }
 
     /// All texts in which references are filled in.
-    pub(super) fn texts(&self) -> Vec<&Template> {
+    pub fn texts(&self) -> Vec<&Template> {
         match self {
             Self::Argv(arguments) => arguments.iter().collect(),
             Self::Shell(_) => Vec::new(),

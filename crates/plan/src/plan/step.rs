@@ -214,8 +214,8 @@ pub struct Binding {
     pub value: Template,
 }
 
-/// Replaces the step template's parameters in a text by their values.
-pub(crate) fn substitute_params(text: &Template, with: &[Binding]) -> Template {
+/// Replaces the step template's parameters in a text by their values. `None` if the result would be too large.
+pub(crate) fn substitute_params(text: &Template, with: &[Binding]) -> Option<Template> {
     let value =
         |name: &str| with.iter().find(|binding| binding.name == name).map(|binding| binding.value.clone());
     text.replace_references(|reference| match reference {

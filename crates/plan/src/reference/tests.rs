@@ -59,7 +59,7 @@ fn references_give_way_to_other_text() {
         Reference::Item => Some(Template::literal("x")),
         _ => None,
     });
-    assert_eq!(replaced, Template::parse("db.a-${params.from}-${run.id}/x").unwrap());
+    assert_eq!(replaced, Template::parse("db.a-${params.from}-${run.id}/x").ok());
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use baton_plan::expression::{Expression, Facts};
 use baton_plan::plan::{Plan, Step};
 use baton_plan::reference::{RunField, Scope, Template};
+use baton_plan::size::MAX_STEP_BYTES;
 
 /// Stands for a value that only a run has, such as an output. It is a character for private use.
 pub(super) const UNKNOWN: &str = "\u{f8fe}";
@@ -23,9 +24,10 @@ pub(super) struct CheckScope<'a> {
 }
 
 impl CheckScope<'_> {
-    /// The text, with [`UNKNOWN`] for each value that is not known.
+    /// The text, with [`UNKNOWN`] for each value that is not known. A text that no step may have is not known either.
     pub(super) fn render(&self, text: &Template) -> String {
-        text.render(self).unwrap_or_else(|_| UNKNOWN.to_owned())
+        let text = text.render_start(self, MAX_STEP_BYTES).ok().filter(|text| text.len() <= MAX_STEP_BYTES);
+        text.unwrap_or_else(|| UNKNOWN.to_owned())
     }
 
     /// The text, if all of it is known.

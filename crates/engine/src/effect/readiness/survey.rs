@@ -9,6 +9,7 @@ use baton_plan::params::is_region;
 use baton_plan::plan::{Action, Child, Items, ParamKind, Plan, Setting, Step, Work};
 use baton_plan::ready::{NO_REGION, ReadyCheck};
 use baton_plan::shell::quoted;
+use baton_plan::size::{self, MAX_RUN_BYTES, known_lengths};
 use baton_plan::{params, since};
 
 use super::scope::{CheckScope, UNKNOWN, is_known};
@@ -19,6 +20,7 @@ use crate::schedule::group::{MAX_DEPTH, MAX_NODES};
 use crate::schedule::wanted_agents::WantedAgents;
 use crate::state::forecast::kind;
 use crate::state::readiness::{ChildWithData, Problem};
+use crate::state::size::{SizeLimits, check_start};
 use crate::state::{Agent, State, name_matching};
 
 impl State {
@@ -32,6 +34,10 @@ impl State {
             return Ok(survey);
         };
         let version = Arc::clone(&survey.version);
+        if let Err(what) = check_start(&version.plan, &params) {
+            survey.problems.push(Problem::new(what, format!("baton plan show {}", version.plan.name)));
+            return Ok(survey);
+        }
         let scope = CheckScope { plan: &version.plan.name, params: &params, item: None };
         for name in version.plan.locks.iter().filter_map(|lock| scope.render_if_known(lock)) {
             let held = self.locks.holder(self.version.0, &name);
@@ -39,7 +45,8 @@ impl State {
                 held.map(|lock| Problem::new(lock.text(&name), format!("baton run show {}", lock.owner.run)));
             survey.problems.extend(problem);
         }
-        let mut walk = Walk { state: self, survey, agents: BTreeMap::new(), seen: BTreeSet::new(), nodes: 0 };
+        let mut walk =
+            Walk { state: self, survey, agents: BTreeMap::new(), seen: BTreeSet::new(), nodes: 0, bytes: 0 };
         walk.visit_plan(&version.plan, scope, &Parent::default());
         Ok(walk.survey)
     }
@@ -150,6 +157,8 @@ struct Walk<'a> {
     /// The checks so far, so that equal items of a fan-out are reported once.
     seen: BTreeSet<(String, Arc<[String]>, Vec<Query>)>,
     nodes: usize,
+    /// The size of the steps and the checks so far.
+    bytes: usize,
 }
 
 impl Walk<'_> {
@@ -173,18 +182,52 @@ impl Walk<'_> {
             let work = variant.map_or(&step.work, |variant| &variant.work);
             let optional = parent.optional || variant.map_or(step.optional, |variant| variant.optional);
             let name = format!("{}{}", parent.prefix, step.name);
+            if !self.count_step(&name, step, false, scope) {
+                continue;
+            }
             let Some(each) = &step.for_each else {
                 self.visit_node(&Node { name, plan, step, work, optional, awaits_server, scope }, parent);
                 continue;
             };
             for item in self.items(&each.items, scope) {
                 let scope = CheckScope { item: Some(&item), ..scope };
-                if !each.when.0.as_ref().is_some_and(|when| scope.rules_out(when, plan, &silent)) {
+                if self.count_step(&name, step, true, scope)
+                    && !each.when.0.as_ref().is_some_and(|when| scope.rules_out(when, plan, &silent))
+                {
                     let name = if is_known(&item) { format!("{name}[{item}]") } else { name.clone() };
                     self.visit_node(&Node { name, plan, step, work, optional, awaits_server, scope }, parent);
                 }
             }
         }
+    }
+
+    /// Counts a step. False if it is too large, or the check has become so.
+    fn count_step(&mut self, name: &str, step: &Step, is_item: bool, scope: CheckScope<'_>) -> bool {
+        if self.bytes > MAX_RUN_BYTES {
+            return false;
+        }
+        match SizeLimits::NEWEST.check_step(step, is_item, &known_lengths(scope.params, scope.item)) {
+            Ok(bytes) => self.count(bytes, scope),
+            Err(what) => {
+                let problem = Problem::new(what, format!("baton plan show {}", scope.plan));
+                self.survey.problems.push(Problem { step: Some(name.to_owned()), ..problem });
+                self.bytes = usize::MAX;
+                false
+            }
+        }
+    }
+
+    /// Counts so many bytes. False if the check has become too large.
+    fn count(&mut self, bytes: usize, scope: CheckScope<'_>) -> bool {
+        let before = self.bytes;
+        self.bytes = before.saturating_add(bytes);
+        if before <= MAX_RUN_BYTES && self.bytes > MAX_RUN_BYTES {
+            let most = size::format(MAX_RUN_BYTES);
+            let what =
+                format!("its steps and their checks come to more than {most}, so the rest was not checked");
+            self.survey.unchecked.push(Problem::new(what, format!("baton plan show {}", scope.plan)));
+        }
+        self.bytes <= MAX_RUN_BYTES
     }
 
     /// The items of a fan-out. A list that only a run has counts as one unknown item.
@@ -247,7 +290,8 @@ impl Walk<'_> {
             Ok(params) => params,
             Err(problems) => return self.add(node, node.problem(None, problems.join("; "), show)),
         };
-        if node.step.ready.0.as_deref() != Some(&ReadyCheck::Off) {
+        if self.count(size::of(&params), node.scope) && node.step.ready.0.as_deref() != Some(&ReadyCheck::Off)
+        {
             if !version.plan.data.0.is_empty() && params.values().all(|value| is_known(value)) {
                 let child = ChildWithData { plan: name.clone(), params: params.clone() };
                 self.survey.children_with_data.push(child);
@@ -328,12 +372,18 @@ impl Walk<'_> {
         let mut queries = inspection::built_in_queries(node.work, inner);
         queries.retain(|query| !is_absent(query));
         if let Some(ReadyCheck::Ask(question)) = check {
+            // The question of a step template is not part of the step.
+            let lengths = known_lengths(check_scope.params, check_scope.item);
+            if !self.count(size::of_texts(question.command.texts(), &lengths), scope) {
+                return;
+            }
             let timeout_ms = node.plan.duration_ms(question.timeout_ms, scope.params);
             let own = inspection::ready_query(&question.command, timeout_ms, region, check_scope);
             queries.extend(own.filter(|query| step.ready.0.is_some() || !is_absent(query)));
         }
         let kind = kind(&node.name);
         if kind == node.name || self.seen.insert((kind.into_owned(), Arc::clone(&agents), queries.clone())) {
+            self.count(queries.iter().map(|query| size::of(&query.environment)).sum(), scope);
             let (step, region) = (node.name.clone(), region.to_owned());
             self.survey.checks.push(StepCheck { step, region, optional: node.optional, agents, queries });
         }

@@ -10,6 +10,7 @@ use baton_storage::sabotage::{self, Bug};
 
 use super::session::{Session, send};
 use crate::grpc::convert;
+use crate::grpc::message_limits::shorten_report;
 use crate::leader::propose::ProposeError;
 use crate::tasks::spawn;
 
@@ -51,6 +52,7 @@ impl Session {
     }
 
     pub(super) fn commit_report(&self, mut report: api::Report) {
+        shorten_report(&mut report);
         // In cluster version 1, an attempt that lacks outputs counts as succeeded. The version only rises, so the entry
         // can hold the field.
         report.lacks = report.lacks.filter(|_| self.term.cluster.version() >= since::OUTPUT_CHECKS);
@@ -68,8 +70,8 @@ impl Session {
             match term.proposer.propose(command).await {
                 _ if dropped => {}
                 Ok(_) => {}
-                // A report of a run that this cluster never had can only be dropped.
-                Err(ProposeError::Rejected(rejection @ Rejection::NotFound(_))) => {
+                // A report of a run that this cluster never had, or with names that it never gave, can only be dropped.
+                Err(ProposeError::Rejected(rejection @ (Rejection::NotFound(_) | Rejection::Invalid(_)))) => {
                     tracing::warn!(%rejection, "a report of something unknown is dropped");
                 }
                 Err(_) => return,

@@ -54,6 +54,7 @@ impl Session {
         let (mut over, mut replaced) = (self.term.over(), self.replaced.clone());
         let mut over = pin!(wait_until_set(&mut over));
         let mut replaced = pin!(wait_until_set(&mut replaced));
+        let queue = self.outgoing.clone();
         let mut gone = self.handle_message(first).await;
         while gone.is_ok() && self.send_effects().await.is_ok() {
             let mut changed = pin!(watch.changed());
@@ -64,7 +65,9 @@ impl Session {
                         Ok(Some(api::FromAgent { message: Some(message) })) => self.handle_message(message).await,
                         _ => Err(SessionClosed),
                     },
-                    () = &mut changed => break,
+                    () = &mut changed, if !self.dispatcher.is_full() => break,
+                    // Further effects are built only when the queue is empty.
+                    _ = queue.reserve_many(queue.max_capacity()), if self.dispatcher.is_full() => break,
                     () = &mut over => gone = Err(SessionClosed),
                     () = &mut replaced => gone = Err(SessionClosed),
                 }

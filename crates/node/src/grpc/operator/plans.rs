@@ -10,6 +10,7 @@ use baton_identity::accept::Caller;
 use baton_plan::CheckedDocument;
 use baton_plan::automation::Kind;
 use baton_plan::problem::{Problem, render};
+use tokio::sync::Semaphore;
 use tonic::Status;
 
 use super::{Handled, OperatorService, no_plan, unexpected, without_roles};
@@ -131,7 +132,13 @@ pub(super) async fn check<T: Send + 'static>(
     name: &'static str,
     parse: impl FnOnce(&str) -> Result<T, Vec<Problem>> + Send + 'static,
 ) -> Result<T, Status> {
-    let checked = run_blocking(move || parse(&source).map_err(|problems| render(&source, name, &problems)));
+    // A check can need a hundred times the memory of its text.
+    static TURNS: Semaphore = Semaphore::const_new(2);
+    let turn = TURNS.acquire().await;
+    let checked = run_blocking(move || {
+        let _turn = turn;
+        parse(&source).map_err(|problems| render(&source, name, &problems))
+    });
     let checked = checked.await.map_err(|_| Status::internal("the check was interrupted"))?;
     checked.map_err(Status::invalid_argument)
 }

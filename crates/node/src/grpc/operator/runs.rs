@@ -14,6 +14,7 @@ use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::command::{Mode, Request as By};
 use baton_engine::run::Run;
 use baton_engine::stamp::utc;
+use baton_engine::state::size::check_start;
 use baton_engine::{Answer, Batch, Command, State};
 use baton_plan::params::is_region;
 use baton_plan::plan::{Action, ParamKind, Setting};
@@ -121,6 +122,7 @@ impl OperatorService {
         if request.known_regions {
             self.check_regions(&request)?;
         }
+        self.check_size(&request)?;
         if request.not_before_ms != 0 {
             let refusal = "this cluster cannot start runs later yet: upgrade all members, then run `baton cluster upgrade finalize`";
             self.require_version(since::DELAYED_STARTS, refusal)?;
@@ -136,6 +138,17 @@ impl OperatorService {
             salt: Since(random_id().map_err(|error| Status::internal(error.to_string()))?),
             not_before_wall_ms: Since(request.not_before_ms),
         })
+    }
+
+    /// Refuses a run that would be too large. Before cluster version 4 the engine accepts it, and members with an older
+    /// program would not survive that. Other problems are left to the engine.
+    fn check_size(&self, request: &StartRunRequest) -> Result<(), Status> {
+        let newest = self.cluster.read(|state| state.plans.get(&request.plan)?.version(None).cloned());
+        let Some(newest) = newest else { return Ok(()) };
+        let Ok(params) = newest.plan.resolve_params(&request.params, self.cluster.version()) else {
+            return Ok(());
+        };
+        check_start(&newest.plan, &params).map_err(Status::invalid_argument)
     }
 
     /// Fills in the parameters that a profile of the plan gives, and keeps the run to the version that was read.

@@ -9,7 +9,7 @@ use super::{Handled, OperatorService};
 use crate::raft::upgrade::hindrances;
 
 /// What Baton may do without a person while the cluster version is lower.
-const OLD_VERSION_RISKS: [(u32, &str); 6] = [
+const OLD_VERSION_RISKS: [(u32, &str); 7] = [
     (
         since::DOUBTED_SILENCE,
         "a restarted agent or the failure of a single machine can count as the loss of its region",
@@ -25,6 +25,7 @@ const OLD_VERSION_RISKS: [(u32, &str); 6] = [
     (since::LASTING_CONDITIONS, "a start that `hold` prevents is forgotten, although the alert still fires"),
     (since::GRACEFUL_CANCEL, "`run cancel` ends steps half-way that must not be repeated"),
     (since::OUTAGES, "after all machines were restored from snapshots, steps can be repeated"),
+    (since::SIZE_LIMITS, "a run with very long texts can take most of a coordinator's memory"),
 ];
 
 impl OperatorService {

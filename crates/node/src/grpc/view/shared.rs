@@ -170,6 +170,9 @@ pub(super) fn awaited(state: &State, run: &Run, index: StepIndex) -> Vec<String>
         return Vec::new();
     }
     let scope = RunScope { run, plans: &state.plans, index };
+    if locks.is_empty() || scope.size() > baton_plan::size::MAX_STEP_BYTES {
+        return Vec::new();
+    }
     locks.iter().filter_map(|lock| lock.render(&scope).ok()).collect()
 }
 

@@ -12,6 +12,7 @@ use baton_engine::step::{Attempt, Outcome, Status};
 use baton_engine::{State, plans::Plans};
 use baton_plan::plan::{Action, Step, StepIndex, Work};
 use baton_plan::reference::Template;
+use baton_plan::size::{self, MAX_RUN_BYTES, MAX_STEP_BYTES};
 
 use super::shared;
 use crate::grpc::convert::{decision_name, footprint};
@@ -177,7 +178,16 @@ pub(crate) fn approval(state: &State, run: &Run, index: StepIndex, now_ms: u64) 
         return None;
     }
     let scope = RunScope { run, plans: &state.plans, index };
-    let text = |template: &Template| template.render(&scope).unwrap_or_else(|_| template.to_string());
+    let text = |template: &Template| {
+        // The run has room only for the questions that are open. Any other gets its share of that room.
+        let share = MAX_RUN_BYTES / run.steps.len();
+        if seen.status != Status::AwaitingApproval && scope.size() > share.min(MAX_STEP_BYTES) {
+            let mut written = template.to_string();
+            size::cut(&mut written, share);
+            return written;
+        }
+        template.render(&scope).unwrap_or_else(|_| template.to_string())
+    };
     let (message, approvers, roles, two_person) = match &forward_work(run, &state.plans, index).action {
         Action::Approval(asked) => {
             (text(&asked.message), asked.approvers, asked.roles.clone(), asked.two_person)
