@@ -109,7 +109,7 @@ fn a_run_that_is_known_to_be_too_large_is_refused() {
     let noop = "  steps:\n    - {name: a, noop: {}}\n";
     for (items, rest, why) in [
         (1, approval(257, ""), "step `a`: with the values of all references, its texts would come to 17 MiB"),
-        (2000, approval(1, EACH), "step `a`: the texts of the run would come to more than 64 MiB"),
+        (1000, approval(2, EACH), "step `a`: the texts of the run would come to more than 64 MiB"),
         (1, format!("  locks: ['${{params.p}}']\n{noop}"), "64 KiB, and 1 KiB is the most"),
         (
             1,
@@ -157,9 +157,9 @@ fn steps_fail_once_their_run_is_full() {
 fn child_plans_count_with_their_parameters_and_outputs() {
     let (noop, call) = ("  steps:\n    - {name: a, wait: 1h}\n", "plan: {name: child}");
     let mut cluster = Cluster::new(SIZE_LIMITS);
-    cluster.register("child", 1, noop);
-    cluster.start(1100, &format!("  steps:\n    - {{name: a, {EACH}, {call}}}\n")).unwrap();
-    cluster.assert_failed(1100, "more than 64 MiB");
+    cluster.register("child", 1, &format!("    q: {{type: string, default: '${{params.p}}'}}\n{noop}"));
+    cluster.start(600, &format!("  steps:\n    - {{name: a, {EACH}, {call}}}\n")).unwrap();
+    cluster.assert_failed(600, "more than 64 MiB");
 
     let mut cluster = Cluster::new(SIZE_LIMITS);
     let outputs = format!("  outputs: {{k: '{}'}}\n", "${params.p}".repeat(300));

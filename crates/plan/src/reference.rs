@@ -10,7 +10,7 @@ use crate::fault::Fault;
 use crate::size::{self, Lengths};
 
 /// What a reference counts at least, because replacing it takes time even if its value is empty.
-const MIN_REFERENCE_BYTES: usize = 4;
+const MIN_REFERENCE_BYTES: usize = 32;
 /// The largest text in which references were replaced by other texts with references.
 const MAX_REPLACED_BYTES: usize = 1 << 20;
 
@@ -167,7 +167,7 @@ impl Template {
         self.render_start(scope, usize::MAX)
     }
 
-    /// Like [`Self::render`], but stops as soon as the text is longer than `most` bytes.
+    /// Like [`Self::render`], but a text that is longer than `most` bytes is cut there, and marked.
     ///
     /// # Errors
     /// The first reference without a value, up to there.
@@ -175,9 +175,12 @@ impl Template {
         let mut text = String::new();
         for piece in &self.pieces {
             match piece {
-                _ if text.len() > most => break,
                 Piece::Text(literal) => text.push_str(literal),
                 Piece::Reference(reference) => text.push_str(&value(reference, scope)?),
+            }
+            if text.len() > most {
+                size::cut(&mut text, most);
+                break;
             }
         }
         Ok(text)

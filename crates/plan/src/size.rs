@@ -39,10 +39,10 @@ pub fn format(bytes: usize) -> String {
     }
 }
 
-/// Cuts a text that is longer than `most` bytes, and marks that.
+/// Cuts a text that is longer than `most` bytes, and marks that. With the mark, it is still longer.
 pub fn cut(text: &mut String, most: usize) {
     if text.len() > most {
-        *text = format!("{}…", &text[..text.floor_char_boundary(most)]);
+        *text = format!("{}…", &text[..text.ceil_char_boundary(most)]);
     }
 }
 

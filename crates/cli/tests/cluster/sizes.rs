@@ -83,10 +83,11 @@ impl Capped {
         self.accepted += 1;
         let run = output.json()["run"].as_str().expect("an id").to_owned();
         if spec.contains("name: source") {
-            let is_over = || self.cluster.step(&run, "source")["status"] == "succeeded";
+            let is_over = || self.send(case, &["run", "events", &run]).stdout.contains("step_succeeded");
             self.cluster.wait_until("the output", is_over);
         }
-        self.send(case, &["run", "show", &run]).success();
+        let shown = self.send(case, &["run", "show", &run]);
+        assert_eq!(shown.code, 0, "{case}: {}", shown.stderr);
         self.send(case, &["run", "cancel", &run, "--reason", "tried"]);
     }
 }
@@ -103,7 +104,7 @@ fn params(length: usize, items: usize) -> String {
 /// A plan that repeats a parameter or an output in this place, and what it is in words.
 fn random_plan(rng: &mut Rng, place: &str) -> (String, String) {
     let mut pick = |values: &[usize]| values[rng.usize(..values.len())];
-    let (length, repeats, items) = (pick(&[60, 16_000, 65_000]), pick(&[1, 50, 2000]), pick(&[1, 40, 1000]));
+    let (length, repeats, items) = (pick(&[60, 16_000, 65_000]), pick(&[1, 50, 2000]), pick(&[1, 40, 300]));
     let is_output = rng.bool();
     let (reference, source, needs) = match is_output {
         true => {

@@ -7,6 +7,7 @@ use baton_plan::open_number::is_open_duration;
 use baton_plan::plan::{Action, Limits, Setting, Step, StepIndex, Work};
 use baton_plan::reference::{RunField, Scope};
 use baton_plan::since;
+use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::log::{Direction, Mode};
 use crate::state::plans::{PlanVersion, Plans};
@@ -58,13 +59,10 @@ pub(crate) fn isolating_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
 
 /// The region that a step isolates, as soon as it is known.
 pub(crate) fn isolates(run: &Run, plans: &Plans, index: StepIndex) -> Option<String> {
+    // The size of a step is checked when it begins.
+    let most = if run.steps[index].attempts.is_empty() { MAX_NAME_BYTES } else { MAX_BYTES_BEFORE_LIMITS };
     let scope = RunScope { run, plans, index };
-    step(run, plans, index)
-        .isolates
-        .0
-        .as_ref()?
-        .render_start(&OuterScope(&scope), MAX_BYTES_BEFORE_LIMITS)
-        .ok()
+    step(run, plans, index).isolates.0.as_ref()?.render_start(&OuterScope(&scope), most).ok()
 }
 
 /// The regions that the run can isolate, as far as they are known, in the order of the steps.

@@ -92,7 +92,7 @@ fn too_large(what: &str, bytes: usize, most: usize) -> String {
     )
 }
 
-/// Refuses a run that would be too large with these values of all its parameters. What depends on outputs, conditions
+/// Refuses a run that would be too large, or whose `finally` would, with these values of all its parameters. What depends on outputs, conditions
 /// and child plans is checked when the step begins.
 ///
 /// # Errors
@@ -118,7 +118,7 @@ pub fn check_start(plan: &Plan, params: &BTreeMap<String, String>) -> Result<(),
         total += items * step.size(true, &lengths);
         limits.check_run(total).map_err(of_step)?;
     }
-    Ok(())
+    plan.finally.0.as_deref().map_or(Ok(()), |finally| check_start(finally, params))
 }
 
 impl RunScope<'_> {

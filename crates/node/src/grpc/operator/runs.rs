@@ -12,14 +12,15 @@ use baton_api::{
 };
 use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::command::{Mode, Request as By};
+use baton_engine::event::TimelineEntry;
 use baton_engine::run::Run;
 use baton_engine::stamp::utc;
 use baton_engine::state::size::check_start;
 use baton_engine::{Answer, Batch, Command, State};
 use baton_plan::params::is_region;
 use baton_plan::plan::{Action, ParamKind, Setting};
-use baton_plan::since;
 use baton_plan::stored::Since;
+use baton_plan::{since, size};
 use baton_storage::log::random_id;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
@@ -37,6 +38,8 @@ use crate::tasks::spawn;
 
 /// Events in one page of a timeline, if the caller sets no limit.
 const DEFAULT_PAGE_SIZE: usize = 1000;
+/// A page takes no further event once it has so many bytes.
+const MAX_PAGE_BYTES: usize = 16 << 20;
 
 /// The pause between two updates of a watched run, for each of its steps.
 const UPDATE_INTERVAL_PER_STEP: Duration = Duration::from_micros(20);
@@ -267,10 +270,22 @@ impl OperatorService {
         let machine = self.cluster.machine();
         let run = require_run(machine, &run, machine.run(&run))?;
         let after = after as usize;
+        let limit = page_length(run.timeline.get(after..).unwrap_or_default(), limit);
         let more = run.timeline.len() > after.saturating_add(limit);
         let events = in_place(|| view::events(&run, after, limit, records));
         Ok(GetEventsResponse { events, more, revision })
     }
+}
+
+/// How many of these events make a page.
+fn page_length(events: &[TimelineEntry], limit: usize) -> usize {
+    let mut bytes = 0;
+    let fits = |entry: &&TimelineEntry| {
+        let has_room = bytes < MAX_PAGE_BYTES;
+        bytes += size::of(&entry.event);
+        has_room
+    };
+    events.iter().take(limit).take_while(fits).count()
 }
 
 /// Whether a region has never had a coordinator or an agent.

@@ -12,13 +12,17 @@ use baton_engine::step::{Attempt, Outcome, Status};
 use baton_engine::{State, plans::Plans};
 use baton_plan::plan::{Action, Step, StepIndex, Work};
 use baton_plan::reference::Template;
-use baton_plan::size::{self, MAX_RUN_BYTES, MAX_STEP_BYTES};
+use baton_plan::size::MAX_STEP_BYTES;
 
 use super::shared;
 use crate::grpc::convert::{decision_name, footprint};
 
 /// By this time after the timeout, the agent should have ended the attempt and reported it.
 const OVERDUE_MS: u64 = 5000;
+
+/// The size of a run covers only open questions. In a view, all others share so many bytes, and are cut.
+const MAX_IDLE_QUESTIONS_BYTES: usize = 8 << 20;
+const MIN_QUESTION_BYTES: usize = 1 << 10;
 
 /// The critical path of a run.
 #[derive(Default)]
@@ -178,15 +182,16 @@ pub(crate) fn approval(state: &State, run: &Run, index: StepIndex, now_ms: u64) 
         return None;
     }
     let scope = RunScope { run, plans: &state.plans, index };
+    let most = match seen.status {
+        Status::AwaitingApproval => usize::MAX,
+        _ => (MAX_IDLE_QUESTIONS_BYTES / run.steps.len()).max(MIN_QUESTION_BYTES),
+    };
+    // The value of a step template's parameter is built as a whole.
+    let can_render =
+        || scope::step(run, &state.plans, index).with.is_empty() || scope.size() <= MAX_STEP_BYTES;
     let text = |template: &Template| {
-        // The run has room only for the questions that are open. Any other gets its share of that room.
-        let share = MAX_RUN_BYTES / run.steps.len();
-        if seen.status != Status::AwaitingApproval && scope.size() > share.min(MAX_STEP_BYTES) {
-            let mut written = template.to_string();
-            size::cut(&mut written, share);
-            return written;
-        }
-        template.render(&scope).unwrap_or_else(|_| template.to_string())
+        let rendered = can_render().then(|| template.render_start(&scope, most).ok());
+        rendered.flatten().unwrap_or_else(|| template.to_string())
     };
     let (message, approvers, roles, two_person) = match &forward_work(run, &state.plans, index).action {
         Action::Approval(asked) => {
