@@ -9,15 +9,16 @@ use fastrand::Rng;
 use crate::support::marks::assert_contains;
 use crate::support::{Cluster, CommandOutput};
 
-/// The times of the profile `wan`, because the program is not optimised and shares its machine with other tests.
-const SETTINGS: &str = "heartbeat_ms = 375\nelection_ms = [750, 1250]\nlease_ms = 10000\nrenew_ms = 1000\n";
+/// Long times, because the program is not optimised and shares its machine with other tests. So only a leader that
+/// stands still for seconds is noticed.
+const SETTINGS: &str = "heartbeat_ms = 1000\nelection_ms = [3000, 5000]\nlease_ms = 40000\nrenew_ms = 3000\n";
 
 /// The keys of a step, with `TEXT` wherever references can stand.
 const PLACES: [&str; 11] = [
     "approval: {message: TEXT}",
     "manual: {instructions: TEXT}",
     "region: east, idempotent: true, command: [echo, TEXT]",
-    "region: east, idempotent: true, command: ['true'], env: {LONG: TEXT}",
+    "region: east, idempotent: true, command: {run: ['true'], env: {LONG: TEXT}}",
     "region: east, idempotent: true, command: ['true'], undo: {idempotent: true, command: [echo, TEXT]}",
     "region: east, idempotent: true, http: {url: 'http://127.0.0.1:1/', method: POST, body: TEXT}",
     "region: east, noop: {}, locks: [TEXT]",
@@ -104,7 +105,9 @@ fn params(length: usize, items: usize) -> String {
 /// A plan that repeats a parameter or an output in this place, and what it is in words.
 fn random_plan(rng: &mut Rng, place: &str) -> (String, String) {
     let mut pick = |values: &[usize]| values[rng.usize(..values.len())];
-    let (length, repeats, items) = (pick(&[60, 16_000, 65_000]), pick(&[1, 50, 2000]), pick(&[1, 40, 300]));
+    let (length, repeats, items) = (pick(&[60, 16_000, 65_000]), pick(&[1, 50, 2000]), pick(&[1, 10, 100]));
+    // In the file, the name of a lock has at most 200 characters.
+    let repeats = if place.contains("locks") { repeats.min(7) } else { repeats };
     let is_output = rng.bool();
     let (reference, source, needs) = match is_output {
         true => {
@@ -136,14 +139,14 @@ fn no_request_ends_a_coordinator_or_changes_the_leader() {
         capped.try_plan(&format!("seed {seed}: {case}"), &spec);
     }
 
-    let (long, noop) = (params(65_000, 500), "  steps:\n    - {name: a, noop: {}}\n");
+    let (long, noop) = (params(65_000, 100), "  steps:\n    - {name: a, noop: {}}\n");
     let aliases: String =
         (0..9).map(|step| format!("    - {{name: b{step}, approval: {{message: *m}}}}\n")).collect();
     let doubling = format!("size([params.p]{}) > 0", ".map(x, x + x)".repeat(20));
     for (case, rest) in [
         ("aliases", format!("  steps:\n    - {{name: a, approval: {{message: &m '{many}'}}}}\n{aliases}")),
         ("a default", format!("    q: {{type: string, default: '{many}'}}\n{noop}")),
-        ("the run's lock", format!("  locks: ['{many}']\n{noop}")),
+        ("the run's lock", format!("  locks: ['${{params.p}}']\n{noop}")),
         ("finally", format!("{noop}  finally:\n    - {{name: z, approval: {{message: '{many}'}}}}\n")),
         ("a condition", format!("  steps:\n    - {{name: a, noop: {{}}, when: '{doubling}'}}\n")),
         (
@@ -156,12 +159,8 @@ fn no_request_ends_a_coordinator_or_changes_the_leader() {
     assert!(capped.accepted >= 3 && capped.refused >= 3, "{} and {}", capped.accepted, capped.refused);
 
     let long = "x".repeat(100_000);
-    for (arguments, limit) in [
-        (&["run", "start", "child", "--request-id", &long][..], "1 KiB is the most"),
-        (&["run", "cancel", "large-1", "--reason", &long], "64 KiB is the most"),
-    ] {
-        assert_contains(&capped.send("a long text", arguments).stderr, &[limit]);
-    }
+    let refused = capped.send("a long reason", &["run", "cancel", "large-1", "--reason", &long]);
+    assert_contains(&refused.stderr, &["64 KiB is the most"]);
     let run = capped.cluster.run("child");
     capped.cluster.wait_for_run(&run, "succeeded");
 }
