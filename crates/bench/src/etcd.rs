@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 use tonic::Request;
 use tonic::transport::{Channel, Endpoint};
 
+use crate::delay::DelayProxy;
 use crate::process::{Process, free_addresses};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -47,6 +48,7 @@ struct Header {
 /// Three processes; ended when dropped.
 pub(crate) struct Etcd {
     members: Vec<Member>,
+    _proxies: Vec<DelayProxy>,
     _dir: tempfile::TempDir,
 }
 
@@ -92,14 +94,27 @@ impl Etcd {
     /// # Errors
     /// If it is installed and does not start.
     pub(crate) async fn start(dir: &Path) -> anyhow::Result<Option<Etcd>> {
+        Etcd::start_apart(dir, Duration::ZERO).await
+    }
+
+    /// As [`Etcd::start`], with this round trip between the members.
+    pub(crate) async fn start_apart(dir: &Path, round_trip: Duration) -> anyhow::Result<Option<Etcd>> {
         if Command::new("etcd").arg("--version").stdout(Stdio::null()).status().is_err() {
             return Ok(None);
         }
         let dir = tempfile::Builder::new().prefix("etcd-").tempdir_in(dir)?;
         let addresses = free_addresses(6)?;
         let (clients, peers) = addresses.split_at(3);
+        let (mut proxies, mut advertised) = (Vec::new(), peers.to_vec());
+        if !round_trip.is_zero() {
+            for address in &mut advertised {
+                let proxy = DelayProxy::open(address.clone(), round_trip).await?;
+                address.clone_from(&proxy.address);
+                proxies.push(proxy);
+            }
+        }
         let initial_cluster: Vec<_> =
-            peers.iter().enumerate().map(|(n, peer)| format!("m{n}=http://{peer}")).collect();
+            advertised.iter().enumerate().map(|(n, peer)| format!("m{n}=http://{peer}")).collect();
         let mut members = Vec::new();
         for (n, (client, peer)) in clients.iter().zip(peers).enumerate() {
             let data = dir.path().join(n.to_string()).display().to_string();
@@ -109,14 +124,14 @@ impl Etcd {
                 format!("--listen-client-urls=http://{client}"),
                 format!("--advertise-client-urls=http://{client}"),
                 format!("--listen-peer-urls=http://{peer}"),
-                format!("--initial-advertise-peer-urls=http://{peer}"),
+                format!("--initial-advertise-peer-urls=http://{}", advertised[n]),
                 format!("--initial-cluster={}", initial_cluster.join(",")),
                 "--log-level=error".into(),
             ];
             let process = start(&command)?;
             members.push(Member { process, command, address: client.clone() });
         }
-        let etcd = Etcd { members, _dir: dir };
+        let etcd = Etcd { members, _proxies: proxies, _dir: dir };
         etcd.leader().await?;
         Ok(Some(etcd))
     }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context as _, bail};
 use baton_client::{Client, Decision};
+use futures::future::select_all;
 use rustix::process::Signal;
 use tokio::time::{sleep, timeout};
 
@@ -18,11 +19,14 @@ use crate::requests::{origin, start_run};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// How long etcd may take for a put, besides its round trips.
+const PUT_TIMEOUT: Duration = Duration::from_millis(100);
+const PUTS_AT_ONCE: u32 = 10;
 /// Steps in a run that outlasts a takeover.
 const CHAIN: usize = 3000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum LeaderLoss {
+pub(crate) enum LeaderLoss {
     Kill,
     /// The process stops and its connections stay open, as when a machine or the network to a region is lost.
     Silence,
@@ -35,13 +39,15 @@ enum LeaderLoss {
 /// # Errors
 /// If no coordinator takes over.
 pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::Result<()> {
-    for (loss, what) in [
-        (LeaderLoss::Kill, "kill -9 of the leader → next step"),
-        (LeaderLoss::Silence, "the leader falls silent → next step"),
+    for (loss, what, within_ms) in [
+        (LeaderLoss::Kill, "kill -9 of the leader → next step", 50.0),
+        (LeaderLoss::Silence, "the leader falls silent → next step", 500.0),
     ] {
-        let theirs = measure_etcd(bench, loss).await?;
+        let theirs = measure_etcd(bench, loss, Duration::ZERO, bench.kills).await?;
         let ours = measure_takeovers(bench, loss, bench.kills).await?;
-        add_rows(report, what, &ours, theirs.as_ref());
+        for row in rows(what, &ours, theirs.as_ref()) {
+            report.add(row.target(Target::Within(within_ms)));
+        }
     }
     for (loss, what) in [
         (LeaderLoss::Shutdown, "clean shutdown → next step"),
@@ -54,12 +60,13 @@ pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::R
     Ok(())
 }
 
-fn add_rows(report: &mut Report, what: &str, times: &Times, theirs: Option<&Times>) {
-    let beside = |share| theirs.map(|theirs| ("etcd", theirs.ms_at(share)));
-    let median = Row::new(format!("{what}, median"), "ms", times.p50_ms()).baselines(beside(0.5));
-    report.add(median.target(Target::AtMost(0.5, "etcd")).note(times.format_spread()));
-    let tail = Row::new(format!("{what}, p99"), "ms", times.p99_ms()).baselines(beside(0.99));
-    report.add(tail.target(Target::Within(2000.0)));
+/// The median and the slowest of these takeovers, beside etcd's.
+pub(crate) fn rows(what: &str, times: &Times, theirs: Option<&Times>) -> [Row; 2] {
+    let row = |name: &str, share: f64| {
+        let beside = theirs.map(|theirs| ("etcd", theirs.ms_at(share)));
+        Row::new(format!("{what}, {name}"), "ms", times.ms_at(share)).baselines(beside)
+    };
+    [row("median", 0.5).note(times.format_spread()), row("slowest", 1.0)]
 }
 
 async fn measure_takeovers(bench: &BenchArgs, loss: LeaderLoss, count: usize) -> anyhow::Result<Times> {
@@ -142,37 +149,46 @@ async fn wait_for_grant(client: &Client, run: &str, after: u64, at_ms: i64) -> a
 }
 
 /// Measures the time from the loss of etcd's leader to the first successful put.
-async fn measure_etcd(bench: &BenchArgs, loss: LeaderLoss) -> anyhow::Result<Option<Times>> {
-    let Some(mut etcd) = Etcd::start(&bench.dir).await? else { return Ok(None) };
+pub(crate) async fn measure_etcd(
+    bench: &BenchArgs,
+    loss: LeaderLoss,
+    round_trip: Duration,
+    count: usize,
+) -> anyhow::Result<Option<Times>> {
+    let Some(mut etcd) = Etcd::start_apart(&bench.dir, round_trip).await? else { return Ok(None) };
     let mut times = Vec::new();
-    for _ in 0..bench.kills {
+    for _ in 0..count {
         let leader = etcd.leader().await?;
-        let others = etcd.addresses(leader)[1..].to_vec();
+        let addresses = etcd.addresses(leader);
         etcd.signal(leader, if loss == LeaderLoss::Silence { Signal::STOP } else { Signal::KILL })?;
         let killed = Instant::now();
-        let puts: Vec<_> =
-            others.iter().map(|address| EtcdClient::connect_lazy(address)).collect::<Result<_, _>>()?;
-        'asking: loop {
-            for put in &puts {
-                let put_result = timeout(Duration::from_millis(100), put.put("takeover", b"1")).await;
-                if matches!(put_result, Ok(Ok(()))) {
-                    break 'asking;
-                }
-            }
-            if killed.elapsed() > TIMEOUT {
-                bail!("etcd elected nobody");
-            }
-        }
+        put_at_any(&addresses[1..], round_trip).await?;
         times.push(killed.elapsed());
         match loss {
             LeaderLoss::Silence => etcd.signal(leader, Signal::CONT)?,
             _ => etcd.restart(leader)?,
         }
         // The next kill has to wait until this member answers again.
-        let back = EtcdClient::connect_lazy(&etcd.addresses(leader)[0])?;
-        while !matches!(timeout(Duration::from_millis(300), back.put("back", b"1")).await, Ok(Ok(()))) {
-            sleep(POLL_INTERVAL).await;
-        }
+        put_at_any(&addresses[..1], round_trip).await?;
     }
     Ok(Some(Times::of(times)))
+}
+
+/// Returns when one of these members of etcd has accepted a put. A put that goes to a lost leader is never answered, so
+/// new ones are sent while earlier ones are open.
+async fn put_at_any(addresses: &[String], round_trip: Duration) -> anyhow::Result<()> {
+    let within = PUT_TIMEOUT + 4 * round_trip;
+    let keep_putting = async |client: &EtcdClient, delay: Duration| {
+        sleep(delay).await;
+        while !matches!(timeout(within, client.put("takeover", b"1")).await, Ok(Ok(()))) {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    let clients: Vec<_> =
+        addresses.iter().map(|at| EtcdClient::connect_lazy(at)).collect::<Result<_, _>>()?;
+    let delays = || (0..PUTS_AT_ONCE).map(|turn| within * turn / PUTS_AT_ONCE);
+    let puts =
+        clients.iter().flat_map(|client| delays().map(move |delay| Box::pin(keep_putting(client, delay))));
+    timeout(TIMEOUT, select_all(puts)).await.context("etcd elected nobody")?;
+    Ok(())
 }

@@ -9,7 +9,7 @@ use crate::load::Until;
 use crate::plans::{REGIONS, chain_in, long_chain};
 use crate::report::{Report, Row, Target, format_count};
 use crate::requests::{complete_runs, origin};
-use crate::takeover::InterruptedRun;
+use crate::takeover::{InterruptedRun, LeaderLoss, measure_etcd, rows};
 use crate::wan_cluster::WanCluster;
 
 /// Round trips between regions in milliseconds, each with the matching profile.
@@ -18,6 +18,8 @@ const ROUND_TRIP: &str = "round trip";
 const STEPS: usize = 10;
 /// Runs at once.
 const RUNS: [usize; 3] = [1, 16, 64];
+/// The most leaders to kill at each distance.
+const MAX_KILLS: usize = 15;
 /// Steps in a run that outlasts a takeover.
 const LONG: usize = 3000;
 
@@ -54,10 +56,13 @@ impl Distance {
         let elections = cluster.leader().await?.2.abs_diff(term) as f64;
         let row = Row::new(self.label("elections under load, with nobody dead"), "", elections);
         report.add(row.target(Target::Within(0.0)).note(format!("--profile {}", self.profile)));
-        let times = self.measure_takeovers(bench, &mut cluster).await?;
-        let row = Row::new(self.label("kill -9 of the leader → next step, median"), "ms", times.p50_ms());
-        let note = format!("--profile {}; {}", self.profile, times.format_spread());
-        report.add(row.baseline(ROUND_TRIP, self.measured_ms).note(note));
+        let kills = bench.kills.min(MAX_KILLS);
+        let times = measure_takeovers(&mut cluster, kills).await?;
+        drop(cluster);
+        let theirs = measure_etcd(bench, LeaderLoss::Kill, self.round_trip, kills).await?;
+        for row in rows(&self.label("kill -9 of the leader → next step"), &times, theirs.as_ref()) {
+            report.add(row.baseline(ROUND_TRIP, self.measured_ms).target(Target::AtMost(8.0, ROUND_TRIP)));
+        }
         Ok(())
     }
 
@@ -88,21 +93,21 @@ impl Distance {
         Ok(())
     }
 
-    async fn measure_takeovers(&self, bench: &BenchArgs, cluster: &mut WanCluster) -> anyhow::Result<Times> {
-        let mut times = Vec::new();
-        for _ in 0..bench.kills.div_ceil(10) {
-            cluster.wait_until_healthy().await?;
-            let (client, (leader, _, _)) = (cluster.client()?, cluster.leader().await?);
-            let run = InterruptedRun::start(&client).await?;
-            cluster.kill(leader)?;
-            times.push(run.time_to_next_grant().await?);
-            cluster.restart(leader)?;
-            run.cancel().await?;
-        }
-        Ok(Times::of(times))
-    }
-
     fn label(&self, what: &str) -> String {
         format!("{what}, {}", self.name)
     }
+}
+
+async fn measure_takeovers(cluster: &mut WanCluster, kills: usize) -> anyhow::Result<Times> {
+    let mut times = Vec::new();
+    for _ in 0..kills {
+        cluster.wait_until_healthy().await?;
+        let (client, (leader, _, _)) = (cluster.client()?, cluster.leader().await?);
+        let run = InterruptedRun::start(&client).await?;
+        cluster.kill(leader)?;
+        times.push(run.time_to_next_grant().await?);
+        cluster.restart(leader)?;
+        run.cancel().await?;
+    }
+    Ok(Times::of(times))
 }

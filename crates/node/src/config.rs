@@ -28,8 +28,7 @@ pub struct Config {
     /// How often a leader sends a heartbeat. An answer that takes longer does not count, so this must be well above the
     /// slowest round trip between members.
     pub heartbeat_ms: u64,
-    /// The shortest and the longest election timeout. From a leader's death to the next write it takes the longest one
-    /// plus a random time between the two: about half a second by default.
+    /// The shortest and the longest election timeout. A leader that falls silent is replaced after about their sum.
     pub election_ms: (u64, u64),
     /// How long an agent counts as live after its last renewal.
     pub lease_ms: u64,
@@ -91,25 +90,25 @@ pub enum Error {
 }
 
 /// How far apart the coordinators are, which decides the timeouts. A heartbeat must be answered before the next one is
-/// sent. A leader is replaced after five to nine missing heartbeats, so that a lost packet does not count as a death.
+/// sent. A silent leader is replaced after five to nine missing heartbeats, so that a lost packet does not count as a death.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Profile {
-    /// Round trips of up to 25 ms. A leader's death costs about half a second.
+    /// Round trips of up to 25 ms. A silent leader is replaced in less than half a second.
     Lan,
-    /// Regions of one continent, round trips of up to 100 ms. A leader's death costs about two seconds.
+    /// Regions of one continent, round trips of up to 100 ms. A silent leader is replaced in about a second.
     Regional,
-    /// Regions around the world, round trips of up to 250 ms. A leader's death costs four to five seconds.
+    /// Regions around the world, round trips of up to 250 ms. A silent leader is replaced in about two seconds.
     Wan,
 }
 
 impl Profile {
     /// Heartbeat, shortest and longest election timeout, lease and renewal, in milliseconds. An agent gives up on a
-    /// silent leader after three renewals, which is about when there is a new one.
+    /// silent leader after three renewals, which is just before the election.
     fn times(self) -> (u64, (u64, u64), u64, u64) {
         match self {
-            Profile::Lan => (50, (150, 300), 5000, 200),
-            Profile::Regional => (150, (300, 600), 5000, 500),
-            Profile::Wan => (375, (750, 1250), 10_000, 1000),
+            Profile::Lan => (50, (150, 300), 5000, 140),
+            Profile::Regional => (150, (300, 600), 5000, 275),
+            Profile::Wan => (375, (750, 1250), 10_000, 600),
         }
     }
 }
@@ -233,7 +232,7 @@ mod tests {
     #[test]
     fn a_file_sets_what_it_names_and_nothing_else() {
         let config = read("lease_ms = 9000\nelection_ms = [400, 800]").unwrap();
-        assert_eq!((config.lease_ms, config.renew_ms), (9000, 200));
+        assert_eq!((config.lease_ms, config.renew_ms), (9000, 140));
         assert_eq!(config.election_ms, (400, 800));
     }
 

@@ -25,7 +25,8 @@
 //! | How is it noticed that members have different states? | `raft/divergence`, `raft/store/digest` |
 //! | How do entries reach a follower? | `raft/network`; `pipeline` has several messages in flight |
 //! | How long are election timeouts and leases? | [`config`]: `Profile` has the defaults |
-//! | When does an election start? Why does old data neither vote nor win? | `raft/election` |
+//! | When does a follower give its leader up, and who stands for election? | `raft/election/leader_watch`, `fast_election` |
+//! | Why does old data neither vote nor win? | `raft/election` |
 //! | How is a cluster created, changed, upgraded, backed up and restored? | `raft/members` |
 //! | Which members does a write need? Who finishes an interrupted change? | `raft/members/quorum`, `raft/members/finish`; `raft/warnings` tells operators |
 //! | Which settings exist? What is monitoring told? | [`config`], `observe` |

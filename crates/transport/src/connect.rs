@@ -1,10 +1,14 @@
 //! Opens connections: over TCP, or over a simulator's network.
 
+use std::error::Error as _;
 use std::fmt;
+use std::io::ErrorKind;
+use std::iter::successors;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use hyper_util::client::legacy::connect::HttpConnector;
+use tonic::Status;
 use tonic::transport::{Channel, Endpoint, Error};
 
 use crate::names::Names;
@@ -65,6 +69,14 @@ pub fn root_cause(error: &dyn std::error::Error) -> String {
         innermost = cause;
     }
     innermost.to_string()
+}
+
+/// Whether a stream has failed because the other side closed the connection in order, and did not reset it.
+pub fn is_closed_by_peer(status: &Status) -> bool {
+    successors(status.source(), |error| (*error).source())
+        .filter_map(|error| error.downcast_ref::<h2::Error>()?.get_io())
+        // HTTP/2 reports the end of a plain connection as a broken pipe.
+        .any(|error| matches!(error.kind(), ErrorKind::BrokenPipe | ErrorKind::UnexpectedEof))
 }
 
 /// Checks that an address has the form `HOST:PORT`.

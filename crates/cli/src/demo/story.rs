@@ -19,6 +19,8 @@ use crate::local::Cluster;
 const RUN_TIMEOUT: Duration = Duration::from_secs(50);
 /// Time limit for the killed coordinator to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(15);
+/// More events than the run has.
+const MAX_EVENTS: u32 = 500;
 
 /// The results that the proof needs.
 pub(crate) struct DemoResult {
@@ -34,7 +36,8 @@ pub(crate) struct DemoResult {
 struct Kill {
     leader: u64,
     step: String,
-    at: Instant,
+    /// The wall time, as timelines record it.
+    at_ms: i64,
 }
 
 /// Starts the run, kills the leader while a step that is not idempotent is running, and follows the run to its end.
@@ -90,7 +93,7 @@ async fn follow(
             Some(WatchEvent::Changed(view)) => view,
         };
         if let Some(kill) = kill.as_ref().filter(|_| takeover_ms == 0 && view.takeovers > 0) {
-            takeover_ms = kill.at.elapsed().as_millis();
+            takeover_ms = measure_takeover(client, run, kill).await?;
             print_takeover(client, kill, takeover_ms, progress).await?;
         }
         print_changes(&view, &mut known, progress);
@@ -126,11 +129,20 @@ async fn kill_leader(
     let leader = client.cluster_status().await?.leader.context("nobody leads")?;
     let process = cluster.server(leader).with_context(|| format!("there is no coordinator {leader}"))?;
     let pid = process.pid();
+    let at_ms = jiff::Timestamp::now().as_millisecond();
     process.signal(Signal::KILL);
-    let (step, at) = (step.step.clone(), Instant::now());
+    let step = step.step.clone();
     progress.bad(&format!("kill -9 {pid}: coordinator {leader}, the leader, dies in the middle of `{step}`"));
     progress.note("the step keeps running: its process belongs to a supervisor, not to a coordinator");
-    Ok(Kill { leader, step, at })
+    Ok(Kill { leader, step, at_ms })
+}
+
+/// The time from the kill to the takeover in the run's timeline. A watch sees it later, because it has to connect again.
+async fn measure_takeover(client: &Client, run: &str, kill: &Kill) -> Result<u128> {
+    let events = client.get_events(run, 0, MAX_EVENTS, false).await?.events;
+    let takeover = events.iter().rfind(|event| event.kind == "run_taken_over").and_then(|event| event.at);
+    let at_ms = takeover.context("the timeline has no takeover")?.as_ms();
+    Ok(u128::try_from(at_ms - kill.at_ms).unwrap_or(0).max(1))
 }
 
 async fn print_takeover(client: &Client, kill: &Kill, takeover_ms: u128, progress: &Progress) -> Result<()> {

@@ -3,8 +3,8 @@
 
 use rustix::process::Signal;
 
-use crate::support::marks::{attempts, once, text};
-use crate::support::{Cluster, REGIONS, SHORT_LEASES};
+use crate::support::marks::{assert_contains, attempts, once, text};
+use crate::support::{Cluster, REGIONS, SHORT_LEASES, STABLE_LEADER};
 
 /// Starts four chains of five steps that are not idempotent; each appends a line to a file of its chain.
 fn start_chains(cluster: &Cluster) -> String {
@@ -45,6 +45,19 @@ fn leaders_killed_in_the_middle_of_chains_repeat_nothing() {
     assert!(shown["takeovers"].as_u64().is_some_and(|takeovers| takeovers >= 1), "{shown}");
     for step in shown["steps"].as_array().expect("steps") {
         assert_eq!(attempts(step), 1, "{step}");
+    }
+}
+
+#[test]
+fn followers_see_that_a_killed_leader_has_ended_with_and_without_certificates() {
+    let mut secured = Cluster::start_secured(STABLE_LEADER, &[]);
+    for cluster in [&mut Cluster::start(&[], STABLE_LEADER), &mut secured] {
+        let run = cluster.run_plan("before", "  steps:\n    - {name: a, wait: 1s}\n");
+        cluster.wait_for_run(&run, "succeeded");
+        let old = cluster.leader();
+        cluster.kill_server(old);
+        let log = cluster.log(&format!("server-{}", cluster.leader_other_than(old)));
+        assert_contains(&log, &["the leader's process has ended", "a majority has lost the leader"]);
     }
 }
 

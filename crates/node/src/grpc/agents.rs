@@ -130,7 +130,7 @@ impl AgentsService {
                     return Some(leader_term);
                 }
                 let seen = leadership.borrow_and_update().clone();
-                if !seen.leads && seen.leader_id().is_some_and(|id| !self.cluster.is_disconnected(id)) {
+                if !seen.leads && seen.leader.is_some() && !self.cluster.is_leader_missing() {
                     return None;
                 }
                 tokio::select! {

@@ -6,7 +6,7 @@ mod replicate;
 use std::pin::Pin;
 
 use baton_api::peer_server::{Peer, PeerServer};
-use baton_api::{Frame, IdentifyRequest, Identity, SET_BACK_METADATA};
+use baton_api::{Frame, IdentifyRequest, Identity, SET_BACK_METADATA, WatchRequest};
 use baton_storage::codec::{self, Record};
 use futures::{Stream, StreamExt};
 use tonic::metadata::MetadataValue;
@@ -82,6 +82,7 @@ impl PeerService {
             self.require_disk_space()?;
         }
         self.cluster.check_append(frame.from, &record).map_err(Status::failed_precondition)?;
+        self.cluster.record_leader_message(record.vote.term);
         convert::append_request(record).map_err(unreadable)
     }
 
@@ -111,6 +112,7 @@ impl PeerService {
 impl Peer for PeerService {
     type ArchiveStream = Frames;
     type ReplicateStream = Frames;
+    type WatchStream = Frames;
 
     async fn identify(&self, request: Request<IdentifyRequest>) -> Result<Response<Identity>, Status> {
         let asker = request.into_inner();
@@ -119,6 +121,10 @@ impl Peer for PeerService {
         }
         let remembered = self.cluster.identity().recall(&asker.incarnation);
         Ok(Response::new(Identity { remembered, ..self.cluster.introduce().await }))
+    }
+
+    async fn watch(&self, _: Request<WatchRequest>) -> Result<Response<Frames>, Status> {
+        Ok(Response::new(Box::pin(futures::stream::pending().take_until(self.cluster.stopped()))))
     }
 
     async fn append(&self, request: Request<Frame>) -> Answer {
@@ -143,6 +149,9 @@ impl Peer for PeerService {
     async fn pre_vote(&self, request: Request<Frame>) -> Answer {
         let frame = request.into_inner();
         let record = self.read_vote_request(&frame)?;
+        if record.transfer {
+            return self.answer(&frame, &self.cluster.answer_takeover(&record).await);
+        }
         let response = self.cluster.raft().pre_vote(convert::vote_request(record)).await;
         self.answer(&frame, &convert::vote_answer(response.map_err(stopped)?))
     }

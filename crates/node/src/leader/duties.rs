@@ -16,9 +16,6 @@ use crate::clock::wall_ms;
 use crate::config::Config;
 use crate::raft::{Cluster, Leadership, cluster_id};
 
-/// Pause before a newly elected leader checks again whether it has applied everything.
-const CATCH_UP_INTERVAL: Duration = Duration::from_millis(5);
-
 /// Runs a leader term whenever this coordinator is the elected leader.
 pub(crate) async fn follow_leadership(
     config: Arc<Config>,
@@ -76,10 +73,7 @@ async fn lead(
 /// Applies everything that was committed before, then writes the new term into the log. After that entry, proposals of
 /// earlier leaders have no effect.
 async fn begin_term(config: &Config, cluster: &Cluster, term: u64) -> Option<Arc<LeaderTerm>> {
-    while let Err(reason) = cluster.linearize().await {
-        tracing::debug!(term, %reason, "cannot lead yet");
-        tokio::time::sleep(CATCH_UP_INTERVAL).await;
-    }
+    cluster.wait_for_first_commit().await;
     let outage = find_outage(cluster).await;
     let clock = cluster.resume_clock();
     let proposer = Proposer::start(cluster.clone(), clock.clone(), term);

@@ -11,13 +11,15 @@ use baton_plan::stored::{FIRST, FormatVersion};
 use baton_storage::log::LogDisk;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, ForwardToLeader, LinearizableReadError, RaftError};
-use openraft::{Instant, ReadPolicy};
+use openraft::{Instant, RaftMetrics, ReadPolicy};
 use tokio::sync::watch;
 
 use super::election::first_vote::FirstVote;
+use super::election::leader_watch::LeaderWatch;
 use super::election::peer_memory::PeerMemoryStore;
 use super::leadership::Leadership;
 use super::members::identity::MemberIdentity;
+use super::network::Network;
 use super::network::peers::Peers;
 use super::store::convert;
 use super::store::log_store::LogStore;
@@ -43,6 +45,7 @@ pub(super) struct Inner {
     pub(super) machine: Arc<Machine>,
     pub(super) snapshots: SnapshotFolder,
     pub(super) peers: Peers,
+    pub(super) network: Network,
     pub(super) leadership: watch::Receiver<Leadership>,
     pub(super) low_on_disk: AtomicBool,
     /// Free bytes on the disk at the last check; `u64::MAX` before the first.
@@ -56,14 +59,7 @@ pub(super) struct Inner {
     pub(super) started: std::time::Instant,
     /// What this member waits for before it belongs to a cluster.
     pub(super) waits_for: Mutex<Option<String>>,
-    /// When another leader was heard last, in milliseconds since then; [`NEVER`] without one.
-    ///
-    /// [`NEVER`]: super::election::fast_election::NEVER
-    pub(super) leader_heard_ms: AtomicU64,
-    /// The leader whose connection has closed, until it is heard again; [`NEVER`] if there is none.
-    ///
-    /// [`NEVER`]: super::election::fast_election::NEVER
-    pub(super) leader_gone: AtomicU64,
+    pub(super) leader_watch: LeaderWatch,
     /// Which other regions it hears.
     pub(super) contacts: Mutex<ContactTable>,
     /// Held while the members are being changed.
@@ -128,7 +124,11 @@ impl Cluster {
     /// As [`ReadError`].
     pub async fn linearize(&self) -> Result<u64, ReadError> {
         let unavailable = |reason| Err(ReadError::Unavailable(reason));
-        let read = self.0.raft.ensure_linearizable(ReadPolicy::ReadIndex);
+        let read = async {
+            // Before its first commit, a leader also counts answers that it has derived from votes (`network/log_ends`).
+            self.wait_for_first_commit().await;
+            self.0.raft.ensure_linearizable(ReadPolicy::ReadIndex).await
+        };
         match tokio::time::timeout(READ_TIMEOUT, read).await {
             Ok(Ok(read)) => Ok(read.log_id().index),
             Ok(Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward)))) => {
@@ -140,6 +140,21 @@ impl Cluster {
             }
             Ok(Err(error)) => unavailable(error.to_string()),
             Err(_) => unavailable(format!("no quorum answers it within {} s", READ_TIMEOUT.as_secs())),
+        }
+    }
+
+    /// While this member leads, waits until it has applied an entry of its own term, and so everything that was committed
+    /// before.
+    pub(crate) async fn wait_for_first_commit(&self) {
+        let is_waiting = |now: &RaftMetrics<Types>| {
+            let applied_term = now.last_applied.map(|last| convert::position(last).term);
+            now.state.is_leader() && applied_term < Some(now.current_term)
+        };
+        let mut metrics = self.0.raft.metrics();
+        while is_waiting(&metrics.borrow_watched()) {
+            if metrics.changed().await.is_err() {
+                return;
+            }
         }
     }
 

@@ -16,7 +16,6 @@ mod types;
 mod warnings;
 
 pub use cluster::{Cluster, ReadError, WriteError};
-pub(crate) use election::fast_election::LeaderConnection;
 pub(crate) use election::stale_data;
 pub use leadership::Leadership;
 pub(crate) use members::identity::Refusal;

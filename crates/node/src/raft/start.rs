@@ -14,8 +14,8 @@ use openraft::SnapshotPolicy;
 use super::archive::RunArchive;
 use super::archive::repair::RepairSources;
 use super::cluster::{Cluster, Inner};
-use super::election::fast_election::NEVER;
 use super::election::first_vote::FirstVote;
+use super::election::leader_watch::LeaderWatch;
 use super::election::peer_memory::{PeerMemory, PeerMemoryStore};
 use super::election::stale_data;
 use super::leadership::{self, end};
@@ -59,16 +59,17 @@ impl Cluster {
         let archive = restore_archive(archive, loaded.as_ref(), others).await;
         let archive =
             archive.map_err(|error| anyhow::anyhow!("{}: {error}. {REPLACE}", config.data_dir.display()))?;
-        let network = Network::new(Arc::clone(&identity), peers.clone());
+        let network = Network::new(Arc::clone(&identity), peers.clone(), opened.store.clone());
         let folder = snapshots.clone();
         let made = run_blocking(move || MachineStore::new(folder, archive, loaded, witness)).await?;
         let (store, machine) = made.context("the archive of ended runs cannot be written")?;
-        let raft = Raft::new(id, raft_config(&config)?, network, opened.store.clone(), store)
+        let raft = Raft::new(id, raft_config(&config)?, network.clone(), opened.store.clone(), store)
             .await
             .context("raft cannot start from this member's data")?;
         let leadership = leadership::follow(&raft);
         let cluster = Self(Arc::new(Inner {
             contacts: Mutex::new(ContactTable::new(&config.region)),
+            leader_watch: LeaderWatch::new(&config),
             config,
             identity,
             raft,
@@ -77,6 +78,7 @@ impl Cluster {
             machine,
             snapshots,
             peers,
+            network,
             leadership,
             low_on_disk: AtomicBool::new(false),
             free_bytes: AtomicU64::new(u64::MAX),
@@ -85,8 +87,6 @@ impl Cluster {
             peer_memory_file,
             started: std::time::Instant::now(),
             waits_for: Mutex::default(),
-            leader_heard_ms: AtomicU64::new(NEVER),
-            leader_gone: AtomicU64::new(NEVER),
             changing: tokio::sync::Mutex::default(),
         }));
         cluster.ask_before_voting(members_where(&members, |member| member != id));
@@ -95,6 +95,7 @@ impl Cluster {
         cluster.watch_digests();
         cluster.watch_version();
         cluster.watch_contacts();
+        cluster.watch_leaders();
         Ok(cluster)
     }
 }

@@ -9,7 +9,7 @@ use futures::{Stream, StreamExt as _, stream};
 use tonic::{Status, Streaming};
 
 use super::{Frames, PeerService, stopped};
-use crate::raft::{AppendRequest, Appended, Cluster, LeaderConnection, convert};
+use crate::raft::{AppendRequest, Appended, Cluster, convert};
 
 /// What was learned from a stream's frames.
 #[derive(Default)]
@@ -40,25 +40,20 @@ fn requests(
     frames: Streaming<Frame>,
     state: Arc<StreamState>,
 ) -> impl Stream<Item = AppendRequest> + Send + 'static {
-    let connection = LeaderConnection::new(service.cluster.clone());
-    stream::unfold(
-        (service, frames, state, connection),
-        |(service, mut frames, state, mut connection)| async {
-            // If the connection broke, there is nobody to send an error to.
-            let frame = frames.message().await.ok()??;
-            match service.read_append(&frame).await {
-                Ok(request) => {
-                    connection.heard(frame.from);
-                    state.leader.get_or_init(|| frame.incarnation);
-                    Some((request, (service, frames, state, connection)))
-                }
-                Err(status) => {
-                    state.refusal.get_or_init(|| status);
-                    None
-                }
+    stream::unfold((service, frames, state), |(service, mut frames, state)| async {
+        // If the connection broke, there is nobody to send an error to.
+        let frame = frames.message().await.ok()??;
+        match service.read_append(&frame).await {
+            Ok(request) => {
+                state.leader.get_or_init(|| frame.incarnation);
+                Some((request, (service, frames, state)))
             }
-        },
-    )
+            Err(status) => {
+                state.refusal.get_or_init(|| status);
+                None
+            }
+        }
+    })
 }
 
 fn answer(cluster: &Cluster, state: &StreamState, appended: Appended) -> Result<Frame, Status> {

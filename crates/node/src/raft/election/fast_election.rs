@@ -1,99 +1,127 @@
-//! Elects a new leader as soon as a dead leader's lease is over. When a process dies, the system closes all its
-//! connections, so its followers notice at once. If the lease then expires without another message, the members stand
-//! for election one after the other. They need not wait for the random timeouts with which Raft avoids a split vote.
-//! Raft still decides the election. No leader is challenged during its lease, so a connection that broke for another
-//! reason changes nothing.
+//! Elects a new leader as soon as a majority has lost the old one, without waiting for Raft's lease and its random
+//! timeouts. No guarantee depends on those: reads ask a quorum.
+//!
+//! A member that suspects the loss asks the other voters for a pre-vote. A voter grants it only if it has lost the leader
+//! itself, and is not the better candidate. With a majority and no refusal, the member stands as if the leader had handed
+//! over to it. A pre-vote changes nothing, so one member alone cannot depose a leader. If no round succeeds, Raft's
+//! own timeouts elect a leader.
 
-use std::sync::atomic::Ordering;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::future::pending;
 use std::time::Duration;
 
-use baton_plan::since;
-use futures::FutureExt as _;
-use tokio::runtime::Handle;
-use tokio::time::sleep;
+use baton_storage::position::{Position, Vote};
+use futures::future::join_all;
+use openraft::raft::TransferLeaderRequest;
+use tokio::time::{sleep, timeout};
 
+use super::leader_watch::Exit;
 use crate::raft::cluster::Cluster;
 use crate::raft::leadership::Leadership;
+use crate::raft::members::quorum::Quorum;
+use crate::raft::store::convert;
+use crate::raft::store::formats::{VoteAnswer, VoteRequestRecord};
+use crate::raft::types::is_voter;
+use crate::tasks::spawn;
 
-/// No other leader has been heard.
-pub(crate) const NEVER: u64 = u64::MAX;
+/// How many rounds follow each other closely. A round fails if a log grows between a request and its answer.
+const QUICK_ROUNDS: u32 = 5;
 
-/// A connection on which a leader's entries arrive. It is dropped when the connection closes.
-pub(crate) struct LeaderConnection {
-    cluster: Cluster,
-    /// The sender, once something has arrived.
-    from: Option<u64>,
-}
-
-impl LeaderConnection {
-    /// A connection on which nothing has arrived yet.
-    pub(crate) fn new(cluster: Cluster) -> Self {
-        Self { cluster, from: None }
-    }
-
-    /// Notes the sender.
-    pub(crate) fn heard(&mut self, from: u64) {
-        self.from = Some(from);
-        let inner = &self.cluster.0;
-        let now_ms = u64::try_from(inner.started.elapsed().as_millis()).unwrap_or(NEVER);
-        inner.leader_heard_ms.store(now_ms, Ordering::Relaxed);
-        inner.leader_gone.store(NEVER, Ordering::Relaxed);
-    }
-}
-
-impl Drop for LeaderConnection {
-    fn drop(&mut self) {
-        let leadership = self.cluster.leadership().borrow().clone();
-        // A runtime that is ending drops connections too, and must not start an election.
-        if let (Some((leader, _)), Ok(runtime)) = (&leadership.leader, Handle::try_current())
-            && self.from == Some(*leader)
-        {
-            self.cluster.0.leader_gone.store(*leader, Ordering::Relaxed);
-            runtime.spawn(stand_for_election(self.cluster.clone(), *leader, leadership).boxed());
-        }
-    }
-}
+/// Orders candidates: by the end of the log, then those that can stand, then the lowest id.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank(Option<Position>, bool, Reverse<u64>);
 
 impl Cluster {
-    /// Whether this leader's connection has closed, and it was not heard since. Another one will probably be elected soon.
-    pub(crate) fn is_disconnected(&self, leader: u64) -> bool {
-        self.0.leader_gone.load(Ordering::Relaxed) == leader
+    /// Watches each leader that this member follows, and replaces it when it is lost.
+    pub(crate) fn watch_leaders(&self) {
+        let cluster = self.clone();
+        spawn(async move {
+            let mut leadership = cluster.leadership();
+            loop {
+                let current = leadership.borrow_and_update().clone();
+                cluster.0.leader_watch.reset();
+                tokio::select! {
+                    never = cluster.watch_leader(current) => match never {},
+                    changed = leadership.changed() => if changed.is_err() { return },
+                }
+            }
+        });
     }
 
-    /// Returns how long ago another leader was last heard, and resets that, so that a re-election does not count as a
-    /// takeover.
-    pub(crate) fn take_time_since_last_leader(&self) -> Option<Duration> {
-        let heard_ms = self.0.leader_heard_ms.swap(NEVER, Ordering::Relaxed);
-        (heard_ms != NEVER).then(|| self.0.started.elapsed().saturating_sub(Duration::from_millis(heard_ms)))
-    }
-}
-
-/// Stands for election at each of this member's turns, until the leadership changes.
-async fn stand_for_election(cluster: Cluster, leader: u64, before: Leadership) {
-    let (first, each) = turns(&cluster, leader);
-    let mut leadership = cluster.leadership();
-    for turn in 0..since::TURNS {
+    async fn watch_leader(&self, Leadership { term, leader, .. }: Leadership) -> Infallible {
+        let Some((id, member)) = leader.filter(|(id, _)| *id != self.0.config.id) else {
+            return pending().await;
+        };
         tokio::select! {
-            () = sleep(if turn == 0 { first } else { each }) => {}
-            // Another member leads, or this one is ending.
-            _ = leadership.wait_for(|now| *now != before) => return,
-        }
-        if cluster.may_stand() {
-            // An error means that Raft has ended, and it reports that itself.
-            let _ = cluster.raft().trigger().elect(true).await;
+            never = self.0.leader_watch.follow(&self.0.peers, &member.address) => never,
+            never = self.replace_when_lost(Vote { term, node: id, committed: true }) => never,
         }
     }
-}
 
-/// How long until the lease is over at all members and this member's first turn comes, and the time between its turns.
-fn turns(cluster: &Cluster, leader: u64) -> (Duration, Duration) {
-    let (config, members) = (&cluster.0.config, cluster.membership());
-    let others: Vec<u64> = members.voter_ids().filter(|id| *id != leader).collect();
-    let before = others.iter().filter(|id| **id < config.id).count();
-    let heartbeat = Duration::from_millis(config.heartbeat_ms);
-    let heartbeats = |count: usize| heartbeat * u32::try_from(count).unwrap_or(u32::MAX);
-    let lease = Duration::from_millis(config.election_ms.1);
-    (lease + heartbeat / 5 + heartbeats(before), heartbeats(others.len()))
+    /// Stands for election whenever a majority agrees that the leader with this vote is lost.
+    async fn replace_when_lost(&self, leader: Vote) -> Infallible {
+        let (config, watch) = (&self.0.config, &self.0.leader_watch);
+        loop {
+            for _ in 0..QUICK_ROUNDS {
+                // The pre-votes travel while all members check their suspicion.
+                watch.wait_for_loss(Exit::Suspected).await;
+                if self.is_eligible()
+                    && tokio::join!(self.wins_pre_vote(leader), self.confirms_loss()).0
+                    && watch.is_lost()
+                {
+                    tracing::info!(
+                        leader = leader.node,
+                        "a majority has lost the leader; standing for election"
+                    );
+                    let request = TransferLeaderRequest::new(convert::vote(leader), config.id, None);
+                    // Raft ignores this if the term has changed, and reports its own end.
+                    let _ = self.raft().handle_transfer_leader(request).await;
+                }
+                sleep(Duration::from_millis(config.heartbeat_ms) / QUICK_ROUNDS).await;
+            }
+            sleep(Duration::from_millis(config.election_ms.1)).await;
+        }
+    }
+
+    async fn wins_pre_vote(&self, leader: Vote) -> bool {
+        let own = self.0.config.id;
+        let vote = Vote { term: leader.term + 1, node: own, committed: false };
+        let request = VoteRequestRecord { vote, last: self.0.store.last(), transfer: true };
+        let within = Duration::from_millis(self.0.config.election_ms.0);
+        let voters = self.voters();
+        let others = voters.iter().filter(|(id, _)| ![own, leader.node].contains(id));
+        let asked = others.map(async |(id, member)| {
+            let answer = self.0.network.ask_for_pre_vote(*id, member, &request, within).await?;
+            Some((*id, answer.granted))
+        });
+        let answers: BTreeMap<u64, bool> = join_all(asked).await.into_iter().flatten().collect();
+        // A member that refuses still hears the leader, or stands itself, and two candidates would split the vote.
+        answers.values().all(|granted| *granted)
+            && Quorum::of(&self.membership()).is_met(|id| id == own || answers.contains_key(&id))
+    }
+
+    /// Answers the pre-vote of a member that has lost the leader.
+    pub(crate) async fn answer_takeover(&self, request: &VoteRequestRecord) -> VoteAnswer {
+        let is_lost = self.confirms_loss().await;
+        let Leadership { term, leads, .. } = *self.0.leadership.borrow();
+        let (own, last) = (self.0.config.id, self.0.store.last());
+        let is_better = Rank(request.last, true, Reverse(request.vote.node))
+            > Rank(last, self.is_eligible(), Reverse(own));
+        let granted = is_lost && !leads && request.vote.term > term && is_better;
+        VoteAnswer { vote: request.vote, granted, last }
+    }
+
+    /// Whether this member has lost the leader too. Members notice a loss up to a heartbeat apart.
+    async fn confirms_loss(&self) -> bool {
+        let heartbeat = Duration::from_millis(self.0.config.heartbeat_ms);
+        timeout(heartbeat, self.0.leader_watch.wait_for_loss(Exit::Confirmed)).await.is_ok()
+    }
+
+    fn is_eligible(&self) -> bool {
+        self.may_stand() && is_voter(&self.membership(), self.0.config.id)
+    }
 }
 
 #[cfg(test)]

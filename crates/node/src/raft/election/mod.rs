@@ -1,7 +1,8 @@
-//! Elections: they start as soon as a dead leader's lease is over, and old data neither votes nor wins.
+//! Elections: they start as soon as a majority has lost the leader, and old data neither votes nor wins.
 
-pub(super) mod fast_election;
+mod fast_election;
 pub(super) mod first_vote;
+pub(super) mod leader_watch;
 mod lost_entries;
 pub(super) mod peer_memory;
 mod remembered_peers;

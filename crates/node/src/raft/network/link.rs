@@ -16,6 +16,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
 use super::acknowledged::{Acknowledged, SentAppend};
+use super::log_ends::LogEnds;
 use super::peers::{Peers, Purpose};
 use crate::blocking::run_blocking_io;
 use crate::raft::election::stale_data;
@@ -35,6 +36,7 @@ const SNAPSHOT_PART_BYTES: usize = 1024 * 1024;
 pub(crate) struct Link {
     pub(crate) id: u64,
     pub(crate) acknowledged: Acknowledged,
+    pub(crate) log_ends: LogEnds,
     pub(crate) identity: Arc<MemberIdentity>,
     pub(crate) peers: Peers,
     pub(crate) target: Member,
@@ -92,6 +94,15 @@ impl Link {
         self.check_trusted()?;
         let frame = self.frame(codec::encode(question));
         self.answer(within, send(self.client(over)?, frame)).await
+    }
+
+    pub(super) async fn ask_for_pre_vote(
+        &self,
+        request: &VoteRequestRecord,
+        within: Duration,
+    ) -> Result<VoteAnswer, CallError> {
+        let send = |mut client: PeerClient<Channel>, frame| async move { client.pre_vote(frame).await };
+        self.call(Purpose::Heartbeat, request, within, send).await
     }
 
     async fn answer<A: Record>(

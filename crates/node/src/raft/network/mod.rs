@@ -4,6 +4,7 @@ mod acknowledged;
 mod contacts;
 mod in_flight;
 mod link;
+mod log_ends;
 pub(super) mod peers;
 mod pipeline;
 #[cfg(test)]
@@ -27,9 +28,12 @@ use tracing::{Instrument as _, debug_span};
 
 use self::acknowledged::Acknowledged;
 use self::link::Link;
+use self::log_ends::LogEnds;
 use self::peers::{Peers, Purpose};
 use crate::raft::members::identity::MemberIdentity;
 use crate::raft::store::convert;
+use crate::raft::store::formats::{VoteAnswer, VoteRequestRecord};
+use crate::raft::store::log_store::LogStore;
 use crate::raft::store::snapshot::{RaftSnapshot, SnapshotBytes};
 use crate::raft::types::*;
 
@@ -37,21 +41,35 @@ use crate::raft::types::*;
 const BACKOFF: Duration = Duration::from_millis(50);
 
 /// Creates the links to the other members.
+#[derive(Clone)]
 pub(crate) struct Network {
     identity: Arc<MemberIdentity>,
     peers: Peers,
     acknowledged: Acknowledged,
+    log_ends: LogEnds,
 }
 
 impl Network {
-    pub(crate) fn new(identity: Arc<MemberIdentity>, peers: Peers) -> Self {
-        Self { identity, peers, acknowledged: Acknowledged::default() }
+    pub(crate) fn new(identity: Arc<MemberIdentity>, peers: Peers, store: LogStore) -> Self {
+        Self { identity, peers, acknowledged: Acknowledged::default(), log_ends: LogEnds::new(store) }
+    }
+
+    /// Asks a member for a pre-vote without Raft. `None` if there is no answer in time.
+    pub(super) async fn ask_for_pre_vote(
+        &self,
+        id: u64,
+        target: &Member,
+        request: &VoteRequestRecord,
+        within: Duration,
+    ) -> Option<VoteAnswer> {
+        self.link(id, target, Purpose::Heartbeat).ask_for_pre_vote(request, within).await.ok()
     }
 
     fn link(&self, id: u64, target: &Member, purpose: Purpose) -> Link {
         Link {
             id,
             acknowledged: self.acknowledged.clone(),
+            log_ends: self.log_ends.clone(),
             identity: Arc::clone(&self.identity),
             peers: self.peers.clone(),
             target: target.clone(),
@@ -119,6 +137,7 @@ impl RaftNetworkV2<Types> for Link {
         let record = convert::vote_request_record(&request);
         let send = |mut client: PeerClient<Channel>, frame| async move { client.vote(frame).await };
         let answer = self.call(Purpose::Heartbeat, &record, option.hard_ttl(), send).await?;
+        self.log_ends.record_vote(self.id, &answer);
         Ok(convert::vote_response(answer))
     }
 
@@ -128,9 +147,7 @@ impl RaftNetworkV2<Types> for Link {
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
         let record = convert::vote_request_record(&request);
-        let send = |mut client: PeerClient<Channel>, frame| async move { client.pre_vote(frame).await };
-        let answer = self.call(Purpose::Heartbeat, &record, option.hard_ttl(), send).await?;
-        Ok(convert::vote_response(answer))
+        Ok(convert::vote_response(self.ask_for_pre_vote(&record, option.hard_ttl()).await?))
     }
 
     async fn full_snapshot(

@@ -1,6 +1,7 @@
 //! Connections to the other members. They are made at the first use, kept, and repaired automatically.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -39,11 +40,13 @@ pub(crate) enum NoAnswer {
     Unreachable,
 }
 
+type Clients = BTreeMap<(String, Purpose), PeerClient<Channel>>;
+
 /// All connections; a clone shares them.
 #[derive(Clone)]
 pub(crate) struct Peers {
     connect: Arc<dyn Connect>,
-    channels: Arc<Mutex<BTreeMap<(String, Purpose), Channel>>>,
+    clients: Arc<Mutex<Clients>>,
     refusals: Arc<Mutex<BTreeMap<String, String>>>,
     /// Where members are now, by the id of their data. Raft keeps the links of a member that moves.
     addresses: Arc<Mutex<BTreeMap<String, String>>>,
@@ -52,7 +55,7 @@ pub(crate) struct Peers {
 impl Peers {
     /// Starts without connections.
     pub(crate) fn over(connect: Arc<dyn Connect>) -> Self {
-        Self { connect, channels: Arc::default(), refusals: Arc::default(), addresses: Arc::default() }
+        Self { connect, clients: Arc::default(), refusals: Arc::default(), addresses: Arc::default() }
     }
 
     /// Notes where a member is.
@@ -79,23 +82,27 @@ impl Peers {
         address: &str,
         purpose: Purpose,
     ) -> Result<PeerClient<Channel>, tonic::transport::Error> {
-        let mut channels = lock(&self.channels);
-        let key = (address.to_owned(), purpose);
-        let channel = match channels.get(&key) {
-            Some(channel) => channel.clone(),
-            None => {
-                let endpoint = Endpoint::from_shared(format!("http://{address}"))?
-                    .connect_timeout(CONNECT_TIMEOUT)
-                    .tcp_nodelay(true)
-                    .http2_keep_alive_interval(KEEPALIVE)
-                    .keep_alive_timeout(KEEPALIVE_TIMEOUT)
-                    .keep_alive_while_idle(true);
-                let channel = self.connect.connect_lazy(&endpoint);
-                channels.insert(key, channel.clone());
-                channel
-            }
-        };
-        Ok(PeerClient::new(channel)
+        let mut clients = lock(&self.clients);
+        Ok(match clients.entry((address.to_owned(), purpose)) {
+            Entry::Occupied(known) => known.get().clone(),
+            Entry::Vacant(new) => new.insert(self.new_client(address, KEEPALIVE, KEEPALIVE_TIMEOUT)?).clone(),
+        })
+    }
+
+    /// A client with a connection of its own, which is pinged at this interval.
+    pub(crate) fn new_client(
+        &self,
+        address: &str,
+        ping_interval: Duration,
+        ping_timeout: Duration,
+    ) -> Result<PeerClient<Channel>, tonic::transport::Error> {
+        let endpoint = Endpoint::from_shared(format!("http://{address}"))?
+            .connect_timeout(CONNECT_TIMEOUT)
+            .tcp_nodelay(true)
+            .http2_keep_alive_interval(ping_interval)
+            .keep_alive_timeout(ping_timeout)
+            .keep_alive_while_idle(true);
+        Ok(PeerClient::new(self.connect.connect_lazy(&endpoint))
             .max_decoding_message_size(MESSAGE_LIMIT)
             .max_encoding_message_size(MESSAGE_LIMIT))
     }

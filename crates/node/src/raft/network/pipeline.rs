@@ -175,6 +175,9 @@ impl<'s> Pipeline<'s> {
                 Ok(())
             }
             Event::Request(Some(entries)) => {
+                if let Some(known) = self.link.log_ends.last_known(self.link.id, &entries) {
+                    return Err(Progress::Ends(Ok(Ok(Some(known)))));
+                }
                 // Entries carry the newest commit.
                 self.held = None;
                 self.send(entries)

@@ -18,6 +18,7 @@ use crate::raft::members::identity::MemberIdentity;
 use crate::raft::network::Network;
 use crate::raft::network::peers::Peers;
 use crate::raft::store::formats::{Append, AppendAnswer, Payload, WireEntry};
+use crate::raft::store::log_store::LogStore;
 use follower::{Follower, Stream as Taken};
 
 const VOTE: VoteRecord = VoteRecord { term: 1, node: 1, committed: true };
@@ -52,7 +53,10 @@ impl Leader {
         let identity = Identity { node: 1, incarnation: "one".into() };
         let identity =
             Arc::new(MemberIdentity::new(identity, "cluster".into(), Arc::default(), PeerMemory::default()));
-        let mut network = Network::new(Arc::clone(&identity), Peers::over(Arc::new(follower.way.clone())));
+        let folder = tempfile::tempdir().unwrap();
+        let store = LogStore::open(folder.path(), 1, Arc::new(|_: &std::io::Error| {})).unwrap().store;
+        let peers = Peers::over(Arc::new(follower.way.clone()));
+        let mut network = Network::new(Arc::clone(&identity), peers, store);
         let target = Member { address: "follower:1".into(), incarnation: "two".into(), ..Member::default() };
         Self::over(network.new_client(2, &target).await, identity)
     }

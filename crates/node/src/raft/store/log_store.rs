@@ -119,6 +119,15 @@ impl LogStore {
         cache.entries.last().or(cache.purged).map(convert::position)
     }
 
+    /// The position of the last committed entry.
+    pub(crate) fn committed(&self) -> Option<Position> {
+        read_lock(&self.cache).committed.map(convert::position)
+    }
+
+    pub(crate) fn contains(&self, position: Position) -> bool {
+        read_lock(&self.cache).entries.at(position.index) == Some(position)
+    }
+
     /// When the last batch was appended, if it has this cluster time and this process appended it.
     pub(crate) fn received_at(&self, stamp_ms: u64) -> Option<Instant> {
         read_lock(&self.cache).received.filter(|(time_ms, _)| *time_ms == stamp_ms).map(|(_, at)| at)

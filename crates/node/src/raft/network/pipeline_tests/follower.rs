@@ -128,6 +128,14 @@ fn unknown<T>() -> Result<T, Status> {
 impl Peer for Door {
     type ArchiveStream = BoxStream<'static, Answer>;
     type ReplicateStream = BoxStream<'static, Answer>;
+    type WatchStream = BoxStream<'static, Answer>;
+
+    async fn watch(
+        &self,
+        _: Request<baton_api::WatchRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
+        unknown()
+    }
 
     async fn append(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         let (reply, answer) = oneshot::channel();
