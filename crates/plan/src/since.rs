@@ -132,3 +132,5 @@ pub const READINESS: u32 = 3;
 
 /// Steps and runs have the limits of [`crate::size`]. A large run keeps no printed text, and long reasons are cut.
 pub const SIZE_LIMITS: u32 = 4;
+/// Retention keeps the child plans and the `finally` of a run, even if the run has not reached them.
+pub const KEPT_VERSIONS: u32 = 4;

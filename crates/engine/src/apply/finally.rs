@@ -27,14 +27,8 @@ impl State {
             if self.version.0 >= since::RETENTION {
                 self.note_use(&run, at);
             }
-            if version.plan.finally.0.is_none() {
-                continue;
-            }
+            let Some(own) = self.finally_of(&run) else { continue };
             let plan = format!("{FOLLOW_UP_PREFIX}{}", run.plan);
-            let versions =
-                self.plans.get(&plan).map(|history| history.versions.as_slice()).unwrap_or_default();
-            // A plan can have versions without `finally`, so its numbers differ from those of the plan.
-            let Some(own) = versions.iter().rfind(|one| one.source == version.source) else { continue };
             let request = Request::new(&format!("{plan}/{id}/{}", at.index), &run.operator);
             let is_stable = self.version.0 >= since::RECONCILED_FINALLY;
             // A run of the first release has no salt. The request cannot replace it, because a restore changes the index.

@@ -3,10 +3,15 @@
 //!
 //! Stored in the snapshot since cluster version 3: append only.
 
+use std::sync::Arc;
+
+use baton_plan::since;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Moment;
 use crate::state::State;
+use crate::state::automations::FOLLOW_UP_PREFIX;
+use crate::state::plans::PlanVersion;
 use crate::state::run::Run;
 
 /// A day, in milliseconds.
@@ -51,18 +56,37 @@ impl State {
 
     /// Notes which plan versions a run has used that has just ended.
     pub(crate) fn note_use(&mut self, run: &Run, at: Moment) {
-        for frame in &run.frames {
-            if let Some(history) = self.plans.get_mut(&frame.plan) {
-                history.used_ms.0.insert(frame.version, at.stamp.time_ms);
+        for (plan, version) in self.needed_versions(run) {
+            if let Some(history) = self.plans.get_mut(&plan) {
+                history.used_ms.0.insert(version, at.stamp.time_ms);
             }
         }
+    }
+
+    /// The plan versions that a run has carried out, or may still carry out.
+    fn needed_versions(&self, run: &Run) -> Vec<(String, u32)> {
+        let mut needed: Vec<_> = run.frames.iter().map(|frame| (frame.plan.clone(), frame.version)).collect();
+        if self.version.0 >= since::KEPT_VERSIONS {
+            needed.extend(run.pins.clone());
+            needed.extend(self.finally_of(run).map(|own| (own.plan.name.clone(), own.version)));
+        }
+        needed
+    }
+
+    /// The version of the internal plan with the `finally` steps that follow this run.
+    pub(crate) fn finally_of(&self, run: &Run) -> Option<Arc<PlanVersion>> {
+        let version = self.version_of(run);
+        version.plan.finally.0.as_ref()?;
+        let history = self.plans.get(&format!("{FOLLOW_UP_PREFIX}{}", run.plan))?;
+        // A plan can have versions without `finally`, so its numbers differ from those of the plan.
+        history.versions.iter().rfind(|one| one.source == version.source).cloned()
     }
 
     /// Deletes versions of a plan that only deleted runs have used. The newest version stays.
     pub(crate) fn delete_old_versions(&mut self, plan: &str) {
         let deleted_until_ms = self.retention.0.deleted_until_ms;
-        let active = self.active.iter().flat_map(|id| &self.runs[id].frames);
-        let in_use: Vec<_> = active.filter(|frame| frame.plan == plan).map(|frame| frame.version).collect();
+        let needed = self.active.iter().flat_map(|id| self.needed_versions(&self.runs[id]));
+        let in_use: Vec<_> = needed.filter(|(name, _)| name == plan).map(|(_, version)| version).collect();
         if let Some(history) = self.plans.get_mut(plan) {
             history.delete_old(deleted_until_ms, |version| in_use.contains(&version));
         }
