@@ -10,6 +10,7 @@
 //! | When is its own certificate renewed, and for which hosts? | `certificate` |
 //! | Which connections are accepted, and on which threads? | `connections`, `serving` |
 //! | How does a command get into the log? | `leader/propose`, the only way |
+//! | How large may the state and the log become? | `leader/room`, `raft/store/log_size` |
 //! | What does a leader do when its term begins, and during it? | `leader/duties`, `leader/term`; `clock` keeps cluster time |
 //! | When does a lease expire? What is an agent sent? When is a region silent? | [`baton_engine::leader`] |
 //! | May this agent join? | `grpc/agents/admission`, `leader/sessions` |

@@ -164,3 +164,25 @@ fn no_request_ends_a_coordinator_or_changes_the_leader() {
     let run = capped.cluster.run("child");
     capped.cluster.wait_for_run(&run, "succeeded");
 }
+
+/// Each of these requests is within its limits. Together they would fill the memory, and no snapshot could hold them.
+#[test]
+fn large_requests_one_after_the_other_end_no_coordinator() {
+    let capped = Capped::start();
+    let message = "${params.p}".repeat(240);
+    let large =
+        format!("{}  steps:\n    - {{name: a, approval: {{message: '{message}'}}}}\n", params(65_000, 1));
+    capped.cluster.plan("large", &large);
+    capped.cluster.plan("small", "  steps:\n    - {name: a, noop: {}}\n");
+    let start =
+        |id: u32| capped.send("a large run", &["run", "start", "large", "--request-id", &id.to_string()]);
+    let refused = (0..100).map(start).find(|output| output.code != 0).expect("a refusal");
+    assert_contains(&start(0).success().stdout, &["large-1"]);
+    assert_contains(&refused.stderr, &["active runs have", "is the most; nothing was done"]);
+    for run in 1..=6 {
+        capped
+            .send("a full cluster", &["run", "cancel", &format!("large-{run}"), "--reason", "full"])
+            .success();
+    }
+    capped.cluster.wait_until("room for a run", || capped.send("room", &["run", "start", "small"]).code == 0);
+}

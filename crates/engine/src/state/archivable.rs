@@ -6,10 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use baton_plan::plan::{Action, Plan};
+
 use crate::log::{AttemptKey, Batch, Command};
 use crate::state::State;
 use crate::state::reconciliation::followed_id;
 use crate::state::run::Run;
+
+/// How many steps a run is assumed to have if its plan does not say.
+const LARGE_RUN_STEPS: usize = 10_000;
+const MAX_SEARCHED_STEPS: usize = 1000;
 
 impl State {
     /// Runs that the batch names and the state lacks. Put back those that were archived before applying the batch.
@@ -20,11 +26,13 @@ impl State {
 
     /// How many steps the batch concerns at most, as far as it names runs and plans.
     pub fn reach(&self, batch: &Batch) -> usize {
-        let steps_of = |run: &str| self.runs.get(run).map_or(0, |run| run.steps.len());
+        let steps_of = |run: &str| {
+            self.runs.get(run).map_or(0, |run| most_steps(&self.version_of(run).plan).max(run.steps.len()))
+        };
         let reach = |command: &Command| match command {
             Command::StartRun { plan, .. } => {
                 let newest = self.newest_version(plan);
-                newest.map_or(0, |version| version.plan.steps.len())
+                newest.map_or(0, |version| most_steps(&version.plan))
             }
             Command::BeginTerm { .. }
             | Command::DeclareLost { .. }
@@ -126,4 +134,15 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
     };
     let recounted = held.iter().chain(over).map(|key| key.run.as_str());
     one.into_iter().map(String::as_str).chain(recounted.clone()).chain(recounted.filter_map(followed_id))
+}
+
+/// How many steps a run of this plan may have. Fan-outs and child plans add steps that are not known in advance.
+fn most_steps(plan: &Plan) -> usize {
+    // A long plan is not searched for each of its commands.
+    let may_grow = plan.steps.len() > MAX_SEARCHED_STEPS
+        || plan
+            .steps
+            .iter()
+            .any(|step| step.for_each.is_some() || matches!(step.work.action, Action::Child(_)));
+    if may_grow { LARGE_RUN_STEPS } else { plan.steps.len() }
 }

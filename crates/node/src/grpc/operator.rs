@@ -61,6 +61,7 @@ impl OperatorService {
         if sabotage::planted(Bug::AckBeforeCommit) {
             return self.answer_early(&leader_term, command);
         }
+        let _reserved = leader_term.room.reserve(&self.cluster, &command).await.map_err(convert::rejected)?;
         leader_term.proposer.propose(command).await.map_err(|error| convert::status(error, &self.cluster))
     }
 

@@ -13,5 +13,6 @@ mod preference;
 pub(crate) mod propose;
 pub(crate) mod questions;
 pub(crate) mod readiness;
+mod room;
 mod sessions;
 pub(crate) mod term;

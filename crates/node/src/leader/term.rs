@@ -17,6 +17,7 @@ use crate::leader::measurements::Measurements;
 use crate::leader::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use crate::leader::questions::Questions;
 use crate::leader::readiness::checker::Checker;
+use crate::leader::room::Room;
 use crate::leader::sessions::Sessions;
 use crate::locks::lock;
 use crate::raft::Cluster;
@@ -44,6 +45,7 @@ pub(crate) struct LeaderTerm {
     /// The checks of readiness in this term.
     pub(crate) readiness: Checker,
     pub(super) measurements: Measurements,
+    pub(crate) room: Room,
 }
 
 /// The current term, if this coordinator leads.
@@ -77,6 +79,7 @@ impl LeaderTerm {
             questions: Questions::default(),
             readiness: Checker::default(),
             measurements: Measurements::default(),
+            room: Room::default(),
         }
     }
 

@@ -92,6 +92,7 @@ impl Cluster {
         cluster.ask_before_voting(members_where(&members, |member| member != id));
         cluster.persist_peer_memory();
         cluster.watch_disk_space();
+        cluster.watch_log_size();
         cluster.watch_digests();
         cluster.watch_version();
         cluster.watch_contacts();

@@ -38,7 +38,7 @@ impl Command {
     }
 
     /// The request whose id the state remembers.
-    fn request(&self) -> Option<&Request> {
+    pub fn request(&self) -> Option<&Request> {
         match self {
             Command::RegisterPlan { request, .. }
             | Command::RegisterTemplate { request, .. }

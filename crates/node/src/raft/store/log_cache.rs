@@ -107,6 +107,11 @@ impl LogCache {
         self.entries.get(&index).map(|cached| cached.at)
     }
 
+    /// The size of all entries on disk.
+    pub(crate) fn bytes(&self) -> usize {
+        self.entries.values().map(|cached| cached.body.len()).sum()
+    }
+
     /// The id of the last entry.
     pub(crate) fn last(&self) -> Option<LogId> {
         self.entries.values().next_back().map(|cached| convert::log_id(cached.at))

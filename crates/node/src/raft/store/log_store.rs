@@ -119,6 +119,11 @@ impl LogStore {
         cache.entries.last().or(cache.purged).map(convert::position)
     }
 
+    /// The size of all entries.
+    pub(crate) fn bytes(&self) -> usize {
+        read_lock(&self.cache).entries.bytes()
+    }
+
     /// The position of the last committed entry.
     pub(crate) fn committed(&self) -> Option<Position> {
         read_lock(&self.cache).committed.map(convert::position)

@@ -5,6 +5,7 @@ pub(super) mod digest;
 mod disk_space;
 pub(crate) mod formats;
 mod log_cache;
+mod log_size;
 pub(super) mod log_store;
 pub(super) mod snapshot;
 pub(super) mod state_machine;

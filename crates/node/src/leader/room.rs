@@ -1,0 +1,102 @@
+//! Refuses requests that would let the state outgrow a snapshot. A coordinator that cannot write its snapshot ends.
+
+use std::hash::Hasher;
+use std::time::Duration;
+
+use baton_engine::command::Request;
+use baton_engine::{Command, Rejection, State};
+use baton_plan::size;
+use baton_storage::codec;
+use tokio::sync::{Mutex, MutexGuard};
+use tokio::time::Instant;
+
+use crate::blocking::in_place;
+use crate::raft::Cluster;
+use crate::raft::formats::SnapshotState;
+
+/// Nothing is registered beyond this size. The rest is kept for runs, so that old plans cannot prevent a recovery.
+const MAX_BYTES_FOR_FILES: usize = 128 << 20;
+/// No run starts beyond this size. The last one can still grow to its own limit.
+const MAX_BYTES_FOR_RUNS: usize = 176 << 20;
+/// A request of this size gets a new measurement, and the next request waits until it is applied.
+const MIN_LARGE_BYTES: usize = 1 << 20;
+/// A measurement counts for this many times as long as it took.
+const MEASUREMENT_LIFETIME: u32 = 100;
+const MIN_MEASUREMENT_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The size of the state, as far as the leader knows it.
+#[derive(Default)]
+pub(crate) struct Room(Mutex<Estimate>);
+
+/// The last measurement, plus the requests that were accepted since.
+#[derive(Default)]
+pub(crate) struct Estimate {
+    bytes: usize,
+    valid_until: Option<Instant>,
+}
+
+impl Room {
+    /// Requires room for a command that adds to the state. Keep the result until the command is applied.
+    pub(crate) async fn reserve(
+        &self,
+        cluster: &Cluster,
+        command: &Command,
+    ) -> Result<Option<MutexGuard<'_, Estimate>>, Rejection> {
+        let Some((limit, advice)) = limit_of(command) else { return Ok(None) };
+        let bytes = command.check_size()?;
+        let is_large = bytes >= MIN_LARGE_BYTES;
+        let mut estimate = self.0.lock().await;
+        let began = Instant::now();
+        if is_large || estimate.valid_until.is_none_or(|until| until <= began) {
+            estimate.bytes = in_place(|| stored_bytes(cluster.read(State::clone)));
+            let lifetime = MIN_MEASUREMENT_INTERVAL.max(began.elapsed() * MEASUREMENT_LIFETIME);
+            estimate.valid_until = Some(began + lifetime);
+        }
+        let is_repeated =
+            |request: &Request| cluster.read(|state| state.requests.receipt(&request.id).is_some());
+        if estimate.bytes + bytes > limit && !command.request().is_some_and(is_repeated) {
+            let (used, limit) = (size::format(estimate.bytes), size::format(limit));
+            return Err(Rejection::Refused(format!(
+                "the cluster's plans, alerts and active runs have {used}, and with this request {limit} is the most; \
+                 nothing was done: {advice}"
+            )));
+        }
+        estimate.bytes += bytes;
+        Ok(is_large.then_some(estimate))
+    }
+}
+
+/// Up to which size of the state a command is accepted, and what to do beyond it. Decisions are always accepted,
+/// because they make room.
+fn limit_of(command: &Command) -> Option<(usize, &'static str)> {
+    match command {
+        Command::RegisterPlan { .. }
+        | Command::RegisterTemplate { .. }
+        | Command::RegisterAutomation { .. } => Some((
+            MAX_BYTES_FOR_FILES,
+            "cancel large runs, or let `baton cluster retention` delete old versions of plans",
+        )),
+        Command::StartRun { .. } | Command::ReceiveSignal { .. } => {
+            Some((MAX_BYTES_FOR_RUNS, "cancel large runs, or wait until they have ended"))
+        }
+        _ => None,
+    }
+}
+
+fn stored_bytes(state: State) -> usize {
+    let mut counter = ByteCounter(0);
+    // A state that cannot be written has no room either.
+    codec::hash(&SnapshotState(state), &mut counter).map_or(codec::BODY_LIMIT, |()| counter.0)
+}
+
+struct ByteCounter(usize);
+
+impl Hasher for ByteCounter {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 += bytes.len();
+    }
+
+    fn finish(&self) -> u64 {
+        self.0 as u64
+    }
+}
