@@ -134,3 +134,5 @@ pub const READINESS: u32 = 3;
 pub const SIZE_LIMITS: u32 = 4;
 /// Retention keeps the child plans and the `finally` of a run, even if the run has not reached them.
 pub const KEPT_VERSIONS: u32 = 4;
+/// After a restore, an undo that must not happen twice is in doubt if its step had an attempt in the lost time.
+pub const RECONCILED_UNDOS: u32 = 4;

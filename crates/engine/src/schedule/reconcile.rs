@@ -6,8 +6,9 @@
 //! it: it is awaited, reported, probed or left in doubt (`doubt`).
 
 use baton_plan::plan::StepIndex;
+use baton_plan::since;
 
-use crate::log::{AgentInstance, AttemptKey, AttemptResult, Event, Moment, Outcome};
+use crate::log::{AgentInstance, AttemptKey, AttemptResult, Direction, Event, Moment, Outcome};
 use crate::schedule::blocker::Blocker;
 use crate::schedule::transition::Transition;
 use crate::state::epoch::base;
@@ -98,9 +99,8 @@ impl Transition<'_> {
         let awaited = reported.as_ref().is_some_and(|evidence| evidence.held);
         let other = reported.is_none().then(|| self.evidence_of_other_finally(index)).flatten();
         let has_other_ids = other.is_some();
-        let Some(evidence) = reported.or(other).or_else(|| self.assume_evidence(index, region)) else {
-            return Ok(false);
-        };
+        let assumed = || self.assume_undo(index).or_else(|| self.assume_evidence(index, region));
+        let Some(evidence) = reported.or(other).or_else(assumed) else { return Ok(false) };
         let available = self.available();
         available.check_limits(index, region)?;
         available.check_units(index)?;
@@ -177,6 +177,21 @@ impl Transition<'_> {
         let instance = self.reconciliation.blank.get(region).filter(|_| self.may_assume(index))?.clone();
         let token = self.next_token();
         Some(Evidence { token, instance, host: String::new(), held: false, ending: None })
+    }
+
+    /// An undo that must be assumed. Journals do not say in which direction an attempt went, so the one that was adopted
+    /// for the step may have been its undo.
+    fn assume_undo(&mut self, index: StepIndex) -> Option<Evidence> {
+        let newest = self.run.steps[index].attempt()?;
+        let is_first_undo = self.direction(index) == Direction::Undo && newest.direction != Direction::Undo;
+        if self.cluster_version < since::RECONCILED_UNDOS || !is_first_undo || self.work(index).idempotent {
+            return None;
+        }
+        let mut events = self.run.timeline.iter().rev().map(|entry| &entry.event);
+        events
+            .find(|event| matches!(event, Event::AttemptAdopted { token, .. } if *token == newest.token))?;
+        let instance = AgentInstance::clone(&newest.instance);
+        Some(Evidence { token: self.next_token(), instance, host: String::new(), held: false, ending: None })
     }
 
     /// Makes an attempt of the lost time the step's newest. With `awaited`, its agent still has to report the end.
