@@ -2,6 +2,8 @@
 //!
 //! `BATON_TEST_SEED=N` tries other sizes.
 
+use std::io::Write as _;
+use std::net::TcpStream;
 use std::process::Command;
 
 use fastrand::Rng;
@@ -178,11 +180,25 @@ fn large_requests_one_after_the_other_end_no_coordinator() {
         |id: u32| capped.send("a large run", &["run", "start", "large", "--request-id", &id.to_string()]);
     let refused = (0..100).map(start).find(|output| output.code != 0).expect("a refusal");
     assert_contains(&start(0).success().stdout, &["large-1"]);
-    assert_contains(&refused.stderr, &["active runs have", "is the most; nothing was done"]);
+    assert_contains(&refused.stderr, &["active runs would have", "is the most; nothing was done"]);
+    capped.send("a full cluster", &["cluster", "backup", &capped.cluster.file("backup")]).success();
     for run in 1..=6 {
         capped
             .send("a full cluster", &["run", "cancel", &format!("large-{run}"), "--reason", "full"])
             .success();
     }
     capped.cluster.wait_until("room for a run", || capped.send("room", &["run", "start", "small"]).code == 0);
+}
+
+#[test]
+fn an_alert_with_the_longest_labels_is_accepted() {
+    let cluster = Cluster::start(&[], SETTINGS);
+    let labels: serde_json::Map<_, _> =
+        (0..64).map(|label| (format!("l{label}"), "x".repeat(1024).into())).collect();
+    let body = serde_json::json!({"alerts": [{"status": "firing", "labels": labels}]}).to_string();
+    let mut stream = TcpStream::connect(cluster.address(cluster.leader())).unwrap();
+    let head = "POST /signals/alertmanager HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json";
+    write!(stream, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).unwrap();
+    let answer = std::io::read_to_string(stream).unwrap();
+    assert!(answer.starts_with("HTTP/1.1 20"), "{answer}");
 }

@@ -1,12 +1,10 @@
 //! Refuses requests that would let the state outgrow a snapshot. A coordinator that cannot write its snapshot ends.
 
-use std::hash::Hasher;
 use std::time::Duration;
 
 use baton_engine::command::Request;
 use baton_engine::{Command, Rejection, State};
 use baton_plan::size;
-use baton_storage::codec;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
@@ -48,17 +46,17 @@ impl Room {
         let mut estimate = self.0.lock().await;
         let began = Instant::now();
         if is_large || estimate.valid_until.is_none_or(|until| until <= began) {
-            estimate.bytes = in_place(|| stored_bytes(cluster.read(State::clone)));
+            estimate.bytes = in_place(|| SnapshotState(cluster.read(State::clone)).bytes());
             let lifetime = MIN_MEASUREMENT_INTERVAL.max(began.elapsed() * MEASUREMENT_LIFETIME);
             estimate.valid_until = Some(began + lifetime);
         }
         let is_repeated =
             |request: &Request| cluster.read(|state| state.requests.receipt(&request.id).is_some());
         if estimate.bytes + bytes > limit && !command.request().is_some_and(is_repeated) {
-            let (used, limit) = (size::format(estimate.bytes), size::format(limit));
+            let limit = size::format(limit);
             return Err(Rejection::Refused(format!(
-                "the cluster's plans, alerts and active runs have {used}, and with this request {limit} is the most; \
-                 nothing was done: {advice}"
+                "with this request, the cluster's plans, alerts and active runs would have more than {limit}, which is the \
+                 most; nothing was done: {advice}"
             )));
         }
         estimate.bytes += bytes;
@@ -80,23 +78,5 @@ fn limit_of(command: &Command) -> Option<(usize, &'static str)> {
             Some((MAX_BYTES_FOR_RUNS, "cancel large runs, or wait until they have ended"))
         }
         _ => None,
-    }
-}
-
-fn stored_bytes(state: State) -> usize {
-    let mut counter = ByteCounter(0);
-    // A state that cannot be written has no room either.
-    codec::hash(&SnapshotState(state), &mut counter).map_or(codec::BODY_LIMIT, |()| counter.0)
-}
-
-struct ByteCounter(usize);
-
-impl Hasher for ByteCounter {
-    fn write(&mut self, bytes: &[u8]) {
-        self.0 += bytes.len();
-    }
-
-    fn finish(&self) -> u64 {
-        self.0 as u64
     }
 }

@@ -11,10 +11,12 @@ use baton_engine::access::covers;
 use baton_engine::command::{AutomationChange, Signal};
 use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
+use baton_identity::invitation::digest_of;
 use baton_plan::Automation;
 use baton_plan::automation::{Kind, When};
 use baton_plan::plan::ParamKind;
 use baton_plan::since;
+use baton_plan::size::MAX_NAME_BYTES;
 use baton_plan::stored::Since;
 use tonic::Status;
 
@@ -184,6 +186,8 @@ impl OperatorService {
         {
             return Err(status);
         }
+        // The id of an alert can consist of all its labels.
+        let request_id = if request_id.len() > MAX_NAME_BYTES { digest_of(&request_id) } else { request_id };
         let request = without_roles(request_id, source.clone());
         let signal = Signal { name, labels, source, resolved };
         let since_wall_ms = Since(since_ms.filter(|_| self.cluster.version() >= since::LASTING_CONDITIONS));

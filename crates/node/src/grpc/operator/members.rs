@@ -127,8 +127,9 @@ impl OperatorService {
         let begun = self.cluster.begin_backup(wall_ms()).await;
         let BackupPrefix { bytes, archived } =
             begun.map_err(|error| convert::read_status(error, &self.cluster))?;
-        let beginning = bytes.chunks(PART_BYTES).map(|part| Ok(api::BackupPart { bytes: part.to_vec() }));
-        let beginning = tokio_stream::iter(beginning.collect::<Vec<_>>());
+        let beginning = tokio_stream::iter((0..bytes.len()).step_by(PART_BYTES).map(move |at| {
+            Ok(api::BackupPart { bytes: bytes[at..bytes.len().min(at + PART_BYTES)].to_vec() })
+        }));
         let rest = self.cluster.archive_parts(0, archived);
         let rest = rest.map(|part| part.map(|bytes| api::BackupPart { bytes }).map_err(backup_error));
         Ok(Box::pin(beginning.chain(rest)))

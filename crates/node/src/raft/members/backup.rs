@@ -13,7 +13,7 @@ use baton_storage::file;
 use baton_storage::position::Position;
 use serde::{Deserialize, Serialize};
 
-use crate::blocking::run_blocking;
+use crate::blocking::run_blocking_io;
 use crate::raft::cluster::{Cluster, ReadError};
 use crate::raft::store::convert;
 use crate::raft::store::formats::{ArchivePart, Members, SnapshotState};
@@ -88,8 +88,14 @@ impl Cluster {
         let members = convert::members(&self.membership());
         let (cluster, at) = (self.identity().cluster(), Position { term, index });
         let head = BackupHead { cluster, at, members, wall_ms, archived };
-        let encode = move || [codec::encode(&head), codec::encode(&SnapshotState(state))].concat();
-        let encoded = run_blocking(encode).await;
+        let encode = move || {
+            let (head, state) = (codec::encode(&head), SnapshotState(state));
+            // A buffer that grows would need three times the state's size.
+            let mut out = io::Cursor::new(Vec::with_capacity(head.len() + codec::HEADER_LEN + state.bytes()));
+            out.write_all(&head)?;
+            codec::encode_to(&state, &mut out).map(|()| out.into_inner())
+        };
+        let encoded = run_blocking_io(encode).await;
         let bytes = encoded.map_err(|error| ReadError::Unavailable(error.to_string()))?;
         Ok(BackupPrefix { bytes, archived })
     }

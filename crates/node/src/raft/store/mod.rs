@@ -9,5 +9,6 @@ mod log_size;
 pub(super) mod log_store;
 pub(super) mod snapshot;
 pub(super) mod state_machine;
+mod state_size;
 #[cfg(test)]
 mod suite_tests;
