@@ -26,6 +26,11 @@ pub(crate) fn in_place<T>(work: impl FnOnce() -> T) -> T {
     result.expect("the work was done")
 }
 
+/// As [`in_place`] for long work. Short work is not worth the change of threads.
+pub(crate) fn in_place_if<T>(is_long: bool, work: impl FnOnce() -> T) -> T {
+    if is_long { in_place(work) } else { work() }
+}
+
 /// Starts `work` on a thread that may block, and finishes it even if the future is dropped. On a runtime with a single
 /// thread, it runs at once. An error means that the work panicked or the runtime has ended.
 pub(crate) fn run_blocking<T: Send + 'static>(

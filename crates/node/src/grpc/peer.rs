@@ -12,11 +12,14 @@ use futures::{Stream, StreamExt};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::blocking::run_blocking_io;
+use crate::blocking::{in_place_if, run_blocking_io};
 use crate::raft::formats::{
     Append, ArchiveRequest, SnapshotAnswer, SnapshotPart, Transfer, VoteRequestRecord,
 };
 use crate::raft::{AppendRequest, Cluster, MESSAGE_LIMIT, Member, Refusal, convert, stale_data};
+
+/// A larger frame is decoded while another thread answers heartbeats.
+const MAX_INLINE_BYTES: usize = 1 << 20;
 
 /// The answer to a member whose frame is refused.
 fn refused(refusal: Refusal) -> Status {
@@ -54,7 +57,7 @@ impl PeerService {
         self.cluster.identity().check(frame, &membership).map_err(refused)?;
         stale_data::exit_if_behind(self.cluster.identity(), frame.from, frame.remembered);
         self.cluster.identity().remember(frame);
-        codec::decode(&frame.body).map_err(unreadable)
+        in_place_if(frame.body.len() > MAX_INLINE_BYTES, || codec::decode(&frame.body)).map_err(unreadable)
     }
 
     /// Refuses a request that needs disk space when there is too little.

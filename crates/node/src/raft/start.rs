@@ -30,9 +30,6 @@ use crate::blocking::run_blocking;
 use crate::config::Config;
 use crate::platform::{OpenLog, Platform};
 
-/// A leader whose quorum has not answered for this long falls silent.
-const QUORUM_LOSS_MS: u64 = 3000;
-
 impl Cluster {
     /// Opens the data and starts Raft, but does not listen. Nothing happens until [`Cluster::peer_service`] is served
     /// and [`Cluster::join_or_create`] is called.
@@ -169,9 +166,6 @@ fn raft_config(config: &Config) -> anyhow::Result<Arc<openraft::Config>> {
         // Must exceed the snapshot's interval, or a follower gets one snapshot after another.
         replication_lag_threshold: 2 * config.snapshot_after,
         install_snapshot_timeout: 60_000,
-        // If a leader's messages arrive but no answer comes back, it must fall silent so that another can be elected.
-        // The interval is long enough that a disk which stalls for a moment does not count.
-        quorum_loss_probe_interval: Some((2 * config.election_ms.1).max(QUORUM_LOSS_MS)),
         ..openraft::Config::default()
     };
     Ok(Arc::new(raft.validate().context("raft's settings do not fit")?))

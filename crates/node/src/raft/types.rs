@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use baton_engine::{Batch, Reply};
+use baton_engine::{Batch, Command, Reply};
 use baton_plan::stored::FormatVersion;
 use openraft::impls::leader_id_std;
 use serde::{Deserialize, Serialize};
@@ -37,6 +37,18 @@ pub(crate) fn members_where(membership: &Membership, is_wanted: impl Fn(u64) -> 
 
 pub(crate) fn is_voter(membership: &Membership, id: u64) -> bool {
     membership.voter_ids().any(|voter| voter == id)
+}
+
+/// Whether a batch registers a file. Such a batch can have megabytes, and others cannot.
+pub(crate) fn has_file(batch: &Batch) -> bool {
+    batch.commands.iter().any(|command| {
+        matches!(
+            command,
+            Command::RegisterPlan { .. }
+                | Command::RegisterTemplate { .. }
+                | Command::RegisterAutomation { .. }
+        )
+    })
 }
 
 /// A batch on its way through the log; shared, because several tasks hold it at once.

@@ -42,6 +42,7 @@ impl Cluster {
             loop {
                 let current = leadership.borrow_and_update().clone();
                 cluster.0.leader_watch.reset();
+                cluster.0.network.mute_heartbeats(false);
                 tokio::select! {
                     never = cluster.watch_leader(current) => match never {},
                     changed = leadership.changed() => if changed.is_err() { return },
@@ -50,7 +51,10 @@ impl Cluster {
         });
     }
 
-    async fn watch_leader(&self, Leadership { term, leader, .. }: Leadership) -> Infallible {
+    async fn watch_leader(&self, Leadership { term, leader, leads }: Leadership) -> Infallible {
+        if leads {
+            return self.fall_silent_without_quorum().await;
+        }
         let Some((id, member)) = leader.filter(|(id, _)| *id != self.0.config.id) else {
             return pending().await;
         };

@@ -5,6 +5,7 @@ pub(super) mod first_vote;
 pub(super) mod leader_watch;
 mod lost_entries;
 pub(super) mod peer_memory;
+mod quorum_loss;
 mod remembered_peers;
 pub(crate) mod stale_data;
 mod voting;

@@ -2,6 +2,7 @@
 //! replication hangs on a member that was cut off, even after the partition has ended.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use baton_api::peer_client::PeerClient;
@@ -37,6 +38,7 @@ pub(crate) struct Link {
     pub(crate) id: u64,
     pub(crate) acknowledged: Acknowledged,
     pub(crate) log_ends: LogEnds,
+    pub(crate) is_muted: Arc<AtomicBool>,
     pub(crate) identity: Arc<MemberIdentity>,
     pub(crate) peers: Peers,
     pub(crate) target: Member,
@@ -52,6 +54,8 @@ pub(crate) enum CallError {
     Refused(Box<Status>),
     #[error("it answers no more")]
     Ended,
+    #[error("this leader is silent, because no quorum answers it")]
+    Muted,
     #[error("an answer came that nobody had asked for")]
     Unasked,
     #[error("an answer cannot be read: {0}")]

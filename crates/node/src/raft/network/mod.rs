@@ -11,6 +11,7 @@ mod pipeline;
 pub(crate) mod pipes;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use baton_api::peer_client::PeerClient;
@@ -27,7 +28,7 @@ use tonic::transport::Channel;
 use tracing::{Instrument as _, debug_span};
 
 use self::acknowledged::Acknowledged;
-use self::link::Link;
+use self::link::{CallError, Link};
 use self::log_ends::LogEnds;
 use self::peers::{Peers, Purpose};
 use crate::raft::members::identity::MemberIdentity;
@@ -47,11 +48,23 @@ pub(crate) struct Network {
     peers: Peers,
     acknowledged: Acknowledged,
     log_ends: LogEnds,
+    is_muted: Arc<AtomicBool>,
 }
 
 impl Network {
     pub(crate) fn new(identity: Arc<MemberIdentity>, peers: Peers, store: LogStore) -> Self {
-        Self { identity, peers, acknowledged: Acknowledged::default(), log_ends: LogEnds::new(store) }
+        Self {
+            identity,
+            peers,
+            acknowledged: Acknowledged::default(),
+            log_ends: LogEnds::new(store),
+            is_muted: Arc::default(),
+        }
+    }
+
+    /// Stops or resumes all heartbeats, including those that reads ask for.
+    pub(super) fn mute_heartbeats(&self, is_muted: bool) {
+        self.is_muted.store(is_muted, Ordering::Relaxed);
     }
 
     /// Asks a member for a pre-vote without Raft. `None` if there is no answer in time.
@@ -70,6 +83,7 @@ impl Network {
             id,
             acknowledged: self.acknowledged.clone(),
             log_ends: self.log_ends.clone(),
+            is_muted: Arc::clone(&self.is_muted),
             identity: Arc::clone(&self.identity),
             peers: self.peers.clone(),
             target: target.clone(),
@@ -104,6 +118,9 @@ impl RaftNetworkV2<Types> for Link {
         request: AppendRequest,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        if self.purpose == Purpose::Heartbeat && self.is_muted.load(Ordering::Relaxed) {
+            return Err(CallError::Muted.into());
+        }
         let record = convert::append_record(&request);
         let asked = self.acknowledged.ask(self.id, &record);
         let send = |mut client: PeerClient<Channel>, frame| async move { client.append(frame).await };

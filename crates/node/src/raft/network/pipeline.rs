@@ -21,7 +21,9 @@ use tracing::debug_span;
 use super::acknowledged::SentAppend;
 use super::in_flight::{InFlight, MAX_MESSAGES, Sent};
 use super::link::{CallError, Link};
+use crate::blocking::in_place_if;
 use crate::raft::store::convert;
+use crate::raft::store::formats::{Payload, WireEntry};
 use crate::raft::types::*;
 
 /// How long a commit without entries waits for entries that can carry it. This saves every other message. A follower
@@ -219,7 +221,9 @@ impl<'s> Pipeline<'s> {
         let link = &*self.link;
         link.check_trusted()?;
         let record = convert::append_record(&request);
-        let body = codec::encode(&record);
+        let is_long =
+            |entry: &WireEntry| matches!(&entry.payload, Payload::Batch(batch, _) if has_file(batch));
+        let body = in_place_if(record.entries.iter().any(is_long), || codec::encode(&record));
         let peer_stream = match &mut self.peer_stream {
             Some(peer_stream) => peer_stream,
             None => self.peer_stream.insert(open(link)?),

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use super::digest::{self, Digests};
 use super::snapshot::{Loaded, RaftSnapshot, SnapshotBytes, SnapshotFolder};
-use crate::blocking::{in_place, run_blocking_io};
+use crate::blocking::{in_place, in_place_if, run_blocking_io};
 use crate::locks::{lock, read_lock, write_lock};
 use crate::platform::Witness;
 use crate::raft::archive::RunArchive;
@@ -263,10 +263,8 @@ impl MachineStore {
     /// archive.
     #[tracing::instrument(target = "stage", name = "apply", level = "debug", skip(self, batch))]
     fn apply_batch(&mut self, index: u64, batch: &Batch) -> io::Result<Vec<Reply>> {
-        if self.machine.read(|state| state.reach(batch)) > MAX_INLINE_STEPS {
-            return in_place(|| self.apply_here(index, batch));
-        }
-        self.apply_here(index, batch)
+        let is_long = has_file(batch) || self.machine.read(|state| state.reach(batch)) > MAX_INLINE_STEPS;
+        in_place_if(is_long, || self.apply_here(index, batch))
     }
 
     fn apply_here(&mut self, index: u64, batch: &Batch) -> io::Result<Vec<Reply>> {
