@@ -9,13 +9,13 @@ use crate::support::{Cluster, SLOW_ELECTIONS, run_baton};
 #[test]
 fn certificates_are_renewed_by_coordinators_that_came_later() {
     let mut cluster = Cluster::start_secured(SLOW_ELECTIONS, &[]);
-    for name in ["backup", "daily", "monthly"] {
+    for name in ["backup", "daily", "monthly", "screen"] {
         cluster.invite(name, &["--program", name, "--role", "viewer"]).success();
     }
     let [backup, daily, monthly] = ["backup", "daily", "monthly"].map(|name| cluster.certs_of(name));
     let late = cluster.invitation(&["--program", "late"]);
     let mut console = Command::new(env!("CARGO_BIN_EXE_baton"));
-    console.args(["console", "--servers", &cluster.servers(), "--certs", &cluster.certs_of("admin")]);
+    console.args(["console", "--certs", &cluster.certs_of("screen")]);
     let (_console, url) = Server::start(&mut console);
     let (console, key) = url.trim_start_matches("http://").split_once("/?key=").expect("a key");
 
@@ -32,6 +32,10 @@ fn certificates_are_renewed_by_coordinators_that_came_later() {
     // Both learn the members while an old coordinator is still there.
     run_baton(&["cluster", "status", "--certs", &daily], &[]).success();
     run_baton(&["cert", "renew", &monthly], &[]).success();
+    cluster.wait_until("the console to learn the members", || {
+        std::fs::read_to_string(cluster.certs_of("screen") + "/servers")
+            .is_ok_and(|known| known.contains(&new))
+    });
     for id in ["1", "2", "3"] {
         change(&["remove", id]);
     }
