@@ -15,11 +15,22 @@ const FIRST_SEED_WITH_LASTS: u64 = 1_000_000;
 /// From this seed on, some schedules restore a run whose `finally` has acted.
 const FIRST_SEED_WITH_FINALLY: u64 = 2_000_000;
 
-/// The script of a seed. In one of four, the cluster still has an older cluster version.
+/// From this cluster version on, a seed has the same script in each. A new version must not move seeds across this line,
+/// because tests rely on their scripts.
+const FIRST_WITH_ALL_OPERATIONS: u32 = 3;
+
+/// The script of a seed. In one of four, the cluster version is too old for some operations. Of the others, three in four
+/// have the newest version.
 pub fn generate(seed: u64) -> Script {
     let mut version_rng = Chance::new(seed).rng_for("version");
-    let is_older = version_rng.u32(..4) == 0;
-    generate_in(if is_older { version_rng.u32(FIRST..NEWEST) } else { NEWEST }, seed)
+    let version = if version_rng.u32(..4) == 0 {
+        version_rng.u32(FIRST..FIRST_WITH_ALL_OPERATIONS)
+    } else if version_rng.u32(..4) == 0 {
+        version_rng.u32(FIRST_WITH_ALL_OPERATIONS..NEWEST)
+    } else {
+        NEWEST
+    };
+    generate_in(version, seed)
 }
 
 /// The script of a seed for a cluster of this version.
