@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use baton_client::view::{AttemptView, Footprint, RunView, StepView, Time};
+use baton_client::view::{
+    AttemptView, Direction, Footprint, Outcome, RunStatus, RunView, StepKind, StepStatus, StepView, Time,
+};
 use baton_client::{Client, Filter, Search};
 use baton_forecast::{History, PastRun};
 use baton_plan::plan::Plan;
@@ -19,12 +21,14 @@ const MAX_RUNS: u32 = 50;
 pub(crate) struct Sample {
     pub(crate) step: String,
     #[serde(skip)]
-    pub(crate) kind: String,
+    pub(crate) kind: StepKind,
     pub(crate) run: String,
     pub(crate) plan_version: u32,
     pub(crate) drill: bool,
     pub(crate) region: Option<String>,
     pub(crate) status: String,
+    #[serde(skip)]
+    pub(crate) has_succeeded: bool,
     pub(crate) attempts: usize,
     /// The time in which it was worked on.
     pub(crate) took_ms: u64,
@@ -63,7 +67,9 @@ pub(crate) struct DiskLimit {
 pub(crate) fn ended_runs(plan: &str, since: Option<Duration>) -> Search {
     let mut search = Search::default();
     search.filter = Filter { limit: MAX_RUNS, plan: Some(plan.to_owned()), ..Filter::default() };
-    search.statuses = ["succeeded", "failed", "undone"].map(str::to_owned).to_vec();
+    search.statuses = [RunStatus::Succeeded, RunStatus::Failed, RunStatus::Undone]
+        .map(|status| status.to_string())
+        .to_vec();
     search.since = since;
     search
 }
@@ -81,19 +87,20 @@ pub(crate) async fn samples(
     Ok(samples)
 }
 
-fn run_samples(run: &RunView) -> impl Iterator<Item = Sample> + '_ {
-    let done = run.steps.iter().filter(|step| step.started_at.is_some() && step.direction == "do");
+pub(crate) fn run_samples(run: &RunView) -> impl Iterator<Item = Sample> + '_ {
+    let done = run.steps.iter().filter(|step| step.started_at.is_some() && step.direction() == Direction::Do);
     let done = done.map(|step| sample(run, step));
     // A step that was undone gives two samples: one for its action and one for its undo.
-    let undone = run.steps.iter().filter(|step| step.direction == "undo").flat_map(|step| {
-        ["do", "undo"].into_iter().filter_map(|direction| {
-            let attempt = step.attempts.iter().rfind(|attempt| attempt.direction == direction)?;
+    let undone = run.steps.iter().filter(|step| step.direction() == Direction::Undo).flat_map(|step| {
+        [Direction::Do, Direction::Undo].into_iter().filter_map(|direction| {
+            let attempt = step.attempts.iter().rfind(|attempt| attempt.direction() == direction)?;
             Some(Sample {
                 took_ms: attempt.elapsed_ms,
                 waited_ms: 0,
                 last_attempt_ms: Some(attempt.elapsed_ms),
                 status: attempt.outcome.clone()?,
-                is_undo: direction == "undo",
+                has_succeeded: attempt.outcome() == Some(Outcome::Succeeded),
+                is_undo: direction == Direction::Undo,
                 ended_at: attempt.ended_at,
                 footprint: attempt.footprint,
                 ..sample(run, step)
@@ -105,25 +112,26 @@ fn run_samples(run: &RunView) -> impl Iterator<Item = Sample> + '_ {
 
 fn sample(run: &RunView, step: &StepView) -> Sample {
     // With a reason, a person or a probe has decided, and an attempt without an exit code was ended by that decision.
-    let is_decided = step.status == "succeeded" && step.reason.is_some();
+    let is_decided = step.status() == StepStatus::Succeeded && step.reason.is_some();
     let has_ended_itself = |last: &&AttemptView| last.exit_code == Some(0) || last.ready_ms.is_some();
     let last = step.attempts.last().filter(|last| !is_decided || has_ended_itself(last));
     let last_attempt_ms = last.map(|last| last.elapsed_ms);
     let others =
         step.attempts.iter().rev().skip(last.iter().count()).filter(|other| other.exit_code.is_some());
-    let took_ms = match &*step.kind {
-        "approval" | "manual" | "gate" => 0,
+    let took_ms = match step.kind() {
+        StepKind::Approval | StepKind::Manual | StepKind::Gate => 0,
         _ if step.attempts.is_empty() => step.elapsed_ms,
         _ => others.map(|other| other.elapsed_ms).chain(last_attempt_ms).sum(),
     };
     Sample {
         step: step.step.clone(),
-        kind: step.kind.clone(),
+        kind: step.kind(),
         run: run.run.clone(),
         plan_version: run.plan_version,
         drill: run.drill,
         region: step.region.clone(),
         status: step.status.clone(),
+        has_succeeded: step.status() == StepStatus::Succeeded,
         attempts: step.attempts.len(),
         took_ms,
         waited_ms: step.elapsed_ms.saturating_sub(took_ms),
@@ -156,13 +164,13 @@ fn remove_stand_ins(samples: &mut Vec<Sample>, plan: &Plan, drill: bool) {
 /// What the successful steps of earlier runs tell about the next one.
 pub(crate) fn summarize(samples: &[Sample]) -> History {
     let mut runs: BTreeMap<&str, PastRun> = BTreeMap::new();
-    let done = samples.iter().filter(|sample| sample.status == "succeeded");
+    let done = samples.iter().filter(|sample| sample.has_succeeded);
     for sample in done {
         let run = runs.entry(&sample.run).or_default();
         match sample.last_attempt_ms {
             Some(ms) if sample.is_undo => run.add_undo(&sample.step, ms),
             Some(ms) => run.add(&sample.step, sample.ready_ms.unwrap_or(ms)),
-            None if matches!(&*sample.kind, "approval" | "manual") => {
+            None if matches!(sample.kind, StepKind::Approval | StepKind::Manual) => {
                 run.add_wait(&sample.step, sample.waited_ms)
             }
             // The engine does the other steps itself, as it does in a forecast.
@@ -175,7 +183,7 @@ pub(crate) fn summarize(samples: &[Sample]) -> History {
 /// The steps that waited for disks for at least half of their time. Items and child plans count for the step that has them.
 pub(crate) fn disk_limits(samples: &[Sample]) -> Vec<DiskLimit> {
     let mut totals: BTreeMap<&str, (u64, u64)> = BTreeMap::new();
-    for sample in samples.iter().filter(|sample| sample.status == "succeeded" && !sample.is_undo) {
+    for sample in samples.iter().filter(|sample| sample.has_succeeded && !sample.is_undo) {
         let waited_ms = sample.footprint.and_then(|footprint| footprint.disk_wait_ms);
         let Some((waited_ms, took_ms)) = waited_ms.zip(sample.last_attempt_ms) else { continue };
         let total = totals.entry(sample.plan_step()).or_default();

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use baton_api as api;
 
-use crate::Error;
 use crate::view::{
     Agent, AgentRelease, ClusterStatus, Event, EventList, LastSuccess, Member, MemberRelease, Plan, PlanList,
     PlanSummary, Registration, Template, TemplateList, TemplateSummary, Time, Upgrade,
 };
+use crate::{Error, legacy};
 
 mod access;
 mod automation;
@@ -49,8 +49,9 @@ pub(crate) fn registration(answer: api::RegisterPlanResponse) -> Registration {
 }
 
 pub(crate) fn plan_list(answer: api::ListPlansResponse) -> PlanList {
+    let plans = answer.plans.into_iter().filter(|plan| !legacy::is_internal_plan(&plan.name));
     PlanList {
-        plans: answer.plans.into_iter().map(plan_summary).collect(),
+        plans: plans.map(plan_summary).collect(),
         last_backup_at: Time::unless_zero(answer.last_backup_ms),
         revision: answer.revision,
     }

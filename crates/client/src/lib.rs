@@ -11,9 +11,11 @@
 //! | Why does a repeated write take effect only once? | [`Origin`] |
 //! | Which decisions are there? | [`DecisionKind`] |
 //! | What does `-o json` print? | [`view`]; `convert` creates its types from the protocol's |
+//! | Which statuses and kinds are there? | `view/status` |
+//! | Has a drill passed? | `view/drill` |
 //! | What can a caller do after a failure? | [`Error`] |
 //! | How does a watch survive a change of leader? | [`Watch`] |
-//! | What happens with a coordinator of an older release? | `client/compatibility` |
+//! | What happens with a coordinator of an older release? | `client/compatibility`; `legacy` reads the facts that it sends only as text |
 
 /// One method of the service `Operator`, as a function that can be called again for each coordinator.
 macro_rules! rpc {
@@ -28,6 +30,7 @@ mod convert;
 mod decision;
 mod endpoint;
 mod error;
+mod legacy;
 mod next_call;
 mod origin;
 mod route;

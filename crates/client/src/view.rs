@@ -14,6 +14,7 @@ mod plan;
 mod readiness;
 mod run;
 mod shared;
+mod status;
 mod step;
 mod time;
 
@@ -33,11 +34,15 @@ pub use plan::{
 };
 pub use readiness::{DataLoss, PlanReadiness, ReadinessList, ReadinessProblem};
 pub use run::{
-    Chance, DecisionResult, Forecast, ObjectiveStatus, Objectives, Recovery, RunList, RunSummary, RunView,
-    StartedRun,
+    Cancellation, Chance, DecisionResult, Forecast, ObjectiveStatus, Objectives, Recovery, RunList,
+    RunSummary, RunView, StartedRun,
 };
 pub use shared::{
     ChangeResult, Holder, Lock, LockList, LossDeclaration, Region, RegionList, Resource, ResourceList,
+};
+pub use status::{
+    AgentStatus, AutomationChange, AutomationKind, Direction, EventKind, FiringResult, MemberRole, Mode,
+    Outcome, RegionStatus, RunKind, RunStatus, StepKind, StepStatus,
 };
 pub use step::{Approval, AttemptView, Choice, Danger, Doubt, StepView};
 pub use time::{DurationRange, Time};

@@ -1,6 +1,9 @@
 //! A status as a glyph, a word and a colour. The colour shows who has to act.
 
-use baton_client::view::{ObjectiveStatus, RunSummary, RunView, StepView};
+use baton_client::view::{
+    Agent, AgentStatus, ObjectiveStatus, Region, RegionStatus, RunStatus, RunSummary, RunView, StepStatus,
+    StepView,
+};
 use maud::{Markup, Render, html};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,40 +31,40 @@ pub(crate) fn glyph(name: &str) -> Markup {
 }
 
 pub(crate) fn step_badge(step: &StepView) -> Badge {
-    match step.status.as_str() {
-        "succeeded" => Badge::new("done", "done", "done"),
-        "failed" if step.optional => Badge::new("bad", "failed", "failed, optional"),
-        "failed" => Badge::new("bad", "failed", "failed"),
-        "in_doubt" => Badge::new("you", "doubt", "in doubt"),
-        "awaiting_approval" => Badge::new("you", "asks", "needs an answer"),
-        "undo_failed" => Badge::new("you", "doubt", "undo failed"),
-        "running" => Badge::new("work", "running", "running"),
-        "probing" => Badge::new("work", "probing", "probing"),
-        "undoing" => Badge::new("work", "running", "being undone"),
-        "undone" => Badge::new("rest", "skip", "undone"),
-        "skipped" => Badge::new("rest", "skip", "skipped"),
-        "canceled" => Badge::new("rest", "skip", "canceled"),
+    match step.status() {
+        StepStatus::Succeeded => Badge::new("done", "done", "done"),
+        StepStatus::Failed if step.optional => Badge::new("bad", "failed", "failed, optional"),
+        StepStatus::Failed => Badge::new("bad", "failed", "failed"),
+        StepStatus::InDoubt => Badge::new("you", "doubt", "in doubt"),
+        StepStatus::AwaitingApproval => Badge::new("you", "asks", "needs an answer"),
+        StepStatus::UndoFailed => Badge::new("you", "doubt", "undo failed"),
+        StepStatus::Running => Badge::new("work", "running", "running"),
+        StepStatus::Probing => Badge::new("work", "probing", "probing"),
+        StepStatus::Undoing => Badge::new("work", "running", "being undone"),
+        StepStatus::Undone => Badge::new("rest", "skip", "undone"),
+        StepStatus::Skipped => Badge::new("rest", "skip", "skipped"),
+        StepStatus::Canceled => Badge::new("rest", "skip", "canceled"),
         _ => Badge::new("rest", "wait", "waiting"),
     }
 }
 
 pub(crate) fn summary_badge(run: &RunSummary) -> Badge {
-    status_badge(&run.status, run.needs_operator || run.has_question)
+    status_badge(run.status(), run.needs_operator || run.has_question)
 }
 
 /// A run can wait for a person in one branch and continue in others.
 pub(crate) fn run_badge(run: &RunView) -> Badge {
-    status_badge(&run.status, run.needs_operator || run.steps.iter().any(|step| step.doubt.is_some()))
+    status_badge(run.status(), run.needs_operator || run.steps.iter().any(|step| step.doubt.is_some()))
 }
 
-fn status_badge(status: &str, needs_person: bool) -> Badge {
+fn status_badge(status: RunStatus, needs_person: bool) -> Badge {
     match status {
         _ if needs_person => Badge::new("you", "doubt", "needs a decision"),
-        "succeeded" => Badge::new("done", "done", status),
-        "failed" => Badge::new("bad", "failed", status),
-        "undone" | "canceled" => Badge::new("rest", "skip", status),
-        "paused" | "stuck" => Badge::new("you", "asks", status),
-        "unwinding" => Badge::new("work", "running", "being undone"),
+        RunStatus::Succeeded => Badge::new("done", "done", status.to_string()),
+        RunStatus::Failed => Badge::new("bad", "failed", status.to_string()),
+        RunStatus::Undone | RunStatus::Canceled => Badge::new("rest", "skip", status.to_string()),
+        RunStatus::Paused | RunStatus::Stuck => Badge::new("you", "asks", status.to_string()),
+        RunStatus::Unwinding => Badge::new("work", "running", "being undone"),
         _ => Badge::new("work", "running", "running"),
     }
 }
@@ -75,7 +78,14 @@ pub(crate) fn objective_badge(status: ObjectiveStatus) -> Badge {
     }
 }
 
-/// The status of an agent or a region.
-pub(crate) fn liveness_badge(status: &str) -> Badge {
-    if status == "live" { Badge::new("done", "done", status) } else { Badge::new("bad", "failed", status) }
+pub(crate) fn agent_badge(agent: &Agent) -> Badge {
+    liveness_badge(agent.status() == AgentStatus::Live, &agent.status)
+}
+
+pub(crate) fn region_badge(region: &Region) -> Badge {
+    liveness_badge(region.status() == RegionStatus::Live, &region.status)
+}
+
+fn liveness_badge(is_live: bool, word: &str) -> Badge {
+    if is_live { Badge::new("done", "done", word) } else { Badge::new("bad", "failed", word) }
 }

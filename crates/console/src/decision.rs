@@ -1,16 +1,17 @@
 //! The decisions in forms: their labels, and how a submitted one is read.
 
 use baton_client::DecisionKind::{self, *};
+use baton_client::view::StepStatus;
 
-/// The label of a decision. `status` is that of the step that it is about; empty for a decision about the run.
-pub(crate) fn label(decision: DecisionKind, status: &str) -> &'static str {
+/// The label of a decision. `status` is that of the step that it is about, if any.
+pub(crate) fn label(decision: DecisionKind, status: Option<StepStatus>) -> &'static str {
     match decision {
         Approve => "Approve",
         Decline => "Decline",
         Finish => "Mark as done",
         Override => "Override the gate",
         Skip => "Skip the step",
-        Retry if status == "in_doubt" => "Run the probe again",
+        Retry if status == Some(StepStatus::InDoubt) => "Run the probe again",
         Retry => "Retry",
         ResolveSucceeded => "It happened",
         ResolveFailed => "It did not happen: fail",

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use baton_client::view::{ObjectiveStatus, RunView, StepView, Time};
+use baton_client::view::{ObjectiveStatus, RunStatus, RunView, StepStatus, StepView, Time};
 
 use crate::dependencies::topological_order;
 
@@ -28,7 +28,7 @@ impl RunForecast {
         let now_ms = wall_ms(run, run.elapsed_ms);
         let is_recovering = !run.has_ended() && !run.recovery.over;
         let estimate = || {
-            let goes_forward = matches!(run.status.as_str(), "running" | "paused");
+            let goes_forward = matches!(run.status(), RunStatus::Running | RunStatus::Paused);
             let end_ms = forecast_steps(run).into_values().map(|spans| spans.current.to_ms).max();
             Some(end_ms.filter(|_| goes_forward)?.saturating_sub(run.elapsed_ms))
         };
@@ -39,7 +39,8 @@ impl RunForecast {
             Some(if is_late { ObjectiveStatus::Unlikely } else { ObjectiveStatus::Safe })
         });
         let recovery_began_ms = now_ms.saturating_sub_unsigned(run.recovery.elapsed_ms);
-        let is_waiting = run.status == "paused" || run.steps.iter().any(|step| step.doubt.is_some());
+        let is_waiting =
+            run.status() == RunStatus::Paused || run.steps.iter().any(|step| step.doubt.is_some());
         RunForecast {
             now_ms,
             left_ms,
@@ -111,7 +112,7 @@ pub(crate) fn forecast_steps(run: &RunView) -> HashMap<&str, StepSpans> {
         let step = steps[at];
         let before = || needs[at].iter().map(|need| spans[*need]);
         let takes_ms = usual_ms(step).unwrap_or(0);
-        let is_skipped = matches!(step.status.as_str(), "skipped" | "canceled");
+        let is_skipped = matches!(step.status(), StepStatus::Skipped | StepStatus::Canceled);
         let from_ms = before().map(|spans| spans.initial.to_ms).max().unwrap_or(0);
         let initial = Span { from_ms, to_ms: from_ms + if is_skipped { 0 } else { takes_ms } };
         let ready_ms = before().map(|spans| spans.current.to_ms).max().unwrap_or(0);

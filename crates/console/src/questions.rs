@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use baton_client::view::{ObjectiveStatus, RunView, StepView};
+use baton_client::view::{Direction, ObjectiveStatus, RunStatus, RunView, StepStatus, StepView};
 
 use crate::address;
 use crate::forecast::{RunForecast, dependent_work_ms, wall_ms};
@@ -27,11 +27,13 @@ pub(crate) struct Question<'a> {
 impl Question<'_> {
     pub(crate) fn title(&self) -> String {
         let Some(step) = self.step else { return "The run is paused".to_owned() };
-        match (&step.approval, step.status.as_str()) {
-            (Some(approval), "awaiting_approval") => approval.message.clone(),
-            (_, "in_doubt") if step.direction == "undo" => format!("Was {} undone?", step.step),
-            (_, "in_doubt") => format!("Did {} happen?", step.step),
-            (_, "undo_failed") => format!("The undo of {} failed", step.step),
+        match (&step.approval, step.status()) {
+            (Some(approval), StepStatus::AwaitingApproval) => approval.message.clone(),
+            (_, StepStatus::InDoubt) if step.direction() == Direction::Undo => {
+                format!("Was {} undone?", step.step)
+            }
+            (_, StepStatus::InDoubt) => format!("Did {} happen?", step.step),
+            (_, StepStatus::UndoFailed) => format!("The undo of {} failed", step.step),
             _ => format!("{} failed", step.step),
         }
     }
@@ -51,7 +53,8 @@ impl Question<'_> {
 /// The open questions of a run, the most urgent first.
 pub(crate) fn open_questions<'a>(run: &'a RunView, forecast: &RunForecast) -> Vec<Question<'a>> {
     let steps = steps_with_question(run);
-    let is_paused = run.status == "paused" && !steps.iter().any(|step| step.status == "failed");
+    let is_paused =
+        run.status() == RunStatus::Paused && !steps.iter().any(|step| step.status() == StepStatus::Failed);
     let after_ms = if steps.is_empty() { HashMap::new() } else { dependent_work_ms(run) };
     let is_hopeless = forecast.assumes_answer && forecast.objective == Some(ObjectiveStatus::Unlikely);
     let question = |step: Option<&'a StepView>| {
@@ -78,8 +81,10 @@ pub(crate) fn open_questions<'a>(run: &'a RunView, forecast: &RunForecast) -> Ve
 /// about the member if only one failed, otherwise about the group.
 fn steps_with_question(run: &RunView) -> Vec<&StepView> {
     let waiting = || run.steps.iter().filter(|step| step.doubt.is_some());
-    let failed: HashMap<_, _> =
-        waiting().filter(|step| step.status == "failed").map(|step| (step.step.as_str(), step)).collect();
+    let failed: HashMap<_, _> = waiting()
+        .filter(|step| step.status() == StepStatus::Failed)
+        .map(|step| (step.step.as_str(), step))
+        .collect();
     let parent = |step: &&StepView| failed.get(step.parent.as_deref()?).copied();
     let mut failed_members: HashMap<&str, usize> = HashMap::new();
     failed.values().filter_map(parent).for_each(|group| *failed_members.entry(&group.step).or_default() += 1);
@@ -87,12 +92,12 @@ fn steps_with_question(run: &RunView) -> Vec<&StepView> {
     let is_covered = |step: &&StepView| {
         members(step) == 1 || std::iter::successors(parent(step), parent).any(|group| members(group) > 1)
     };
-    waiting().filter(|step| step.status != "failed" || !is_covered(step)).collect()
+    waiting().filter(|step| step.status() != StepStatus::Failed || !is_covered(step)).collect()
 }
 
 /// Whether people must see this member of a fan-out or child plan, although the others are folded.
 pub(crate) fn needs_attention(step: &StepView) -> bool {
-    step.doubt.is_some() || matches!(step.status.as_str(), "failed" | "in_doubt" | "undo_failed")
+    step.doubt.is_some() || step.is_in_trouble()
 }
 
 #[cfg(test)]

@@ -17,7 +17,6 @@ use http::{HeaderValue, Response, StatusCode};
 use crate::check;
 use crate::input::{
     CheckRequest, DecisionRequest, EventsQuery, NoQuery, ReadQuery, ReadyQuery, RunsQuery, StartRequest,
-    variant_name,
 };
 use crate::operation::{BASE_PATH, HandlerResult, Operation, Route};
 use crate::problem::Problem;
@@ -49,9 +48,9 @@ pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
 
 async fn list_runs(call: Call, query: RunsQuery) -> HandlerResult<RunList> {
     let RunsQuery { plan, status, needs_person, limit, after, stale } = query;
+    let status = status.map(|status| status.to_string());
     let mut search = Search::default();
-    search.filter =
-        Filter { limit: limit.map_or(0, NonZeroU32::get), after, plan, status: status.map(variant_name) };
+    search.filter = Filter { limit: limit.map_or(0, NonZeroU32::get), after, plan, status };
     (search.needs_person, search.or_question) = (needs_person, true);
     Ok(Response::new(call.client(stale)?.find_runs(&search, stale).await?))
 }
@@ -62,7 +61,7 @@ async fn start_run(call: Call, request: StartRequest) -> HandlerResult<StartedRu
         plan: request.plan,
         version: request.plan_version.map(NonZeroU32::get),
         params: request.params,
-        mode: variant_name(request.mode),
+        mode: request.mode.to_string(),
         drill: request.drill,
         queue: request.queue,
     };

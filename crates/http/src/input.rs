@@ -5,9 +5,10 @@ use std::num::NonZeroU32;
 use std::str::FromStr;
 
 use baton_client::DecisionKind;
+use baton_client::view::{Mode, RunStatus};
 use schemars::JsonSchema;
 use serde::de::Error as _;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
 use crate::guard::MAX_NAME_CHARS;
@@ -69,29 +70,6 @@ pub(crate) struct EventsQuery {
     pub(crate) stale: bool,
 }
 
-#[derive(Clone, Copy, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-#[schemars(inline)]
-pub(crate) enum RunStatus {
-    Running,
-    Paused,
-    Unwinding,
-    Stuck,
-    Succeeded,
-    Failed,
-    Canceled,
-    Undone,
-}
-
-#[derive(Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-#[schemars(inline)]
-pub(crate) enum Mode {
-    Graceful,
-    #[default]
-    Ungraceful,
-}
-
 /// The run to start.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -109,7 +87,7 @@ pub(crate) struct StartRequest {
     /// A profile of the plan: values for the parameters that are not given.
     pub(crate) profile: Option<String>,
     /// `graceful` while the old side still answers, otherwise `ungraceful`.
-    #[serde(default)]
+    #[serde(default = "default_mode")]
     pub(crate) mode: Mode,
     /// Whether the run is an exercise.
     #[serde(default)]
@@ -177,6 +155,10 @@ pub(crate) struct CheckRequest {
     pub(crate) source: Option<String>,
 }
 
+fn default_mode() -> Mode {
+    Mode::Ungraceful
+}
+
 fn read_version<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<NonZeroU32>, D::Error> {
     read_integer(deserializer, "`plan_version` must be a whole number from 1 on")
 }
@@ -193,9 +175,4 @@ fn read_integer<'de, D: Deserializer<'de>, T: FromStr>(
     let Some(number) = Option::<f64>::deserialize(deserializer)? else { return Ok(None) };
     let integer = number.abs().to_string().parse().ok().filter(|_| number >= 0.0);
     integer.map(Some).ok_or_else(|| D::Error::custom(refusal))
-}
-
-/// The name of an enum's variant, as the protocol has it.
-pub(crate) fn variant_name(variant: impl Serialize) -> String {
-    serde_json::to_value(variant).ok().and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default()
 }

@@ -128,3 +128,16 @@ async fn the_document_defines_every_type_that_it_names() {
     let parameters = document["paths"]["/api/v1/runs"]["get"]["parameters"].to_string();
     assert!(parameters.contains("needs_person") && !parameters.contains("null"), "{parameters}");
 }
+
+#[tokio::test]
+async fn the_document_lists_the_values_of_statuses() {
+    let (_, document) = send("GET /api/v1/openapi.json", &[], "").await;
+    let field = |name: &str, field: &str| &document["components"]["schemas"][name]["properties"][field];
+    assert_eq!(field("Member", "role")["enum"], json!(["leader", "follower", "learner"]));
+    assert_eq!(field("AttemptView", "outcome")["enum"], json!(["succeeded", "failed", "unknown", null]));
+    assert_eq!(field("StartRequest", "mode")["default"], "ungraceful");
+    for name in ["RunView", "RunSummary", "DecisionResult", "StepView", "Agent", "Region"] {
+        let values = field(name, "status")["enum"].as_array().expect(name);
+        assert!(!values.contains(&json!("other")), "{name}");
+    }
+}

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use baton_client::view::AgentStatus;
 use baton_client::{Client, check_address, view};
 use baton_identity::folder::Folder;
 use baton_identity::invitation::Invitation;
@@ -226,13 +227,15 @@ async fn wait_until_idle(client: &Client, name: &str) -> Result<(), Failure> {
             continue;
         };
         match status.agents.iter().find(|agent| agent.name == name) {
-            Some(view::Agent { running: running @ 1.., status, .. }) if status != "live" => {
+            Some(agent @ view::Agent { running: running @ 1.., .. })
+                if agent.status() != AgentStatus::Live =>
+            {
                 let text =
                     format!("agent {name} stopped answering, and {running} of its steps have not ended");
                 return Err(Failure::new(Exit::NeedsOperator, text)
                     .hint("start it again, or see `baton run list` for what waits for a person"));
             }
-            Some(agent) if agent.status == "live" && !agent.drained => {
+            Some(agent) if agent.status() == AgentStatus::Live && !agent.drained => {
                 let text = format!("agent {name} gets steps again: it was resumed, or started again");
                 return Err(Failure::refused(text));
             }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use baton_client::view::Time;
+use baton_client::view::{MemberRole, Time};
 use baton_node::raft::backup;
 use baton_node::raft::restore::{Founder, Source, restore as make};
 use clap::Subcommand;
@@ -12,7 +12,7 @@ use crate::commands::flags::{DecisionArgs, QueryArgs};
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Output};
 use crate::render::{
-    BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, Restored, Retention,
+    BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole, Restored, Retention,
 };
 use crate::{prompt, region_name, stderr};
 
@@ -207,17 +207,18 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             let client = query.connection.client()?;
             let revision = client.add_member(id, &region, &address).await?;
             let members = client.cluster_status().await?.members;
-            let has_vote = members.iter().any(|member| member.id == id && member.role != "learner");
-            let role = if has_vote { "voter" } else { "learner" };
+            let has_vote =
+                members.iter().any(|member| member.id == id && member.role() != MemberRole::Learner);
+            let role = if has_vote { NewRole::Voter } else { NewRole::Learner };
             output::print(&MemberChanged { member: id, role, revision }, query.output)
         }
         Command::Promote(MemberArgs { id, query }) => {
             let revision = query.connection.client()?.promote_member(id).await?;
-            output::print(&MemberChanged { member: id, role: "voter", revision }, query.output)
+            output::print(&MemberChanged { member: id, role: NewRole::Voter, revision }, query.output)
         }
         Command::Remove(MemberArgs { id, query }) => {
             let revision = query.connection.client()?.remove_member(id).await?;
-            output::print(&MemberChanged { member: id, role: "removed", revision }, query.output)
+            output::print(&MemberChanged { member: id, role: NewRole::Removed, revision }, query.output)
         }
         Command::TransferLeader { to, query } => {
             let client = query.connection.client()?;

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use baton_client::Client;
-use baton_client::view::Time;
+use baton_client::view::{RunStatus, Time};
 use baton_plan::Plan;
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
@@ -133,7 +133,9 @@ async fn line(client: &Client, plan: &Plan, since: Option<Duration>) -> Result<L
     }
     let mut practice = Practice::of(plan, &runs, now());
     // The list still says when a deleted run succeeded, so the report need not say "never".
-    let last = |drill| deleted.iter().find(|run| run.status == "succeeded" && run.drill == drill)?.ended_at;
+    let last = |drill| {
+        deleted.iter().find(|run| run.status() == RunStatus::Succeeded && run.drill == drill)?.ended_at
+    };
     practice.last_run = practice.last_run.or_else(|| last(false));
     practice.last_drill = practice.last_drill.or_else(|| last(true));
     Ok(Line { plan: plan.name.clone(), owner: plan.owner.clone().unwrap_or_default(), practice })

@@ -1,6 +1,6 @@
 //! Proves that no step was repeated, by counting each step's effects at the target.
 
-use baton_client::view::StepView;
+use baton_client::view::{StepKind, StepView};
 
 use crate::demo::progress::Progress;
 use crate::demo::shop;
@@ -12,7 +12,7 @@ pub(crate) fn prove(stage: &Stage, result: &DemoResult, progress: &Progress) -> 
     progress.title("The proof, counted at the target");
     progress.note(&row("step", "may repeat", "effects", "attempts", "tokens seen"));
     let mut wrong = Vec::new();
-    let command_steps = result.run.steps.iter().filter(|step| step.kind == "command");
+    let command_steps = result.run.steps.iter().filter(|step| step.kind() == StepKind::Command);
     for step in command_steps {
         wrong.extend(check_effects(stage, step, progress));
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use baton_client::view::{RunView, StepView};
+use baton_client::view::{EventKind, RunStatus, RunView, StepStatus, StepView};
 use baton_client::{Client, Origin, Start, WatchEvent};
 
 use rustix::process::Signal;
@@ -107,7 +107,7 @@ async fn follow(
         }
     }
     let last = Arc::unwrap_or_clone(last.context("the run was never seen")?);
-    if last.status != "succeeded" {
+    if last.status() != RunStatus::Succeeded {
         bail!("the run is {}: {}", last.status, last.reason.as_deref().unwrap_or("no reason given"));
     }
     progress.good(&format!("run {} succeeded after {} ms", last.run, last.elapsed_ms));
@@ -117,7 +117,10 @@ async fn follow(
 /// Whether to kill the leader during this step: it has begun, must not be repeated, and takes long enough.
 fn is_kill_target(step: &StepView) -> bool {
     let begun = step.last_attempt().is_some_and(|attempt| attempt.begun && attempt.outcome.is_none());
-    !step.idempotent && step.status == "running" && begun && step.estimate_ms.is_some_and(|ms| ms >= 1000)
+    !step.idempotent
+        && step.status() == StepStatus::Running
+        && begun
+        && step.estimate_ms.is_some_and(|ms| ms >= 1000)
 }
 
 async fn kill_leader(
@@ -140,7 +143,8 @@ async fn kill_leader(
 /// The time from the kill to the takeover in the run's timeline. A watch sees it later, because it has to connect again.
 async fn measure_takeover(client: &Client, run: &str, kill: &Kill) -> Result<u128> {
     let events = client.get_events(run, 0, MAX_EVENTS, false).await?.events;
-    let takeover = events.iter().rfind(|event| event.kind == "run_taken_over").and_then(|event| event.at);
+    let takeover =
+        events.iter().rfind(|event| event.kind() == EventKind::RunTakenOver).and_then(|event| event.at);
     let at_ms = takeover.context("the timeline has no takeover")?.as_ms();
     Ok(u128::try_from(at_ms - kill.at_ms).unwrap_or(0).max(1))
 }
@@ -161,7 +165,7 @@ async fn print_takeover(client: &Client, kill: &Kill, takeover_ms: u128, progres
 fn print_changes(view: &RunView, known: &mut BTreeMap<String, (String, usize)>, progress: &Progress) {
     for step in &view.steps {
         let now = (step.status.clone(), step.attempts.len());
-        if known.get(&step.step) == Some(&now) || step.status == "waiting" {
+        if known.get(&step.step) == Some(&now) || step.status() == StepStatus::Waiting {
             continue;
         }
         let attempt = step.last_attempt();
@@ -172,10 +176,14 @@ fn print_changes(view: &RunView, known: &mut BTreeMap<String, (String, usize)>, 
         let token = attempt.map_or(0, |attempt| attempt.token);
         let start = format!("{path} {:<18} {region:<6}", step.step);
         let took = attempt.map_or(0, |attempt| attempt.elapsed_ms);
-        match step.status.as_str() {
-            "running" => progress.event(&format!("{start} {agent} begins, token {token}{once}")),
-            "succeeded" => progress.event(&format!("{start} {agent} is done after {took} ms")),
-            other => progress.bad(&format!("{start} {other} {}", step.reason.as_deref().unwrap_or_default())),
+        match step.status() {
+            StepStatus::Running => progress.event(&format!("{start} {agent} begins, token {token}{once}")),
+            StepStatus::Succeeded => progress.event(&format!("{start} {agent} is done after {took} ms")),
+            _ => progress.bad(&format!(
+                "{start} {} {}",
+                step.status,
+                step.reason.as_deref().unwrap_or_default()
+            )),
         }
         known.insert(step.step.clone(), now);
     }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use baton_client::view::{RunView, StepView};
+use baton_client::view::{Direction, RunStatus, RunView, StepStatus, StepView};
 use owo_colors::OwoColorize;
 
 use crate::render::{
-    MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, approval_progress, glyph, is_notable, printable, reason_suffix,
-    remaining_effects, run_badge, span, style,
+    Look, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, approval_progress, is_notable, printable, reason_suffix,
+    remaining_effects, run_badge, span,
 };
 
 /// The changes from `known` to `next`; the whole state if nothing was known.
@@ -23,24 +23,29 @@ pub(crate) fn changes(known: Option<&RunView>, next: &RunView) -> Vec<String> {
     let mut alike = BTreeMap::<_, usize>::new();
     for (place, step) in next.steps.iter().enumerate() {
         let before = known.and_then(|known| previous_step(known, place, &step.step));
-        if summary(before) == summary(Some(step)) || before.is_none() && step.status == "waiting" {
+        if summary(before) == summary(Some(step)) || before.is_none() && step.status() == StepStatus::Waiting
+        {
             continue;
         }
-        let count = alike.entry((&step.parent, &step.status)).or_default();
-        *count += 1;
-        if *count <= MAX_SIMILAR_STEPS || next.steps.len() <= MAX_UNFOLDED_STEPS || is_notable(&step.status) {
-            lines.push(line(step));
+        if next.steps.len() > MAX_UNFOLDED_STEPS && !is_notable(step) {
+            let count = alike.entry((&step.parent, &step.status)).or_default();
+            *count += 1;
+            if *count > MAX_SIMILAR_STEPS {
+                continue;
+            }
         }
+        lines.push(line(step));
     }
     for ((parent, status), count) in alike {
-        if count > MAX_SIMILAR_STEPS && next.steps.len() > MAX_UNFOLDED_STEPS && !is_notable(status) {
+        if count > MAX_SIMILAR_STEPS {
             let of = parent.as_ref().map(|parent| format!(" of {}", printable(parent))).unwrap_or_default();
-            let word = format!("{} {} more{of}", glyph(status), count - MAX_SIMILAR_STEPS);
-            lines.push(format!("{} {status}", word.style(style(status))));
+            let (glyph, colour) = StepStatus::from_name(status).look();
+            let word = format!("{glyph} {} more{of}", count - MAX_SIMILAR_STEPS);
+            lines.push(format!("{} {status}", word.style(colour)));
         }
     }
     let status = known.map(|known| known.status.as_str());
-    if status != Some(&next.status) && (known.is_some() || next.status != "running") {
+    if status != Some(&next.status) && (known.is_some() || next.status() != RunStatus::Running) {
         let reason = reason_suffix(next.reason.as_deref());
         let (glyph, look) = run_badge(next);
         let word = format!("{glyph} {}", next.status);
@@ -83,20 +88,20 @@ fn summary(step: Option<&StepView>) -> Option<(&str, usize, Option<&str>, usize)
 }
 
 fn line(step: &StepView) -> String {
-    let word = format!("{} {}", glyph(&step.status), printable(&step.step));
-    let mut line = format!("{} {}", word.style(style(&step.status)), step.status);
+    let word = format!("{} {}", step.status().glyph(), printable(&step.step));
+    let mut line = format!("{} {}", word.style(step.status().colour()), step.status);
     let last = step.last_attempt();
     if let Some(agent) = last.and_then(|attempt| attempt.agent.as_deref()) {
         line += &format!(" on {}", printable(agent));
     }
     if let Some(attempt) = last.filter(|attempt| attempt.attempt > 1) {
         line += &format!(", attempt {}", attempt.attempt);
-        line += if attempt.direction == "undo" { " (undo)" } else { "" };
+        line += if attempt.direction() == Direction::Undo { " (undo)" } else { "" };
     }
     if let Some(attempt) = last.filter(|_| step.has_ended()) {
         line += &format!(" after {}", span(attempt.elapsed_ms));
     }
-    let asked = step.approval.as_ref().filter(|_| step.status == "awaiting_approval");
+    let asked = step.approval.as_ref().filter(|_| step.status() == StepStatus::AwaitingApproval);
     if let Some(approval) = asked {
         let people = approval_progress(approval).map(|people| format!(" ({people})")).unwrap_or_default();
         return format!("{line}: {}{people}", printable(&approval.message));

@@ -1,16 +1,16 @@
 //! Decides when to stop following a run, and the exit code.
 
-use baton_client::view::RunView;
+use baton_client::view::{RunStatus, RunView};
 
 use crate::failure::{Exit, Failure};
 use crate::render::{advice, reason_suffix, remaining_effects};
 
 /// The exit code, if the run has ended or needs a person.
 pub(crate) fn exit_for(run: &RunView, stay: bool) -> Option<Exit> {
-    match run.status.as_str() {
-        "succeeded" => Some(Exit::Done),
-        "failed" => Some(Exit::RunFailed),
-        "undone" | "canceled" => Some(Exit::RunUndone),
+    match run.status() {
+        RunStatus::Succeeded => Some(Exit::Done),
+        RunStatus::Failed => Some(Exit::RunFailed),
+        RunStatus::Undone | RunStatus::Canceled => Some(Exit::RunUndone),
         _ if run.needs_operator && !stay => Some(Exit::NeedsOperator),
         _ => None,
     }

@@ -1,10 +1,10 @@
 //! The live display of a run: a header, and one line per step as far as the terminal's height allows.
 
-use baton_client::view::{RunView, StepView};
+use baton_client::view::{RunView, StepStatus, StepView};
 use owo_colors::{OwoColorize, Style};
 
 use super::changes::lost_notice;
-use crate::render::{Branch, glyph, objective_warning, printable, span, status_details, style, tree};
+use crate::render::{Branch, Look, objective_warning, printable, span, status_details, tree};
 
 /// The size of the terminal.
 #[derive(Debug, Clone, Copy)]
@@ -50,13 +50,13 @@ fn header(run: &RunView, branches: &[Branch<'_>], since_ms: u64, size: Size) -> 
     let warning = objective_warning(run).map(|warning| format!(" · {warning}")).unwrap_or_default();
     let text = format!(
         "{} {} {} · {} · {done}/{} steps · {elapsed}{whole}{warning}{takeovers}{reason}",
-        glyph(&run.status),
+        run.status().glyph(),
         run.status,
         run.plan,
         run.run,
         steps.len()
     );
-    truncate(&printable(&text), size.columns).style(style(&run.status).bold()).to_string()
+    truncate(&printable(&text), size.columns).style(run.status().colour().bold()).to_string()
 }
 
 enum Row<'a> {
@@ -71,9 +71,12 @@ fn rows<'a>(branches: &'a [Branch<'a>], most: usize) -> Vec<Row<'a>> {
         return branches.iter().map(Row::Step).collect();
     }
     let is_quiet = |branch: &&Branch<'_>| {
-        matches!(branch.step.status.as_str(), "succeeded" | "skipped" | "waiting" | "undone")
+        matches!(
+            branch.step.status(),
+            StepStatus::Succeeded | StepStatus::Skipped | StepStatus::Waiting | StepStatus::Undone
+        )
     };
-    let waits = |branch: &&Branch<'_>| branch.step.status == "waiting";
+    let waits = |branch: &&Branch<'_>| branch.step.status() == StepStatus::Waiting;
     let loud: Vec<_> = branches.iter().filter(|branch| !is_quiet(branch)).take(most - 2).collect();
     let room = most - 2 - loud.len();
     let next: Vec<_> = branches.iter().filter(waits).take(room).collect();
@@ -120,11 +123,11 @@ fn step_line(run: &RunView, branch: &Branch<'_>, since_ms: u64, widths: &Widths,
         agent = widths.agent,
     );
     let rest = truncate(&printable(&rest), columns.saturating_sub(widths.step + 4));
-    let look = style(&step.status);
+    let look = step.status().colour();
     format!(
         "{} {} {}{rest}",
         path.style(Style::new().magenta()),
-        glyph(&step.status).style(look),
+        step.status().glyph().style(look),
         name.style(look)
     )
 }
@@ -140,13 +143,13 @@ fn time(step: &StepView, since_ms: u64) -> String {
 fn status_text(run: &RunView, branch: &Branch<'_>) -> String {
     let step = branch.step;
     let mut words = Vec::new();
-    if !matches!(step.status.as_str(), "running" | "succeeded" | "waiting") {
+    if !matches!(step.status(), StepStatus::Running | StepStatus::Succeeded | StepStatus::Waiting) {
         words.push(step.status.clone());
     }
     if step.attempts.len() > 1 {
         words.push(format!("attempt {}", step.attempts.len()));
     }
-    if step.status != "succeeded" {
+    if step.status() != StepStatus::Succeeded {
         words.push(status_details(run, branch));
     }
     words.retain(|word| !word.is_empty());

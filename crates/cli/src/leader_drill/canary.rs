@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use baton_client::view::RunView;
+use baton_client::view::{RunView, StepStatus};
 
 /// Its runs are called `drill-leader-1`, `drill-leader-2`, …, so that nobody takes them for recoveries.
 pub(crate) const NAME: &str = "drill-leader";
@@ -47,7 +47,7 @@ pub(crate) fn plan(regions: &BTreeSet<&str>) -> String {
 
 /// In how many regions a step has succeeded and another runs.
 pub(crate) fn regions_at_work(run: &RunView) -> usize {
-    let done = run.steps.iter().filter(|step| step.status == "succeeded");
+    let done = run.steps.iter().filter(|step| step.status() == StepStatus::Succeeded);
     done.filter_map(|step| step.region.as_deref()).collect::<BTreeSet<_>>().len()
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_client::view::{DrillMark, RunView, StepView};
+use baton_client::view::{DrillMark, RunView, StepStatus, StepView};
 
 /// How often the canary's steps took effect.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -29,7 +29,7 @@ impl EffectCounts {
                 seen.steps += 1;
                 let name = format!("{}/{}", run.run, step.step);
                 match effects.get(&(run.run.as_str(), step.step.as_str())).copied().unwrap_or(0) {
-                    _ if step.status == "in_doubt" => seen.in_doubt.push(name),
+                    _ if step.status() == StepStatus::InDoubt => seen.in_doubt.push(name),
                     0 if !was_at(step, absent) => seen.lost.push(name),
                     0 | 1 => {}
                     _ => seen.repeated.push(name),

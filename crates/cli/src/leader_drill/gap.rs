@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_client::view::Event;
+use baton_client::view::{Event, EventKind};
 
 /// The time between the last step that one leader granted and the first step that the next leader granted.
 #[derive(Debug, PartialEq, Eq)]
@@ -18,12 +18,12 @@ pub(super) fn longest(events: &[Event], first_leader: u64, clocks: &BTreeMap<u64
     let (mut leader, mut taken_over, mut last) = (first_leader, false, None);
     let mut longest: Option<Gap> = None;
     for event in events {
-        match event.kind.as_str() {
-            "run_taken_over" => {
+        match event.kind() {
+            EventKind::RunTakenOver => {
                 leader = event.fields.get("node").and_then(|node| node.parse().ok()).unwrap_or(leader);
                 taken_over = true;
             }
-            "step_granted" => {
+            EventKind::StepGranted => {
                 let Some(at) = event.at else { continue };
                 let at_ms = at.as_ms() - clocks.get(&leader).copied().unwrap_or(0);
                 if let (true, Some(last_ms)) = (taken_over, last) {

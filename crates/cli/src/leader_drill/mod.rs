@@ -11,7 +11,7 @@ mod report;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use baton_client::view::{ClusterStatus, RunView};
+use baton_client::view::{AgentStatus, ClusterStatus, RunView, StepStatus};
 use baton_client::{Choice, Client, Decision, Error, Origin, Resolution, Start, WatchEvent};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -33,10 +33,31 @@ const MAX_REPEATED_ROUNDS: u32 = 3;
 /// More than the number of events that a canary run has.
 const MAX_EVENTS: u32 = 100_000;
 
+/// Values of `--how`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum How {
+    /// The leader hands over, as before a restart
+    Transfer,
+    /// The leader stops for a few seconds, like an overloaded machine, and then continues
+    Freeze,
+    /// The leader dies as with `kill -9`; your service manager must restart it
+    Kill,
+}
+
+impl How {
+    fn word(self) -> &'static str {
+        match self {
+            How::Transfer => "transfer",
+            How::Freeze => "freeze",
+            How::Kill => "kill",
+        }
+    }
+}
+
 /// The settings of a leader drill.
 #[derive(Debug, Clone)]
 pub(crate) struct DrillOptions {
-    pub(crate) how: &'static str,
+    pub(crate) how: How,
     pub(crate) times: u32,
     pub(crate) max_gap: Duration,
     pub(crate) despite_runs: bool,
@@ -73,7 +94,7 @@ impl Drill {
             return Err(Failure::refused(hindrances.join("\n")));
         }
         let status = self.client.cluster_status().await?;
-        let live = status.agents.iter().filter(|agent| agent.status == "live");
+        let live = status.agents.iter().filter(|agent| agent.status() == AgentStatus::Live);
         let regions: BTreeSet<_> = live.clone().map(|agent| agent.region.as_str()).collect();
         self.agents = live.map(|agent| agent.name.clone()).collect();
         if regions.is_empty() {
@@ -110,7 +131,8 @@ impl Drill {
         regions: usize,
     ) -> Result<Result<Round, String>, Failure> {
         let Some(from) = status.leader else { return Ok(Err("nobody leads".into())) };
-        let clocks = self.client.drill_terms(self.options.how, self.options.despite_runs).await?.clocks;
+        let clocks =
+            self.client.drill_terms(self.options.how.word(), self.options.despite_runs).await?.clocks;
         let start =
             Start { plan: canary::NAME.into(), drill: true, mode: "graceful".into(), ..Start::default() };
         let run = self.client.start_run(&start, &self.origin()).await?.run;
@@ -121,7 +143,7 @@ impl Drill {
             let why = format!("the agents of a region were busy for {} s", RUN_TIMEOUT.as_secs());
             return Ok(Err(why));
         }
-        let taken = self.client.depose_leader(from, self.options.how, self.options.despite_runs).await;
+        let taken = self.client.depose_leader(from, self.options.how.word(), self.options.despite_runs).await;
         self.wait_for_run(&run, &RunView::has_ended).await?;
         let view = self.finish_run(&run).await?;
         let events = self.client.get_events(&run, 0, MAX_EVENTS, false).await?.events;
@@ -136,7 +158,7 @@ impl Drill {
         let region =
             |id| status.members.iter().find(|member| member.id == id).map(|member| member.region.clone());
         let member = |id| Coordinator { id, region: region(id).unwrap_or_default() };
-        Ok(Ok(Round { how: self.options.how, from: member(from), to: member(gap.to), gap_ms: gap.ms }))
+        Ok(Ok(Round { how: self.options.how.word(), from: member(from), to: member(gap.to), gap_ms: gap.ms }))
     }
 
     fn report_round(&mut self, round: Round) {
@@ -155,7 +177,7 @@ impl Drill {
                 return Ok(Some(self.client.cluster_status().await?));
             }
             if Instant::now() > deadline {
-                let taken = self.rounds.last().filter(|_| self.options.how == "kill");
+                let taken = self.rounds.last().filter(|_| self.options.how == How::Kill);
                 if let Some(Coordinator { id, region }) = taken.map(|round| &round.from) {
                     self.notes.push(format!(
                         "coordinator {id} in {region} was killed and nothing has restarted it within {} s: start it now, and let \
@@ -171,7 +193,7 @@ impl Drill {
     }
 
     async fn fetch_blockers(&self) -> Result<Vec<String>, Failure> {
-        Ok(self.client.drill_terms(self.options.how, self.options.despite_runs).await?.hindrances)
+        Ok(self.client.drill_terms(self.options.how.word(), self.options.despite_runs).await?.hindrances)
     }
 
     /// Follows a run until the condition holds. Returns false if the run ends first or the wait times out.
@@ -205,7 +227,7 @@ impl Drill {
         // Refusals mean that the run or the step has ended meanwhile.
         let _ =
             self.client.decide(&Decision::Cancel { undo: false }, &view.run, reason, &self.origin()).await;
-        for step in view.steps.iter().filter(|step| step.status == "in_doubt") {
+        for step in view.steps.iter().filter(|step| step.status() == StepStatus::InDoubt) {
             let choice = Choice::Resolve(Resolution::Succeeded);
             let decision = Decision::Step { step: step.step.clone(), choice };
             let _ = self.client.decide(&decision, &view.run, reason, &self.origin()).await;
@@ -218,8 +240,11 @@ impl Drill {
         let (found, absent) = loop {
             let found = self.client.drill_marks(&self.runs, false).await?;
             let status = self.client.cluster_status().await?;
-            let live =
-                status.agents.into_iter().filter(|agent| agent.status == "live").map(|agent| agent.name);
+            let live = status
+                .agents
+                .into_iter()
+                .filter(|agent| agent.status() == AgentStatus::Live)
+                .map(|agent| agent.name);
             let live: BTreeSet<_> = live.filter(|name| !found.silent.contains(name)).collect();
             let absent: Vec<_> = self.agents.difference(&live).cloned().collect();
             if absent.is_empty() || Instant::now() > deadline {

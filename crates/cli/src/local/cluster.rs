@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use baton_client::Client;
-use baton_client::view::ClusterStatus;
+use baton_client::view::{AgentStatus, ClusterStatus};
 use rustix::fs::{FlockOperation, flock};
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep};
@@ -101,7 +101,7 @@ impl Cluster {
     }
 
     fn is_ready(&self, status: &ClusterStatus) -> bool {
-        let live = status.agents.iter().filter(|agent| agent.status == "live").count();
+        let live = status.agents.iter().filter(|agent| agent.status() == AgentStatus::Live).count();
         status.leader.is_some() && live >= self.layout.regions.len() * self.layout.agents_per_region
     }
 

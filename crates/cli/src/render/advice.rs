@@ -1,6 +1,6 @@
 //! The decisions that a run waits for, with the commands for them.
 
-use baton_client::view::{RunView, StepView};
+use baton_client::view::{RunStatus, RunView, StepStatus, StepView};
 
 use super::printable;
 
@@ -15,7 +15,7 @@ pub(crate) fn advice(run: &RunView) -> Vec<String> {
         lines.push(format!("… and {} more steps that need a decision", doubtful.len() - MAX_STEPS));
     }
     // If a failed step paused the run, the choices for that step are enough.
-    if run.status == "paused" && !doubtful.iter().any(|step| step.status == "failed") {
+    if run.status() == RunStatus::Paused && !doubtful.iter().any(|step| step.status() == StepStatus::Failed) {
         let id = &run.run;
         lines.push("The run is paused: nothing new starts until a person decides.".into());
         lines.push(format!("  baton run resume {id}"));

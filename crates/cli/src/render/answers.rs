@@ -1,11 +1,11 @@
 //! The results of commands, in one line each.
 
-use baton_client::view::{DecisionResult, OutputPiece, StartedRun};
+use baton_client::view::{DecisionResult, OutputPiece, StartedRun, StepStatus};
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
 use super::reason::approval_count;
-use super::{printable, reason_suffix, style};
+use super::{Look, printable, reason_suffix};
 use crate::output::Data;
 
 impl Data for StartedRun {
@@ -21,7 +21,8 @@ impl Data for StartedRun {
 impl Data for DecisionResult {
     fn table(&self) -> String {
         let reason = reason_suffix(self.reason.as_deref());
-        let run = format!("{} is {}{reason}", printable(&self.run), self.status.style(style(&self.status)));
+        let run =
+            format!("{} is {}{reason}", printable(&self.run), self.status.style(self.status().colour()));
         match step(self) {
             Some(step) => format!("{step}; {run}\n"),
             None => format!("{run}\n"),
@@ -60,11 +61,13 @@ impl Data for OutputPiece {
 }
 
 fn step(decided: &DecisionResult) -> Option<String> {
-    let (step, status) = (printable(decided.step.as_ref()?), decided.step_status.as_ref()?);
-    let pending = decided.approval.as_ref().filter(|_| status == "awaiting_approval");
+    let step = printable(decided.step.as_ref()?);
+    let name = decided.step_status.as_ref()?;
+    let status = decided.step_status()?;
+    let pending = decided.approval.as_ref().filter(|_| status == StepStatus::AwaitingApproval);
     Some(match pending {
         Some(approval) => format!("{step} has {}", approval_count(approval)),
-        None => format!("{step} is {}", status.style(style(status))),
+        None => format!("{step} is {}", name.style(status.colour())),
     })
 }
 

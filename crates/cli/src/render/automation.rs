@@ -1,7 +1,8 @@
 //! Triggers, notifications and signals.
 
 use baton_client::view::{
-    Automation, AutomationChanged, AutomationList, DisabledBy, Firing, SignalSent, TriggerTest,
+    Automation, AutomationChange, AutomationChanged, AutomationKind, AutomationList, DisabledBy, Firing,
+    SignalSent, TriggerTest,
 };
 use owo_colors::Style;
 use serde::Serialize;
@@ -63,10 +64,11 @@ impl Data for AutomationList {
             let (kind, off) = (&self.kind, off(self.off.as_ref()));
             return format!("{off}there is no {kind}; `baton {kind} register FILE` adds one\n");
         }
-        let is_trigger = self.kind == "trigger";
-        let header: &[&str] = match is_trigger {
-            true => &["TRIGGER", "STATUS", "WHEN", "THEN", "LAST"],
-            false => &["NOTIFICATION", "STATUS", "ON", "DOES"],
+        let is_trigger = self.kind() == AutomationKind::Trigger;
+        let header: &[&str] = if is_trigger {
+            &["TRIGGER", "STATUS", "WHEN", "THEN", "LAST"]
+        } else {
+            &["NOTIFICATION", "STATUS", "ON", "DOES"]
         };
         let mut table = Table::new(header);
         for one in &self.automations {
@@ -126,7 +128,7 @@ impl Data for AutomationDetails {
 impl Data for AutomationChanged {
     fn table(&self) -> String {
         let mut text = match &self.name {
-            Some(name) if self.status == "unchanged" => {
+            Some(name) if self.status() == AutomationChange::Unchanged => {
                 format!("{} {name} was registered already\n", self.kind)
             }
             Some(name) => format!("{} {name} is {}\n", self.kind, self.status),

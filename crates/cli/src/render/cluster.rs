@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
-use baton_client::view::{Agent, ClusterStatus};
+use baton_client::view::{Agent, AgentStatus, ClusterStatus, MemberRole};
 use owo_colors::{OwoColorize, Style};
 use serde::Serialize;
 
-use super::{Cell, Table, or_dash, printable, style};
+use super::{Cell, Table, or_dash, printable};
 use crate::output::Data;
 
 impl Data for ClusterStatus {
@@ -51,13 +51,15 @@ fn members(status: &ClusterStatus) -> String {
         .column("SERVER", |member| member.id)
         .column("REGION", |member| &member.region)
         .column("ADDRESS", |member| &member.address)
-        .styled("ROLE", |member| Cell::new(&member.role, style(&member.role)))
+        .styled("ROLE", |member| match member.role() {
+            MemberRole::Leader => Cell::new(&member.role, Style::new().green()),
+            _ => Cell::from(member.role.as_str()),
+        })
         .styled("REACHABLE", |member| yes_or_no(member.reachable))
         .column("LOG", |member| or_dash(member.last_log))
         .column("APPLIED", |member| or_dash(member.applied))
-        .styled("WRITES", |member| match member.reachable {
-            true => yes_or_no(member.cannot_write.is_none()),
-            false => Cell::from("-"),
+        .styled("WRITES", |member| {
+            if member.reachable { yes_or_no(member.cannot_write.is_none()) } else { Cell::from("-") }
         })
         .text()
 }
@@ -70,9 +72,10 @@ fn agents(agents: &[Agent]) -> String {
     Table::of(agents)
         .column("AGENT", |agent| &agent.name)
         .column("REGION", |agent| &agent.region)
-        .styled("STATUS", |agent| {
-            let status = if agent.drained { "drained" } else { &agent.status };
-            Cell::new(status, style(status))
+        .styled("STATUS", |agent| match agent.status() {
+            _ if agent.drained => Cell::from("drained"),
+            AgentStatus::Live => Cell::new(&agent.status, Style::new().green()),
+            _ => Cell::new(&agent.status, Style::new().yellow()),
         })
         .column("RUNNING", |agent| agent.running)
         .column("SLOTS", |agent| agent.slots)

@@ -78,7 +78,7 @@ fn render_copies(datasets: &[Dataset]) -> String {
             table.row(row(dataset, copy).map(|text| Cell::new(text, style)));
             for problem in &copy.problems {
                 let _ = writeln!(notes, "{}", printable(&problem.what));
-                if !problem.next.starts_with("baton data show ") {
+                if problem.next != format!("baton data show {}", dataset.name) {
                     let _ = writeln!(notes, "  {}", printable(&problem.next));
                 }
             }

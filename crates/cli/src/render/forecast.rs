@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use baton_client::view::RunStatus;
 use baton_forecast::Forecast;
 use serde::Serialize;
 
@@ -27,7 +28,11 @@ impl Data for Simulated {
             let (p50, p90) = (span(prediction.people_ms.p50), span(prediction.people_ms.p90));
             let _ = writeln!(page, "waiting for people: median {p50}, 90 % within {p90}");
         }
-        for (status, share) in prediction.status.iter().filter(|(status, _)| **status != "succeeded") {
+        for (status, share) in prediction
+            .status
+            .iter()
+            .filter(|(status, _)| RunStatus::from_name(status) != RunStatus::Succeeded)
+        {
             let _ = writeln!(page, "{} of the runs end as {status}", percent(*share));
         }
         for DiskLimit { step, waited_percent } in &self.limited_by_disk {

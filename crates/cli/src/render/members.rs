@@ -10,20 +10,27 @@ use crate::output::Data;
 #[derive(Debug, Serialize)]
 pub(crate) struct MemberChanged {
     pub(crate) member: u64,
-    /// Its new role.
-    pub(crate) role: &'static str,
+    pub(crate) role: NewRole,
     pub(crate) revision: u64,
+}
+
+#[derive(Debug, Clone, Copy, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum NewRole {
+    Learner,
+    Voter,
+    Removed,
 }
 
 impl Data for MemberChanged {
     fn table(&self) -> String {
         let id = self.member;
         match self.role {
-            "learner" => format!(
+            NewRole::Learner => format!(
                 "server {id} is a learner; once it has caught up, give it a vote: baton cluster promote {id}\n"
             ),
-            "removed" => format!("server {id} is removed, and its id is never used again\n"),
-            _ => format!("server {id} has a vote\n"),
+            NewRole::Removed => format!("server {id} is removed, and its id is never used again\n"),
+            NewRole::Voter => format!("server {id} has a vote\n"),
         }
     }
 
@@ -99,13 +106,10 @@ pub(crate) struct DataConfirmed {
 
 impl Data for DataConfirmed {
     fn table(&self) -> String {
-        match self.restored {
-            true => {
-                "a new epoch begins: steps that may have run since the copy are probed, or a person must resolve them\n"
-                    .into()
-            }
-            false => "the runs go on\n".into(),
+        if !self.restored {
+            return "the runs continue\n".into();
         }
+        "a new epoch begins: steps that may have run since the copy are probed, or a person must resolve them\n".into()
     }
 
     fn names(&self) -> Vec<String> {

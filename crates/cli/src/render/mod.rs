@@ -34,7 +34,7 @@ pub(crate) use columns::{Cell, Table, join_or_dash, or_dash};
 pub(crate) use datasets::{DatasetDetails, format_promotion};
 pub(crate) use forecast::Simulated;
 pub(crate) use members::{
-    BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, Restored, Retention,
+    BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole, Restored, Retention,
 };
 pub(crate) use reason::{approval_progress, status_details};
 pub(crate) use remaining_effects::{
@@ -42,7 +42,7 @@ pub(crate) use remaining_effects::{
 };
 pub(crate) use remaining_time::{forecast, objective_warning, percentiles, remaining_time};
 pub(crate) use span::{percent, span};
-pub(crate) use status::{glyph, printable, reason_suffix, style};
+pub(crate) use status::{Look, printable, reason_suffix};
 pub(crate) use tree::{Branch, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, is_notable, status_label, tree};
 
 #[cfg(test)]

@@ -75,7 +75,7 @@ impl Data for Template {
 impl Data for Registration {
     fn table(&self) -> String {
         let what = if self.unchanged { "is registered already, as" } else { "is registered as" };
-        let kind = if self.kind == "StepTemplate" { "step template " } else { "" };
+        let kind = if self.is_template() { "step template " } else { "" };
         format!("{kind}{} {what} version {}\n", printable(&self.plan).bold(), self.plan_version)
     }
 

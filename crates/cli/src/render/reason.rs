@@ -1,6 +1,6 @@
 //! Explains a step's status in one line.
 
-use baton_client::view::{Approval, Lock, RunView};
+use baton_client::view::{Approval, Lock, RunView, StepStatus};
 
 use super::tree::Branch;
 use super::{printable, span};
@@ -15,7 +15,7 @@ pub(crate) fn status_details(run: &RunView, branch: &Branch<'_>) -> String {
             words.extend(step.waits_for_locks.iter().map(|lock| format!("waits for {}", describe_lock(lock))))
         }
     }
-    if step.status == "awaiting_approval" {
+    if step.status() == StepStatus::AwaitingApproval {
         words.extend(step.approval.as_ref().and_then(approval_progress));
     }
     if let Some(ms) = step.not_before_ms_left {

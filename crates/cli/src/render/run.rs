@@ -2,15 +2,15 @@
 
 use std::fmt::Write;
 
-use baton_client::view::{AttemptView, RunView, StepView};
+use baton_client::view::{AttemptView, Direction, RunView, StepStatus, StepView};
 use baton_plan::duration;
 use owo_colors::{OwoColorize, Style};
 
 use super::reason::{describe_lock, status_details};
 use super::tree::{Line, fold};
 use super::{
-    Branch, Cell, Table, advice, footprint, forecast, format_promotion, glyph, printable, reason_suffix,
-    remaining_effects, remaining_time, run_badge, span, style, tree,
+    Branch, Cell, Look, Table, advice, footprint, forecast, format_promotion, printable, reason_suffix,
+    remaining_effects, remaining_time, run_badge, span, tree,
 };
 use crate::output::Data;
 
@@ -32,10 +32,7 @@ impl Data for RunView {
             let _ = writeln!(page, "{}", "◆ on the critical path".dimmed());
         }
         page += &footprints(self);
-        let has_failed = |step: &&StepView| {
-            matches!(step.status.as_str(), "failed" | "in_doubt" | "undo_failed")
-                && step.last_attempt().is_some()
-        };
+        let has_failed = |step: &&StepView| step.is_in_trouble() && step.last_attempt().is_some();
         for step in self.steps.iter().filter(has_failed).take(MAX_OUTPUT_TAILS) {
             page += &output_tail(step);
         }
@@ -181,7 +178,7 @@ fn footprints(run: &RunView) -> String {
     measured.sort_by_key(|(_, attempt, _)| std::cmp::Reverse(attempt.elapsed_ms));
     let mut table = Table::new(&[&["FOOTPRINT OF"], &footprint::HEADINGS[..]].concat());
     for (step, attempt, used) in measured.iter().take(MAX_FOOTPRINTS) {
-        let note = match (attempt.outcome.is_none(), attempt.direction == "undo") {
+        let note = match (attempt.outcome.is_none(), attempt.direction() == Direction::Undo) {
             (true, _) => " (so far)",
             (false, true) => " (undo)",
             (false, false) => "",
@@ -200,16 +197,17 @@ fn footprints(run: &RunView) -> String {
 fn row(run: &RunView, branch: &Branch<'_>) -> [Cell; 8] {
     let step = branch.step;
     let last = step.last_attempt();
-    let time_ms: u64 = match step.attempts.is_empty() {
-        true => step.elapsed_ms,
-        false => step.attempts.iter().map(|attempt| attempt.elapsed_ms).sum(),
+    let time_ms: u64 = if step.attempts.is_empty() {
+        step.elapsed_ms
+    } else {
+        step.attempts.iter().map(|attempt| attempt.elapsed_ms).sum()
     };
-    let has_begun = last.is_some() || step.started_at.is_some() && step.status != "waiting";
-    let status = format!("{} {}", glyph(&step.status), step.status);
+    let has_begun = last.is_some() || step.started_at.is_some() && step.status() != StepStatus::Waiting;
+    let status = format!("{} {}", step.status().glyph(), step.status);
     [
         Cell::new(if step.critical { "◆" } else { " " }, Style::new().magenta()),
         Cell::new(branch.name(), if step.critical { Style::new().bold() } else { Style::new() }),
-        Cell::new(status, style(&step.status)),
+        Cell::new(status, step.status().colour()),
         step.region.as_deref().unwrap_or("-").into(),
         last.and_then(|attempt| attempt.agent.as_deref()).unwrap_or("-").into(),
         attempts(step).into(),
@@ -222,14 +220,14 @@ fn folded_row(like: &Branch<'_>, count: usize) -> [Cell; 8] {
     let Branch { step, depth, .. } = like;
     let mut cells = [""; 8].map(Cell::from);
     cells[1] = Cell::new(format!("{}… {count} more", "  ".repeat(*depth)), Style::new().dimmed());
-    cells[2] = Cell::new(format!("{} {}", glyph(&step.status), step.status), style(&step.status));
+    cells[2] = Cell::new(format!("{} {}", step.status().glyph(), step.status), step.status().colour());
     cells[7] = Cell::new("--output json lists all", Style::new().dimmed());
     cells
 }
 
 /// The number of attempts, with those of the undo counted separately.
 fn attempts(step: &StepView) -> String {
-    let undos = step.attempts.iter().filter(|attempt| attempt.direction == "undo").count();
+    let undos = step.attempts.iter().filter(|attempt| attempt.direction() == Direction::Undo).count();
     match (step.attempts.len() - undos, undos) {
         (0, 0) => "-".to_owned(),
         (done, 0) => done.to_string(),
@@ -253,6 +251,6 @@ fn output_tail(step: &StepView) -> String {
 fn describe_attempt(attempt: &AttemptView) -> String {
     let code = attempt.exit_code.map(|code| format!(", exit code {code}")).unwrap_or_default();
     let outcome = attempt.outcome.as_deref().unwrap_or("under way");
-    let undo = if attempt.direction == "undo" { " (undo)" } else { "" };
+    let undo = if attempt.direction() == Direction::Undo { " (undo)" } else { "" };
     format!("attempt {}{undo} {outcome}{code}, token {}", attempt.attempt, attempt.token)
 }

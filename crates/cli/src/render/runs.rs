@@ -2,13 +2,13 @@
 
 use baton_client::view::{RunList, RunSummary};
 
-use super::{Cell, Table, glyph, or_dash, style};
+use super::{Cell, Look, Table, or_dash};
 use crate::output::Data;
 
 /// The status, and whether it is a drill.
 fn status(run: &RunSummary) -> String {
     let drill = if run.drill { " (drill)" } else { "" };
-    format!("{} {}{drill}", glyph(&run.status), run.status)
+    format!("{} {}{drill}", run.status().glyph(), run.status)
 }
 
 impl Data for RunList {
@@ -19,7 +19,7 @@ impl Data for RunList {
         let table = Table::of(&self.runs)
             .column("RUN", |run| &run.run)
             .column("PLAN", |run| format!("{}, version {}", run.plan, run.plan_version))
-            .styled("STATUS", |run| Cell::new(status(run), style(&run.status)))
+            .styled("STATUS", |run| Cell::new(status(run), run.status().colour()))
             .column("STEPS", |run| format!("{}/{}", run.steps_done, run.steps))
             .column("STARTED", |run| or_dash(run.started_at))
             .column("ENDED", |run| or_dash(run.ended_at))

@@ -116,6 +116,8 @@ pub(crate) fn running() -> RunView {
         alarms: Vec::new(),
         promotions: Vec::new(),
         missed_fault: None,
+        kind: baton_client::view::RunKind::Plan,
+        cancellation: None,
         params: [("from".to_owned(), "east".to_owned()), ("to".to_owned(), "west".to_owned())].into(),
         operator: "ada@example".into(),
         started_at: time(0),

@@ -1,33 +1,51 @@
 //! The glyph and colour of each status.
 
+use baton_client::view::{RunStatus, StepStatus};
 use owo_colors::Style;
 
 use crate::terminal::is_terminal_control;
 
-/// A glyph that shows the status without colour.
-pub(crate) fn glyph(status: &str) -> &'static str {
-    match status {
-        "succeeded" | "undone" => "✓",
-        "failed" | "undo_failed" => "✗",
-        "running" | "undoing" | "unwinding" => "▶",
-        "probing" => "?",
-        "in_doubt" | "stuck" => "!",
-        "awaiting_approval" | "paused" => "‖",
-        "skipped" | "canceled" => "–",
-        _ => "·",
+/// How a status is shown: a glyph for terminals without colour, and a colour.
+pub(crate) trait Look: Copy {
+    fn look(self) -> (&'static str, Style);
+
+    fn glyph(self) -> &'static str {
+        self.look().0
+    }
+
+    fn colour(self) -> Style {
+        self.look().1
     }
 }
 
-/// The colour of a status.
-pub(crate) fn style(status: &str) -> Style {
-    match status {
-        "succeeded" | "undone" | "live" | "leader" => Style::new().green(),
-        "failed" | "undo_failed" => Style::new().red(),
-        "in_doubt" | "stuck" => Style::new().red().bold(),
-        "running" | "undoing" | "unwinding" | "probing" => Style::new().cyan(),
-        "awaiting_approval" | "paused" | "silent" => Style::new().yellow(),
-        "waiting" | "skipped" | "canceled" => Style::new().dimmed(),
-        _ => Style::new(),
+impl Look for StepStatus {
+    fn look(self) -> (&'static str, Style) {
+        match self {
+            Self::Succeeded | Self::Undone => ("✓", Style::new().green()),
+            Self::Failed | Self::UndoFailed => ("✗", Style::new().red()),
+            Self::Running | Self::Undoing => ("▶", Style::new().cyan()),
+            Self::Probing => ("?", Style::new().cyan()),
+            Self::InDoubt => ("!", Style::new().red().bold()),
+            Self::AwaitingApproval => ("‖", Style::new().yellow()),
+            Self::Skipped | Self::Canceled => ("–", Style::new().dimmed()),
+            Self::Waiting => ("·", Style::new().dimmed()),
+            _ => ("·", Style::new()),
+        }
+    }
+}
+
+impl Look for RunStatus {
+    fn look(self) -> (&'static str, Style) {
+        let like = match self {
+            Self::Succeeded | Self::Undone => StepStatus::Succeeded,
+            Self::Failed => StepStatus::Failed,
+            Self::Running | Self::Unwinding => StepStatus::Running,
+            Self::Stuck => StepStatus::InDoubt,
+            Self::Paused => StepStatus::AwaitingApproval,
+            Self::Canceled => StepStatus::Canceled,
+            _ => StepStatus::Other,
+        };
+        like.look()
     }
 }
 

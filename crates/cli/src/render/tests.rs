@@ -8,8 +8,8 @@ use baton_client::view::{
 };
 
 use super::{
-    AgentList, BackedUp, CapacitySet, LeaderPreferred, LeaderTransferred, MemberChanged, RegionSettled,
-    Restored, samples,
+    AgentList, BackedUp, CapacitySet, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole,
+    RegionSettled, Restored, samples,
 };
 use crate::output::{Data, Format, text};
 
@@ -172,7 +172,8 @@ fn what_became_of_the_cluster_is_said() {
         waits_for: vec!["east-1".into(), "west-1".into()],
         still_there: Vec::new(),
     };
-    let mut said: Vec<_> = ["learner", "voter", "removed"].map(|role| table(&member(role))).into();
+    let mut said: Vec<_> =
+        [NewRole::Learner, NewRole::Voter, NewRole::Removed].map(|role| table(&member(role))).into();
     said.push(table(&LeaderTransferred { from: 1, leader: 4 }));
     for preferred_region in [Some("east".to_owned()), None] {
         said.push(table(&LeaderPreferred { preferred_region, revision: 42 }));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_client::view::{RunView, StepView};
+use baton_client::view::{Direction, RunView, StepStatus, StepView};
 
 /// A step and its position in the tree.
 #[derive(Debug, Clone, Copy)]
@@ -23,7 +23,7 @@ impl Branch<'_> {
     /// The progress of a group, such as `2 of 5 done`. None during an undo, when the parts show the progress.
     pub(crate) fn progress(&self) -> Option<String> {
         self.parts
-            .filter(|_| self.step.direction != "undo")
+            .filter(|_| self.step.direction() != Direction::Undo)
             .map(|(done, all)| format!("{done} of {all} done"))
     }
 }
@@ -56,9 +56,9 @@ pub(crate) const MAX_UNFOLDED_STEPS: usize = 100;
 /// How many similar steps side by side are shown before the others are only counted.
 pub(crate) const MAX_SIMILAR_STEPS: usize = 3;
 
-/// Whether people must see every step with this status.
-pub(crate) fn is_notable(status: &str) -> bool {
-    matches!(status, "failed" | "in_doubt" | "undo_failed" | "awaiting_approval")
+/// Whether people must see this step, however many others are like it.
+pub(crate) fn is_notable(step: &StepView) -> bool {
+    step.is_in_trouble() || step.status() == StepStatus::AwaitingApproval
 }
 
 /// A line of a folded tree.
@@ -79,7 +79,8 @@ pub(crate) fn fold<'a>(branches: &'a [Branch<'a>]) -> Vec<Line<'a>> {
     }
     let ends = ends(branches);
     let state = |at: usize| (branches[at].step.status.as_str(), branches[at].step.reason.as_deref());
-    let is_dull = |at: usize| !is_notable(state(at).0) && (at..ends[at]).all(|part| state(part) == state(at));
+    let is_dull =
+        |at: usize| !is_notable(branches[at].step) && (at..ends[at]).all(|part| state(part) == state(at));
     let mut lines = Vec::new();
     let mut at = 0;
     while at < branches.len() {
@@ -121,8 +122,8 @@ fn ends(branches: &[Branch<'_>]) -> Vec<usize> {
 pub(crate) fn status_label(run: &RunView, step: &StepView) -> String {
     let parts = run.steps.iter().filter(|part| part.parent.as_deref() == Some(&step.step));
     let (done, all) = parts.fold((0, 0), |(done, all), part| (done + usize::from(part.is_done()), all + 1));
-    match (all, step.status.as_str()) {
-        (0, status) | (_, status @ ("succeeded" | "undone")) => status.to_owned(),
-        (all, status) => format!("{status}, {done} of {all}"),
+    if all == 0 || matches!(step.status(), StepStatus::Succeeded | StepStatus::Undone) {
+        return step.status.clone();
     }
+    format!("{}, {done} of {all}", step.status)
 }

@@ -1,6 +1,7 @@
 //! How much data a recovery lost, as its datasets say, or as its plan measures it: a condition compares what a step wrote with
 //! `objectives.rpo`.
 
+use baton_client::DecisionKind::{self, Approve, Override, Skip};
 use baton_client::view::{Event, RunView};
 use baton_plan::plan::{Action, Plan, Step};
 use serde::Serialize;
@@ -19,8 +20,9 @@ impl DataLoss {
     pub(crate) fn new(plan: &Plan, run: &RunView, events: &[Event]) -> Option<DataLoss> {
         let is_comparison = |name: &str| comparisons(plan).any(|(step, _)| step.name == name);
         let accepts = |event: &&Event| {
-            let choice = event.fields.get("choice").map_or("approve", String::as_str);
-            matches!(choice, "approve" | "override" | "skip")
+            let choice =
+                event.fields.get("choice").map_or(Some(Approve), |name| DecisionKind::from_name(name));
+            matches!(choice, Some(Approve | Override | Skip))
                 && event.step.as_deref().is_some_and(is_comparison)
         };
         let operators =

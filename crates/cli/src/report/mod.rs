@@ -15,11 +15,11 @@ pub(crate) use data_loss::{loss_ms, measures_loss};
 pub(crate) use html::{escape_html, html_head, page};
 pub(crate) use markdown::{escape_markdown, text};
 pub(crate) use practice::Practice;
-pub(crate) use review::{Action, Review};
+pub(crate) use review::{Action, ActionStatus, Review};
 pub(crate) use status::{day, status_page};
 pub(crate) use timeline::{Timeline, lines};
 
-use baton_client::view::{Event, Footprint, Forecast, RunView, StepView, Time};
+use baton_client::view::{Direction, Event, EventKind, Footprint, Forecast, RunView, StepView, Time};
 use baton_plan::Plan;
 use serde::Serialize;
 
@@ -103,26 +103,14 @@ impl ReportEvent {
     }
 }
 
-/// The kinds of events that a report lists as delays and problems.
-const TROUBLES: [&str; 17] = [
-    "run_taken_over",
-    "run_paused",
-    "run_failing",
-    "step_failed",
-    "step_retrying",
-    "step_in_doubt",
-    "step_held_up",
-    "attempt_lapsed",
-    "attempt_lost",
-    "region_silent",
-    "region_lost",
-    "region_isolated",
-    "undo_failed",
-    "run_stuck",
-    "time_over",
-    "objective_at_risk",
-    "objective_missed",
-];
+/// Whether a report lists such events as delays and problems.
+fn is_trouble(kind: EventKind) -> bool {
+    use EventKind::*;
+    let of_run = [RunTakenOver, RunPaused, RunFailing, RunStuck, TimeOver, ObjectiveAtRisk, ObjectiveMissed];
+    let of_step = [StepFailed, StepRetrying, StepInDoubt, StepHeldUp, AttemptLapsed, AttemptLost, UndoFailed];
+    let of_region = [RegionSilent, RegionLost, RegionIsolated];
+    of_run.contains(&kind) || of_step.contains(&kind) || of_region.contains(&kind)
+}
 
 impl Report {
     /// The steps that have a footprint, each with its cells.
@@ -155,7 +143,7 @@ impl Report {
             |is_meant: &dyn Fn(&&Event) -> bool| events.iter().filter(is_meant).map(said).collect();
         let line = |step: &StepView| {
             let began_ms = step.started_at?.as_ms().saturating_sub(started_ms);
-            let last = step.attempts.iter().rfind(|attempt| attempt.direction == "do");
+            let last = step.attempts.iter().rfind(|attempt| attempt.direction() == Direction::Do);
             Some(Line {
                 footprint: last.and_then(|last| last.footprint),
                 last_attempt_ms: last.map_or(0, |last| last.elapsed_ms),
@@ -195,7 +183,7 @@ impl Report {
             critical_path: critical_path(run, events),
             steps: run.steps.iter().filter_map(line).collect(),
             decisions: matching(&|event| event.fields.contains_key("operator")),
-            troubles: matching(&|event| TROUBLES.contains(&event.kind.as_str())),
+            troubles: matching(&|event| is_trouble(event.kind())),
             alarms: matching(&|event| run.alarms.contains(&event.text)),
             timeline: Vec::new(),
         }

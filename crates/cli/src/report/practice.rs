@@ -1,7 +1,7 @@
 //! Statistics from the runs and drills of a plan: which steps were ever executed, the share of manual work, what is
 //! getting slower, and how accurate the forecasts were.
 
-use baton_client::view::{RunView, StepView, Time};
+use baton_client::view::{Direction, Outcome, RunStatus, RunView, StepKind, StepStatus, StepView, Time};
 use baton_plan::plan::Plan;
 use serde::Serialize;
 
@@ -58,7 +58,7 @@ impl Practice {
     /// Computes the statistics from ended runs, which must be sorted newest first.
     pub(crate) fn of(plan: &Plan, runs: &[RunView], now: Time) -> Practice {
         let counted = runs.iter().filter(|run| run.missed_fault.is_none());
-        let succeeded: Vec<_> = counted.clone().filter(|run| run.status == "succeeded").collect();
+        let succeeded: Vec<_> = counted.clone().filter(|run| run.status() == RunStatus::Succeeded).collect();
         let mut took: Vec<_> = succeeded.iter().map(|run| run.recovery.elapsed_ms).collect();
         took.sort_unstable();
         let objective_ms = plan.recovery.rto_ms();
@@ -111,18 +111,19 @@ impl Practice {
 /// Whether the run, a step, or the last attempt of a step before its undo has failed.
 fn has_failed(run: &RunView) -> bool {
     let has_step_failed = |step: &StepView| {
-        let last = step.attempts.iter().rfind(|attempt| attempt.direction == "do");
-        step.status == "failed" || last.is_some_and(|last| last.outcome.as_deref() == Some("failed"))
+        let last = step.attempts.iter().rfind(|attempt| attempt.direction() == Direction::Do);
+        step.status() == StepStatus::Failed
+            || last.is_some_and(|last| last.outcome() == Some(Outcome::Failed))
     };
-    run.status == "failed" || run.steps.iter().any(has_step_failed)
+    run.status() == RunStatus::Failed || run.steps.iter().any(has_step_failed)
 }
 
 /// The share of approvals and manual steps in the total time of all steps.
 fn manual_share(runs: &[&RunView]) -> Option<f64> {
-    let is_work =
-        |step: &&StepView| !matches!(&*step.kind, "for_each" | "plan" | "barrier" | "gate" | "wait");
+    use StepKind::{Approval, Barrier, ForEach, Gate, Manual, Wait};
+    let is_work = |step: &&StepView| !matches!(step.kind(), ForEach | StepKind::Plan | Barrier | Gate | Wait);
     let steps: Vec<_> = runs.iter().flat_map(|run| &run.steps).filter(is_work).collect();
-    let people = steps.iter().filter(|step| matches!(&*step.kind, "approval" | "manual"));
+    let people = steps.iter().filter(|step| matches!(step.kind(), Approval | Manual));
     let all_ms = steps.iter().map(|step| step.elapsed_ms).sum();
     (all_ms > 0).then(|| share(people.map(|step| step.elapsed_ms).sum(), all_ms))
 }
@@ -142,7 +143,7 @@ fn misses_from(
 
 fn step_history(step: &baton_plan::plan::Step, runs: &[RunView]) -> StepHistory {
     let name = &step.name;
-    let done = |run: &&RunView| run.step(name).is_some_and(|step| step.status == "succeeded");
+    let done = |run: &&RunView| run.step(name).is_some_and(|step| step.status() == StepStatus::Succeeded);
     let done: Vec<_> = runs.iter().filter(|run| !(run.drill && step.has_stand_in())).filter(done).collect();
     let last = |drill| done.iter().find(|run| run.drill == drill).and_then(|run| run.ended_at);
     let took: Vec<_> =

@@ -1,5 +1,7 @@
 //! Parses the review that people have written into a report. Has no side effects.
 
+use std::fmt;
+
 use jiff::civil::Date;
 use serde::Serialize;
 
@@ -54,8 +56,21 @@ pub(crate) struct Action {
     pub(crate) what: String,
     pub(crate) owner: String,
     pub(crate) until: String,
-    /// `done`, `open` or `late`.
-    pub(crate) status: &'static str,
+    pub(crate) status: ActionStatus,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ActionStatus {
+    Done,
+    Open,
+    Late,
+}
+
+impl fmt::Display for ActionStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.serialize(f)
+    }
 }
 
 impl Review {
@@ -145,7 +160,9 @@ fn unescaped(text: &str) -> String {
 impl Action {
     /// Whether the action is open and its due date cannot be parsed.
     fn is_undated(&self) -> bool {
-        self.status == "open" && !matches!(self.until.as_str(), "" | "-" | "–") && date(&self.until).is_none()
+        self.status == ActionStatus::Open
+            && !matches!(self.until.as_str(), "" | "-" | "–")
+            && date(&self.until).is_none()
     }
 }
 
@@ -157,15 +174,16 @@ fn action(row: &[String], columns: [Option<usize>; 4], today: Date) -> Option<Ac
     let is_done = !NOT_DONE.contains(&done.as_str());
     let is_late = date(&until).is_some_and(|until| until < today);
     let status = match (is_done, is_late) {
-        (true, _) => "done",
-        (false, true) => "late",
-        (false, false) => "open",
+        (true, _) => ActionStatus::Done,
+        (false, true) => ActionStatus::Late,
+        (false, false) => ActionStatus::Open,
     };
     (!what.is_empty()).then_some(Action { what, owner, until, status })
 }
 
 #[cfg(test)]
 mod tests {
+    use super::ActionStatus::{Done, Late, Open};
     use super::*;
 
     fn read(text: &str) -> Option<Review> {
@@ -184,7 +202,7 @@ mod tests {
         assert_eq!((review.run.as_str(), review.answered), ("shop_1", 2));
         let actions: Vec<_> =
             review.actions.iter().map(|action| (action.what.as_str(), action.status)).collect();
-        assert_eq!(actions, [("buy a|b", "late"), ("test it", "open"), ("write it down", "done")]);
+        assert_eq!(actions, [("buy a|b", Late), ("test it", Open), ("write it down", Done)]);
         assert_eq!(read(&text.replace('\n', "\r\n")).unwrap(), review, "as some editors save it");
     }
 
@@ -197,7 +215,7 @@ mod tests {
             "what\towner\tuntil\tdone\nfix\tana\t2026-01-15\t",
         ] {
             let Review { actions, problems, .. } = review(table);
-            assert_eq!((actions[0].status, actions.len(), problems.len()), ("late", 1, 0), "{table}");
+            assert_eq!((actions[0].status, actions.len(), problems.len()), (Late, 1, 0), "{table}");
         }
         for text in ["- fix (ana, 2026-01-15)", "| what | wann |\n|--|--|\n| fix | 2026-01-15 |"] {
             assert!(review(text).problems[0].contains("write them as a table"), "{text}");
@@ -209,7 +227,7 @@ mod tests {
         assert_eq!(read("# Notes\n"), None);
         assert_eq!(read(""), None);
         let old = "# Report of a-1\n## actions\n| what | owner | until |\n|---|---|---|\n| wait | ana | 2026-12-01 |\n";
-        assert_eq!(read(old).unwrap().actions[0].status, "late");
+        assert_eq!(read(old).unwrap().actions[0].status, Late);
         assert!(read("# Report of a-1\n").unwrap().is_empty());
     }
 
@@ -223,10 +241,10 @@ mod tests {
             .map(|one| (one.what.as_str(), one.owner.as_str(), one.status, one.is_undated()))
             .collect();
         let expected = [
-            ("wait", "ana", "late", false),
-            ("look", "ben", "done", false),
-            ("ask", "kim", "open", true),
-            ("rest", "ana", "open", false),
+            ("wait", "ana", Late, false),
+            ("look", "ben", Done, false),
+            ("ask", "kim", Open, true),
+            ("rest", "ana", Open, false),
         ];
         assert_eq!(found, expected);
     }

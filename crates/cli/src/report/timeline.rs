@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use baton_client::view::Time;
+use baton_client::view::{EventKind, StepStatus, Time};
 use baton_engine::event::{Event, TimelineEntry};
 use baton_engine::stamp::Moment;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{ReportEvent, TROUBLES};
+use super::ReportEvent;
 
 /// A timeline without a gap, and the digest of its last record.
 #[derive(Debug)]
@@ -126,15 +126,15 @@ impl Timeline {
 
     /// Compares how steps have ended, where the timeline says that an agent did them.
     fn check_steps(&self, report: &Value) -> Result<(), String> {
-        let mut ends: BTreeMap<&str, Option<&str>> = BTreeMap::new();
+        let mut ends: BTreeMap<&str, Option<StepStatus>> = BTreeMap::new();
         for record in &self.0 {
             match &record.event {
                 Event::StepGranted { step, .. } => drop(ends.insert(step, None)),
                 Event::StepSucceeded { step, .. } if ends.contains_key(step.as_str()) => {
-                    ends.insert(step, Some("succeeded"));
+                    ends.insert(step, Some(StepStatus::Succeeded));
                 }
                 Event::StepFailed { step, .. } if ends.contains_key(step.as_str()) => {
-                    ends.insert(step, Some("failed"));
+                    ends.insert(step, Some(StepStatus::Failed));
                 }
                 Event::StepUndone { step, .. } => drop(ends.remove(step.as_str())),
                 _ => {}
@@ -145,11 +145,12 @@ impl Timeline {
         let said: BTreeMap<_, _> = said.collect();
         for (step, end) in ends {
             let missing = || format!("step {step} is not in the report, and the timeline has it");
-            if let (said @ ("succeeded" | "failed"), Some(end)) = (*said.get(step).ok_or_else(missing)?, end)
+            let said = StepStatus::from_name(said.get(step).ok_or_else(missing)?);
+            if let (StepStatus::Succeeded | StepStatus::Failed, Some(end)) = (said, end)
                 && said != end
             {
                 return Err(format!(
-                    "the report says that step {step} {said}, and the timeline that it {end}"
+                    "the report says that step {step} {said}, and the timeline says that it {end}"
                 ));
             }
         }
@@ -173,7 +174,7 @@ fn is_decision(event: &Event) -> bool {
 }
 
 fn is_trouble(event: &Event) -> bool {
-    TROUBLES.contains(&event.kind())
+    super::is_trouble(EventKind::from_name(event.kind()))
 }
 
 /// The lines of the timeline in a report that was written as JSON.

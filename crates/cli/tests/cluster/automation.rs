@@ -102,6 +102,41 @@ fn an_alert_starts_a_plan_once_despite_several_senders_and_repeats() {
 }
 
 #[test]
+fn a_drill_passes_if_it_makes_way_for_the_recovery_that_it_expects() {
+    let cluster = Cluster::start(&REGIONS, "");
+    cluster.plan(
+        "cut",
+        "  locks: [shop]\n  steps: [{name: cut, wait: 1h}]\n  finally: [{name: tell, noop: {}}]\n",
+    );
+    cluster.plan("shop", "  locks: [shop]\n  steps: [{name: move, noop: {}}]\n");
+    register(
+        &cluster,
+        "trigger",
+        "down",
+        "{when: {signal: {alertname: Down}}, then: {plan: shop, start: run}}",
+    );
+    let spec = "{plan: cut, objectives: {rto: 2h}, expect: {run: shop, within: 1h}}";
+    let drill =
+        format!("apiVersion: baton/v1\nkind: Drill\nmetadata: {{name: it, owner: sre}}\nspec: {spec}\n");
+    cluster.register("drill", "it", &drill);
+    let verdict_after = |arguments: &[&str]| {
+        let run = cluster.run_with("drill:it", &["--drill"]);
+        cluster.wait_for_step(&run, "expect", "running");
+        cluster.baton(arguments).success();
+        cluster.wait_for_run(&run, "undone");
+        cluster.json(&["drill", "report", &run])["verdict"].clone()
+    };
+    assert_eq!(verdict_after(&["drill", "stop", "it"]), "stopped");
+    assert_eq!(verdict_after(&["signal", "send", "Down"]), "passed");
+
+    for command in [&["plan", "list"][..], &["ready"], &["report", "objectives"]] {
+        let list = cluster.baton(&[command, &["-o", "json"]].concat()).json();
+        let mut plans = list["plans"].as_array().expect("plans").iter();
+        assert!(plans.all(|one| one["plan"] == "cut" || one["plan"] == "shop"), "{list:#}");
+    }
+}
+
+#[test]
 fn a_signal_is_accepted_with_extra_data_and_in_every_format() {
     let cluster = Cluster::start(&REGIONS, "");
     register_shop(&cluster);

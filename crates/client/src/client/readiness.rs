@@ -6,7 +6,7 @@ use std::time::Duration;
 use baton_api as api;
 
 use crate::view::ReadinessList;
-use crate::{Client, Error, convert};
+use crate::{Client, Error, convert, legacy};
 
 /// How long the checks of one request may take. Each unreachable target costs its timeout.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
@@ -25,6 +25,7 @@ impl Client {
         if_lost: Option<&str>,
         stale: bool,
     ) -> Result<ReadinessList, Error> {
+        let is_list = plan.is_none();
         let [plan, if_lost] = [plan, if_lost].map(|name| name.unwrap_or_default().to_owned());
         let request = api::GetReadinessRequest { plan, params, if_lost, stale };
         let mut client = self.clone();
@@ -33,6 +34,10 @@ impl Client {
             self.list_plans(false).await?;
             client = client.with_attempt(CHECK_TIMEOUT).with_deadline(CHECK_TIMEOUT.max(self.deadline));
         }
-        client.ask(None, request, rpc!(get_readiness)).await.map(convert::readiness_list)
+        let mut list = client.ask(None, request, rpc!(get_readiness)).await?;
+        if is_list {
+            list.plans.retain(|one| !legacy::is_internal_plan(&one.plan));
+        }
+        Ok(convert::readiness_list(list))
     }
 }

@@ -6,10 +6,10 @@ use super::dataset::promotion;
 use super::shared::lock;
 use super::{missing_field_error, non_empty, non_zero};
 use crate::view::{
-    Approval, AttemptView, Chance, Choice, Danger, DecisionResult, Doubt, DurationRange, Forecast,
-    Objectives, Recovery, RunList, RunSummary, RunView, StepView, Time, Verdict,
+    Approval, AttemptView, Cancellation, Chance, Choice, Danger, DecisionResult, Doubt, DurationRange,
+    Forecast, Objectives, Recovery, RunKind, RunList, RunSummary, RunView, StepView, Time, Verdict,
 };
-use crate::{DecisionKind, Error};
+use crate::{DecisionKind, Error, legacy};
 
 pub(crate) fn run_list(answer: api::ListRunsResponse) -> RunList {
     let runs = answer.runs.into_iter().map(summary).collect();
@@ -35,10 +35,13 @@ fn summary(run: api::RunSummary) -> RunSummary {
 
 pub(crate) fn run(view: api::RunView) -> Result<RunView, Error> {
     let summary = summary(view.summary.ok_or_else(|| missing_field_error("run"))?);
-    Ok(RunView {
+    let cancellation =
+        if view.for_expected_recovery { Cancellation::ForExpectedRecovery } else { Cancellation::Stopped };
+    let run = RunView {
         run: summary.run,
         plan: summary.plan,
         plan_version: summary.plan_version,
+        kind: RunKind::from_name(&view.kind),
         mode: view.mode,
         drill: view.drill,
         status: summary.status,
@@ -50,6 +53,7 @@ pub(crate) fn run(view: api::RunView) -> Result<RunView, Error> {
         missed_fault: view.missed_fault.map(|missed| {
             (if missed.stopped { Verdict::Stopped } else { Verdict::Inconclusive }, missed.reason)
         }),
+        cancellation: view.canceled.then_some(cancellation),
         params: view.params,
         operator: view.operator,
         started_at: summary.started_at,
@@ -68,7 +72,8 @@ pub(crate) fn run(view: api::RunView) -> Result<RunView, Error> {
         trace_id: non_empty(view.trace),
         steps: view.steps.into_iter().map(step).collect(),
         revision: view.revision,
-    })
+    };
+    Ok(if view.kind.is_empty() { legacy::complete_run(run) } else { run })
 }
 
 fn forecast(view: api::ForecastView) -> Forecast {

@@ -37,7 +37,8 @@ pub struct Member {
     pub region: String,
     /// Its address, `HOST:PORT`.
     pub address: String,
-    /// `leader`, `follower` or `learner`.
+    /// Its role.
+    #[schemars(with = "super::MemberRole")]
     pub role: String,
     /// Whether the answering member has contact with it.
     pub reachable: bool,
@@ -60,7 +61,8 @@ pub struct Agent {
     pub name: String,
     /// The region whose steps it runs.
     pub region: String,
-    /// `live` or `silent`.
+    /// Its status.
+    #[schemars(with = "super::AgentStatus")]
     pub status: String,
     /// The number of steps that it is running.
     pub running: u32,

@@ -4,7 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::RunView;
+use super::{Cancellation, RunKind, RunStatus, RunView, StepStatus, StepView};
+
+// The steps that a registered drill adds to its plan.
+const STEADY_BEFORE: &str = "steady-before";
+const STEADY_DURING: &str = "steady-during";
+const STEADY_AFTER: &str = "steady-after";
+const EXPECT: &str = "expect";
 
 /// Whether the leader can be taken away now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,24 +71,24 @@ impl Verdict {
 }
 
 impl RunView {
+    /// Whether the step is a registered drill's check of the steady state.
+    pub fn is_steady_check(&self, step: &StepView) -> bool {
+        self.kind == RunKind::Drill
+            && [STEADY_BEFORE, STEADY_DURING, STEADY_AFTER].contains(&step.step.as_str())
+    }
+
     /// Judges the run as a drill, and says why where that is not obvious. `duration` writes milliseconds for people.
     pub fn drill_verdict(&self, duration: impl Fn(u64) -> String) -> (Verdict, String) {
         let reason = self.reason.clone().unwrap_or_default();
-        let status = |name: &str| self.step(name).map(|step| step.status.as_str());
-        let expect = self.step("expect").filter(|_| self.plan.starts_with("drill:"));
+        let expect = self.step(EXPECT).filter(|_| self.kind == RunKind::Drill);
         let is_checked =
-            self.objectives.rto_ms.is_some() || status("steady-after").is_some() || expect.is_some();
-        // A recovery that needs the drill's plan or its locks cancels the drill. A longer reason names what was not undone.
-        let made_way = expect.filter(|step| {
-            let ends = |plan: &String| reason == format!("canceled by Baton: a real run of {plan} begins");
-            self.status == "undone" && step.outputs.get("plan").is_some_and(ends)
-        });
-        match self.status.as_str() {
+            self.objectives.rto_ms.is_some() || self.step(STEADY_AFTER).is_some() || expect.is_some();
+        match self.status() {
             _ if !self.has_ended() => (Verdict::Running, reason),
-            "succeeded" => match self.objectives.rto_ms {
+            RunStatus::Succeeded => match self.objectives.rto_ms {
                 Some(rto_ms) if self.recovery.elapsed_ms > rto_ms => {
-                    let (took, most) = (duration(self.recovery.elapsed_ms), duration(rto_ms));
-                    (Verdict::Failed, format!("it took {took}, and the objective is {most}"))
+                    let took = duration(self.recovery.elapsed_ms);
+                    (Verdict::Failed, format!("it took {took}, and the objective is {}", duration(rto_ms)))
                 }
                 _ if is_checked => self.missed_fault.clone().unwrap_or((Verdict::Passed, reason)),
                 _ => {
@@ -91,15 +97,16 @@ impl RunView {
                     (Verdict::Inconclusive, why.into())
                 }
             },
-            _ if made_way.is_some() => {
-                let run = made_way.and_then(|step| step.outputs.get("run")).map_or("", String::as_str);
+            // The run is `failed` instead if one of its steps was not undone.
+            RunStatus::Undone if self.cancellation == Some(Cancellation::ForExpectedRecovery) => {
+                let run = expect.and_then(|step| step.outputs.get("run")).map_or("", String::as_str);
                 let why = format!(
                     "{run} started in time, and the drill made way for it; its result was not checked"
                 );
                 (Verdict::Passed, why)
             }
-            _ if reason.starts_with("canceled by") => (Verdict::Stopped, reason),
-            _ if status("steady-before") == Some("failed") => {
+            _ if self.cancellation.is_some() => (Verdict::Stopped, reason),
+            _ if self.step(STEADY_BEFORE).is_some_and(|step| step.status() == StepStatus::Failed) => {
                 (Verdict::Inconclusive, "the system was not steady before the drill".into())
             }
             _ => (Verdict::Failed, reason),

@@ -28,6 +28,7 @@ pub struct Event {
     /// Cluster time since the run's start.
     pub elapsed_ms: u64,
     /// The kind of event, in the past tense.
+    #[schemars(with = "super::EventKind")]
     pub kind: String,
     /// The step that the event is about.
     pub step: Option<String>,

@@ -20,6 +20,13 @@ pub struct Registration {
     pub revision: u64,
 }
 
+impl Registration {
+    /// Whether a step template was registered, and not a plan.
+    pub fn is_template(&self) -> bool {
+        self.kind == "StepTemplate"
+    }
+}
+
 /// All plans, sorted by name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct PlanList {

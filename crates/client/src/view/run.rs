@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Approval, DurationRange, Lock, Promotion, StepView, Time, Verdict};
+use super::{
+    Approval, DurationRange, Lock, Mode, Promotion, RunKind, RunStatus, StepStatus, StepView, Time, Verdict,
+};
 
 /// The result of starting a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -29,12 +31,14 @@ pub struct DecisionResult {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
     /// The run's status after the decision.
+    #[schemars(with = "RunStatus")]
     pub status: String,
     /// Why the run has this status, if that is not obvious.
     pub reason: Option<String>,
     /// The step, if the decision was about one.
     pub step: Option<String>,
     /// The step's status after the decision.
+    #[schemars(with = "Option<StepStatus>")]
     pub step_status: Option<String>,
     /// Which people have agreed so far, if the step needs that.
     pub approval: Option<Approval>,
@@ -62,7 +66,8 @@ pub struct RunSummary {
     pub plan: String,
     /// Its plan's version.
     pub plan_version: u32,
-    /// `running`, `paused`, `unwinding`, `succeeded`, `failed`, `undone`, `canceled` or `stuck`.
+    /// Its status.
+    #[schemars(with = "RunStatus")]
     pub status: String,
     /// Why it has this status, if that is not obvious.
     pub reason: Option<String>,
@@ -91,11 +96,16 @@ pub struct RunView {
     pub plan: String,
     /// Its plan's version.
     pub plan_version: u32,
-    /// `graceful` or `ungraceful`.
+    /// What it carries out.
+    #[serde(skip)]
+    pub kind: RunKind,
+    /// Whether the old side is shut down, or treated as gone.
+    #[schemars(with = "Mode")]
     pub mode: String,
     /// Whether the run is an exercise.
     pub drill: bool,
-    /// As in [`RunSummary::status`].
+    /// Its status.
+    #[schemars(with = "RunStatus")]
     pub status: String,
     /// Why it has this status, if that is not obvious.
     pub reason: Option<String>,
@@ -112,6 +122,9 @@ pub struct RunView {
     /// The verdict of a drill whose fault ended too early for it to prove anything, and the reason.
     #[serde(skip)]
     pub missed_fault: Option<(Verdict, String)>,
+    /// Set if the run was canceled, also while it is still stopping or being undone.
+    #[serde(skip)]
+    pub cancellation: Option<Cancellation>,
     /// Values of the plan's parameters.
     pub params: BTreeMap<String, String>,
     /// Who started it.
@@ -148,6 +161,16 @@ pub struct RunView {
     pub trace_id: Option<String>,
     /// The log index of this state.
     pub revision: u64,
+}
+
+/// Why a run was canceled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Cancellation {
+    /// A person, a signal or a real run stopped it.
+    Stopped,
+    /// It is a drill, and the recovery that it expects needed its plan or its locks.
+    ForExpectedRecovery,
 }
 
 /// The recovery time so far, as the plan defines it.

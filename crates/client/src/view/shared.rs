@@ -42,7 +42,8 @@ pub struct Region {
     pub slots: u32,
     /// Set if an operator declared the region lost, or a step isolated it.
     pub lost: Option<LossDeclaration>,
-    /// `live`, `silent`, `isolated` or `lost`; empty if an older coordinator answered.
+    /// Its status; empty if an older coordinator answered.
+    #[schemars(with = "super::RegionStatus")]
     pub status: String,
     /// Since when nobody there answers.
     pub silent_since: Option<Time>,

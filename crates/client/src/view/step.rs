@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{DurationRange, Lock, Time};
-use crate::DecisionKind;
+use super::{Direction, DurationRange, Lock, Mode, Outcome, StepKind, StepStatus, Time};
+use crate::{DecisionKind, legacy};
 
 /// One step of a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -17,8 +17,8 @@ pub struct StepView {
     pub parent: Option<String>,
     /// Its item of the fan-out.
     pub item: Option<String>,
-    /// `waiting`, `awaiting_approval`, `running`, `probing`, `in_doubt`, `succeeded`, `failed`, `skipped`, `undoing`,
-    /// `undone`, `undo_failed` or `canceled`.
+    /// Its status.
+    #[schemars(with = "StepStatus")]
     pub status: String,
     /// Why it has this status, if that is not obvious.
     pub reason: Option<String>,
@@ -30,15 +30,18 @@ pub struct StepView {
     pub optional: bool,
     /// Whether it is on the critical path.
     pub critical: bool,
-    /// `command`, `noop`, `wait`, `approval`, `manual`, `gate`, `barrier`, `plan` or `for_each`.
+    /// What it does.
+    #[schemars(with = "StepKind")]
     pub kind: String,
-    /// `do` or `undo`: whether it is being done or undone.
+    /// Whether it is being done or undone.
+    #[schemars(with = "Direction")]
     pub direction: String,
     /// Whether it has an undo.
     pub undoable: bool,
     /// The modes in which it runs; empty means all of them.
     pub modes: Vec<String>,
     /// Its mode: that of the run, unless the step was escalated separately.
+    #[schemars(with = "Mode")]
     pub mode: String,
     /// The steps that must be done before it.
     pub needs: Vec<String>,
@@ -122,6 +125,13 @@ pub struct Choice {
     pub decision: Option<DecisionKind>,
 }
 
+impl Choice {
+    /// What the command does, without the words that repeat its decision.
+    pub fn effect(&self) -> &str {
+        legacy::effect(self)
+    }
+}
+
 /// One attempt of a step.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct AttemptView {
@@ -131,9 +141,11 @@ pub struct AttemptView {
     pub token: u64,
     /// The agent that made it; `None` if the step needs no agent.
     pub agent: Option<String>,
-    /// `do` or `undo`.
+    /// Whether it does or undoes the step.
+    #[schemars(with = "Direction")]
     pub direction: String,
-    /// `succeeded`, `failed` or `unknown`; `None` while it is running.
+    /// How it ended; `None` while it is running.
+    #[schemars(with = "Option<Outcome>")]
     pub outcome: Option<String>,
     /// Why it ended this way, for people.
     pub reason: Option<String>,
@@ -160,15 +172,22 @@ pub struct AttemptView {
 impl StepView {
     /// Whether the step has ended. It then changes only if the run is undone.
     pub fn has_ended(&self) -> bool {
-        matches!(
-            self.status.as_str(),
-            "succeeded" | "failed" | "skipped" | "undone" | "undo_failed" | "canceled"
-        )
+        use StepStatus::*;
+        matches!(self.status(), Succeeded | Failed | Skipped | Undone | UndoFailed | Canceled)
     }
 
     /// Whether steps that need this one can start: it succeeded, was skipped, or failed although optional.
     pub fn is_done(&self) -> bool {
-        matches!(self.status.as_str(), "succeeded" | "skipped") || (self.optional && self.status == "failed")
+        match self.status() {
+            StepStatus::Succeeded | StepStatus::Skipped => true,
+            StepStatus::Failed => self.optional,
+            _ => false,
+        }
+    }
+
+    /// Whether the step or its undo has failed, or is in doubt.
+    pub fn is_in_trouble(&self) -> bool {
+        matches!(self.status(), StepStatus::Failed | StepStatus::InDoubt | StepStatus::UndoFailed)
     }
 
     /// The newest attempt.

@@ -75,22 +75,6 @@ fn the_lists_and_the_status() {
 }
 
 #[test]
-fn a_drill_passes_if_it_was_undone_for_the_recovery_that_it_expects() {
-    let outputs =
-        [("run", "failover-1"), ("plan", "failover")].map(|(key, value)| (key.into(), value.into()));
-    let verdict = |status: &str, why: &str| {
-        let expect = StepView { outputs: outputs.clone().into(), ..step("expect") };
-        let (plan, reason) = ("drill:cut".into(), Some(format!("canceled by Baton: {why}")));
-        let (steps, ended_at) = (vec![expect], attempt().started_at);
-        let drill = RunView { plan, status: status.into(), reason, steps, ended_at, ..run() };
-        drill.drill_verdict(|ms| ms.to_string()).0.word()
-    };
-    assert_eq!(verdict("undone", "a real run of failover begins"), "passed");
-    assert_eq!(verdict("undone", "a real run of another begins"), "stopped");
-    assert_eq!(verdict("failed", "a real run of failover begins; not undone: drill/cut"), "stopped");
-}
-
-#[test]
 fn a_drill_does_not_pass_if_its_fault_was_gone() {
     let verdict = |missed: Option<Verdict>| {
         let (ended_at, missed_fault) =

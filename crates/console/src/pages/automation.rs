@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use baton_client::view::{Automation, AutomationList, Firing};
+use baton_client::view::{Automation, AutomationList, Firing, FiringResult};
 use baton_client::{Client, Error};
 use maud::{Markup, html};
 
@@ -121,12 +121,12 @@ fn render_list(kind: &str, automations: &[Automation], forms: &FormOptions) -> M
 }
 
 fn firing_badge(firing: &Firing) -> Badge {
-    match firing.result.as_str() {
-        "started" => Badge::new("work", "running", "started a run"),
-        "asked" => Badge::new("you", "asks", "asked for approval"),
-        "watched" => Badge::new("rest", "skip", "only recorded"),
-        "held" => Badge::new("rest", "skip", "held back"),
-        result => Badge::new("rest", "skip", result),
+    match firing.result() {
+        FiringResult::Started => Badge::new("work", "running", "started a run"),
+        FiringResult::Asked => Badge::new("you", "asks", "asked for approval"),
+        FiringResult::Watched => Badge::new("rest", "skip", "only recorded"),
+        FiringResult::Held => Badge::new("rest", "skip", "held back"),
+        _ => Badge::new("rest", "skip", &firing.result),
     }
 }
 

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use baton_client::view::{Agent, ClusterStatus, LockList, Member, Region, RegionList, ResourceList};
+use baton_client::view::{
+    Agent, ClusterStatus, LockList, Member, MemberRole, Region, RegionList, ResourceList,
+};
 use baton_client::{Client, Error};
 use maud::html;
 
@@ -12,7 +14,7 @@ use super::page_clock::{date_time, system_time_ms};
 use super::runs::run_link;
 use super::table::Column::{Number, Short, Text};
 use super::table::table;
-use crate::badge::{Badge, glyph, liveness_badge};
+use crate::badge::{Badge, agent_badge, glyph, region_badge};
 use crate::rendered_page::{Part, RenderedPage};
 
 /// A dead leader is replaced within this time.
@@ -74,10 +76,10 @@ impl Data {
 fn render_members(status: &ClusterStatus) -> Part {
     let newest = status.members.iter().filter_map(|member| member.last_log).max();
     let row = |member: &Member| {
-        let badge = match (member.reachable, member.role.as_str()) {
+        let badge = match (member.reachable, member.role()) {
             (false, _) => Badge::new("bad", "failed", "unreachable"),
-            (true, "leader") => Badge::new("done", "done", "leader"),
-            (true, "learner") => Badge::new("work", "running", "learner, no vote yet"),
+            (true, MemberRole::Leader) => Badge::new("done", "done", "leader"),
+            (true, MemberRole::Learner) => Badge::new("work", "running", "learner, no vote yet"),
             (true, _) => Badge::new("done", "done", "follower"),
         };
         [
@@ -102,7 +104,7 @@ fn render_agents(agents: &[Agent]) -> Part {
         [
             html! { b { (agent.name) } },
             html! { (agent.region) },
-            html! { (liveness_badge(&agent.status)) },
+            html! { (agent_badge(agent)) },
             html! { (agent.running) " of " (agent.slots) },
             html! { @for (name, value) in &agent.labels { small { (name) "=" (value) " " } } },
         ]
@@ -138,7 +140,7 @@ fn render_regions(regions: &[Region], forms: &FormOptions, is_stale: bool) -> Pa
         ul class="rows" {
             @for region in regions {
                 li {
-                    b { (region.region) } " " (liveness_badge(&region.status))
+                    b { (region.region) } " " (region_badge(region))
                     @if let Some(since) = region.silent_since { " since " (date_time(Some(since))) }
                     @if let Some(lost) = &region.lost { p { small { "Declared lost by " (lost.operator) " on " (date_time(lost.since)) ": " (lost.reason) } } }
                     (form(region))

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use baton_client::view::{AutomationList, RunView, Verdict};
+use baton_client::view::{AutomationList, FiringResult, RunView, Verdict};
 use baton_client::{Client, Error, Filter};
 use maud::html;
 
@@ -75,7 +75,7 @@ impl Data {
                         b { (drill.name) }
                         dl class="pairs" { dt { "When" } dd { (drill.when) } dt { "Plan" } dd { (drill.then) } }
                         @if let Some(disabled) = &drill.disabled { p { small { "Disabled by " (disabled.operator) } } }
-                        @if let Some(held) = drill.firings.first().filter(|firing| firing.result == "held") {
+                        @if let Some(held) = drill.firings.first().filter(|firing| firing.result() == FiringResult::Held) {
                             p { (Badge::new("you", "skip", "skipped last time")) " " small { (held.reason.as_deref().unwrap_or_default()) } }
                         }
                     }

@@ -93,7 +93,7 @@ impl Offer {
     }
 
     pub(super) fn decision(decision: DecisionKind, effect: &str) -> Offer {
-        Offer::new(&decision.to_string(), decision::label(decision, ""), effect)
+        Offer::new(&decision.to_string(), decision::label(decision, None), effect)
     }
 }
 

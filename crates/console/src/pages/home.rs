@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_client::view::{
-    ClusterStatus, PlanList, ReadinessList, Region, RegionList, RunSummary, RunView, Time,
+    ClusterStatus, PlanList, ReadinessList, Region, RegionList, RegionStatus, RunSummary, RunView,
+    StepStatus, Time,
 };
 use baton_client::{Client, Error};
 use futures::future::try_join_all;
@@ -21,7 +22,7 @@ use super::table::Column::{Number, Short, Text};
 use super::table::table;
 use super::track_record::TrackRecord;
 use crate::address;
-use crate::badge::{Badge, glyph, liveness_badge, objective_badge, run_badge, summary_badge};
+use crate::badge::{Badge, glyph, objective_badge, region_badge, run_badge, summary_badge};
 use crate::forecast::RunForecast;
 use crate::format::{self, duration, optional_duration};
 use crate::questions::{MAX_QUESTIONS, Question, open_questions};
@@ -184,7 +185,7 @@ fn render_question(question: &Question<'_>, clock: PageClock) -> Markup {
                 p {
                     "Run " (run_link(&run.run, run.drill))
                     // The titles of other questions name their step.
-                    @if let Some(step) = question.step.filter(|step| step.status == "awaiting_approval") { ", step " (step.step) }
+                    @if let Some(step) = question.step.filter(|step| step.status() == StepStatus::AwaitingApproval) { ", step " (step.step) }
                 }
                 p { (question.step.map(question::step_details).unwrap_or_default()) }
             }
@@ -254,9 +255,9 @@ fn render_regions(list: &RegionList, clock: PageClock) -> Part {
     let row = |region: &Region| {
         let members: Vec<_> = region.members.iter().map(u64::to_string).collect();
         let status = html! {
-            (liveness_badge(&region.status))
+            (region_badge(region))
             @if let Some(from) = region.silent_since { " for " (clock.since(from)) }
-            @if !region.unheard_by.is_empty() && region.status != "live" { br; small { "No contact from " (region.unheard_by.join(" and ")) } }
+            @if !region.unheard_by.is_empty() && region.status() != RegionStatus::Live { br; small { "No contact from " (region.unheard_by.join(" and ")) } }
         };
         [
             html! { b { (region.region) } },

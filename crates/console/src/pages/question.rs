@@ -1,7 +1,7 @@
 //! The parts of a question that the overview and the page of a run share.
 
 use baton_client::DecisionKind::{ResolveRetry, Retry};
-use baton_client::view::{Choice, StepView, Time};
+use baton_client::view::{Choice, StepStatus, StepView, Time};
 use maud::{Markup, html};
 
 use super::form::Offer;
@@ -16,7 +16,7 @@ const MAX_FAILURE_CHARS: usize = 240;
 
 /// The title of a question, and its deadline.
 pub(super) fn heading(question: &Question<'_>, clock: PageClock) -> Markup {
-    let is_trouble = question.step.is_some_and(|step| step.status != "awaiting_approval");
+    let is_trouble = question.step.is_some_and(|step| step.status() != StepStatus::AwaitingApproval);
     let at = |ms: i64| time(Some(Time::from_ms(ms)));
     // Only the earlier deadline matters.
     let answer_by_ms = question.answer_by_ms.filter(|_| !question.is_late);
@@ -39,11 +39,11 @@ pub(super) fn step_offers(step: &StepView) -> Vec<Offer> {
     let offer = |choice: &Choice| {
         let decision = choice.decision?;
         let effect = html! {
-            (format::sentence(effect(choice)))
+            (format::sentence(choice.effect()))
             @if decision == ResolveRetry && !step.idempotent { " " b { "This step must not happen twice, so check first." } }
         };
-        let is_preselected = step.status == "in_doubt" && decision == Retry;
-        let label = label(decision, &step.status);
+        let is_preselected = step.status() == StepStatus::InDoubt && decision == Retry;
+        let label = label(decision, Some(step.status()));
         Some(Offer { value: decision.to_string(), label, effect, is_preselected })
     };
     let mut offers: Vec<_> = step.doubt.iter().flat_map(|doubt| &doubt.choices).filter_map(offer).collect();
@@ -59,23 +59,15 @@ pub(super) fn command_line_choices(step: &StepView) -> impl Iterator<Item = &Cho
 
 /// What is known about a step, without the question and the deadline, which the heading has.
 pub(super) fn step_details(step: &StepView) -> String {
-    let Some(approval) = step.approval.as_ref().filter(|_| step.status == "awaiting_approval") else {
+    let Some(approval) = step.approval.as_ref().filter(|_| step.status() == StepStatus::AwaitingApproval)
+    else {
         let known = step.doubt.as_ref().map_or("", |doubt| &doubt.known);
-        let max_chars = if step.status == "failed" { MAX_FAILURE_CHARS } else { usize::MAX };
+        let max_chars = if step.status() == StepStatus::Failed { MAX_FAILURE_CHARS } else { usize::MAX };
         return format::shorten(known, max_chars);
     };
     match &approval.approved_by[..] {
         [] => step.reason.clone().filter(|reason| *reason != approval.message).unwrap_or_default(),
         people => format!("{} of {} have approved: {}.", people.len(), approval.approvers, people.join(", ")),
-    }
-}
-
-/// What an answer does, without the words that its label already has.
-fn effect(choice: &Choice) -> &str {
-    let labels = ["it happened", "it did not happen", "it was undone", "it was not undone"];
-    match choice.what.split_once(": ") {
-        Some((start, effect)) if labels.iter().any(|label| start.starts_with(label)) => effect,
-        _ => &choice.what,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use baton_client::view::{RunSummary, Time};
+use baton_client::view::{RunStatus, RunSummary, Time};
 use baton_client::{Client, Error, Filter, Search};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -22,7 +22,8 @@ const MAX_SCANNED_RUNS: u32 = 2000;
 const MAX_REASON_CHARS: usize = 140;
 
 /// The statuses of runs that have not ended.
-const ACTIVE_STATUSES: [&str; 4] = ["running", "paused", "unwinding", "stuck"];
+const ACTIVE_STATUSES: [RunStatus; 4] =
+    [RunStatus::Running, RunStatus::Paused, RunStatus::Unwinding, RunStatus::Stuck];
 
 const STATUS_OPTIONS: [(&str, &str); 7] = [
     ("", "Any"),
@@ -86,7 +87,7 @@ impl RunQuery {
         let mut search = Search::default();
         search.filter = Filter { limit, after: given(&self.after), plan: given(&self.plan), status: None };
         match self.status.as_str() {
-            "active" => search.statuses = ACTIVE_STATUSES.map(str::to_owned).to_vec(),
+            "active" => search.statuses = ACTIVE_STATUSES.map(|status| status.to_string()).to_vec(),
             "needs-decision" => (search.needs_person, search.or_question) = (true, true),
             _ => search.filter.status = given(&self.status),
         }

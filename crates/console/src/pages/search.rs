@@ -10,7 +10,7 @@ use super::layout::{self, Head};
 use super::runs::RunQuery;
 use super::track_record::TrackRecord;
 use crate::address;
-use crate::badge::{liveness_badge, step_badge, summary_badge};
+use crate::badge::{agent_badge, region_badge, step_badge, summary_badge};
 use crate::format;
 use crate::questions::needs_attention;
 
@@ -98,13 +98,12 @@ pub(crate) async fn find_everywhere(client: &Client, query: SearchQuery) -> Resu
             list.automations.iter().map(|one| hit(&one.name, address.into(), html! { small { (one.when) } }));
         results.add_matching(title.into(), hits);
     }
-    let liveness = |name: &str, address: &str, status: &str| {
-        hit(name, address.into(), html! { (liveness_badge(status)) })
-    };
+    let regions = regions.regions.iter();
     let regions =
-        regions.regions.iter().map(|region| liveness(&region.region, "/cluster#regions", &region.status));
+        regions.map(|one| hit(&one.region, "/cluster#regions".into(), html! { (region_badge(one)) }));
     results.add_matching("Regions".into(), regions);
-    let agents = status.agents.iter().map(|agent| liveness(&agent.name, "/cluster#agents", &agent.status));
+    let agents = status.agents.iter();
+    let agents = agents.map(|one| hit(&one.name, "/cluster#agents".into(), html! { (agent_badge(one)) }));
     results.add_matching("Agents".into(), agents);
     Ok(results)
 }

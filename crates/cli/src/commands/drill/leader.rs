@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use clap::ValueEnum;
-
 use crate::commands::flags::QueryArgs;
 use crate::commands::shutdown_signal;
 use crate::connection::duration;
 use crate::failure::{Exit, Failure};
-use crate::leader_drill::{Drill, DrillOptions};
+use crate::leader_drill::{Drill, DrillOptions, How};
 use crate::operator::Person;
 use crate::output::{self, Format};
 
@@ -33,24 +31,8 @@ pub(crate) struct LeaderArgs {
     query: QueryArgs,
 }
 
-/// Values of `--how`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum How {
-    /// The leader hands over, as before a restart
-    Transfer,
-    /// The leader stops for a few seconds, like an overloaded machine, and then continues
-    Freeze,
-    /// The leader dies as with `kill -9`; your service manager must restart it
-    Kill,
-}
-
 pub(super) async fn run(arguments: LeaderArgs) -> Result<Exit, Failure> {
     let LeaderArgs { how, times, max_gap, despite_runs, person, query } = arguments;
-    let how = match how {
-        How::Transfer => "transfer",
-        How::Freeze => "freeze",
-        How::Kill => "kill",
-    };
     let print_rounds = query.output.format == Format::Table;
     let terms = DrillOptions { how, times, max_gap, despite_runs, operator: person.name()?, print_rounds };
     let mut drill = Drill::new(query.connection.client()?, terms);

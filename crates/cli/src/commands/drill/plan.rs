@@ -1,5 +1,6 @@
 //! `baton drill run`, `list`, `report` and `stop`: drills of plans.
 
+use baton_client::view::FiringResult;
 use baton_client::{Client, Decision, Error, Filter, Start};
 use baton_plan::Automation;
 use baton_plan::plan::Setting;
@@ -122,7 +123,7 @@ pub(super) async fn list(ReadArgs { stale, connection, output }: ReadArgs) -> Re
             Some(run) => client.get_kept_run(&run, stale).await?.as_ref().map(DrillReport::of),
             None => None,
         };
-        let skipped = drill.firings.first().filter(|firing| firing.result == "held").cloned();
+        let skipped = drill.firings.first().filter(|firing| firing.result() == FiringResult::Held).cloned();
         rows.push(Row { drill: drill.name, when: drill.when, then: drill.then, last, skipped });
     }
     output::print(&DrillList { drills: rows, revision: drills.revision }, output)

@@ -1,6 +1,6 @@
 //! Formats the results of drills.
 
-use baton_client::view::{Firing, RunView, Time, Verdict};
+use baton_client::view::{Firing, RunView, StepKind, Time, Verdict};
 use serde::Serialize;
 
 use crate::failure::Exit;
@@ -33,7 +33,7 @@ struct StepTime {
 impl DrillReport {
     pub(super) fn of(run: &RunView) -> DrillReport {
         let (verdict, reason) = run.drill_verdict(span);
-        let steps = run.steps.iter().filter(|step| step.kind != "plan");
+        let steps = run.steps.iter().filter(|step| step.kind() != StepKind::Plan);
         let step = |step: &baton_client::view::StepView| StepTime {
             step: step.step.clone(),
             status: step.status.clone(),

@@ -1,5 +1,6 @@
 //! `baton plan compare`: compares plans by recovery time, data loss and cost.
 
+use baton_client::view::RunStatus;
 use baton_client::{Client, Filter, Search};
 use baton_forecast::{Setup, Tasks};
 use baton_plan::Plan;
@@ -119,7 +120,7 @@ async fn data_loss_ms(client: &Client, plan: &Plan) -> Option<u64> {
     }
     let mut search = Search::default();
     search.filter = Filter { limit: 10, plan: Some(plan.name.clone()), ..Filter::default() };
-    search.filter.status = Some("succeeded".into());
+    search.filter.status = Some(RunStatus::Succeeded.to_string());
     let mut worst_ms = None;
     for run in client.find_runs(&search, false).await.ok()?.runs {
         let kept = client.get_kept_run(&run.run, false).await.ok()?;

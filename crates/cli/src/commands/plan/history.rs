@@ -11,6 +11,9 @@ use crate::output::{self, Data};
 use crate::point_in_time::parse_time_ago;
 use crate::render::{Cell, Table, footprint, or_dash, span};
 
+const CSV_HEADER: &str = "step,run,plan_version,drill,region,status,attempts,took_ms,ended_at,waited_ms,cpu_ms,\
+    peak_memory_bytes,read_bytes,written_bytes,cpu_wait_ms,memory_wait_ms,disk_wait_ms";
+
 /// Flags of `baton plan history`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct HistoryArgs {
@@ -41,10 +44,11 @@ pub(crate) async fn run(arguments: HistoryArgs) -> Result<Exit, Failure> {
     samples.retain(|sample| !sample.is_undo);
     samples.retain(|sample| step.as_ref().is_none_or(|step| *step == sample.step));
     let history = History { plan, samples };
-    match csv {
-        true => output::print_text(&history.csv()),
-        false => output::print(&history, query.output),
+    if csv {
+        let text = history.csv().map_err(|error| Failure::internal(format!("cannot write CSV: {error}")))?;
+        return output::print_text(&text);
     }
+    output::print(&history, query.output)
 }
 
 impl History {
@@ -62,43 +66,28 @@ impl History {
         format!("\n{}", table.text())
     }
 
-    fn csv(&self) -> String {
-        let mut text =
-            "step,run,plan_version,drill,region,status,attempts,took_ms,ended_at,waited_ms,cpu_ms,peak_memory_bytes,\
-             read_bytes,written_bytes,cpu_wait_ms,memory_wait_ms,disk_wait_ms\r\n".to_owned();
+    fn csv(&self) -> anyhow::Result<String> {
+        let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
+        writer.write_record(CSV_HEADER.split(','))?;
         for sample in &self.samples {
-            let fields = [
-                sample.step.clone(),
-                sample.run.clone(),
-                sample.plan_version.to_string(),
-                sample.drill.to_string(),
-                sample.region.clone().unwrap_or_default(),
-                sample.status.clone(),
-                sample.attempts.to_string(),
-                sample.took_ms.to_string(),
-                sample.ended_at.map(|at| at.to_string()).unwrap_or_default(),
-                sample.waited_ms.to_string(),
-            ];
-            let used = sample.footprint.map_or([None; 7], |used| {
-                let [cpu, memory, read, written] =
-                    [used.cpu_ms, used.peak_memory_bytes, used.read_bytes, used.written_bytes].map(Some);
-                [cpu, memory, read, written, used.cpu_wait_ms, used.memory_wait_ms, used.disk_wait_ms]
-            });
-            let used = used.map(|number| number.map(|number| number.to_string()).unwrap_or_default());
-            text += &format!("{},{}\r\n", fields.map(|field| quoted(&field)).join(","), used.join(","));
+            let used = sample.footprint;
+            writer.serialize((
+                (as_text(&sample.step), as_text(&sample.run), sample.plan_version, sample.drill),
+                (sample.region.as_deref().map(as_text), &sample.status, sample.attempts),
+                (sample.took_ms, sample.ended_at, sample.waited_ms),
+                used.map_or([None; 4], |used| {
+                    [used.cpu_ms, used.peak_memory_bytes, used.read_bytes, used.written_bytes].map(Some)
+                }),
+                used.map_or([None; 3], |used| [used.cpu_wait_ms, used.memory_wait_ms, used.disk_wait_ms]),
+            ))?;
         }
-        text
+        Ok(String::from_utf8(writer.into_inner()?)?)
     }
 }
 
-/// Quotes a CSV field according to RFC 4180. Escapes a leading `=`, `+`, `-` or `@`, which a spreadsheet would read as
-/// a formula.
-fn quoted(field: &str) -> String {
-    let text = if field.starts_with(['=', '+', '-', '@']) { format!("'{field}") } else { field.to_owned() };
-    match text.contains([',', '"', '\n', '\r']) {
-        true => format!("\"{}\"", text.replace('"', "\"\"")),
-        false => text,
-    }
+/// Escapes a leading `=`, `+`, `-` or `@`, which a spreadsheet would read as a formula.
+fn as_text(field: &str) -> String {
+    if field.starts_with(['=', '+', '-', '@']) { format!("'{field}") } else { field.to_owned() }
 }
 
 impl Data for History {
@@ -123,11 +112,28 @@ impl Data for History {
 
 #[cfg(test)]
 mod tests {
-    use super::quoted;
+    use super::*;
+    use crate::history::run_samples;
+    use crate::render::samples::running;
 
     #[test]
     fn a_field_is_text_in_every_spreadsheet() {
-        let fields = ["a", "a,b", "say \"x\"", "=1+1"].map(quoted);
-        assert_eq!(fields, ["a", "\"a,b\"", "\"say \"\"x\"\"\"", "'=1+1"]);
+        let mut run = running();
+        run.steps[0].started_at = run.started_at;
+        let sample = run_samples(&run).next().unwrap();
+        let row = |name: &str| {
+            let sample =
+                Sample { step: name.into(), region: None, ended_at: None, footprint: None, ..sample.clone() };
+            History { plan: String::new(), samples: vec![sample] }.csv().unwrap()
+        };
+        for (name, field) in
+            [("a", "a"), ("a,b", "\"a,b\""), ("say \"x\"", "\"say \"\"x\"\"\""), ("=1+1", "'=1+1")]
+        {
+            let rest = format!(
+                "shop-failover-1,3,true,,succeeded,1,{},,{},,,,,,,",
+                sample.took_ms, sample.waited_ms
+            );
+            assert_eq!(row(name), format!("{CSV_HEADER}\r\n{field},{rest}\r\n"));
+        }
     }
 }

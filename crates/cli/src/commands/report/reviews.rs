@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::slice;
 use std::time::Duration;
 
-use baton_client::view::{RunView, Time};
+use baton_client::view::{RunStatus, RunView, Time};
 use baton_client::{Client, Filter, Search};
 use jiff::Zoned;
 use serde::Serialize;
@@ -19,7 +18,7 @@ use crate::output::{self, Data};
 use crate::plan_file::read_text;
 use crate::point_in_time::parse_time_ago;
 use crate::render::{Cell, Table};
-use crate::report::{Action, Review};
+use crate::report::{Action, ActionStatus, Review};
 use crate::stderr;
 
 /// The maximum number of runs that are checked for a missing review.
@@ -86,7 +85,8 @@ pub(super) async fn run(arguments: ReviewsArgs) -> Result<Exit, Failure> {
         }
         None => Vec::new(),
     };
-    let is_late = reviews.iter().flat_map(|review| &review.actions).any(|action| action.status == "late");
+    let is_late =
+        reviews.iter().flat_map(|review| &review.actions).any(|action| action.status == ActionStatus::Late);
     let is_overdue = unreviewed.iter().any(|run| run.overdue);
     let is_unreadable = reviews.iter().any(|review| !review.problems.is_empty());
     output::print(&ReviewSummary { reviews, unreviewed }, query.output)?;
@@ -153,11 +153,11 @@ async fn find_unreviewed(
 /// Why a run needs a review, if it does.
 fn review_reason(run: &RunView) -> Option<&'static str> {
     let has_missed = run.objectives.rto_ms.is_some_and(|objective_ms| run.recovery.elapsed_ms > objective_ms);
-    match run.status.as_str() {
-        "succeeded" if has_missed => Some("it missed its objective"),
-        "succeeded" if run.exceptions > 0 => Some("something failed in it"),
-        "succeeded" | "canceled" => None,
-        "undone" => Some("it was undone"),
+    match run.status() {
+        RunStatus::Succeeded if has_missed => Some("it missed its objective"),
+        RunStatus::Succeeded if run.exceptions > 0 => Some("something failed in it"),
+        RunStatus::Succeeded | RunStatus::Canceled => None,
+        RunStatus::Undone => Some("it was undone"),
         _ => Some("it failed"),
     }
 }
@@ -167,10 +167,13 @@ impl Data for ReviewSummary {
         let mut table = Table::new(&["RUN", "ANSWERED", "ACTION", "OWNER", "UNTIL", "STATUS"]);
         for review in &self.reviews {
             let answered = format!("{} of {}", review.answered, review.questions);
-            let nothing = Action { what: "-".into(), owner: "-".into(), until: "-".into(), status: "-" };
-            let actions = if review.actions.is_empty() { slice::from_ref(&nothing) } else { &review.actions };
-            for Action { what, owner, until, status } in actions {
-                table.row([review.run.as_str(), &answered, what, owner, until, status].map(Cell::from));
+            if review.actions.is_empty() {
+                table.row([review.run.as_str(), &answered, "-", "-", "-", "-"].map(Cell::from));
+            }
+            for Action { what, owner, until, status } in &review.actions {
+                table.row(
+                    [review.run.as_str(), &answered, what, owner, until, &status.to_string()].map(Cell::from),
+                );
             }
         }
         let mut text = if self.reviews.is_empty() { "No reviews.\n".to_owned() } else { table.text() };

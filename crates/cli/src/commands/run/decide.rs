@@ -1,6 +1,6 @@
 //! The commands by which a person decides about a run or a step. All of them send the same request.
 
-use baton_client::view::{Danger, DecisionResult as Answer, RunView};
+use baton_client::view::{Danger, DecisionResult as Answer, RunView, StepStatus};
 use baton_client::{Client, DecisionKind, Error, Origin};
 use clap::ValueEnum;
 
@@ -358,7 +358,7 @@ fn warn_of_remaining_effects(run: &RunView, format: Format) {
 /// A notice if the operator has approved before, from another machine or with another spelling. Each person counts
 /// once.
 fn repeated_approval_notice(answer: &Answer, operator: &str) -> Option<String> {
-    let waits = answer.step_status.as_deref() == Some("awaiting_approval");
+    let waits = answer.step_status() == Some(StepStatus::AwaitingApproval);
     let approval = answer.approval.as_ref().filter(|_| waits)?;
     let is_new = approval.approved_by.iter().any(|name| name == operator);
     (!is_new).then(|| {

@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::time::Duration;
 
 use baton_client::Client;
-use baton_client::view::{OutputLine, OutputPiece};
+use baton_client::view::{OutputLine, OutputPiece, StepStatus};
 
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
@@ -80,7 +80,8 @@ pub(crate) async fn run(arguments: LogsArgs) -> Result<Exit, Failure> {
 async fn is_step_pending(client: &Client, run: &str, step: &str) -> Result<bool, Failure> {
     let run = client.get_run(run, false).await?;
     let known = run.step(step);
-    Ok(!run.has_ended() && known.is_some_and(|step| step.attempts.is_empty() && step.status == "waiting"))
+    Ok(!run.has_ended()
+        && known.is_some_and(|step| step.attempts.is_empty() && step.status() == StepStatus::Waiting))
 }
 
 /// A notice if output is missing between `offset` and the piece. Offsets count the bytes of lines as agents store them:

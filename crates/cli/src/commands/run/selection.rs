@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use baton_client::view::{RunStatus, RunSummary};
 use baton_client::{Client, Filter, Search};
 
 use crate::failure::{Exit, Failure};
@@ -48,11 +49,10 @@ impl RunSelection {
         (search.needs_person, search.since) = (self.all_needing, self.all_since);
         search.statuses.clone_from(&self.all_status);
         let found = client.find_runs(&search, false).await?;
-        let open = |status: &str| match failed {
-            true => status == "failed",
-            false => !matches!(status, "succeeded" | "failed" | "undone" | "canceled"),
+        let open = |run: &RunSummary| {
+            if failed { run.status() == RunStatus::Failed } else { run.ended_at.is_none() }
         };
-        let meant = found.runs.iter().filter(|run| !self.all_status.is_empty() || open(&run.status));
+        let meant = found.runs.iter().filter(|run| !self.all_status.is_empty() || open(run));
         let mut runs = Vec::new();
         for run in meant.rev() {
             if run.ended_at.is_none() || client.get_kept_run(&run.run, false).await?.is_some() {
@@ -78,8 +78,8 @@ fn confirm(runs: &[(String, String)]) -> Result<(), Failure> {
         stderr::print_line(format!("and {} more", runs.len() - 20));
     }
     let count = runs.len().to_string();
-    match prompt::ask(&format!("Type {count} to decide about all of them:"))? == count {
-        true => Ok(()),
-        false => Err(Failure::refused("nothing was decided: the number was not typed")),
+    if prompt::ask(&format!("Type {count} to decide about all of them:"))? != count {
+        return Err(Failure::refused("nothing was decided: the number was not typed"));
     }
+    Ok(())
 }

@@ -1,6 +1,6 @@
 //! `baton run trace`: a run as a trace, for Jaeger, Tempo and whatever else reads OpenTelemetry.
 
-use baton_client::view::{AttemptView, RunView, StepView, Time};
+use baton_client::view::{AttemptView, Outcome, RunStatus, RunView, StepStatus, StepView, Time};
 use baton_engine::trace::span_id;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
@@ -67,6 +67,11 @@ impl Serialize for Spans<'_> {
     }
 }
 
+// The status codes of spans.
+const UNSET: u8 = 0;
+const OK: u8 = 1;
+const ERROR: u8 = 2;
+
 /// When something started, and when it ended.
 type Times = (Option<Time>, Option<Time>);
 
@@ -74,31 +79,38 @@ type Times = (Option<Time>, Option<Time>);
 fn spans<'a>(run: &'a RunView, trace: &'a str) -> impl Iterator<Item = Value> {
     let whole = span_id(trace, "run");
     let now = Time::from_ms(run.started_at.map_or(0, Time::as_ms).saturating_add_unsigned(run.elapsed_ms));
-    let span = move |id: &str, parent: &str, name: &str, times: Times, state: &str, more: Value| {
-        let nanos = |time: Time| format!("{}000000", time.as_ms());
-        let code = match state {
-            "succeeded" | "skipped" | "undone" => 1,
-            "failed" | "undo_failed" | "unknown" | "in_doubt" => 2,
-            _ => 0,
+    let span =
+        move |id: &str, parent: &str, name: &str, times: Times, (state, code): (&str, u8), more: Value| {
+            let nanos = |time: Time| format!("{}000000", time.as_ms());
+            let mut attributes = vec![attribute("baton.status", &json!(state))];
+            let more = more.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
+            attributes.extend(more.map(|(key, value)| attribute(&format!("baton.{key}"), value)));
+            json!({
+                "traceId": trace, "spanId": id, "parentSpanId": parent, "name": name, "kind": 1,
+                "startTimeUnixNano": times.0.map(nanos), "endTimeUnixNano": nanos(times.1.unwrap_or(now)),
+                "attributes": attributes, "status": {"code": code},
+            })
         };
-        let mut attributes = vec![attribute("baton.status", &json!(state))];
-        let more = more.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
-        attributes.extend(more.map(|(key, value)| attribute(&format!("baton.{key}"), value)));
-        json!({
-            "traceId": trace, "spanId": id, "parentSpanId": parent, "name": name, "kind": 1,
-            "startTimeUnixNano": times.0.map(nanos), "endTimeUnixNano": nanos(times.1.unwrap_or(now)),
-            "attributes": attributes, "status": {"code": code},
-        })
-    };
     let about = json!({"run": run.run, "mode": run.mode, "drill": run.drill, "takeovers": run.takeovers, "reason": run.reason});
-    let first = span(&whole, "", &run.plan, (run.started_at, run.ended_at), &run.status, about);
+    let code = match run.status() {
+        RunStatus::Succeeded | RunStatus::Undone => OK,
+        RunStatus::Failed => ERROR,
+        _ => UNSET,
+    };
+    let first = span(&whole, "", &run.plan, (run.started_at, run.ended_at), (&run.status, code), about);
     let begun = run.steps.iter().filter(|step| step.started_at.is_some());
     let of_step = move |step: &StepView| {
         let id = span_id(trace, &step.step);
         let parent = step.parent.as_deref().map_or_else(|| whole.clone(), |parent| span_id(trace, parent));
         let about =
             json!({"step": step.step, "kind": step.kind, "region": step.region, "reason": step.reason});
-        let own = span(&id, &parent, &step.step, (step.started_at, step.ended_at), &step.status, about);
+        let code = match step.status() {
+            StepStatus::Succeeded | StepStatus::Skipped | StepStatus::Undone => OK,
+            _ if step.is_in_trouble() => ERROR,
+            _ => UNSET,
+        };
+        let own =
+            span(&id, &parent, &step.step, (step.started_at, step.ended_at), (&step.status, code), about);
         let of_attempt = |attempt: &AttemptView| {
             let name = format!("{} attempt {}", step.step, attempt.attempt);
             let state = attempt.outcome.as_deref().unwrap_or("running");
@@ -106,8 +118,11 @@ fn spans<'a>(run: &'a RunView, trace: &'a str) -> impl Iterator<Item = Value> {
                 "agent": attempt.agent, "token": attempt.token, "direction": attempt.direction,
                 "exit_code": attempt.exit_code, "reason": attempt.reason,
             });
+            let code = attempt
+                .outcome()
+                .map_or(UNSET, |outcome| if outcome == Outcome::Succeeded { OK } else { ERROR });
             let own = span_id(trace, &attempt.token.to_string());
-            span(&own, &id, &name, (attempt.started_at, attempt.ended_at), state, about)
+            span(&own, &id, &name, (attempt.started_at, attempt.ended_at), (state, code), about)
         };
         [own].into_iter().chain(step.attempts.iter().map(of_attempt)).collect::<Vec<_>>()
     };

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use baton_client::view::{RunView, StepView};
+use baton_client::view::{RunView, StepStatus, StepView};
 
 use super::fold::{FoldInput, fold};
 use super::node::{CAPTION_CHARS, Node, Progress};
@@ -24,7 +24,8 @@ pub(crate) fn run_nodes(run: &RunView) -> Vec<Node> {
     let needs: Vec<Vec<usize>> = steps.iter().map(needs_of).collect();
     let input = |step: &&StepView| FoldInput {
         class: step_badge(step).class,
-        is_active: needs_attention(step) || matches!(step.status.as_str(), "running" | "probing"),
+        is_active: needs_attention(step)
+            || matches!(step.status(), StepStatus::Running | StepStatus::Probing),
         critical: step.critical,
     };
     let inputs: Vec<_> = steps.iter().map(input).collect();
@@ -63,7 +64,7 @@ pub(crate) fn group_progress(run: &RunView) -> HashMap<&str, Progress> {
 fn step_node(run: &RunView, step: &StepView, progress: Option<Progress>) -> Node {
     let badge = step_badge(step);
     let asks = if step.doubt.is_some() { " ask" } else { "" };
-    let omit = if step.status == "skipped" { " omit" } else { "" };
+    let omit = if step.status() == StepStatus::Skipped { " omit" } else { "" };
     Node {
         id: format!("n-{}", step.step),
         name: step.step.clone(),

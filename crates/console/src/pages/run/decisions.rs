@@ -1,7 +1,7 @@
 //! The decisions that are possible although the run does not ask for one, each with its effect.
 
 use baton_client::DecisionKind::*;
-use baton_client::view::{RunView, StepView};
+use baton_client::view::{Direction, Mode, RunStatus, RunView, StepKind, StepStatus, StepView};
 use maud::{Markup, html};
 
 use super::context::Context;
@@ -39,11 +39,11 @@ pub(super) fn render_for_step(context: &Context<'_>, step: &StepView) -> Markup 
 fn step_offers(run: &RunView, step: &StepView, has_question: bool) -> Vec<Offer> {
     let mut offers = Vec::new();
     let is_open = !run.has_ended() && !step.has_ended();
-    let has_failed = step.status == "failed" && step.direction == "do";
-    if is_open && step.status == "waiting" {
+    let has_failed = step.status() == StepStatus::Failed && step.direction() == Direction::Do;
+    if is_open && step.status() == StepStatus::Waiting {
         offers.push(Offer::decision(Skip, "Steps that need it continue as if it were done."));
     }
-    if is_open && step.mode == "graceful" {
+    if is_open && step.mode() == Mode::Graceful {
         let effect = "This step treats the old side as gone. The rest of the run stays graceful.";
         offers.push(Offer::decision(Escalate, effect));
     }
@@ -67,24 +67,24 @@ fn step_offers(run: &RunView, step: &StepView, has_question: bool) -> Vec<Offer>
 
 fn run_offers(run: &RunView) -> Vec<Offer> {
     let mut offers = Vec::new();
-    if run.status == "running" {
+    if run.status() == RunStatus::Running {
         let effect = "No new step starts until the run is resumed. Running steps finish.";
         offers.push(Offer::decision(Pause, effect));
     }
-    if run.status == "failed" {
+    if run.status() == RunStatus::Failed {
         let effect = "Failed and canceled steps start again. Finished steps stay done.";
         offers.push(Offer::decision(Retry, effect));
     }
-    if run.mode == "graceful" && !run.has_ended() {
+    if run.mode() == Mode::Graceful && !run.has_ended() {
         let effect =
             "The old side is treated as gone, and the steps for an ungraceful run are used from now on.";
         offers.push(Offer::decision(Escalate, effect));
     }
     // A paused run offers these in its question.
-    if matches!(run.status.as_str(), "running" | "unwinding" | "stuck") {
+    if matches!(run.status(), RunStatus::Running | RunStatus::Unwinding | RunStatus::Stuck) {
         offers.extend(cancel_offers(run));
     }
-    if matches!(run.status.as_str(), "succeeded" | "failed" | "canceled") {
+    if matches!(run.status(), RunStatus::Succeeded | RunStatus::Failed | RunStatus::Canceled) {
         offers.push(Offer::decision(Undo, &undo_summary(run)));
     }
     offers
@@ -104,15 +104,15 @@ fn cancel_offers(run: &RunView) -> [Offer; 2] {
 
 /// Which steps an undo reverts, and which keep their effect.
 fn undo_summary(run: &RunView) -> String {
-    let done = || run.steps.iter().filter(|step| step.status == "succeeded");
+    let done = || run.steps.iter().filter(|step| step.status() == StepStatus::Succeeded);
     let undone: Vec<_> = done().rev().filter(|step| step.undoable).map(|step| step.step.as_str()).collect();
-    let kept = done().filter(|step| !step.undoable && !step.attempts.is_empty() && step.kind != "wait");
+    let kept =
+        done().filter(|step| !step.undoable && !step.attempts.is_empty() && step.kind() != StepKind::Wait);
     let kept: Vec<_> = kept.map(|step| step.step.as_str()).collect();
-    let mut summary = match undone.is_empty() {
-        true => "No finished step has an undo.".to_owned(),
-        false => {
-            format!("These steps are undone, in this order: {}.", format::names(&undone, MAX_NAMED_STEPS))
-        }
+    let mut summary = if undone.is_empty() {
+        "No finished step has an undo.".to_owned()
+    } else {
+        format!("These steps are undone, in this order: {}.", format::names(&undone, MAX_NAMED_STEPS))
     };
     if !kept.is_empty() {
         summary += &format!(" These keep their effect: {}.", format::names(&kept, MAX_NAMED_STEPS));

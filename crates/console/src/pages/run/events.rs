@@ -1,6 +1,6 @@
 //! The events of a run, newest first.
 
-use baton_client::view::Event;
+use baton_client::view::{Event, EventKind};
 use maud::html;
 
 use crate::badge::glyph;
@@ -41,14 +41,16 @@ pub(super) fn render(run: &str, events: &[Event], has_older: bool) -> Part {
 }
 
 fn class_and_glyph(event: &Event) -> (&'static str, &'static str) {
-    match event.kind.as_str() {
-        "step_in_doubt" | "people_asked" | "run_paused" | "run_stuck" => ("you", "doubt"),
-        "step_failed" | "run_failing" | "undo_failed" => ("bad", "failed"),
-        "attempt_lapsed" | "attempt_lost" | "region_silent" | "region_lost" | "region_isolated"
-        | "step_held_up" => ("bad", "risk"),
-        "step_succeeded" | "step_undone" | "run_ended" => ("done", "done"),
+    use EventKind::*;
+    match event.kind() {
+        StepInDoubt | PeopleAsked | RunPaused | RunStuck => ("you", "doubt"),
+        StepFailed | RunFailing | UndoFailed => ("bad", "failed"),
+        AttemptLapsed | AttemptLost | RegionSilent | RegionLost | RegionIsolated | StepHeldUp => {
+            ("bad", "risk")
+        }
+        StepSucceeded | StepUndone | RunEnded => ("done", "done"),
         _ if event.fields.contains_key("operator") => ("you", "person"),
-        "step_granted" | "step_begun" | "run_taken_over" => ("work", "running"),
+        StepGranted | StepBegun | RunTakenOver => ("work", "running"),
         _ => ("rest", "wait"),
     }
 }

@@ -11,7 +11,7 @@ mod timeline;
 
 use std::sync::Arc;
 
-use baton_client::view::{Event, RunView};
+use baton_client::view::{Event, RunView, StepStatus};
 use maud::{Markup, html};
 use tokio::time::Instant;
 
@@ -138,7 +138,7 @@ fn render_head(run: &RunView) -> Markup {
     let groups = graph::group_progress(run);
     let steps: Vec<_> = run.steps.iter().filter(|step| !groups.contains_key(step.step.as_str())).collect();
     let done = steps.iter().filter(|step| step.is_done()).count();
-    let failed = run.steps.iter().filter(|step| step.optional && step.status == "failed");
+    let failed = run.steps.iter().filter(|step| step.optional && step.status() == StepStatus::Failed);
     let failed: Vec<_> = failed.map(|step| step.step.as_str()).collect();
     html! {
         div id="head" {

@@ -1,6 +1,6 @@
 //! The details of one step.
 
-use baton_client::view::{AttemptView, RunView, StepView};
+use baton_client::view::{AttemptView, Direction, Outcome, RunView, StepKind, StepStatus, StepView};
 use maud::{Markup, html};
 
 use super::context::Context;
@@ -17,12 +17,12 @@ const MAX_LINKS: usize = 5;
 
 /// The step to show until the visitor opens another: that of the most urgent question, a failed one, or a running one.
 pub(super) fn most_relevant<'a>(context: &Context<'a>) -> Option<&'a StepView> {
-    let rank = |step: &&StepView| match step.status.as_str() {
-        "failed" if !step.optional => 0,
-        "running" | "probing" | "undoing" if step.critical => 1,
-        "running" | "probing" | "undoing" => 2,
-        "failed" => 3,
-        "succeeded" => 4,
+    let rank = |step: &&StepView| match step.status() {
+        StepStatus::Failed if !step.optional => 0,
+        StepStatus::Running | StepStatus::Probing | StepStatus::Undoing if step.critical => 1,
+        StepStatus::Running | StepStatus::Probing | StepStatus::Undoing => 2,
+        StepStatus::Failed => 3,
+        StepStatus::Succeeded => 4,
         _ => 5,
     };
     let asking = context.questions.iter().find_map(|question| question.step);
@@ -83,7 +83,7 @@ fn render_members(run: &RunView, group: &StepView) -> Markup {
     members.sort_by_key(|step| (!needs_attention(step), step.has_ended() || step.started_at.is_none()));
     html! {
         @if !members.is_empty() {
-            h3 { (if group.kind == "for_each" { "Items" } else { "Steps" }) }
+            h3 { (if group.kind() == StepKind::ForEach { "Items" } else { "Steps" }) }
             ul class="members" {
                 @for member in members.iter().take(MAX_MEMBERS) {
                     li { a href=(address::step(&run.run, &member.step)) { (member.item.as_deref().unwrap_or(&member.step)) } " " (step_badge(member)) }
@@ -100,7 +100,7 @@ fn render_attempts(attempts: &[AttemptView], clock: PageClock) -> Markup {
         ul class="rows" {
             @for attempt in attempts.iter().rev() {
                 li {
-                    b { (if attempt.direction == "undo" { "Undo attempt " } else { "Attempt " }) (attempt.attempt) } " " (attempt_badge(attempt)) " "
+                    b { (if attempt.direction() == Direction::Undo { "Undo attempt " } else { "Attempt " }) (attempt.attempt) } " " (attempt_badge(attempt)) " "
                     @match attempt.started_at { Some(from) if attempt.ended_at.is_none() => { "for " (clock.since(from)) }, _ => { "after " (duration(attempt.elapsed_ms)) } }
                     @if let Some(reason) = &attempt.reason { p { (reason) } }
                     p { small { @if let Some(agent) = &attempt.agent { "Agent " (agent) ", " } "fencing token " (attempt.token) } }
@@ -116,9 +116,9 @@ fn render_attempts(attempts: &[AttemptView], clock: PageClock) -> Markup {
 }
 
 fn attempt_badge(attempt: &AttemptView) -> Badge {
-    match attempt.outcome.as_deref() {
-        Some("succeeded") => Badge::new("done", "done", "succeeded"),
-        Some("failed") => Badge::new("bad", "failed", "failed"),
+    match attempt.outcome() {
+        Some(Outcome::Succeeded) => Badge::new("done", "done", "succeeded"),
+        Some(Outcome::Failed) => Badge::new("bad", "failed", "failed"),
         Some(_) => Badge::new("you", "doubt", "outcome unknown"),
         None => Badge::new("work", "running", "running"),
     }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use baton_client::view::{RunView, StepView};
+use baton_client::view::{RunView, StepStatus, StepView};
 use maud::{Markup, html};
 
 use super::context::Context;
@@ -70,7 +70,8 @@ pub(super) fn listed_steps(run: &RunView) -> (Vec<&StepView>, usize) {
         run.steps.iter().filter(|step| step.parent.is_none() || needs_attention(step)).collect();
     let omitted = steps.len().saturating_sub(MAX_STEPS);
     steps.sort_by_key(|step| {
-        let is_running = matches!(step.status.as_str(), "running" | "probing" | "undoing");
+        let is_running =
+            matches!(step.status(), StepStatus::Running | StepStatus::Probing | StepStatus::Undoing);
         (!needs_attention(step), !is_running, step.has_ended(), !step.critical)
     });
     steps.truncate(MAX_STEPS);

@@ -4,7 +4,7 @@ use baton_api::{
     GetPlanRequest, GetPlanResponse, GetTemplateRequest, GetTemplateResponse, ListPlansRequest,
     ListPlansResponse, RegisterPlanRequest, RegisterPlanResponse,
 };
-use baton_engine::automations::is_part;
+use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
 use baton_plan::CheckedDocument;
@@ -74,7 +74,8 @@ impl OperatorService {
     pub(super) async fn handle_list_plans(&self, request: ListPlansRequest) -> Handled<ListPlansResponse> {
         let revision = self.revision(request.stale).await?;
         self.cluster.read(|state| {
-            let plans = state.plans.iter().filter(|(name, _)| !is_part(name));
+            let plans =
+                state.plans.iter().filter(|(name, _)| !is_part(name) && !name.starts_with(DRILL_PREFIX));
             let readiness = &state.readiness.0;
             let newest = plans.filter_map(|(name, history)| {
                 Some(view::plan(history, history.version(None)?, readiness.plans.get(name)))

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_api::{self as api, GetReadinessRequest};
 use baton_engine::State;
-use baton_engine::automations::is_part;
+use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::effect::readiness::{Scenario, Survey};
 use baton_engine::readiness::CheckResult;
 use baton_identity::accept::Caller;
@@ -82,7 +82,9 @@ fn select_plans(state: &State, request: &GetReadinessRequest) -> Result<Vec<Surv
         return Ok(vec![begin(plan, params.clone())?]);
     }
     let mut surveys = Vec::new();
-    for (name, history) in state.plans.iter().filter(|(name, _)| !is_part(name)) {
+    for (name, history) in
+        state.plans.iter().filter(|(name, _)| !is_part(name) && !name.starts_with(DRILL_PREFIX))
+    {
         if let Some(version) = history.version(None).filter(|version| version.plan.wants_readiness()) {
             let mut own = params.clone();
             own.retain(|name, _| version.plan.params.iter().any(|param| param.name == *name));

@@ -1,13 +1,14 @@
 //! Views of a run and its timeline.
 
 use baton_api as api;
-use baton_engine::event::TimelineEntry;
+use baton_engine::event::{Event, TimelineEntry};
 use baton_engine::forecast::{DurationRange, Forecast, Objective};
 use baton_engine::locks::Owner;
 use baton_engine::run::Run;
 use baton_engine::summary::Summary;
 use baton_engine::trace::trace_id;
 use baton_engine::{State, scope};
+use baton_plan::automation::Drill;
 use baton_plan::plan::Plan;
 use serde_json::json;
 
@@ -93,8 +94,12 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
     let critical = version.graph.critical_path();
     let steps = &version.plan.steps;
     let first = critical.first().filter(|_| steps.iter().any(|step| step.estimate_ms.is_some()));
+    let cancel = run.timeline.iter().rfind(|entry| matches!(entry.event, Event::RunCanceling { .. }));
     api::RunView {
         summary: Some(summary(state, run)),
+        kind: run.plan.split_once(':').map_or("plan", |(kind, _)| kind).into(),
+        canceled: cancel.is_some(),
+        for_expected_recovery: cancel.is_some_and(|cancel| is_for_expected_recovery(run, cancel)),
         mode: scope::mode_word(run.mode).into(),
         drill: run.drill,
         exceptions: run.exceptions,
@@ -123,6 +128,16 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
         forecast: run.forecast.0.as_deref().map(forecast),
         remaining: None,
     }
+}
+
+/// The start of the expected recovery ends the step `expect`, and cancels the drill in the same log entry.
+fn is_for_expected_recovery(run: &Run, cancel: &TimelineEntry) -> bool {
+    let mut entries = run.timeline.iter().filter(|entry| entry.at.index == cancel.at.index);
+    run.makes_way.0.is_some()
+        && run.drill_checks.0.is_some()
+        && entries.any(
+            |entry| matches!(&entry.event, Event::StepSucceeded { step, .. } if step == Drill::EXPECT_STEP),
+        )
 }
 
 fn forecast(forecast: &Forecast) -> api::ForecastView {

@@ -16,6 +16,7 @@ use super::values::{Scenario, output_variable, param_variable};
 
 /// The label of a step's `success`, which is the only condition that sees the parameters of a step template.
 const SUCCESS: &str = "Success";
+const UNDO: &str = "To undo";
 
 /// One step.
 #[derive(Debug, PartialEq)]
@@ -127,7 +128,7 @@ impl Writer<'_> {
             lines.push(line("If it fails", policy(step.on_failure)));
         }
         if let Some(undo) = step.undo.as_deref().filter(|undo| undo.action != Action::Noop) {
-            lines.extend(self.work(undo, ["To undo", "After the undo, check that", "Caution with the undo"]));
+            lines.extend(self.work(undo, [UNDO, "After the undo, check that", "Caution with the undo"]));
         }
         lines.extend(step.estimate_ms.map(|ms| line("Takes about", duration::format(ms))));
         let works = [work].into_iter().chain(step.undo.as_deref());
@@ -145,7 +146,7 @@ impl Writer<'_> {
         // the last variable.
         let mut scripts = setup.iter().filter_map(|line| line.code.as_deref());
         let exports = scripts.find(|code| code.contains("BATON_REQUEST_ID="));
-        let undo = instruction.lines.iter().position(|line| line.label == "To undo");
+        let undo = instruction.lines.iter().position(|line| line.label == UNDO);
         if let (Some(exports), Some(undo)) = (exports, undo) {
             instruction.lines.insert(undo, code("Before the undo", "", format!("{exports}/undo")));
         }
