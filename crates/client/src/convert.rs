@@ -1,37 +1,67 @@
-//! Converts wire messages to views. An empty string or a 0 that means "none" becomes `None`.
+//! Converts messages of the protocol to views. The type of a field decides how its value is converted, and `fields` says
+//! where each value comes from.
 
+mod fields;
+
+use std::collections::BTreeMap;
+use std::convert::identity;
 use std::time::Duration;
 
 use baton_api as api;
 
 use crate::view::{
-    Agent, AgentRelease, ClusterStatus, Event, EventList, LastSuccess, Member, MemberRelease, Plan, PlanList,
-    PlanSummary, Registration, Template, TemplateList, TemplateSummary, Time, Upgrade,
+    Cancellation, Chance, Choice, Danger, Dataset, DatasetList, DecisionResult, Doubt, Objectives, Plan,
+    PlanList, RunKind, RunSummary, RunView, Template, Time, Verdict,
 };
-use crate::{Error, legacy};
+use crate::{DecisionKind, Error, legacy};
 
-mod access;
-mod automation;
-mod dataset;
-mod output;
-mod readiness;
-mod run;
-mod shared;
-
-pub(crate) use access::{access, audit};
-pub(crate) use automation::{automation_list, signal_sent, trigger_test};
-pub(crate) use dataset::dataset_list;
-pub(crate) use output::{footprint, output};
-pub(crate) use readiness::readiness_list;
-pub(crate) use run::{decision_result, run, run_list};
-pub(crate) use shared::{lock_list, region_list, resource_list};
-
-fn non_empty(value: String) -> Option<String> {
-    (!value.is_empty()).then_some(value)
+/// A view, or the value of one of its fields, that is made from a `W` of the protocol.
+pub(crate) trait FromWire<W> {
+    fn from_wire(wire: W) -> Self;
 }
 
-fn non_zero(value: u64) -> Option<u64> {
-    (value != 0).then_some(value)
+pub(crate) fn view<W, V: FromWire<W>>(wire: W) -> V {
+    V::from_wire(wire)
+}
+
+macro_rules! values {
+    ($($wire:ty => $view:ty = $convert:expr;)+) => {$(
+        impl FromWire<$wire> for $view {
+            fn from_wire(wire: $wire) -> Self {
+                let convert: fn($wire) -> $view = $convert;
+                convert(wire)
+            }
+        }
+    )+};
+}
+
+values! {
+    bool => bool = identity;
+    i32 => i32 = identity;
+    u32 => u32 = identity;
+    u64 => u64 = identity;
+    String => String = identity;
+    BTreeMap<String, u32> => BTreeMap<String, u32> = identity;
+    BTreeMap<String, String> => BTreeMap<String, String> = identity;
+    i64 => Time = Time::from_ms;
+    u32 => Chance = Chance;
+    // A field that is not optional in the protocol says "none" with an empty string or 0.
+    String => Option<String> = |text| (!text.is_empty()).then_some(text);
+    u32 => Option<u32> = |number| (number != 0).then_some(number);
+    u64 => Option<u64> = |number| (number != 0).then_some(number);
+    i64 => Option<Time> = |ms| (ms != 0).then_some(Time::from_ms(ms));
+}
+
+impl<W, V: FromWire<W>> FromWire<Option<W>> for Option<V> {
+    fn from_wire(wire: Option<W>) -> Self {
+        wire.map(view)
+    }
+}
+
+impl<W, V: FromWire<W>> FromWire<Vec<W>> for Vec<V> {
+    fn from_wire(wire: Vec<W>) -> Self {
+        wire.into_iter().map(view).collect()
+    }
 }
 
 /// A duration as the protocol has it.
@@ -39,144 +69,126 @@ pub(crate) fn to_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn missing_field_error(what: &str) -> Error {
-    Error::Other(format!("the coordinator answered without a {what}; check whether it runs another release"))
+fn require<W, V: FromWire<W>>(field: Option<W>, what: &str) -> Result<V, Error> {
+    let text = || format!("the coordinator answered without a {what}; check whether it runs another release");
+    field.map(view).ok_or_else(|| Error::Other(text()))
 }
 
-pub(crate) fn registration(answer: api::RegisterPlanResponse) -> Registration {
-    let api::RegisterPlanResponse { kind, name, version, unchanged, revision, .. } = answer;
-    Registration { kind, plan: name, plan_version: version, unchanged, revision }
-}
-
-pub(crate) fn plan_list(answer: api::ListPlansResponse) -> PlanList {
-    let plans = answer.plans.into_iter().filter(|plan| !legacy::is_internal_plan(&plan.name));
-    PlanList {
-        plans: plans.map(plan_summary).collect(),
-        last_backup_at: Time::unless_zero(answer.last_backup_ms),
-        revision: answer.revision,
-    }
+pub(crate) fn plan_list(mut answer: api::ListPlansResponse) -> PlanList {
+    answer.plans.retain(|plan| !legacy::is_internal_plan(&plan.name));
+    view(answer)
 }
 
 pub(crate) fn plan(answer: api::GetPlanResponse) -> Result<Plan, Error> {
-    let summary = plan_summary(answer.plan.ok_or_else(|| missing_field_error("plan"))?);
+    let summary = require(answer.plan, "plan")?;
     Ok(Plan { summary, source: answer.source, revision: answer.revision, checked: answer.checked })
 }
 
-pub(crate) fn template_list(answer: api::ListTemplatesResponse) -> TemplateList {
-    let templates = answer.templates.into_iter().map(template_summary);
-    TemplateList { templates: templates.collect(), revision: answer.revision }
-}
-
 pub(crate) fn template(answer: api::GetTemplateResponse) -> Result<Template, Error> {
-    let summary = template_summary(answer.template.ok_or_else(|| missing_field_error("template"))?);
+    let summary = require(answer.template, "template")?;
     Ok(Template { summary, source: answer.source, revision: answer.revision })
 }
 
-fn template_summary(template: api::TemplateSummary) -> TemplateSummary {
-    TemplateSummary {
-        template: template.name,
-        template_version: template.version,
-        owner: non_empty(template.owner),
-        description: non_empty(template.description),
-        params: template.params,
-        operator: non_empty(template.operator),
-        registered_at: Time::unless_zero(template.registered_at_ms),
-    }
+pub(crate) fn dataset_list(answer: api::ListAutomationsResponse) -> DatasetList {
+    let datasets = answer.automations.into_iter().filter_map(dataset).collect();
+    DatasetList { datasets, revision: answer.revision }
 }
 
-fn last_success(practice: api::Practice) -> LastSuccess {
-    LastSuccess { ended_at: Time::from_ms(practice.ended_at_ms), recovery_ms: practice.recovery_ms }
+fn dataset(file: api::AutomationView) -> Option<Dataset> {
+    let wire = file.dataset?;
+    Some(Dataset {
+        name: file.name,
+        owner: view(file.owner),
+        description: view(file.description),
+        home: wire.home,
+        moved_by: view(wire.moved_by),
+        home_lost_at: view(wire.home_lost_at_ms),
+        objective_ms: wire.objective_ms,
+        plans: wire.plans,
+        copies: view(wire.copies),
+        source: file.source,
+    })
 }
 
-fn plan_summary(plan: api::PlanSummary) -> PlanSummary {
-    PlanSummary {
-        plan: plan.name,
-        plan_version: plan.version,
-        owner: non_empty(plan.owner),
-        description: non_empty(plan.description),
-        steps: plan.steps,
-        runs: plan.runs,
-        registered_at: Time::unless_zero(plan.registered_at_ms),
-        objective_ms: non_zero(plan.rto_ms),
-        last_run: plan.last_run.map(last_success),
-        last_drill: plan.last_drill.map(last_success),
-    }
-}
-
-pub(crate) fn event_list(answer: api::GetEventsResponse) -> EventList {
-    let events = answer.events.into_iter().map(event).collect();
-    EventList { events, more: answer.more, revision: answer.revision }
-}
-
-fn event(event: api::EventView) -> Event {
-    Event {
-        sequence: event.sequence,
-        at: Time::unless_zero(event.at_ms),
-        elapsed_ms: event.elapsed_ms,
-        kind: event.kind,
-        step: non_empty(event.step),
-        text: event.text,
-        fields: event.fields,
-        revision: event.revision,
-        digest: event.digest,
-        record: non_empty(event.record),
-    }
-}
-
-pub(crate) fn cluster_status(status: api::ClusterStatus) -> ClusterStatus {
-    ClusterStatus {
-        leader: status.leader,
-        term: status.term,
-        members: status.members.into_iter().map(member).collect(),
-        agents: status.agents.into_iter().map(agent).collect(),
-        cluster: status.cluster,
-        answered_by: status.answered_by,
-        preferred_region: status.preferred_region,
-        runs_kept_days: status.runs_kept_days,
-        warnings: status.warnings,
-    }
-}
-
-fn member(member: api::MemberView) -> Member {
-    Member {
-        id: member.id,
-        region: member.region,
-        address: member.address,
-        role: member.role,
-        reachable: member.reachable,
-        last_log: member.last_log,
-        applied: member.applied,
-        differs_at: member.differs_at,
-        cannot_write: member.cannot_write,
-        console: non_empty(member.console),
-    }
-}
-
-pub(crate) fn upgrade(answer: api::Upgrade) -> Upgrade {
-    let member = |member: api::MemberRelease| MemberRelease {
-        id: member.id,
-        region: member.region,
-        reachable: member.reachable,
-        release: non_empty(member.release),
-        newest_version: (member.newest_version > 0).then_some(member.newest_version),
+pub(crate) fn run(wire: api::RunView) -> Result<RunView, Error> {
+    let summary: RunSummary = require(wire.summary, "run")?;
+    let cancellation =
+        if wire.for_expected_recovery { Cancellation::ForExpectedRecovery } else { Cancellation::Stopped };
+    let run = RunView {
+        run: summary.run,
+        plan: summary.plan,
+        plan_version: summary.plan_version,
+        kind: RunKind::from_name(&wire.kind),
+        mode: wire.mode,
+        drill: wire.drill,
+        status: summary.status,
+        reason: summary.reason,
+        needs_operator: wire.needs_operator,
+        exceptions: wire.exceptions,
+        alarms: wire.alarms,
+        promotions: view(wire.promotions),
+        missed_fault: wire.missed_fault.map(|missed| {
+            (if missed.stopped { Verdict::Stopped } else { Verdict::Inconclusive }, missed.reason)
+        }),
+        cancellation: wire.canceled.then_some(cancellation),
+        params: wire.params,
+        operator: wire.operator,
+        started_at: summary.started_at,
+        ended_at: summary.ended_at,
+        elapsed_ms: wire.elapsed_ms,
+        objectives: Objectives { rto_ms: view(wire.rto_ms), rpo_ms: view(wire.rpo_ms) },
+        recovery: view(wire.recovery.unwrap_or_default()),
+        forecast: view(wire.forecast),
+        remaining: view(wire.remaining),
+        predicted_ms: view(wire.predicted_ms),
+        critical_path: wire.critical_path,
+        takeovers: wire.takeovers,
+        locks: wire.locks,
+        waits_for_locks: view(wire.waits_for_locks),
+        children: wire.children,
+        trace_id: view(wire.trace),
+        steps: view(wire.steps),
+        revision: wire.revision,
     };
-    let agent = |agent: api::AgentRelease| AgentRelease {
-        name: agent.name,
-        region: agent.region,
-        release: non_empty(agent.release),
-    };
-    Upgrade {
-        cluster_version: answer.cluster_version,
-        newest_version: answer.newest_version,
-        members: answer.members.into_iter().map(member).collect(),
-        agents: answer.agents.into_iter().map(agent).collect(),
-        waits_for: answer.waits_for,
-        dangers: answer.dangers,
+    Ok(if wire.kind.is_empty() { legacy::complete_run(run) } else { run })
+}
+
+impl FromWire<api::DoubtView> for Doubt {
+    fn from_wire(doubt: api::DoubtView) -> Doubt {
+        let question = doubt.question;
+        let choice = |choice: api::ChoiceView| {
+            let decision = DecisionKind::from_name(&choice.decision);
+            // The coordinator leaves the flag out, because older programs print its commands too.
+            let command = match question.filter(|_| decision.is_some_and(|kind| !kind.is_about_run())) {
+                Some(number) => format!("{} --question {number}", choice.command),
+                None => choice.command,
+            };
+            Choice { decision, command, what: choice.what }
+        };
+        let danger =
+            (!doubt.endangers.is_empty()).then_some(Danger { region: doubt.endangers, text: doubt.danger });
+        Doubt {
+            known: doubt.known,
+            choices: doubt.choices.into_iter().map(choice).collect(),
+            danger,
+            question,
+        }
+    }
+}
+
+pub(crate) fn decision_result(
+    run: &str,
+    step: Option<&str>,
+    answer: api::DecisionResponse,
+) -> DecisionResult {
+    DecisionResult {
+        warnings: Vec::new(),
+        run: run.to_owned(),
+        status: answer.status,
+        reason: view(answer.reason),
+        step: step.map(str::to_owned),
+        step_status: view(answer.step_status),
+        approval: view(answer.approval),
         revision: answer.revision,
     }
-}
-
-fn agent(agent: api::AgentView) -> Agent {
-    let api::AgentView { name, region, status, running, slots, labels, drained, .. } = agent;
-    Agent { name, region, status, running, slots, labels, drained }
 }

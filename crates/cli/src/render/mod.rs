@@ -37,9 +37,7 @@ pub(crate) use members::{
     BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole, Restored, Retention,
 };
 pub(crate) use reason::{approval_progress, status_details};
-pub(crate) use remaining_effects::{
-    has_undone_effects, join_names, remaining_effects, run_badge, without_undo,
-};
+pub(crate) use remaining_effects::{has_undone_effects, join_names, remaining_effects, run_badge};
 pub(crate) use remaining_time::{forecast, objective_warning, percentiles, remaining_time};
 pub(crate) use span::{percent, span};
 pub(crate) use status::{Look, printable, reason_suffix};

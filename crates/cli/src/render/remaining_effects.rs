@@ -1,27 +1,12 @@
 //! The effects that remain when a run is undone: those of steps without an undo.
 
-use std::collections::BTreeSet;
-
-use baton_client::view::{Direction, RunStatus, RunView, StepKind, StepStatus, StepView};
+use baton_client::view::{Direction, RunStatus, RunView, StepStatus, StepView};
 use owo_colors::Style;
 
 use super::{Look, printable};
 
 /// The number of steps that are named.
 const MAX_NAMES: usize = 20;
-
-/// The steps that succeeded and have no undo.
-pub(crate) fn without_undo(run: &RunView) -> Vec<&str> {
-    let groups: BTreeSet<_> = run.steps.iter().filter_map(|step| step.parent.as_deref()).collect();
-    let acted =
-        run.steps.iter().filter(|step| step.status() == StepStatus::Succeeded && !step.attempts.is_empty());
-    // Waiting changes nothing.
-    let acted = acted.filter(|step| step.kind() != StepKind::Wait);
-    // A fault ends with its process, and a drill's steady state is only checked.
-    let acted = acted.filter(|step| step.kind() != StepKind::Fault && !run.is_steady_check(step));
-    let stay = acted.filter(|step| !step.undoable && !groups.contains(step.step.as_str()));
-    stay.map(|step| step.step.as_str()).collect()
-}
 
 /// Whether any effect of the run was, is being, or will be undone.
 pub(crate) fn has_undone_effects(run: &RunView) -> bool {
@@ -46,12 +31,12 @@ pub(crate) fn join_names(steps: &[&str]) -> String {
 /// The remaining effects of a run that is undone or being undone, if there are any.
 pub(crate) fn remaining_effects(run: &RunView) -> Option<String> {
     let is_undone = matches!(run.status(), RunStatus::Undone | RunStatus::Unwinding);
-    let stay = if is_undone { without_undo(run) } else { Vec::new() };
+    let stay = if is_undone { run.steps_without_undo() } else { Vec::new() };
     (!stay.is_empty()).then(|| format!("the effects of {}: these steps have no `undo`", join_names(&stay)))
 }
 
 /// The glyph and colour of a run. An undone run with remaining effects does not look successful.
 pub(crate) fn run_badge(run: &RunView) -> (&'static str, Style) {
-    let has_remains = run.status() == RunStatus::Undone && !without_undo(run).is_empty();
+    let has_remains = run.status() == RunStatus::Undone && !run.steps_without_undo().is_empty();
     if has_remains { RunStatus::Canceled.look() } else { run.status().look() }
 }

@@ -121,7 +121,7 @@ impl Client {
     /// As for every read.
     pub async fn audit(&self, after: u64, stale: bool) -> Result<Audit, Error> {
         let request = api::GetAuditRequest { after, limit: 0, stale };
-        self.ask(None, request, rpc!(get_audit)).await.map(convert::audit)
+        self.ask(None, request, rpc!(get_audit)).await.map(convert::view)
     }
 
     /// Who has which role, who is invited, and whose certificates are refused.
@@ -129,6 +129,6 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn access(&self, stale: bool) -> Result<Access, Error> {
-        self.ask(None, api::GetAccessRequest { stale }, rpc!(get_access)).await.map(convert::access)
+        self.ask(None, api::GetAccessRequest { stale }, rpc!(get_access)).await.map(convert::view)
     }
 }

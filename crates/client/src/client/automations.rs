@@ -47,7 +47,9 @@ impl Client {
         let name = name.unwrap_or_default().to_owned();
         let request = api::ListAutomationsRequest { kind: kind.to_owned(), name, stale };
         let answer = self.ask(None, request, rpc!(list_automations)).await?;
-        Ok(convert::automation_list(kind, answer))
+        let automations = convert::view(answer.automations);
+        let off = convert::view(answer.off);
+        Ok(AutomationList { kind: kind.to_owned(), automations, off, revision: answer.revision })
     }
 
     /// All datasets, or the one of this name. They are registered and deleted as automations of the kind `dataset`.
@@ -125,7 +127,8 @@ impl Client {
             since_ms: None,
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(send_signal)).await?;
-        Ok(convert::signal_sent(name, answer))
+        let effects = convert::view(answer.effects);
+        Ok(SignalSent { signal: name.to_owned(), effects, revision: answer.revision })
     }
 
     /// When a trigger would have fired on the signals that the cluster has kept.
@@ -135,6 +138,6 @@ impl Client {
     pub async fn test_trigger(&self, source: &str, since: Duration) -> Result<TriggerTest, Error> {
         let request = api::TestTriggerRequest { source: source.to_owned(), since_ms: convert::to_ms(since) };
         let answer = self.ask(None, request, rpc!(test_trigger)).await;
-        answer.map(convert::trigger_test).map_err(Error::usage_as_invalid_plan)
+        answer.map(convert::view).map_err(Error::usage_as_invalid_plan)
     }
 }

@@ -102,7 +102,7 @@ impl Client {
     /// As for every read.
     pub async fn upgrade(&self) -> Result<Upgrade, Error> {
         let request = api::GetUpgradeRequest {};
-        self.with_whole_deadline().ask(None, request, rpc!(get_upgrade)).await.map(convert::upgrade)
+        self.with_whole_deadline().ask(None, request, rpc!(get_upgrade)).await.map(convert::view)
     }
 
     /// Raises the cluster version to the newest one that all members know, or does nothing if it has that already.
@@ -114,7 +114,7 @@ impl Client {
         self.with_whole_deadline()
             .ask(WRITE_WITHOUT_ID, request, rpc!(finalize_upgrade))
             .await
-            .map(convert::upgrade)
+            .map(convert::view)
     }
 
     /// Reads a backup of the whole state, and passes each part to `keep` as it arrives.

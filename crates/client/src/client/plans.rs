@@ -18,7 +18,7 @@ impl Client {
             operator: origin.operator.clone(),
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(register_plan)).await;
-        answer.map(convert::registration).map_err(Error::usage_as_invalid_plan)
+        answer.map(convert::view).map_err(Error::usage_as_invalid_plan)
     }
 
     /// The newest version of every plan. With `stale`, any coordinator may answer, with the state that it knows.
@@ -44,7 +44,7 @@ impl Client {
     /// As for every read.
     pub async fn list_templates(&self, stale: bool) -> Result<TemplateList, Error> {
         let request = api::ListTemplatesRequest { stale };
-        self.ask(None, request, rpc!(list_templates)).await.map(convert::template_list)
+        self.ask(None, request, rpc!(list_templates)).await.map(convert::view)
     }
 
     /// One step template with its text. Without a version, the newest.

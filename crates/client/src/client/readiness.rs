@@ -38,6 +38,6 @@ impl Client {
         if is_list {
             list.plans.retain(|one| !legacy::is_internal_plan(&one.plan));
         }
-        Ok(convert::readiness_list(list))
+        Ok(convert::view(list))
     }
 }

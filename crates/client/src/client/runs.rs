@@ -129,7 +129,7 @@ impl Client {
             status: filter.status.unwrap_or_default(),
             stale,
         };
-        self.ask(None, request, rpc!(list_runs)).await.map(convert::run_list)
+        self.ask(None, request, rpc!(list_runs)).await.map(convert::view)
     }
 
     /// What a step has written to stdout and stderr, from `offset` on. Ask with [`OutputPiece::next`] for what follows.
@@ -145,7 +145,7 @@ impl Client {
     ) -> Result<OutputPiece, Error> {
         let attempt = attempt.unwrap_or(0);
         let request = api::GetOutputRequest { run: run.to_owned(), step: step.to_owned(), attempt, offset };
-        self.ask(None, request, rpc!(get_output)).await.map(convert::output)
+        self.ask(None, request, rpc!(get_output)).await.map(convert::view)
     }
 
     /// What a running attempt has used so far; `None` if it has ended or its agent cannot tell.
@@ -161,7 +161,7 @@ impl Client {
         // The footprint comes with the output. This offset is after its end, so no lines are sent.
         let request =
             api::GetOutputRequest { run: run.to_owned(), step: step.to_owned(), attempt, offset: 1 << 62 };
-        Ok(self.ask(None, request, rpc!(get_output)).await?.footprint.map(convert::footprint))
+        Ok(self.ask(None, request, rpc!(get_output)).await?.footprint.map(convert::view))
     }
 
     /// The current state of one run.
@@ -193,7 +193,7 @@ impl Client {
     pub async fn find_events(&self, run: &str, filter: EventFilter, stale: bool) -> Result<EventList, Error> {
         let EventFilter { after, limit, records } = filter;
         let request = api::GetEventsRequest { run: run.to_owned(), after, limit, stale, records };
-        Ok(convert::event_list(self.with_whole_deadline().ask(None, request, rpc!(get_events)).await?))
+        Ok(convert::view(self.with_whole_deadline().ask(None, request, rpc!(get_events)).await?))
     }
 
     /// Makes a decision about a run, or about one of its steps. The reason is recorded in the run's timeline. With

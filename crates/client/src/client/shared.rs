@@ -11,7 +11,7 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn list_regions(&self, stale: bool) -> Result<RegionList, Error> {
-        self.ask(None, api::ListRegionsRequest { stale }, rpc!(list_regions)).await.map(convert::region_list)
+        self.ask(None, api::ListRegionsRequest { stale }, rpc!(list_regions)).await.map(convert::view)
     }
 
     /// Declares that a region is permanently gone: nothing that ran there can act any more.
@@ -72,7 +72,7 @@ impl Client {
     /// # Errors
     /// As for every read.
     pub async fn list_locks(&self, stale: bool) -> Result<LockList, Error> {
-        self.ask(None, api::ListLocksRequest { stale }, rpc!(list_locks)).await.map(convert::lock_list)
+        self.ask(None, api::ListLocksRequest { stale }, rpc!(list_locks)).await.map(convert::view)
     }
 
     /// All resources, with the steps that use them.
@@ -81,7 +81,7 @@ impl Client {
     /// As for every read.
     pub async fn list_resources(&self, stale: bool) -> Result<ResourceList, Error> {
         let request = api::ListResourcesRequest { stale };
-        self.ask(None, request, rpc!(list_resources)).await.map(convert::resource_list)
+        self.ask(None, request, rpc!(list_resources)).await.map(convert::view)
     }
 
     /// Sets a resource's capacity for the whole cluster. `None` returns to the capacity in the plans.

@@ -78,7 +78,7 @@ impl Client {
         loop {
             match timeout_at(deadline, self.ask_all()).await {
                 Ok(Ok(status)) => {
-                    let status = convert::cluster_status(status);
+                    let status = convert::view(status);
                     self.store_members(&status);
                     return Ok(status);
                 }
@@ -107,7 +107,7 @@ impl Client {
         }
         let Some(leader) = status.leading_member() else { return Ok(None) };
         let status = self.ask_status(&leader.address).await.ok();
-        Ok(status.filter(is_from_leader).map(convert::cluster_status))
+        Ok(status.filter(is_from_leader).map(convert::view))
     }
 
     /// The warnings of coordinators that still answer. The request's deadline has passed already, so this has a short

@@ -72,7 +72,7 @@ impl Verdict {
 
 impl RunView {
     /// Whether the step is a registered drill's check of the steady state.
-    pub fn is_steady_check(&self, step: &StepView) -> bool {
+    pub(super) fn is_steady_check(&self, step: &StepView) -> bool {
         self.kind == RunKind::Drill
             && [STEADY_BEFORE, STEADY_DURING, STEADY_AFTER].contains(&step.step.as_str())
     }

@@ -1,12 +1,13 @@
 //! Runs, their steps and attempts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
-    Approval, DurationRange, Lock, Mode, Promotion, RunKind, RunStatus, StepStatus, StepView, Time, Verdict,
+    Approval, DurationRange, Lock, Mode, Promotion, RunKind, RunStatus, StepKind, StepStatus, StepView, Time,
+    Verdict,
 };
 
 /// The result of starting a run.
@@ -256,6 +257,25 @@ impl RunView {
     #[deprecated(note = "use `objective_status`")]
     pub fn outlook(&self) -> Option<ObjectiveStatus> {
         self.objective_status()
+    }
+
+    /// The names of the steps whose effects remain if the run is undone: they succeeded and have no undo.
+    pub fn steps_without_undo(&self) -> Vec<&str> {
+        let groups: BTreeSet<_> = self.steps.iter().filter_map(|step| step.parent.as_deref()).collect();
+        let has_effect = |step: &&StepView| {
+            step.status() == StepStatus::Succeeded
+                && !step.attempts.is_empty()
+                // A fault ends with its process.
+                && !matches!(step.kind(), StepKind::Wait | StepKind::Fault)
+                && !self.is_steady_check(step)
+                && !groups.contains(step.step.as_str())
+        };
+        self.steps
+            .iter()
+            .filter(has_effect)
+            .filter(|step| !step.undoable)
+            .map(|step| step.step.as_str())
+            .collect()
     }
 
     /// The step with this name.

@@ -23,11 +23,6 @@ impl Time {
     pub fn as_ms(self) -> i64 {
         self.0
     }
-
-    /// `None` for 0, which means "not yet" on the wire.
-    pub(crate) fn unless_zero(ms: i64) -> Option<Self> {
-        (ms != 0).then_some(Self(ms))
-    }
 }
 
 impl fmt::Display for Time {

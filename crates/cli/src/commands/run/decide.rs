@@ -9,7 +9,7 @@ use crate::commands::run::selection::RunSelection;
 use crate::failure::{Exit, Failure};
 use crate::operator::derived_origin;
 use crate::output::{self, Format, Output};
-use crate::render::{DecidedRuns, advice, has_undone_effects, join_names, without_undo};
+use crate::render::{DecidedRuns, advice, has_undone_effects, join_names};
 use crate::{prompt, stderr};
 
 /// The step that a decision is about.
@@ -338,7 +338,7 @@ fn print_next_steps(run: &RunView, format: Format) {
 
 /// The error for an undo that has no effect, because none of the run's steps has an `undo`.
 fn nothing_to_undo_failure(run: &RunView) -> Option<Failure> {
-    let stay = without_undo(run);
+    let stay = run.steps_without_undo();
     (!stay.is_empty() && !has_undone_effects(run)).then(|| {
         let message = format!("nothing that run {} did is undone: none of its steps has an `undo`", run.run);
         let hint = format!("these steps keep their effects, so revert them by hand: {}", join_names(&stay));
@@ -348,7 +348,7 @@ fn nothing_to_undo_failure(run: &RunView) -> Option<Failure> {
 
 /// Steps without an undo keep their effects.
 fn warn_of_remaining_effects(run: &RunView, format: Format) {
-    let stay = without_undo(run);
+    let stay = run.steps_without_undo();
     if !stay.is_empty() {
         let text = format!("these have no `undo` and keep their effects: {}", join_names(&stay));
         stderr::notice(&text, format);

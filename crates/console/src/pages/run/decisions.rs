@@ -1,7 +1,7 @@
 //! The decisions that are possible although the run does not ask for one, each with its effect.
 
 use baton_client::DecisionKind::*;
-use baton_client::view::{Direction, Mode, RunStatus, RunView, StepKind, StepStatus, StepView};
+use baton_client::view::{Direction, Mode, RunStatus, RunView, StepStatus, StepView};
 use maud::{Markup, html};
 
 use super::context::Context;
@@ -104,11 +104,10 @@ fn cancel_offers(run: &RunView) -> [Offer; 2] {
 
 /// Which steps an undo reverts, and which keep their effect.
 fn undo_summary(run: &RunView) -> String {
-    let done = || run.steps.iter().filter(|step| step.status() == StepStatus::Succeeded);
-    let undone: Vec<_> = done().rev().filter(|step| step.undoable).map(|step| step.step.as_str()).collect();
-    let kept =
-        done().filter(|step| !step.undoable && !step.attempts.is_empty() && step.kind() != StepKind::Wait);
-    let kept: Vec<_> = kept.map(|step| step.step.as_str()).collect();
+    let undone =
+        run.steps.iter().rev().filter(|step| step.undoable && step.status() == StepStatus::Succeeded);
+    let undone: Vec<_> = undone.map(|step| step.step.as_str()).collect();
+    let kept = run.steps_without_undo();
     let mut summary = if undone.is_empty() {
         "No finished step has an undo.".to_owned()
     } else {

@@ -1,0 +1,140 @@
+//! Which field of the protocol becomes which field of a view.
+
+use baton_api as api;
+
+use super::{FromWire, view};
+use crate::view::*;
+
+/// Implements [`FromWire`] for each `Message => View { … }`. A field comes from the one with the same name, or from the one
+/// after `=`. After a `;`, fields have expressions, in which the message has the name that is given first.
+macro_rules! views {
+    ($wire:ident; $(
+        $message:ident => $view:ident {
+            $($field:ident $(= $source:ident)?),+ $(; $($computed:ident: $value:expr),+)? $(,)?
+        }
+    )+) => {$(
+        impl FromWire<api::$message> for $view {
+            fn from_wire($wire: api::$message) -> Self {
+                Self { $($field: view(views!(@get $wire $field $($source)?)),)+ $($($computed: $value,)+)? }
+            }
+        }
+    )+};
+    (@get $wire:ident $field:ident) => { $wire.$field };
+    (@get $wire:ident $field:ident $source:ident) => { $wire.$source };
+}
+
+views! {
+    wire;
+
+    // Plans
+    RegisterPlanResponse => Registration { kind, plan = name, plan_version = version, unchanged, revision }
+    ListPlansResponse => PlanList { plans, last_backup_at = last_backup_ms, revision }
+    PlanSummary => PlanSummary {
+        plan = name, plan_version = version, owner, description, steps, runs, registered_at = registered_at_ms,
+        objective_ms = rto_ms, last_run, last_drill,
+    }
+    Practice => LastSuccess { ended_at = ended_at_ms, recovery_ms }
+    ListTemplatesResponse => TemplateList { templates, revision }
+    TemplateSummary => TemplateSummary {
+        template = name, template_version = version, owner, description, params, operator,
+        registered_at = registered_at_ms,
+    }
+
+    // Runs
+    ListRunsResponse => RunList { runs, more, revision }
+    RunSummary => RunSummary {
+        run, plan, plan_version, status, reason, started_at = started_at_ms, ended_at = ended_at_ms, steps,
+        steps_done, drill, needs_operator, has_question,
+    }
+    RecoveryView => Recovery { elapsed_ms, since_outage_ms, over, stop }
+    SpreadView => DurationRange { p50_ms, p90_ms }
+    ForecastView => Forecast {
+        chance_met = met_permille, runs;
+        p50_ms: wire.takes.unwrap_or_default().p50_ms,
+        p90_ms: wire.takes.unwrap_or_default().p90_ms,
+    }
+    StepView => StepView {
+        step, parent, item, status, reason, region, idempotent, optional, critical, kind, direction, undoable,
+        modes, mode, needs, estimate_ms, not_before_ms_left, locks, waits_for_locks, draws, approval, doubt,
+        outputs, attempts, started_at = started_at_ms, ended_at = ended_at_ms, elapsed_ms, usual,
+    }
+    ApprovalView => Approval { message, approvers, roles, approved_by, deadline_ms_left, two_person }
+    AttemptView => AttemptView {
+        attempt, token, agent, direction, outcome, reason, exit_code, begun, started_at = started_at_ms,
+        ended_at = ended_at_ms, elapsed_ms, ready_ms, stdout, stderr, footprint,
+    }
+    Footprint => Footprint {
+        cpu_ms, peak_memory_bytes, read_bytes, written_bytes, cpus, memory_limit_bytes, timeout_ms;
+        cpu_wait_ms: wire.waits.map(|waits| waits.cpu_ms),
+        memory_wait_ms: wire.waits.map(|waits| waits.memory_ms),
+        disk_wait_ms: wire.waits.map(|waits| waits.disk_ms),
+    }
+    GetOutputResponse => OutputPiece { attempt, agent, lines, next, more, ended, missing }
+    OutputLine => OutputLine { text, stderr, after_ms }
+    GetEventsResponse => EventList { events, more, revision }
+    EventView => Event { sequence, at = at_ms, elapsed_ms, kind, step, text, fields, revision, digest, record }
+
+    // The cluster
+    ClusterStatus => ClusterStatus {
+        leader, term, members, agents, cluster, answered_by, preferred_region, runs_kept_days, warnings,
+    }
+    MemberView => Member {
+        id, region, address, role, reachable, last_log, applied, differs_at, cannot_write, console,
+    }
+    AgentView => Agent { name, region, status, running, slots, labels, drained }
+    Upgrade => Upgrade { cluster_version, newest_version, members, agents, waits_for, dangers, revision }
+    MemberRelease => MemberRelease { id, region, reachable, release, newest_version }
+    AgentRelease => AgentRelease { name, region, release }
+
+    // Regions, locks and resources
+    ListRegionsResponse => RegionList { regions, revision }
+    RegionView => Region {
+        region = name, members, leads, agents_live, agents_silent, running, slots, status,
+        silent_since = silent_since_ms, single_machine, unheard_by, heard_by;
+        lost: wire.lost.then_some(LossDeclaration {
+            since: view(wire.lost_since_ms),
+            operator: wire.lost_by,
+            reason: wire.reason,
+        }),
+    }
+    ListLocksResponse => LockList { locks, revision }
+    LockView => Lock { lock = name, run, step, since = since_ms, held_ms, operator, waiting }
+    ListResourcesResponse => ResourceList { resources, revision }
+    ResourceView => Resource { resource = name, capacity, set_by_operator, drawn, holders, plans }
+    HolderView => Holder { run, step, units }
+
+    // Triggers
+    AutomationView => Automation {
+        name, owner, description, operator, registered_at = registered_at_ms, disabled, when, then, firings, source,
+    }
+    AutomationWord => DisabledBy { operator, reason, at = at_ms }
+    FiringView => Firing { at = at_ms, cause, result, run, run_status, reason }
+    SignalEffect => SignalEffect { trigger; firing: view(wire.firing.unwrap_or_default()) }
+    TestTriggerResponse => TriggerTest { firings, signals, from = from_ms, revision }
+
+    // Data
+    CopyView => DataCopy {
+        copy = region, by, every_ms, sync, behind_ms, worst_ms, loss_ms, measured_at = measured_at_ms, age_ms,
+        old, ready, problems,
+    }
+    CopyProblem => CopyProblem { what, next }
+    PromotionView => Promotion { data, from, to, loss_ms, objective_ms }
+
+    // Readiness
+    ReadinessList => ReadinessList { plans, warnings }
+    PlanReadiness => PlanReadiness {
+        plan, if_lost, ready, p50_ms, p90_ms, objective_ms, loss, problems, warnings, checked_at = checked_at_ms,
+    }
+    ReadinessProblem => ReadinessProblem { step, region, agent, what, next }
+    DataLoss => DataLoss { data, copy, ms, objective_ms }
+
+    // Access
+    AccessView => Access { grants, invited = invitations, revoked, provider, administrators, revision }
+    GrantView => Grant { to, role, plans }
+    InvitationView => Invited { name, until = until_ms, by }
+    RevokedView => Revoked { name, at = at_ms }
+    IdentityProvider => IdentityProvider { issuer, client, groups }
+    AdministratorView => Administrator { name, until = until_ms }
+    AuditView => Audit { records, revision }
+    AuditRecordView => AuditRecord { sequence, at = at_ms, who, roles, what, about, reason, digest }
+}
