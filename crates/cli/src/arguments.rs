@@ -1,5 +1,12 @@
 //! The command line. The flags of each command are in the command's file.
 
+pub(crate) mod address;
+pub(crate) mod connection;
+pub(crate) mod file_name;
+pub(crate) mod operator;
+pub(crate) mod point_in_time;
+pub(crate) mod region_name;
+
 use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::commands::{

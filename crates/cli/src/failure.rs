@@ -10,9 +10,9 @@ use clap::error::ErrorKind;
 use owo_colors::OwoColorize;
 use serde_json::{Value, json};
 
-use crate::format::Format;
-use crate::stderr;
-use crate::terminal::sanitize;
+use crate::output::format::Format;
+use crate::output::stderr;
+use crate::output::terminal::sanitize;
 
 /// The exit code of a command. Scripts rely on the numbers, so they never change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

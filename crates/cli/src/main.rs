@@ -4,62 +4,48 @@
 //! |---|---|
 //! | Which commands are there, and which flags do they have? | `arguments`; `commands` has one file for each command or group, and the shared flags in `flags` |
 //! | Which exit code does an error have? Which does a run have? | `failure`; `follow::exit` |
-//! | Is the output a table, JSON or YAML? | `format`; `output` prints data, and `stderr` messages |
-//! | What does a table look like? | `render`, which has no side effects |
+//! | Is the output a table, JSON or YAML? | `output::format`; `output` prints data, and `output::stderr` messages |
+//! | What does a table look like? | `render`, which has no side effects; `render::status` has the glyph and colour of each status |
 //! | How is a run shown while it changes? | `follow` |
-//! | How is text from elsewhere kept from controlling the terminal? | `terminal` |
-//! | Which cluster is asked, and in whose name? | `connection`, `operator` |
-//! | Is an argument a file or a registered plan? Where do its step templates come from? | `plan_file`, `templates` |
+//! | How is text from elsewhere kept from controlling the terminal? | `output::terminal` |
+//! | Which cluster is asked, and in whose name? | `arguments::connection`, `arguments::operator` |
+//! | Is an argument a file or a registered plan? Where do its step templates come from? | `plans::plan_file`, `plans::templates` |
 //! | What does a printed runbook say? | `commands::plan::runbook` |
-//! | What do reports say? How long did steps take before? | `report`, `history` |
+//! | What do reports say? How long did steps take before? | `report`, `plans::history` |
 //! | How does a cluster run on this machine? | `local`, for `baton dev` and `demo` |
-//! | What does `baton drill leader` do? | `leader_drill` |
-//! | Which decisions ask for confirmation? Which runs does a filter select? | `commands::run::decide`, `commands::run::selection`; `prompt` asks |
+//! | What does `baton drill leader` do? | `drills::leader` |
+//! | What does the report of a drill say? | `drills::verdict`; the client decides the verdict |
+//! | Which decisions ask for confirmation? Which runs does a filter select? | `commands::run::decide`, `commands::run::selection`; `output::prompt` asks |
 //! | How do flags become the configuration of a coordinator or an agent? | `commands::server`, `commands::agent` |
 //! | Where do the console's forecasts and reports come from? | `commands::plan::forecaster`, `commands::run::report` |
-//! | Which certificates does a new cluster get? | `certs` |
-//! | Which forms of time do `--at` and `--since` accept? | `point_in_time` |
-//! | What do coordinators and agents log? | `logging` |
+//! | Which certificates does a new cluster get? | `local::certs` |
+//! | Which forms of time do `--at` and `--since` accept? | `arguments::point_in_time` |
+//! | What do coordinators and agents log? | `process::logging` |
 //! | Which commands are missing from the help? | `commands::internal` |
 //! | Where is `cluster.json` written? | `local::manifest` |
 
-mod address;
-mod allocator;
 mod arguments;
-mod certs;
 mod commands;
-mod connection;
 mod demo;
+mod drills;
 mod failure;
-mod file_name;
 mod follow;
-mod format;
-mod history;
-mod inventory;
-mod leader_drill;
 mod local;
-mod logging;
-mod operator;
 mod output;
-mod plan_file;
-mod point_in_time;
-mod prompt;
-mod region_name;
+mod plans;
+mod process;
 mod render;
 mod report;
-mod stderr;
-mod templates;
-mod terminal;
 
 use std::process::ExitCode;
 
 use arguments::{Arguments, Command};
 use clap::{CommandFactory, FromArgMatches};
 use failure::{Exit, Failure};
-use format::Format;
+use output::format::Format;
 
 fn main() -> ExitCode {
-    allocator::disable_purge_delay();
+    process::allocator::disable_purge_delay();
     if let Some(exit) = commands::internal::run() {
         return exit;
     }

@@ -1,13 +1,17 @@
 //! Prints data to stdout in the chosen format.
 
+pub(crate) mod format;
+pub(crate) mod prompt;
+pub(crate) mod stderr;
+pub(crate) mod terminal;
+
 use std::fmt::Display;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
 use serde::Serialize;
 
 use crate::failure::{self, Exit, Failure};
-pub(crate) use crate::format::Format;
-use crate::terminal;
+pub(crate) use format::Format;
 
 /// The flag that every command has which prints data.
 #[derive(Debug, Clone, Copy, clap::Args)]

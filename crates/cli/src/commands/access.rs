@@ -11,11 +11,11 @@ use baton_identity::name::{Name, group};
 use clap::Subcommand;
 use clap::builder::NonEmptyStringValueParser;
 
+use crate::arguments::connection::{Connection, duration};
+use crate::arguments::operator::derived_origin;
 use crate::commands::cert::parse_identity_name;
 use crate::commands::flags::{ChangeArgs, ReadArgs};
-use crate::connection::{Connection, duration};
 use crate::failure::{Exit, Failure};
-use crate::operator::derived_origin;
 use crate::output;
 use crate::render::{AccessChanged, Invited};
 

@@ -15,18 +15,18 @@ use baton_plan::native::FAULT_KINDS;
 use clap::Subcommand;
 use tokio::time::{sleep, timeout};
 
-use crate::address::parse_listen_address;
+use crate::arguments::address::parse_listen_address;
+use crate::arguments::connection::{duration, split_list};
+use crate::arguments::region_name;
 use crate::commands::access::create_invitation;
 use crate::commands::cert::parse_identity_name;
 use crate::commands::flags::{ChangeArgs, QueryArgs};
 use crate::commands::shutdown_signal;
-use crate::connection::{duration, split_list};
 use crate::failure::{Exit, Failure, io};
-use crate::logging::{self, LogFormat};
 use crate::output;
-use crate::region_name;
+use crate::output::terminal::is_terminal_control;
+use crate::process::logging::{self, LogFormat};
 use crate::render::{AgentChange, AgentChanged, AgentList, Invited};
-use crate::terminal::is_terminal_control;
 
 /// Flags of `baton agent`.
 #[derive(Debug, clap::Args)]

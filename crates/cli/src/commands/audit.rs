@@ -8,10 +8,10 @@ use baton_node::audit_link;
 use clap::Subcommand;
 use serde::Serialize;
 
+use crate::arguments::connection::Connection;
+use crate::arguments::file_name;
 use crate::commands::flags::ReadArgs;
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure, io};
-use crate::file_name;
 use crate::output::{self, Data, Output};
 
 /// How often `--follow` asks for new records.

@@ -4,13 +4,13 @@
 use baton_client::Client;
 use clap::Subcommand;
 
+use crate::arguments::file_name;
 use crate::commands::flags::{ChangeArgs, QueryArgs, ReadArgs, parse_non_blank};
 use crate::failure::{Exit, Failure};
-use crate::file_name;
 use crate::output;
-use crate::plan_file::{invalid, read};
+use crate::plans::plan_file::{invalid, read};
+use crate::plans::templates::Templates;
 use crate::render::{AutomationDetails, AutomationSwitch};
-use crate::templates::Templates;
 
 /// Subcommands of `baton automation`.
 #[derive(Debug, Subcommand)]

@@ -12,14 +12,14 @@ use baton_identity::renewal::renew;
 use clap::Subcommand;
 use serde::Serialize;
 
-use crate::address::{parse_address, parse_peers};
-use crate::certs::Certs;
+use crate::arguments::address::{parse_address, parse_peers};
+use crate::arguments::connection::IssuerArgs;
+use crate::arguments::region_name;
 use crate::commands::flags::ChangeArgs;
-use crate::connection::IssuerArgs;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Data, Output};
+use crate::local::certs::Certs;
+use crate::output::{self, Data, Output, stderr};
 use crate::render::AccessChanged;
-use crate::{region_name, stderr};
 
 /// Subcommands of `baton cert`.
 #[derive(Debug, Subcommand)]

@@ -7,14 +7,14 @@ use baton_node::raft::backup;
 use baton_node::raft::restore::{Founder, Source, restore as make};
 use clap::Subcommand;
 
-use crate::address::parse_address;
+use crate::arguments::address::parse_address;
+use crate::arguments::region_name;
 use crate::commands::flags::{DecisionArgs, QueryArgs};
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Output};
+use crate::output::{self, Output, prompt, stderr};
 use crate::render::{
     BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole, Restored, Retention,
 };
-use crate::{prompt, region_name, stderr};
 
 /// Subcommands of `baton cluster`.
 #[derive(Debug, Subcommand)]

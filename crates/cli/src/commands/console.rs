@@ -6,13 +6,13 @@ use baton_client::Client;
 use baton_console::{Console, new_key, serve};
 use tokio::net::TcpListener;
 
-use crate::address::parse_listen_address;
+use crate::arguments::address::parse_listen_address;
+use crate::arguments::connection::{Connection, split_list};
+use crate::arguments::operator::Person;
 use crate::commands::plan::forecaster;
 use crate::commands::run::report::reporter;
 use crate::commands::shutdown_signal;
-use crate::connection::{Connection, split_list};
 use crate::failure::{Exit, Failure, io};
-use crate::operator::Person;
 use crate::output;
 
 /// Flags of `baton console`.

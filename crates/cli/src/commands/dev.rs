@@ -9,11 +9,12 @@ use owo_colors::OwoColorize;
 use tokio::net::TcpListener;
 use tokio::time::interval;
 
+use crate::arguments::region_name;
 use crate::commands::console::open_console;
 use crate::commands::shutdown_signal;
 use crate::failure::{Exit, Failure, io};
 use crate::local::{Cluster, Layout, Process, describe_exit};
-use crate::{output, region_name, stderr};
+use crate::output::{self, stderr};
 
 /// How often to check whether a process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

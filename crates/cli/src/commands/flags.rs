@@ -1,7 +1,7 @@
 //! The groups of flags with which most commands end.
 
-use crate::connection::Connection;
-use crate::operator::{Decider, Request};
+use crate::arguments::connection::Connection;
+use crate::arguments::operator::{Decider, Request};
 use crate::output::Output;
 
 /// The flags of a command that asks the cluster and prints the answer.

@@ -13,7 +13,7 @@ use clap::{CommandFactory, Parser};
 use crate::arguments::Arguments;
 use crate::demo::shop::{self, Shop};
 use crate::failure::{Failure, io};
-use crate::format::Format;
+use crate::output::format::Format;
 
 /// Runs the internal command that the arguments name; `None` if they name none.
 pub(crate) fn run() -> Option<ExitCode> {

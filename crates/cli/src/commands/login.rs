@@ -10,9 +10,9 @@ use baton_identity::name::Name;
 use baton_identity::oidc::device::{Prompt, login};
 use baton_identity::renewal::{enroll, enroll_with_token, provider};
 
-use crate::connection::{IssuerArgs, default_certs_dir};
+use crate::arguments::connection::{IssuerArgs, default_certs_dir};
 use crate::failure::{Exit, Failure};
-use crate::{output, stderr};
+use crate::output::{self, stderr};
 
 /// Flags of `baton login`.
 #[derive(Debug, clap::Args)]

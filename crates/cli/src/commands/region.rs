@@ -2,11 +2,11 @@
 
 use clap::Subcommand;
 
+use crate::arguments::region_name;
 use crate::commands::flags::{DecisionArgs, ReadArgs, parse_non_blank};
 use crate::failure::{Exit, Failure};
-use crate::output;
+use crate::output::{self, prompt};
 use crate::render::RegionSettled;
-use crate::{prompt, region_name};
 
 /// Subcommands of `baton region`.
 #[derive(Debug, Subcommand)]

@@ -12,15 +12,15 @@ use baton_plan::Plan;
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
 
+use crate::arguments::file_name;
+use crate::arguments::point_in_time::parse_time_ago;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
-use crate::history::ended_runs;
-use crate::inventory::services;
 use crate::output::{self, Data};
-use crate::plan_file::{executable_plan, read_text};
-use crate::point_in_time::parse_time_ago;
+use crate::plans::history::ended_runs;
+use crate::plans::plan_file::{executable_plan, read_text};
 use crate::render::{Table, or_dash, percent, span};
+use crate::report::inventory::services;
 use crate::report::{Practice, day, status_page};
 
 /// The label by which a plan says which services it recovers.

@@ -10,12 +10,13 @@ use baton_node::{Config, Profile};
 use clap::ValueEnum;
 use tokio::sync::oneshot;
 
-use crate::address::{parse_address, parse_listen_address, parse_peers};
+use crate::arguments::address::{parse_address, parse_listen_address, parse_peers};
+use crate::arguments::region_name;
 use crate::commands::console::open_console;
 use crate::commands::shutdown_signal;
 use crate::failure::{Exit, Failure, io};
-use crate::logging::{self, LogFormat};
-use crate::{region_name, stderr};
+use crate::output::stderr;
+use crate::process::logging::{self, LogFormat};
 
 /// The nice value of the console's thread, which gives the coordinator's other threads priority.
 const CONSOLE_NICENESS: i32 = 10;

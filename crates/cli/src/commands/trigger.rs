@@ -5,10 +5,10 @@ use std::time::Duration;
 use clap::Subcommand;
 
 use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
+use crate::arguments::connection::duration;
+use crate::arguments::file_name;
 use crate::commands::flags::{QueryArgs, ReadArgs};
-use crate::connection::duration;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
 use crate::output;
 
 const KIND: &str = "trigger";

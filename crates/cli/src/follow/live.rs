@@ -7,9 +7,9 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::Screen;
 use super::frame::{Size, frame};
-use crate::connection::variable;
+use crate::arguments::connection::variable;
 use crate::failure::Failure;
-use crate::terminal;
+use crate::output::terminal;
 
 const MAX_REDRAWS_PER_SECOND: u8 = 15;
 

@@ -5,8 +5,8 @@ use baton_client::view::{ObjectiveStatus, RunView};
 use super::Screen;
 use super::changes::{changes, clock, lost_notice};
 use crate::failure::Failure;
+use crate::output::{self, stderr};
 use crate::render::remaining_time;
-use crate::{output, stderr};
 
 /// Prints to stdout if the changes are the requested data, otherwise to stderr.
 #[derive(Debug)]

@@ -5,8 +5,7 @@ use baton_client::view::RunView;
 use super::Screen;
 use super::changes::lost_notice;
 use crate::failure::Failure;
-use crate::output::{self, Format};
-use crate::stderr;
+use crate::output::{self, Format, stderr};
 
 /// Prints one line per state for JSON, one document for YAML, or the run's name and status.
 #[derive(Debug)]

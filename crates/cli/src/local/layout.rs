@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use baton_identity::credentials::Credentials;
 use baton_identity::folder::Folder;
 
-use crate::certs::Certs;
+use crate::local::certs::Certs;
 
 /// One server per region, and the same number of agents in each.
 #[derive(Debug, Clone)]

@@ -6,7 +6,7 @@ use std::fmt::Display;
 use owo_colors::{OwoColorize, Style};
 
 use super::status::printable;
-use crate::terminal;
+use crate::output::terminal;
 
 /// The blanks between two columns.
 const GAP: usize = 2;

@@ -7,8 +7,8 @@ use baton_forecast::Forecast;
 use serde::Serialize;
 
 use super::{Table, join_or_dash, or_dash, percent, span};
-use crate::history::DiskLimit;
 use crate::output::Data;
+use crate::plans::history::DiskLimit;
 
 /// A forecast for people and programs.
 #[derive(Debug, Serialize)]

@@ -3,7 +3,7 @@
 use baton_client::view::{RunStatus, StepStatus};
 use owo_colors::Style;
 
-use crate::terminal::is_terminal_control;
+use crate::output::terminal::is_terminal_control;
 
 /// How a status is shown: a glyph for terminals without colour, and a colour.
 pub(crate) trait Look: Copy {

@@ -6,7 +6,7 @@ use jiff::civil::Date;
 use serde::Serialize;
 
 use super::QUESTIONS;
-use crate::point_in_time::date;
+use crate::arguments::point_in_time::date;
 
 /// The columns of the table of actions, each with the titles that people give it.
 const COLUMNS: [&[&str]; 4] = [

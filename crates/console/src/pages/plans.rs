@@ -4,7 +4,7 @@ use baton_client::view::{Dataset, LastSuccess, PlanSummary};
 use baton_client::{Client, Error};
 use maud::{Markup, html};
 
-use super::datasets;
+use super::data;
 use super::layout::Card;
 use super::page_clock::date_time;
 use super::table::Column::{Number, Short, Text};
@@ -44,7 +44,7 @@ impl Data {
             @else { (table(columns, plans.iter().map(|plan| row(plan)))) }
         };
         let card = Card::new("plans", "Plans").first().note(html! { small { "Worst record first" } });
-        let data = (!self.datasets.is_empty()).then(|| datasets::render(&self.datasets));
+        let data = (!self.datasets.is_empty()).then(|| data::render(&self.datasets));
         RenderedPage::new("Plans", [card.render(content)].into_iter().chain(data).collect())
     }
 }

@@ -6,9 +6,9 @@ use baton_client::{Client, Filter};
 use baton_plan::{PATTERNS, Plan, PlanPattern, builtin, check_bytes};
 use clap::{ArgMatches, FromArgMatches};
 
-use crate::connection::Connection;
-use crate::plan_file::{PlanArgument, executable_plan, parse_plan_argument, read};
-use crate::terminal::is_terminal_control;
+use crate::arguments::connection::Connection;
+use crate::output::terminal::is_terminal_control;
+use crate::plans::plan_file::{PlanArgument, executable_plan, parse_plan_argument, read};
 
 /// The timeout is short, because a person is waiting at the prompt.
 const CLUSTER_TIMEOUT: Duration = Duration::from_millis(400);

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use crate::arguments::connection::duration;
+use crate::arguments::operator::Person;
 use crate::commands::flags::QueryArgs;
 use crate::commands::shutdown_signal;
-use crate::connection::duration;
+use crate::drills::leader::{Drill, DrillOptions, How};
 use crate::failure::{Exit, Failure};
-use crate::leader_drill::{Drill, DrillOptions, How};
-use crate::operator::Person;
 use crate::output::{self, Format};
 
 /// Flags of `baton drill leader`.

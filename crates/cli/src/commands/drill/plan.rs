@@ -6,16 +6,15 @@ use baton_plan::Automation;
 use baton_plan::plan::Setting;
 
 use super::KIND;
-use super::verdict::{DrillList, DrillReport, Row};
 use crate::commands::flags::{ChangeArgs, QueryArgs, ReadArgs};
 use crate::commands::run::start::{
     collect_params, parse_key_value, print_warnings, resolve_or_register_plan,
 };
+use crate::drills::verdict::{DrillList, DrillReport, Row};
 use crate::failure::{Exit, Failure};
 use crate::follow::{Plain, Silent, WaitArgs, follow};
-use crate::output::{self, Format};
-use crate::plan_file::load_plan;
-use crate::prompt;
+use crate::output::{self, Format, prompt};
+use crate::plans::plan_file::load_plan;
 
 /// The prefix of the names of plans that execute registered drills.
 const DRILL_PLAN_PREFIX: &str = "drill:";

@@ -11,13 +11,12 @@ use baton_plan::{
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
+use crate::arguments::file_name;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
-use crate::output::{self, Data, Format};
-use crate::plan_file::{self, warnings};
-use crate::stderr;
-use crate::templates::Templates;
+use crate::output::{self, Data, Format, stderr};
+use crate::plans::plan_file::{self, warnings};
+use crate::plans::templates::Templates;
 
 /// Flags of `baton plan check`.
 #[derive(Debug, clap::Args)]

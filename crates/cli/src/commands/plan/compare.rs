@@ -11,9 +11,9 @@ use super::simulate::{default_setup, fetch_earlier_samples};
 use crate::commands::flags::QueryArgs;
 use crate::commands::run::start::{collect_params, parse_key_value};
 use crate::failure::{Exit, Failure};
-use crate::history::summarize;
 use crate::output::{self, Data};
-use crate::plan_file::load_plan;
+use crate::plans::history::summarize;
+use crate::plans::plan_file::load_plan;
 use crate::render::{Table, or_dash, percent, span};
 use crate::report::{loss_ms, measures_loss};
 

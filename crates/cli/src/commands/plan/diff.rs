@@ -4,11 +4,11 @@ use baton_client::Client;
 use baton_plan::{Change, Plan};
 use serde::Serialize;
 
+use crate::arguments::file_name;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
 use crate::output::{self, Data};
-use crate::plan_file::{PlanArgument, executable_plan, load_checked_plan, parse_plan_argument};
+use crate::plans::plan_file::{PlanArgument, executable_plan, load_checked_plan, parse_plan_argument};
 
 /// Flags of `baton plan diff`.
 #[derive(Debug, clap::Args)]

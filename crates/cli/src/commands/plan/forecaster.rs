@@ -8,8 +8,8 @@ use baton_forecast::{Effort, Forecast, Setup, StepForecast, Tasks};
 
 use super::simulate::{changes, default_setup, parse_what_if};
 use crate::failure::Failure;
-use crate::history::{comparable_samples, summarize};
-use crate::plan_file::executable_plan;
+use crate::plans::history::{comparable_samples, summarize};
+use crate::plans::plan_file::executable_plan;
 
 /// The number of simulated runs. The seed is fixed, so the same request gets the same forecast.
 const DRAWS: u32 = 500;

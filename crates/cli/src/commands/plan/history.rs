@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::arguments::point_in_time::parse_time_ago;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::history::{Sample, samples};
 use crate::output::{self, Data};
-use crate::point_in_time::parse_time_ago;
+use crate::plans::history::{Sample, samples};
 use crate::render::{Cell, Table, footprint, or_dash, span};
 
 const CSV_HEADER: &str = "step,run,plan_version,drill,region,status,attempts,took_ms,ended_at,waited_ms,cpu_ms,\
@@ -113,7 +113,7 @@ impl Data for History {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::run_samples;
+    use crate::plans::history::run_samples;
     use crate::render::samples::running;
 
     #[test]

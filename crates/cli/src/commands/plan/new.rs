@@ -7,11 +7,11 @@ use baton_plan::shell::quoted;
 use baton_plan::{PATTERNS, Plan, PlanPattern};
 use serde::Serialize;
 
+use crate::arguments::file_name;
 use crate::commands::run::start::{collect_params, parse_key_value};
 use crate::failure::{Exit, Failure, io};
-use crate::output::{self, Data, Output};
+use crate::output::{self, Data, Output, stderr};
 use crate::render::{Table, printable};
-use crate::{file_name, stderr};
 
 /// Flags of `baton plan new`.
 #[derive(Debug, clap::Args)]

@@ -6,11 +6,11 @@ use baton_plan::plan::{Action, Plan, Step, Work};
 use serde::Serialize;
 
 use super::runbook::{Runbook, ScenarioArgs, text};
+use crate::arguments::file_name;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
 use crate::output::{self, Data};
-use crate::plan_file::load_plan;
+use crate::plans::plan_file::load_plan;
 use crate::render::{Cell, Table};
 
 /// The timeout of a child plan that has none of its own.

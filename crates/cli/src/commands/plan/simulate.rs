@@ -8,13 +8,13 @@ use baton_forecast::{Changes, Setup, Tasks};
 use baton_plan::plan::{Action, Plan};
 
 use super::progress::forecast;
+use crate::arguments::file_name;
 use crate::commands::flags::QueryArgs;
 use crate::commands::run::start::{Mode, collect_params, parse_key_value};
 use crate::failure::{Exit, Failure};
-use crate::file_name;
-use crate::history::{Sample, comparable_samples, disk_limits, summarize};
 use crate::output;
-use crate::plan_file::{executable_plan, load_plan};
+use crate::plans::history::{Sample, comparable_samples, disk_limits, summarize};
+use crate::plans::plan_file::{executable_plan, load_plan};
 use crate::render::Simulated;
 
 const MAX_DRAWS: i64 = 100_000;

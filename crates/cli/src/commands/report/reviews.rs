@@ -10,16 +10,15 @@ use baton_client::{Client, Filter, Search};
 use jiff::Zoned;
 use serde::Serialize;
 
+use crate::arguments::connection::duration;
+use crate::arguments::file_name;
+use crate::arguments::point_in_time::parse_time_ago;
 use crate::commands::flags::QueryArgs;
-use crate::connection::duration;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
-use crate::output::{self, Data};
-use crate::plan_file::read_text;
-use crate::point_in_time::parse_time_ago;
+use crate::output::{self, Data, stderr};
+use crate::plans::plan_file::read_text;
 use crate::render::{Cell, Table};
 use crate::report::{Action, ActionStatus, Review};
-use crate::stderr;
 
 /// The maximum number of runs that are checked for a missing review.
 const MAX_RUNS: u32 = 500;

@@ -4,13 +4,12 @@ use baton_client::view::{Danger, DecisionResult as Answer, RunView, StepStatus};
 use baton_client::{Client, DecisionKind, Error, Origin};
 use clap::ValueEnum;
 
+use crate::arguments::operator::derived_origin;
 use crate::commands::flags::{DecisionArgs, parse_non_blank};
 use crate::commands::run::selection::RunSelection;
 use crate::failure::{Exit, Failure};
-use crate::operator::derived_origin;
-use crate::output::{self, Format, Output};
+use crate::output::{self, Format, Output, prompt, stderr};
 use crate::render::{DecidedRuns, advice, has_undone_effects, join_names};
-use crate::{prompt, stderr};
 
 /// The step that a decision is about.
 #[derive(Debug, clap::Args)]

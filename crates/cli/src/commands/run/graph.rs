@@ -1,9 +1,10 @@
 //! `baton run graph`: draws the registered plan with the status of each step.
 
-use crate::connection::Connection;
+use crate::arguments::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::plan_file::{Drawing, executable_plan};
-use crate::{output, render};
+use crate::output;
+use crate::plans::plan_file::{Drawing, executable_plan};
+use crate::render;
 
 /// Flags of `baton run graph`.
 #[derive(Debug, clap::Args)]

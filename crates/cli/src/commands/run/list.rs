@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use baton_client::{Filter, Search};
 
+use crate::arguments::point_in_time::parse_time_ago;
 use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
 use crate::output;
-use crate::point_in_time::parse_time_ago;
 
 /// Flags of `baton run list`.
 #[derive(Debug, clap::Args)]

@@ -8,9 +8,8 @@ use baton_client::view::{OutputLine, OutputPiece, StepStatus};
 
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Format};
+use crate::output::{self, Format, stderr};
 use crate::render::printable;
-use crate::stderr;
 
 /// How often `--follow` asks for more output.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);

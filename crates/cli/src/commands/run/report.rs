@@ -8,10 +8,10 @@ use baton_console::{Reporter, graph_of};
 use clap::ValueEnum;
 
 use super::events::{fetch_events, fetch_records};
-use crate::connection::Connection;
+use crate::arguments::connection::Connection;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Data, Format, Output};
-use crate::plan_file::executable_plan;
+use crate::plans::plan_file::executable_plan;
 use crate::report::{Report, page, text};
 
 /// Flags of `baton run report`.

@@ -5,9 +5,9 @@ use std::time::Duration;
 use baton_client::view::{RunStatus, RunSummary};
 use baton_client::{Client, Filter, Search};
 
+use crate::arguments::point_in_time::parse_time_ago;
 use crate::failure::{Exit, Failure};
-use crate::point_in_time::parse_time_ago;
-use crate::{prompt, stderr};
+use crate::output::{prompt, stderr};
 
 /// The maximum number of runs for one command. Users can repeat the command for more.
 const MAX_RUNS: u32 = 1000;

@@ -9,13 +9,13 @@ use jiff::Zoned;
 use jiff::tz::TimeZone;
 
 use super::wait::{wait, warn_about_timeout_flag};
+use crate::arguments::operator::derived_origin;
+use crate::arguments::{file_name, point_in_time};
 use crate::commands::flags::DecisionArgs;
 use crate::failure::{Exit, Failure};
 use crate::follow::WaitArgs;
-use crate::operator::derived_origin;
-use crate::output::{self, Format};
-use crate::plan_file::{PlanArgument, load_checked_plan, parse_plan_argument};
-use crate::{file_name, point_in_time, prompt, stderr};
+use crate::output::{self, Format, prompt, stderr};
+use crate::plans::plan_file::{PlanArgument, load_checked_plan, parse_plan_argument};
 
 /// Flags of `baton run start`.
 #[derive(Debug, clap::Args)]

@@ -5,7 +5,7 @@ use baton_engine::trace::span_id;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
-use crate::connection::Connection;
+use crate::arguments::connection::Connection;
 use crate::failure::{Exit, Failure};
 use crate::output;
 

@@ -4,11 +4,11 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::events::fetch_records;
+use crate::arguments::file_name;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
 use crate::output::{self, Data};
-use crate::plan_file::read_text;
+use crate::plans::plan_file::read_text;
 use crate::report::{Timeline, lines};
 
 /// Flags of `baton run verify`.

@@ -5,12 +5,11 @@ use std::io::IsTerminal;
 
 use baton_client::Client;
 
+use crate::arguments::connection::Connection;
 use crate::commands::flags::QueryArgs;
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
 use crate::follow::{Live, Plain, Screen, Silent, Stream, WaitArgs, follow, require_success};
-use crate::output::{self, Format, Output};
-use crate::stderr;
+use crate::output::{self, Format, Output, stderr};
 
 /// Flags of `baton run wait` and `baton run watch`.
 #[derive(Debug, clap::Args)]

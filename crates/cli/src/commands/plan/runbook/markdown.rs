@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 
 use super::content::{FINALLY, INTRODUCTION, Runbook};
 use super::instruction::{Instruction, Line};
+use crate::output::terminal;
 use crate::report::escape_markdown;
-use crate::terminal;
 
 /// The whole page.
 pub(super) fn page(runbook: &Runbook) -> String {

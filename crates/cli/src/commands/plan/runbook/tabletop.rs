@@ -8,14 +8,13 @@ use std::time::{Duration, Instant};
 use super::content::FINALLY;
 use super::instruction::Instruction;
 use super::{ScenarioArgs, text};
-use crate::connection::Connection;
+use crate::arguments::connection::Connection;
+use crate::arguments::file_name;
 use crate::failure::{Exit, Failure, io};
-use crate::file_name;
-use crate::output::{self, Format};
-use crate::plan_file::load_plan;
+use crate::output::{self, Format, stderr};
+use crate::plans::plan_file::load_plan;
 use crate::render::{join_or_dash, or_dash, span};
 use crate::report::escape_markdown;
-use crate::stderr;
 
 /// Flags of `baton plan tabletop`.
 #[derive(Debug, clap::Args)]

@@ -2,8 +2,8 @@
 
 use super::content::{FINALLY, Runbook};
 use super::instruction::{Instruction, Line};
+use crate::output::terminal;
 use crate::render::printable;
-use crate::terminal;
 
 /// The steps of every mode.
 pub(in crate::commands::plan) fn procedures(runbook: &Runbook) -> String {

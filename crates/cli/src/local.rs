@@ -1,5 +1,6 @@
 //! A whole cluster of real processes on this machine, for `baton dev` and `baton demo`.
 
+pub(crate) mod certs;
 mod cluster;
 mod layout;
 mod manifest;

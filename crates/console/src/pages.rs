@@ -1,8 +1,7 @@
 //! The pages. Each has a module with its `Data`, which it fetches and renders. `maud` escapes all text from plans and people.
 
-mod automation;
 mod cluster;
-mod datasets;
+mod data;
 mod drills;
 pub(crate) mod form;
 pub(crate) mod graph;
@@ -21,6 +20,7 @@ pub(crate) mod search;
 mod svg;
 mod table;
 mod track_record;
+mod triggers;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -87,7 +87,7 @@ pub(crate) enum PageData {
     Plans(Arc<plans::Data>),
     Plan(Arc<plan::Data>),
     Drills(Arc<drills::Data>),
-    Automation(Arc<automation::Data>),
+    Automation(Arc<triggers::Data>),
     Cluster(Arc<cluster::Data>),
 }
 
@@ -110,7 +110,7 @@ impl PageData {
                 let before = if let Some(Self::Drills(before)) = before { Some(&**before) } else { None };
                 Self::Drills(drills::Data::fetch(client, before).await?.into())
             }
-            PageId::Automation => Self::Automation(automation::Data::fetch(client).await?.into()),
+            PageId::Automation => Self::Automation(triggers::Data::fetch(client).await?.into()),
             PageId::Cluster => Self::Cluster(cluster::Data::fetch(client).await?.into()),
         })
     }

@@ -3,9 +3,9 @@
 
 use baton_client::{Origin, new_request_id};
 
-use crate::connection::{unquoted, variable};
+use crate::arguments::connection::{unquoted, variable};
 use crate::failure::Failure;
-use crate::terminal::is_terminal_control;
+use crate::output::terminal::is_terminal_control;
 
 /// The default name of the operator.
 fn name() -> Result<String, Failure> {

@@ -16,7 +16,7 @@ use baton_client::{Choice, Client, Decision, Error, Origin, Resolution, Start, W
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::Failure;
-use crate::stderr;
+use crate::output::stderr;
 use effects::EffectCounts;
 pub(crate) use report::Report;
 use report::{Coordinator, Round};

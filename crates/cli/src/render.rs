@@ -4,10 +4,9 @@
 mod access;
 mod advice;
 mod answers;
-mod automation;
 mod cluster;
 mod columns;
-mod datasets;
+mod data;
 mod events;
 pub(crate) mod footprint;
 mod forecast;
@@ -23,15 +22,15 @@ mod shared;
 mod span;
 mod status;
 mod tree;
+mod triggers;
 mod upgrade;
 
 pub(crate) use access::{AccessChanged, Invited};
 pub(crate) use advice::advice;
 pub(crate) use answers::{CapacitySet, DecidedRuns, RegionSettled};
-pub(crate) use automation::{AutomationDetails, AutomationSwitch};
 pub(crate) use cluster::{AgentChange, AgentChanged, AgentList};
 pub(crate) use columns::{Cell, Table, join_or_dash, or_dash};
-pub(crate) use datasets::{DatasetDetails, format_promotion};
+pub(crate) use data::{DatasetDetails, format_promotion};
 pub(crate) use forecast::Simulated;
 pub(crate) use members::{
     BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole, Restored, Retention,
@@ -42,6 +41,7 @@ pub(crate) use remaining_time::{forecast, objective_warning, percentiles, remain
 pub(crate) use span::{percent, span};
 pub(crate) use status::{Look, printable, reason_suffix};
 pub(crate) use tree::{Branch, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, is_notable, status_label, tree};
+pub(crate) use triggers::{AutomationDetails, AutomationSwitch};
 
 #[cfg(test)]
 pub(crate) mod samples;

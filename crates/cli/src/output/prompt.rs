@@ -11,7 +11,7 @@ pub(crate) fn is_at_terminal() -> bool {
 
 /// Prints the question, and reads one line. Returns it in lower case, without blanks around it.
 pub(crate) fn ask(question: &str) -> Result<String, Failure> {
-    crate::stderr::print_line(question);
+    crate::output::stderr::print_line(question);
     let mut typed = String::new();
     stdin().read_line(&mut typed).map_err(io("cannot read the answer"))?;
     Ok(typed.trim().to_lowercase())

@@ -10,12 +10,11 @@ use baton_plan::{Checked, CheckedDocument, Plan, Problem};
 use clap::ValueEnum;
 use serde_json::json;
 
-use crate::connection::Connection;
+use crate::arguments::connection::Connection;
+use crate::arguments::file_name;
 use crate::failure::{Exit, Failure, io};
-use crate::file_name;
-use crate::output::Format;
-use crate::stderr;
-use crate::templates::Templates;
+use crate::output::{Format, stderr};
+use crate::plans::templates::Templates;
 
 /// The meaning of a `PLAN` argument.
 #[derive(Debug, Clone, PartialEq, Eq)]

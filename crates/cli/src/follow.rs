@@ -58,7 +58,7 @@ pub(crate) struct WaitArgs {
     #[arg(long)]
     pub(crate) stay: bool,
     /// Stop waiting after this time and exit with 10; the run continues
-    #[arg(long, value_name = "DURATION", value_parser = crate::connection::duration)]
+    #[arg(long, value_name = "DURATION", value_parser = crate::arguments::connection::duration)]
     pub(crate) wait_timeout: Option<Duration>,
 }
 

@@ -25,9 +25,9 @@ pub(crate) async fn run(arguments: CompletionArgs, mut baton: clap::Command) -> 
             let mut script = Vec::new();
             clap_complete::generate(arguments.shell, &mut baton, "baton", &mut script);
             let names = match arguments.shell {
-                Shell::Bash => include_str!("names.bash"),
-                Shell::Zsh => include_str!("names.zsh"),
-                Shell::Fish => include_str!("names.fish"),
+                Shell::Bash => include_str!("completion/names.bash"),
+                Shell::Zsh => include_str!("completion/names.zsh"),
+                Shell::Fish => include_str!("completion/names.fish"),
                 _ => "",
             };
             String::from_utf8_lossy(&script).into_owned() + names

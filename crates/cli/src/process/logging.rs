@@ -10,8 +10,8 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
-use crate::connection::variable;
-use crate::stderr;
+use crate::arguments::connection::variable;
+use crate::output::stderr;
 
 /// The default filter. It turns off `openraft::raft`, because the callers log those errors themselves.
 const DEFAULT_FILTER: &str = "info,openraft=error,openraft::raft=off,sled=warn";

@@ -17,12 +17,12 @@ use clap::ValueEnum;
 
 pub(super) use content::Runbook;
 
+use crate::arguments::connection::Connection;
+use crate::arguments::file_name;
 use crate::commands::run::start::{Mode, collect_params, parse_key_value};
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
 use crate::output::{self, Format as Output};
-use crate::plan_file::load_plan;
+use crate::plans::plan_file::load_plan;
 
 /// Flags of `baton plan runbook`.
 #[derive(Debug, clap::Args)]

@@ -2,7 +2,6 @@
 
 mod leader;
 mod plan;
-mod verdict;
 
 use clap::Subcommand;
 

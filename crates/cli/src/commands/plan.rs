@@ -14,12 +14,12 @@ mod templates;
 
 use clap::Subcommand;
 
+use crate::arguments::connection::Connection;
+use crate::arguments::file_name;
 use crate::commands::flags::{ChangeArgs, ReadArgs};
-use crate::connection::Connection;
 use crate::failure::{Exit, Failure};
-use crate::file_name;
 use crate::output::{self, Format};
-use crate::plan_file::{Drawing, load_checked, load_plan, split_version};
+use crate::plans::plan_file::{Drawing, load_checked, load_plan, split_version};
 
 /// Subcommands of `baton plan`.
 #[derive(Debug, Subcommand)]

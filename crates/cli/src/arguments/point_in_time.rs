@@ -7,7 +7,7 @@ use jiff::civil::{Date, Time};
 use jiff::fmt::temporal::DateTimeParser;
 use jiff::{Timestamp, ToSpan as _, Zoned};
 
-use crate::connection::duration;
+use crate::arguments::connection::duration;
 
 const FORMAT_HINT: &str =
     "write one such as `02:00 Europe/Berlin`, `2026-12-22 02:00 UTC` or `2026-12-22T02:00:00+01:00`";

@@ -9,7 +9,7 @@ use crate::render::{Table, or_dash, printable, span};
 
 /// The result of one drill.
 #[derive(Debug, Serialize)]
-pub(super) struct DrillReport {
+pub(crate) struct DrillReport {
     verdict: Verdict,
     reason: String,
     run: String,
@@ -31,7 +31,7 @@ struct StepTime {
 }
 
 impl DrillReport {
-    pub(super) fn of(run: &RunView) -> DrillReport {
+    pub(crate) fn of(run: &RunView) -> DrillReport {
         let (verdict, reason) = run.drill_verdict(span);
         let steps = run.steps.iter().filter(|step| step.kind() != StepKind::Plan);
         let step = |step: &baton_client::view::StepView| StepTime {
@@ -53,7 +53,7 @@ impl DrillReport {
     }
 
     /// The exit code is 0 only if the drill checked something and passed.
-    pub(super) fn exit(&self) -> Exit {
+    pub(crate) fn exit(&self) -> Exit {
         match self.verdict {
             Verdict::Passed => Exit::Done,
             Verdict::Failed => Exit::RunFailed,
@@ -83,20 +83,20 @@ impl Data for DrillReport {
 
 /// The registered drills.
 #[derive(Debug, Serialize)]
-pub(super) struct DrillList {
-    pub(super) drills: Vec<Row>,
-    pub(super) revision: u64,
+pub(crate) struct DrillList {
+    pub(crate) drills: Vec<Row>,
+    pub(crate) revision: u64,
 }
 
 /// A registered drill with its last run.
 #[derive(Debug, Serialize)]
-pub(super) struct Row {
-    pub(super) drill: String,
-    pub(super) when: String,
-    pub(super) then: String,
-    pub(super) last: Option<DrillReport>,
+pub(crate) struct Row {
+    pub(crate) drill: String,
+    pub(crate) when: String,
+    pub(crate) then: String,
+    pub(crate) last: Option<DrillReport>,
     /// Why the drill did not start at its last scheduled time.
-    pub(super) skipped: Option<Firing>,
+    pub(crate) skipped: Option<Firing>,
 }
 
 impl Data for DrillList {

@@ -21,7 +21,7 @@ use progress::Progress;
 use stage::{FROM, ORDERS, Stage};
 
 /// The default plan.
-const PLAN: &str = include_str!("../../../../cluster/local/failover.yaml");
+const PLAN: &str = include_str!("../../../cluster/local/failover.yaml");
 
 /// Flags of `baton demo`.
 #[derive(Debug, clap::Args)]

@@ -3,8 +3,8 @@
 use std::fmt::Display;
 use std::io::Write;
 
-use crate::format::Format;
-use crate::terminal::{safe, sanitize};
+use crate::output::format::Format;
+use crate::output::terminal::{safe, sanitize};
 
 /// Prints a line. A closed stderr is not an error.
 pub(crate) fn print_line(line: impl Display) {

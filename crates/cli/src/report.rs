@@ -4,6 +4,7 @@
 mod data_loss;
 mod facts;
 mod html;
+pub(crate) mod inventory;
 mod markdown;
 mod practice;
 mod review;

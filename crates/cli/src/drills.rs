@@ -1,0 +1,4 @@
+//! The drill of the leader, and the results of drills of plans.
+
+pub(crate) mod leader;
+pub(crate) mod verdict;

@@ -1,0 +1,5 @@
+//! Finds plans and step templates, and reads the history of a plan.
+
+pub(crate) mod history;
+pub(crate) mod plan_file;
+pub(crate) mod templates;

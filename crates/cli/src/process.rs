@@ -1,0 +1,4 @@
+//! The settings of the whole process.
+
+pub(crate) mod allocator;
+pub(crate) mod logging;
