@@ -57,9 +57,11 @@ pub(crate) async fn run(options: DemoArgs) -> Result<Exit, Failure> {
     };
     let kept = options.keep || options.dir.is_some() || interesting;
     match temporary {
-        Some(temporary) if kept => progress.note(&format!("everything is in {}", temporary.keep().display())),
+        Some(temporary) if kept => {
+            progress.note(&format!("the files and logs are in {}", temporary.keep().display()))
+        }
         Some(_) => {}
-        None => progress.note(&format!("everything is in {}", folder.display())),
+        None => progress.note(&format!("the files and logs are in {}", folder.display())),
     }
     Ok(if holds? { Exit::Done } else { Exit::Error })
 }

@@ -53,7 +53,7 @@ const SOUND: &str =
 #[test]
 fn usage_ends_with_2() {
     assert_eq!(code(&run(&["run", "frobnicate"])), 2);
-    assert_eq!(code(&run(&["run", "list"])), 2, "no coordinator is named");
+    assert_eq!(code(&run(&["run", "list"])), 2, "no coordinator address was given");
     let reply = run(&["run", "list", "--frob", "-o", "json"]);
     assert_eq!((code(&reply), error(&reply)["code"].as_str()), (2, Some("usage")));
     let reply = run(&["run", "list", "--servers", "nonsense", "-o", "json"]);

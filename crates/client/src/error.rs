@@ -48,12 +48,12 @@ pub struct NoQuorum {
 impl fmt::Display for NoQuorum {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (servers, waited) = (self.servers.join(", "), self.waited.as_secs_f64());
-        let last = self.last.as_deref().unwrap_or("nobody was asked");
+        let last = self.last.as_deref().unwrap_or("no coordinator was asked");
         write!(f, "no quorum: none of {servers} could act within {waited:.1} s (last: {last})")?;
         match (&self.request_id, self.may_be_written) {
             (None, false) => Ok(()),
             (Some(_), false) => write!(f, "; nothing was written"),
-            (_, true) => write!(f, "; whether it was written is not known"),
+            (_, true) => write!(f, "; the write may have taken effect"),
         }?;
         self.reasons.iter().try_for_each(|reason| write!(f, "; {reason}"))
     }

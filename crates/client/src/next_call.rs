@@ -54,7 +54,7 @@ pub(crate) fn describe(status: &Status) -> String {
     match root_cause(status).as_str() {
         "" => format!("{:?}", status.code()),
         text if CONNECTION_END_PREFIXES.iter().any(|words| text.starts_with(words)) => {
-            "the connection broke off".into()
+            "the connection was lost".into()
         }
         text => text.to_owned(),
     }

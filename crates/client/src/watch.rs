@@ -126,11 +126,11 @@ impl OpenStream {
         } else {
             timeout(FIRST_MESSAGE_TIMEOUT, self.stream.message())
                 .await
-                .map_err(|_| "it says nothing".to_owned())?
+                .map_err(|_| "it sent no message".to_owned())?
         };
         match message {
             Ok(Some(message)) => Ok((message, !std::mem::replace(&mut self.has_first_message, true))),
-            Ok(None) => Err("it leads no longer".into()),
+            Ok(None) => Err("it is no longer the leader".into()),
             Err(status) => Err(describe(&status)),
         }
     }

@@ -77,7 +77,7 @@ pub(crate) async fn decide(
         require_confirmation(client.find_decision_dangers(decision, &run, step, &origin).await, &fields)?;
         let question = fields.get("question").map(|number| number.trim().parse()).transpose();
         let question =
-            question.map_err(|_| Error::Usage("the form is damaged; reload the page".to_owned()))?;
+            question.map_err(|_| Error::Usage("the form is invalid; reload the page".to_owned()))?;
         let result = client.send_decision(decision, &run, step, question, reason, &origin).await?;
         Ok(format!("{}?at={}", address::run(&run), result.revision))
     };

@@ -26,7 +26,7 @@ pub(crate) fn parse_peers(text: &str) -> Result<BTreeMap<u64, String>, String> {
         let id = id.parse::<u64>().ok().filter(|id| *id > 0).ok_or_else(wrong)?;
         check_address(address).map_err(|_| wrong())?;
         if peers.insert(id, address.to_owned()).is_some() {
-            return Err(format!("member {id} is named twice"));
+            return Err(format!("member {id} is listed twice"));
         }
     }
     Ok(peers)
@@ -40,7 +40,7 @@ mod tests {
     fn peers_are_read_and_mistakes_named() {
         let read = parse_peers("1=127.0.0.1:7001, 2=host:7002").unwrap();
         assert_eq!(read[&2], "host:7002");
-        assert!(parse_peers("1=a:1,1=b:2").unwrap_err().contains("member 1 is named twice"));
+        assert!(parse_peers("1=a:1,1=b:2").unwrap_err().contains("member 1 is listed twice"));
         for wrong in ["127.0.0.1:7001", "x=a:1", "1=a", "1=:7", "0=a:1", "1=a:99999"] {
             assert!(parse_peers(wrong).unwrap_err().contains("ID=HOST:PORT"), "{wrong}");
         }

@@ -63,7 +63,7 @@ impl Connection {
         let client = match self.certs() {
             Some(certs) => Client::connect_as(&certs, &servers)?,
             None if servers.is_empty() => {
-                return Err(Failure::usage("no coordinator is named").hint(SERVERS_HINT));
+                return Err(Failure::usage("no coordinator address was given").hint(SERVERS_HINT));
             }
             None => Client::connect(&servers)?,
         };

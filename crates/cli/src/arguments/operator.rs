@@ -95,7 +95,7 @@ pub(crate) fn derived_origin(origin: &Origin, part: &str) -> Origin {
 
 fn require_printable(what: &str, text: &str) -> Result<String, Failure> {
     if text.trim().is_empty() || text.len() > 200 || text.chars().any(is_terminal_control) {
-        return Err(Failure::usage(format!("{what} has 1 to 200 printable characters")));
+        return Err(Failure::usage(format!("{what} must have 1 to 200 printable characters")));
     }
     Ok(text.to_owned())
 }

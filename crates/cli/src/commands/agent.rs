@@ -233,10 +233,10 @@ async fn wait_until_idle(client: &Client, name: &str) -> Result<(), Failure> {
                 let text =
                     format!("agent {name} stopped answering, and {running} of its steps have not ended");
                 return Err(Failure::new(Exit::NeedsOperator, text)
-                    .hint("start it again, or see `baton run list` for what waits for a person"));
+                    .hint("start it again, or find the runs that need a decision with `baton run list --needs-person`"));
             }
             Some(agent) if agent.status() == AgentStatus::Live && !agent.drained => {
-                let text = format!("agent {name} gets steps again: it was resumed, or started again");
+                let text = format!("agent {name} accepts steps again: it was resumed or restarted");
                 return Err(Failure::refused(text));
             }
             Some(agent) if agent.running > 0 => sleep(POLL_INTERVAL).await,
@@ -297,7 +297,7 @@ impl StartArgs {
             servers = Folder::at(certs).servers_after(&servers);
         }
         if servers.is_empty() {
-            return Err(Failure::usage("no coordinator is named").hint("give --servers HOST:PORT,…"));
+            return Err(Failure::usage("no coordinator address was given").hint("give --servers HOST:PORT,…"));
         }
         for address in &servers {
             check_address(address).map_err(Failure::usage)?;

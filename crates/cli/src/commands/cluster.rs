@@ -270,7 +270,7 @@ fn status_failure(error: baton_client::Error) -> Failure {
 }
 
 fn ask_about_agents() -> Result<Data, Failure> {
-    let question = "Was any agent's machine also restored from an older copy? Its journal would then lack some of what it did.\n\
+    let question = "Was any agent's machine also restored from an older copy? Its journal would then lack some attempts.\n\
                     Type yes or no:";
     match prompt::ask(question)?.as_str() {
         "yes" | "y" => Ok(Data::Restored),

@@ -137,7 +137,7 @@ impl Folder {
 fn require_distinct(regions: Vec<String>) -> Result<Vec<String>, Failure> {
     let mut seen = std::collections::BTreeSet::new();
     match regions.iter().find(|region| !seen.insert(region.as_str())) {
-        Some(twice) => Err(Failure::usage(format!("the region {twice} is named twice"))),
+        Some(twice) => Err(Failure::usage(format!("region {twice} is listed twice"))),
         None => Ok(regions),
     }
 }

@@ -51,7 +51,7 @@ fn check_effects(stage: &Stage, step: &StepView, progress: &Progress) -> Option<
     progress.note(&row(&step.step, may, &effects, &attempts, &tokens.join(", ")));
     let granted: Vec<_> = step.attempts.iter().map(|attempt| attempt.token.to_string()).collect();
     if let Some(stranger) = tokens.iter().find(|token| !granted.iter().any(|one| one == *token)) {
-        return Some(format!("{}: token {stranger} was seen, and never granted", step.step));
+        return Some(format!("{}: token {stranger} was used, but never granted", step.step));
     }
     match (witness.len(), step.idempotent) {
         (0, _) => Some(format!("{} never took effect, but the run says that it succeeded", step.step)),

@@ -180,8 +180,8 @@ impl Drill {
                 let taken = self.rounds.last().filter(|_| self.options.how == How::Kill);
                 if let Some(Coordinator { id, region }) = taken.map(|round| &round.from) {
                     self.notes.push(format!(
-                        "coordinator {id} in {region} was killed and nothing has restarted it within {} s: start it now, and let \
-                         a supervisor such as systemd do that (Restart=always)",
+                        "coordinator {id} in {region} was killed and nothing has restarted it within {} s: start it now, and have \
+                         a supervisor such as systemd restart it in future (Restart=always)",
                         RETURN_TIMEOUT.as_secs()
                     ));
                 }
@@ -254,7 +254,7 @@ impl Drill {
         };
         self.client.drill_marks(&self.runs, true).await?;
         if !absent.is_empty() {
-            let note = "the effects at these agents are not counted, since they do not answer";
+            let note = "these agents do not answer, so their effects are not counted";
             self.notes.push(format!("{note}: {}", absent.join(", ")));
         }
         let counts = EffectCounts::count(&self.finished_runs, &found.marks, &absent);

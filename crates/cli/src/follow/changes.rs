@@ -51,7 +51,7 @@ pub(crate) fn changes(known: Option<&RunView>, next: &RunView) -> Vec<String> {
         let word = format!("{glyph} {}", next.status);
         lines.push(format!("{}{reason}", word.style(look.bold())));
         let remains = remaining_effects(next).filter(|_| next.has_ended());
-        lines.extend(remains.map(|remains| format!("what stays: {remains}")));
+        lines.extend(remains.map(|remains| format!("still in place: {remains}")));
     } else if let Some(reason) = next.reason.as_ref().filter(|_| has_new_reason(known, next)) {
         lines.push(format!("{}", printable(reason).yellow()));
     }

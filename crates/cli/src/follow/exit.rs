@@ -19,7 +19,8 @@ pub(crate) fn exit_for(run: &RunView, stay: bool) -> Option<Exit> {
 /// Converts an exit code other than success into an error message.
 pub(crate) fn require_success(run: &RunView, exit: Exit) -> Result<Exit, Failure> {
     let reason = reason_suffix(run.reason.as_deref());
-    let stays = remaining_effects(run).map(|remains| format!("; what stays: {remains}")).unwrap_or_default();
+    let stays =
+        remaining_effects(run).map(|remains| format!("; still in place: {remains}")).unwrap_or_default();
     let message = format!("run {} is {}{reason}{stays}", run.run, run.status);
     match exit {
         Exit::Done => Ok(Exit::Done),

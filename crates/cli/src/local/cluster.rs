@@ -64,7 +64,7 @@ impl Cluster {
     }
 
     fn launch(layout: Layout, last_time: &[String], lock: File) -> Result<Self, Failure> {
-        let baton = std::env::current_exe().map_err(io("this program's own file cannot be found"))?;
+        let baton = std::env::current_exe().map_err(io("cannot find the path of this program"))?;
         let servers = ports::choose(last_time, layout.regions.len()).map_err(io("no port is free"))?;
         layout.create_missing_certs(&servers).map_err(|error| Failure::internal(error.to_string()))?;
         let client = match layout.certs() {
@@ -94,7 +94,7 @@ impl Cluster {
                 let seen = status.map_or_else(|error| error.to_string(), |status| format!("{status:?}"));
                 let logs = self.layout.dir.join("logs");
                 return Err(Failure::internal(format!("the cluster did not become ready: {seen}"))
-                    .hint(format!("see why in {}", logs.display())));
+                    .hint(format!("see the logs in {}", logs.display())));
             }
             sleep(POLL_INTERVAL).await;
         }

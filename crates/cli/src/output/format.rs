@@ -12,7 +12,7 @@ pub(crate) enum Format {
     Json,
     /// For both
     Yaml,
-    /// Only what names each thing, a line each
+    /// Only names, one per line
     Name,
 }
 

@@ -14,7 +14,9 @@ impl Data for ClusterStatus {
         let Self { term, answered_by, .. } = self;
         let mut page = match self.leader {
             Some(leader) => format!("{} leads, in term {term}\n", format!("server {leader}").bold()),
-            None => format!("{} (term {term}, says server {answered_by})\n", "nobody leads".red().bold()),
+            None => {
+                format!("{} (term {term}, according to server {answered_by})\n", "nobody leads".red().bold())
+            }
         };
         if let Some(region) = &self.preferred_region {
             let _ = writeln!(page, "the leader should be in {}", printable(region));

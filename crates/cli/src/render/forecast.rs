@@ -38,7 +38,7 @@ impl Data for Simulated {
         for DiskLimit { step, waited_percent } in &self.limited_by_disk {
             let _ = writeln!(
                 page,
-                "the disk is the limit, not the plan: {step} waited for it {waited_percent} % of its time in earlier runs"
+                "the disk is the bottleneck: {step} waited for it {waited_percent} % of its time in earlier runs"
             );
         }
         let steps = Table::of(&prediction.steps)

@@ -170,7 +170,7 @@ impl Data for Restored {
         let [region, address, folder] = [&self.region, &self.address, data_dir].map(|word| quoted(word));
         format!(
             "{data_dir} is the data folder of server {member}, the first of a new cluster, at revision {revision} of the old one; epoch {epoch}\n\
-             {active} runs were under way; steps that must not happen twice wait until these agents have reported what they did since: {agents}\n\
+             {active} runs were under way; steps that must not happen twice wait until these agents have reported their later attempts: {agents}\n\
              now start it: baton server --id {member} --region {region} --listen {address} --data-dir {folder}\n\
              if the old cluster had certificates, add --certs: without it, every caller has full access\n"
         )

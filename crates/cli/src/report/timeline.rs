@@ -97,7 +97,7 @@ impl Timeline {
         for (name, is_meant) in [("decisions", is_decision as fn(&Event) -> bool), ("troubles", is_trouble)] {
             let said = self.events_matching(is_meant);
             if serde_json::to_value(&said).ok().as_ref() != Some(&report[name]) {
-                return Err(format!("the {name} in the report are not those of the timeline"));
+                return Err(format!("the {name} in the report differ from the timeline"));
             }
         }
         Ok(())
@@ -144,7 +144,7 @@ impl Timeline {
         let said = lines.iter().filter_map(|line| line["step"].as_str().zip(line["status"].as_str()));
         let said: BTreeMap<_, _> = said.collect();
         for (step, end) in ends {
-            let missing = || format!("step {step} is not in the report, and the timeline has it");
+            let missing = || format!("step {step} is in the timeline, but not in the report");
             let said = StepStatus::from_name(said.get(step).ok_or_else(missing)?);
             if let (StepStatus::Succeeded | StepStatus::Failed, Some(end)) = (said, end)
                 && said != end

@@ -64,7 +64,7 @@ impl Client {
             && folder.servers_after(&[]).iter().any(|server| members.contains(server))
             && let Err(error) = folder.keep_servers(&members)
         {
-            tracing::debug!(%error, "the coordinators' new addresses cannot be kept");
+            tracing::debug!(%error, "the coordinators' new addresses cannot be saved");
         }
     }
 
@@ -138,7 +138,7 @@ impl Client {
         }
         if unknown_names == servers.len() {
             last.error = Some(Error::NotFound(format!(
-                "{}: check --servers or BATON_SERVERS, and the name server of this machine; whether the cluster works is not known",
+                "{}: check --servers or BATON_SERVERS, and the name server of this machine; the cluster itself may be working",
                 last.text
             )));
         }

@@ -99,7 +99,7 @@ async fn without_a_quorum_it_says_whether_something_may_be_written() {
     };
     assert!(unknown.may_be_written);
     assert!(unknown.to_string().contains("no quorum answered"), "{unknown}");
-    assert!(unknown.to_string().ends_with("; whether it was written is not known"), "{unknown}");
+    assert!(unknown.to_string().ends_with("; the write may have taken effect"), "{unknown}");
 }
 
 #[tokio::test]
@@ -109,7 +109,7 @@ async fn a_change_of_members_may_be_written_although_it_has_no_request_id() {
         panic!("it has no quorum");
     };
     assert!(unknown.may_be_written && unknown.request_id.is_none());
-    assert!(unknown.to_string().ends_with("; whether it was written is not known"), "{unknown}");
+    assert!(unknown.to_string().ends_with("; the write may have taken effect"), "{unknown}");
 }
 
 /// Answers as TLS does to whoever speaks without it: with an alert.

@@ -55,7 +55,7 @@ impl Notice {
                 Notice::Hint(text) => p class="hint" id="notice" tabindex="-1" autofocus { (text) },
                 Notice::Dangers(dangers) => div class="alert" id="notice" role="alert" tabindex="-1" autofocus {
                     @for Danger { region, text } in dangers {
-                        p { b { "Nothing was done yet: " } (text) "." }
+                        p { b { "Nothing has been done yet: " } (text) "." }
                         div class="fields" {
                             label { "Type " (region) " to continue" input type="text" name={ "confirm." (region) } autocomplete="off"; }
                         }

@@ -66,7 +66,7 @@ pub(crate) async fn run(arguments: DiffArgs) -> Result<Exit, Failure> {
 /// Returns the newest registered version of a file's plan, and the plan in the file.
 async fn load_registered_and_file(file: &str, query: &QueryArgs) -> Result<(Side, Side), Failure> {
     if let PlanArgument::Registered { name, .. } = parse_plan_argument(file) {
-        let failure = Failure::usage(format!("{name} is not a file, and no other plan is named"));
+        let failure = Failure::usage(format!("{name} is not a file, and no second plan was given"));
         return Err(failure.hint("name two plans, or one file"));
     }
     let new = load_side(file, query).await?;

@@ -154,7 +154,7 @@ fn review_reason(run: &RunView) -> Option<&'static str> {
     let has_missed = run.objectives.rto_ms.is_some_and(|objective_ms| run.recovery.elapsed_ms > objective_ms);
     match run.status() {
         RunStatus::Succeeded if has_missed => Some("it missed its objective"),
-        RunStatus::Succeeded if run.exceptions > 0 => Some("something failed in it"),
+        RunStatus::Succeeded if run.exceptions > 0 => Some("an optional step failed, or an undo was skipped"),
         RunStatus::Succeeded | RunStatus::Canceled => None,
         RunStatus::Undone => Some("it was undone"),
         _ => Some("it failed"),

@@ -339,7 +339,7 @@ fn print_next_steps(run: &RunView, format: Format) {
 fn nothing_to_undo_failure(run: &RunView) -> Option<Failure> {
     let stay = run.steps_without_undo();
     (!stay.is_empty() && !has_undone_effects(run)).then(|| {
-        let message = format!("nothing that run {} did is undone: none of its steps has an `undo`", run.run);
+        let message = format!("run {} has nothing to undo: none of its steps has an `undo`", run.run);
         let hint = format!("these steps keep their effects, so revert them by hand: {}", join_names(&stay));
         Failure::refused(message).hint(hint)
     })

@@ -92,7 +92,7 @@ fn truncation_notice(piece: &OutputPiece, offset: u64) -> Option<String> {
     (bytes > 0).then(|| {
         let (whole, rest) = (bytes / 1_000_000, bytes % 1_000_000 / 100_000);
         format!(
-            "{whole}.{rest} MB of lines and their times are left out here; agents keep only the newest part of a long log"
+            "{whole}.{rest} MB of output are omitted here; agents keep only the newest part of a long log"
         )
     })
 }

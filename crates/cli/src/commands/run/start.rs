@@ -96,7 +96,7 @@ pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
     if prompt::is_at_terminal() && !arguments.yes {
         for danger in client.find_start_dangers(&start, &terms, &origin).await {
             let question = format!(
-                "BEWARE: {}. `--mode graceful` asks the region itself.\nType the region's name to continue:",
+                "BEWARE: {}. `--mode graceful` shuts the region down cleanly instead.\nType the region's name to continue:",
                 danger.text
             );
             prompt::confirm(&question, &danger.region, "the run was not started")?;

@@ -76,7 +76,7 @@ impl Report {
             named("took effect more than once", &seen.repeated),
             named("never took effect", &seen.lost),
             named("in doubt, and would have needed a person", &seen.in_doubt),
-            too_long.map(|max| format!("the longest gap was {max} ms, and {allowed} ms are allowed")),
+            too_long.map(|max| format!("the longest gap was {max} ms; the limit is {allowed} ms")),
         ];
         let faults: Vec<_> = faults.into_iter().flatten().collect();
         let verdict = match () {

@@ -28,8 +28,8 @@ pub(crate) struct TabletopArgs {
     connection: Connection,
 }
 
-const RULES: &str = "Nothing is executed. Say for each step who would do it, and how. Then press Enter, or write what is open \
-                     first. `stop` ends the exercise.";
+const RULES: &str = "Nothing is executed. Say for each step who would do it, and how. Then press Enter, or first type any open \
+                     questions. `stop` ends the exercise.";
 
 /// What people said about a step.
 #[derive(Debug, PartialEq, Eq)]
