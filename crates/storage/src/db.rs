@@ -5,9 +5,11 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 use rustix::fs::{FlockOperation, flock};
+use rustix::time::{ClockId, clock_gettime};
 
 use crate::advice::REPLACE;
 use crate::ballast;
@@ -18,6 +20,10 @@ use crate::sync;
 use crate::table::Table;
 
 const CACHE_BYTES: u64 = 32 * 1024 * 1024;
+
+/// The limit for reading one key. It counts processor time, so a slow disk or a frozen process does not look damaged.
+const MAX_READ_CPU_SECONDS: i64 = 3;
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Why a database was not opened.
 #[derive(Debug, thiserror::Error)]
@@ -177,13 +183,43 @@ fn try_open_sled(folder: &Path) -> Result<sled::Db, OpenError> {
     let config = sled::Config::default().path(folder).cache_capacity(CACHE_BYTES).flush_every_ms(None);
     // sled panics on many damaged files. This turns the panic into an error.
     match catch_unwind(AssertUnwindSafe(|| config.open())) {
-        Ok(Ok(sled)) => Ok(sled),
+        Ok(Ok(sled)) => check_tree(folder, sled.clone()).map(|()| sled),
         Ok(Err(error)) => Err(explain(folder, error)),
-        Err(_) => Err(OpenError::Unreadable {
-            folder: folder.to_path_buf(),
-            reason: "the database broke off while opening it".into(),
-        }),
+        Err(_) => Err(unreadable(folder, "the database broke off while opening it")),
     }
+}
+
+/// Reads every key once. sled skips damaged parts of its file, and the remaining pages may not form a tree. A read can then
+/// loop and allocate without end. Nothing can stop that loop, so it gets a thread, which ends with the refused process.
+fn check_tree(folder: &Path, sled: sled::Db) -> Result<(), OpenError> {
+    let (sender, reads) = channel();
+    let read_all = move || sled.iter().try_for_each(|read| sender.send(read.map(drop)));
+    let reader = std::thread::Builder::new().name("baton-check".into()).spawn(read_all)?;
+    let mut stalled_at = None;
+    loop {
+        match reads.recv_timeout(CHECK_INTERVAL) {
+            Ok(read) => {
+                read.map_err(|error| explain(folder, error))?;
+                stalled_at = None;
+            }
+            Err(RecvTimeoutError::Timeout) => {
+                let now = clock_gettime(ClockId::ProcessCPUTime).tv_sec;
+                if now - *stalled_at.get_or_insert(now) > MAX_READ_CPU_SECONDS {
+                    return Err(unreadable(folder, "the database is damaged, and a read of it does not end"));
+                }
+            }
+            Err(RecvTimeoutError::Disconnected) => {
+                return reader
+                    .join()
+                    .map(drop)
+                    .map_err(|_| unreadable(folder, "the database broke off while reading it"));
+            }
+        }
+    }
+}
+
+fn unreadable(folder: &Path, reason: &str) -> OpenError {
+    OpenError::Unreadable { folder: folder.to_path_buf(), reason: reason.to_owned() }
 }
 
 fn explain(folder: &Path, error: sled::Error) -> OpenError {

@@ -8,7 +8,7 @@
 //! | Where is the log synced, and in which format? | `log/journal`; the entries and their checksum chain are in `log/records` |
 //! | How do entries get from the journal into sled after a crash? | `log/replay` |
 //! | When is the space of purged entries freed? | `log/sweeper` |
-//! | Which data is refused at a start, because it is damaged or went back in time? | `log/recover`, `log/fault` |
+//! | Which data is refused at a start, because it is damaged or went back in time? | `log/recover`, `log/fault`; `check_tree` in [`db`] |
 //! | What happens when a disk hangs or fills up? | `log/watchdog`, [`ballast`] |
 //! | Where are the vote and what a member knows of its peers? | [`hard_state`], [`peer_memory`], each in two [`slots`] |
 //! | Where are records that are written once and rarely read? | [`archive`] |

@@ -96,7 +96,10 @@ impl<R: Record> Table<R> {
 
     /// Removes all records from `first` on, the last first, and returns their number.
     pub(crate) fn remove_from(&self, first: u64) -> io::Result<usize> {
-        let indexes: Vec<u64> = self.range(first, u64::MAX).map(|(index, _)| index).collect();
+        // sled's iterator repeats an error without end, so the first one must end the loop.
+        let mut indexes =
+            self.parts(first, u64::MAX).map(|part| Ok(part?.0)).collect::<io::Result<Vec<_>>>()?;
+        indexes.dedup();
         indexes.iter().rev().try_for_each(|index| self.remove(*index))?;
         Ok(indexes.len())
     }

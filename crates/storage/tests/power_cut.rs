@@ -9,6 +9,7 @@ mod support;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
 
@@ -22,6 +23,9 @@ const FILES: [&str; 4] = ["log/db", "hard_state", "journal.0", "journal.1"];
 fn files(kept: Kept) -> &'static [&'static str] {
     if kept == Kept::Sled { &FILES[..2] } else { &FILES }
 }
+
+/// Set in a process that runs only one test.
+const OWN_PROCESS: &str = "BATON_TEST_OWN_PROCESS";
 
 /// One test at a time: the disk is the process's.
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
@@ -243,7 +247,16 @@ fn a_cut_while_starting_again_loses_nothing_either() {
 #[test]
 fn the_same_cuts_detect_a_device_that_skips_syncs() {
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(|broken| broken.into_inner());
-    for (kept, lying) in [(Kept::Sled, &["log/db"][..]), (Kept::Journal, &["journal.0", "journal.1"][..])] {
+    // A refused database can leave a thread that allocates until the process ends. So this test has a process of its own,
+    // which ends right after the first refusal of a torn `log/db`.
+    if std::env::var_os(OWN_PROCESS).is_none() {
+        let mut test = Command::new(std::env::current_exe().unwrap());
+        test.args(["--exact", "the_same_cuts_detect_a_device_that_skips_syncs"]).env(OWN_PROCESS, "1");
+        let printed = String::from_utf8(test.output().unwrap().stdout).unwrap();
+        assert!(printed.contains("test result: ok. 1 passed"), "{printed}");
+        return;
+    }
+    for (kept, lying) in [(Kept::Journal, &["journal.0", "journal.1"][..]), (Kept::Sled, &["log/db"][..])] {
         let (folder, base) = base(kept);
         let found = cuts(folder.path(), kept, lying, 3, 120, 60);
         let lost = found.iter().find(|(crash, promised)| missing(base.path(), crash, promised).is_err());
