@@ -8,24 +8,61 @@ mod names;
 mod satisfiable;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{Hash, Hasher};
 
 use cel::{Context, ExecutionError, Program, Value};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub use describe::Description;
 pub use facts::{AnswerFacts, CopyFacts, Facts, StepFacts};
 pub(crate) use satisfiable::FinalStatuses;
 
+use names::Names;
 use satisfiable::possible;
 
 use crate::fault::shortened;
 use crate::stack::with_large_stack;
+use crate::stored::Since;
 
-/// A valid condition. Only its source text is stored.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
+/// A valid condition. It is compared, hashed and written as JSON by its source alone.
+#[derive(Debug, Clone, Eq)]
 pub struct Expression {
     source: String,
+    /// `None` if it comes from JSON, or was stored before cluster version 4.
+    paths: Since<4, Option<Vec<Path>>>,
+}
+
+/// The literal parts of a value that a condition reads: `steps["a"].status` is `steps`, `a` and `status`.
+pub type Path = Vec<String>;
+
+impl PartialEq for Expression {
+    fn eq(&self, other: &Self) -> bool {
+        self.source == other.source
+    }
+}
+
+impl Hash for Expression {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.source.hash(hasher);
+    }
+}
+
+impl Serialize for Expression {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            return self.source.serialize(serializer);
+        }
+        (&self.source, &self.paths).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Expression {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if deserializer.is_human_readable() {
+            return String::deserialize(deserializer).map(|source| Self { source, paths: Since(None) });
+        }
+        Deserialize::deserialize(deserializer).map(|(source, paths)| Self { source, paths })
+    }
 }
 
 /// The names that a condition uses.
@@ -71,8 +108,8 @@ impl Expression {
 
     /// Parses a condition. Also returns the names that it uses.
     pub(crate) fn read(text: &str, scope: ExpressionScope) -> Result<(Self, UsedNames), String> {
-        let used_names = with_large_stack(|| compile(text, scope).map(|(_, used_names)| used_names))??;
-        Ok((Self { source: text.to_owned() }, used_names))
+        let Names { used, paths, .. } = with_large_stack(|| compile(text, scope).map(|(_, names)| names))??;
+        Ok((Self { source: text.to_owned(), paths: Since(Some(paths)) }, used))
     }
 
     /// Parses a condition, and applies `read` to its syntax tree.
@@ -100,9 +137,33 @@ impl Expression {
 
     /// The names that it uses.
     pub fn references(&self) -> UsedNames {
-        Self::read(&self.source, ExpressionScope::Answer)
-            .map(|(_, used_names)| used_names)
-            .unwrap_or_default()
+        self.names().used
+    }
+
+    /// Whether it can read a value at or below a path such as `["run", "mode"]`, in which `*` matches any part. `None`
+    /// if its paths were not stored. This never parses, so it can be called while a log entry is applied.
+    pub fn reads(&self, wanted: &[&str]) -> Option<bool> {
+        Some(overlaps(self.paths.0.as_ref()?, wanted))
+    }
+
+    /// As [`Self::reads`], but parses the condition if its paths were not stored.
+    pub fn may_read(&self, wanted: &[&str]) -> bool {
+        self.reads(wanted).unwrap_or_else(|| overlaps(&self.paths(), wanted))
+    }
+
+    /// The paths that it reads, in the order of its source. Parses the condition if they were not stored.
+    pub fn paths(&self) -> Vec<Path> {
+        self.paths.0.clone().unwrap_or_else(|| self.names().paths)
+    }
+
+    /// Whether it calls `has`.
+    pub(crate) fn tests_presence(&self) -> bool {
+        self.names().tests_presence
+    }
+
+    fn names(&self) -> Names {
+        let names = || compile(&self.source, ExpressionScope::Answer).map(|(_, names)| names);
+        with_large_stack(names).flatten().unwrap_or_default()
     }
 
     /// Whether it can be true in some run, judged only by its questions about the status of steps.
@@ -149,11 +210,16 @@ impl Expression {
     }
 }
 
-fn compile(text: &str, scope: ExpressionScope) -> Result<(Program, UsedNames), String> {
+/// A path that is shorter than `wanted` counts, because the condition can compute the rest.
+fn overlaps(paths: &[Path], wanted: &[&str]) -> bool {
+    paths.iter().any(|path| path.iter().zip(wanted).all(|(part, wanted)| *wanted == "*" || part == wanted))
+}
+
+fn compile(text: &str, scope: ExpressionScope) -> Result<(Program, Names), String> {
     bounds::check(text)?;
     let program = Program::compile(text).map_err(|errors| format_syntax_error(text, &errors))?;
-    let used_names = names::check(text, scope, program.expression())?;
-    Ok((program, used_names))
+    let names = names::check(text, scope, program.expression())?;
+    Ok((program, names))
 }
 
 fn format_syntax_error(text: &str, errors: &cel::ParseErrors) -> String {

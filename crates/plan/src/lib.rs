@@ -5,6 +5,7 @@
 //! | What is in the YAML, and on which line? | `document` |
 //! | Which keys can a file have? | `keys`, the one table for `check`, [`schema()`] and [`explain()`] |
 //! | What does a checked plan hold? | [`plan`]; `plan/step`, `plan/work`, `plan/action`, `plan/command`, `plan/param` |
+//! | How is everything in a plan visited, with undos, variants, `finally` and child plans? | `plan/parts` |
 //! | Is a file valid, and what are its defaults? | `check`, which alone makes a [`Plan`] |
 //! | How does a reader of a key report a problem? | `check/field` |
 //! | What does `plan check -o json` print? | [`CheckReport`] |

@@ -6,6 +6,7 @@
 pub(crate) mod action;
 pub(crate) mod command;
 pub(crate) mod param;
+mod parts;
 pub(crate) mod step;
 pub(crate) mod work;
 
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 pub use action::{Action, Approval, Barrier, Child, Gate, Manual, TimeoutAnswer};
 pub use command::{Command, Probe};
 pub use param::{Param, ParamKind};
+pub use parts::{Role, StepPart};
 pub use step::{
     AgentChoice, Binding, Draw, ForEach, Items, OnFailure, Setting, Step, StepIndex, Uses, Variant,
 };
@@ -141,15 +143,6 @@ impl Plan {
         let is_new =
             self.region_loss.0.is_some() || self.finally.0.is_some() || self.steps.iter().any(is_new);
         self.needed_version.0.max(if is_new { since::PLACEMENT } else { stored::FIRST })
-    }
-
-    /// The names of its child plans.
-    pub fn children(&self) -> impl Iterator<Item = &String> {
-        let actions = self.steps.iter().flat_map(Step::works).map(|work| &work.action);
-        actions.filter_map(|action| match action {
-            Action::Child(child) => Some(&child.plan),
-            _ => None,
-        })
     }
 
     /// Steps that a drill does as in a real run, because the plan does not say what drills do about them.

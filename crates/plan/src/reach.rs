@@ -2,7 +2,7 @@
 
 use crate::native::{FieldValue, Kind, Native};
 use crate::plan::step::substitute_params;
-use crate::plan::{Action, Command, Param, Plan, Step, Variant, Work};
+use crate::plan::{Action, Command, Param, Plan, Step, Variant};
 use crate::reference::{Reference, Template};
 use crate::step_source::StepSource;
 
@@ -59,7 +59,7 @@ pub(crate) fn reach(step: &Step, params: &[Param]) -> Reach {
         _ if builtin.is_some() => Reach::AnyHost,
         _ => Reach::Unknown,
     };
-    step.works().flat_map(Work::commands).map(of_command).max().unwrap_or(Reach::AnyHost)
+    step.commands().map(of_command).max().unwrap_or(Reach::AnyHost)
 }
 
 fn native_reach(native: &Native, filled: &impl Fn(&Template) -> String) -> Reach {

@@ -24,7 +24,7 @@ pub struct RegionNeed {
 /// with its default. The run is an ungraceful one, as its region is gone.
 pub fn region_needs(plan: &Plan) -> Vec<RegionNeed> {
     let mut needs = BTreeMap::new();
-    for plan in [plan].into_iter().chain(plan.finally.0.as_deref()) {
+    for plan in plan.sections() {
         add_region_needs(plan, &mut needs);
     }
     needs.into_iter().map(|(region, steps)| RegionNeed { region, steps }).collect()

@@ -8,7 +8,6 @@ mod data;
 mod endings;
 mod joins;
 mod outputs;
-mod parts;
 mod places;
 mod safety;
 mod secrets;
@@ -113,36 +112,39 @@ pub(crate) struct StepSources<'a> {
 
 fn review_steps(plan: &Plan, written: Option<StepSources<'_>>) -> Vec<Finding> {
     let mut reviewer = Reviewer::new(plan, Subject::Plan, written.map(|written| written.steps));
-    safety::review(&mut reviewer);
-    places::review(&mut reviewer);
-    shell::review(&mut reviewer);
-    secrets::review(&mut reviewer);
-    outputs::review(&mut reviewer);
-    endings::review(&mut reviewer);
-    completeness::review(&mut reviewer);
-    shape::review(&mut reviewer);
-    joins::review(&mut reviewer);
-    undo::review(&mut reviewer);
+    review_section(&mut reviewer);
+    review_recovery(&mut reviewer);
     let mut findings = reviewer.findings;
     if let Some(finally) = plan.finally.0.as_deref() {
-        findings.extend(review_finally(finally, plan, written.map(|written| written.finally)));
+        let mut reviewer =
+            Reviewer::new(finally, Subject::Finally(plan), written.map(|written| written.finally));
+        review_section(&mut reviewer);
+        findings.extend(reviewer.findings);
     }
     sorted(findings)
 }
 
-/// Reviews the steps of `finally`. They are not a part of the recovery, so no rule about its duration, its undo or its locks
-/// applies.
-fn review_finally(finally: &Plan, of: &Plan, written: Option<&[StepSource]>) -> Vec<Finding> {
-    let mut reviewer = Reviewer::new(finally, Subject::Finally(of), written);
-    safety::review_promotions_without_fence(&mut reviewer);
-    safety::review_doubts(&mut reviewer);
-    places::review(&mut reviewer);
-    shell::review(&mut reviewer);
-    outputs::review(&mut reviewer);
-    endings::review(&mut reviewer);
-    completeness::review_timeouts(&mut reviewer);
-    shape::review_unreachable(&mut reviewer);
-    reviewer.findings
+/// The rules for all steps, also those of `finally`.
+fn review_section(reviewer: &mut Reviewer<'_>) {
+    safety::review_promotions_without_fence(reviewer);
+    safety::review_doubts(reviewer);
+    places::review(reviewer);
+    shell::review(reviewer);
+    secrets::review(reviewer);
+    outputs::review(reviewer);
+    endings::review(reviewer);
+    completeness::review_timeouts(reviewer);
+    shape::review_unreachable(reviewer);
+    undo::review(reviewer);
+}
+
+/// The rules about the recovery as a whole, such as its duration, its undo and its locks. `finally` is no part of it.
+fn review_recovery(reviewer: &mut Reviewer<'_>) {
+    safety::review_locks(reviewer);
+    completeness::review(reviewer);
+    shape::review_regions(reviewer);
+    shape::review_resources(reviewer);
+    joins::review(reviewer);
 }
 
 fn sorted(mut findings: Vec<Finding>) -> Vec<Finding> {
@@ -175,6 +177,11 @@ impl<'a> Reviewer<'a> {
         Reviewer { plan, subject, graph: Graph::of(plan), written, findings: Vec::new() }
     }
 
+    /// The plan of the file, even while its `finally` is reviewed.
+    fn whole_plan(&self) -> &'a Plan {
+        if let Subject::Finally(plan) = self.subject { plan } else { self.plan }
+    }
+
     fn steps(&self) -> impl Iterator<Item = (StepIndex, &'a Step)> + use<'a> {
         self.plan.steps.iter().enumerate()
     }
@@ -205,7 +212,9 @@ impl<'a> Reviewer<'a> {
     /// As [`Self::add_finding`], for something that is certain to make the step fail.
     fn add_certain_finding(&mut self, code: &'static str, step: StepIndex, message: String, help: &str) {
         self.add_finding(code, Some(step), message, help);
-        self.findings.last_mut().into_iter().for_each(|finding| finding.is_certain = true);
+        if let Some(finding) = self.findings.last_mut() {
+            finding.is_certain = true;
+        }
     }
 
     /// For every step, whether one of its upstream steps is `wanted`.

@@ -136,3 +136,5 @@ pub const SIZE_LIMITS: u32 = 4;
 pub const KEPT_VERSIONS: u32 = 4;
 /// After a restore, an undo that must not happen twice is in doubt if its step had an attempt in the lost time.
 pub const RECONCILED_UNDOS: u32 = 4;
+/// A condition is stored with the paths that it reads.
+pub const PARSED_CONDITIONS: u32 = 4;

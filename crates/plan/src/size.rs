@@ -9,8 +9,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::plan::{Action, AgentChoice, Step};
-use crate::ready::ReadyCheck;
+use crate::plan::{Action, AgentChoice, Command, Step};
 use crate::reference::{Reference, Template};
 
 /// The longest name of a lock, a region or an agent, once its references are replaced.
@@ -76,20 +75,17 @@ impl Step {
             Reference::Param(name) if bound.contains_key(name) => bound[name],
             _ => lengths(reference),
         };
-        let works = self.works().map(|work| {
-            let shown = match &work.action {
+        let works = self.parts().map(|part| {
+            let shown = match &part.work.action {
                 Action::Approval(approval) => of(&approval.roles),
                 Action::Manual(manual) => of(&manual.roles),
                 Action::Gate(gate) => of(&gate.expression),
                 _ => 0,
             };
-            of_texts(work.texts().chain(work.action.child_values()), &inner).saturating_add(shown)
+            of_texts(part.texts(), &inner).saturating_add(shown)
         });
         let list = self.for_each.iter().filter(|_| !is_item).flat_map(|each| each.items.texts());
-        let check = match self.ready.0.as_deref() {
-            Some(ReadyCheck::Ask(question)) => question.command.texts(),
-            _ => Vec::new(),
-        };
+        let check = self.ready_command().map(Command::texts).unwrap_or_default();
         let around = of_texts(self.names().chain(list).chain(check), lengths);
         let shown = of(&(&self.description, &self.owner));
         works.chain(bound.values().copied()).chain([around, shown]).fold(0, usize::saturating_add)

@@ -3,24 +3,26 @@
 use std::collections::BTreeSet;
 
 use crate::expression::Expression;
-use crate::plan::{AgentChoice, Plan, Step, Work};
-use crate::reference::Template;
+use crate::plan::{Plan, Step};
+use crate::reference::{Reference, Template};
 use crate::since;
 use crate::stored::NEWEST;
 
 impl Plan {
-    /// Whether one of its steps may ask about a step with this name. A condition that only has the name in it counts, so
-    /// that none has to be parsed here.
+    /// Whether one of its steps may refer to a step with this name. This never parses a condition.
     pub fn may_refer_to(&self, name: &str, cluster_version: u32) -> bool {
-        let is_complete = cluster_version >= since::COMPLETE_FINALLY;
+        let in_text =
+            |text: &Template| text.references().filter_map(Reference::output).any(|(step, _)| step == name);
+        let in_condition = |condition: &Expression| {
+            let parsed =
+                condition.reads(&["steps", name]).filter(|_| cluster_version >= since::PARSED_CONDITIONS);
+            parsed.unwrap_or_else(|| condition.source().contains(name))
+        };
         self.steps.iter().any(|step| {
-            let works = step.works().filter(|_| is_complete);
-            let of_works = works.flat_map(|work| work.action.gate().into_iter().chain(&work.success));
-            texts(step)
-                .chain(placement_texts(step).filter(|_| is_complete))
-                .flat_map(Template::references)
-                .any(|asked| asked.output().is_some_and(|(step, _)| step == name))
-                || conditions(step).chain(of_works).any(|condition| condition.source().contains(name))
+            if cluster_version < since::COMPLETE_FINALLY {
+                return legacy::texts(step).any(in_text) || legacy::conditions(step).any(in_condition);
+            }
+            step.texts().any(in_text) || step.conditions().any(in_condition)
         })
     }
 
@@ -33,8 +35,7 @@ impl Plan {
     /// The names of all outputs to which the plan refers.
     pub fn referenced_outputs(&self) -> BTreeSet<String> {
         let of_plan = self.outputs.0.iter().map(|(_, value)| value);
-        let of_steps = self.steps.iter().flat_map(|step| texts(step).chain(placement_texts(step)));
-        let asked = of_steps.chain(of_plan).flat_map(Template::references);
+        let asked = self.all_steps().flat_map(Step::texts).chain(of_plan).flat_map(Template::references);
         asked.filter_map(|asked| Some(asked.output()?.1.to_owned())).collect()
     }
 
@@ -45,27 +46,23 @@ impl Plan {
     }
 }
 
-/// The texts that a run fills in, without [`placement_texts`]. A run never fills in `ready`.
-fn texts(step: &Step) -> impl Iterator<Item = &Template> {
-    let items = step.for_each.iter().flat_map(|for_each| for_each.items.texts());
-    let around = step.region.iter().chain(&step.locks).chain(items);
-    let bound = step.with.iter().map(|binding| &binding.value);
-    step.works().flat_map(Work::texts).chain(around).chain(bound).chain(step.work.action.child_values())
-}
+/// The parts of a step that cluster version 2 searches.
+mod legacy {
+    use super::{Expression, Step, Template};
+    use crate::plan::StepPart;
 
-/// The texts of `isolates`, `agent` and `agents`.
-pub(crate) fn placement_texts(step: &Step) -> impl Iterator<Item = &Template> {
-    let of_agents: Vec<&Template> = match step.agents.0.as_deref() {
-        Some(AgentChoice::Labels(labels)) => labels.iter().map(|(_, value)| value).collect(),
-        Some(AgentChoice::Name(name)) => vec![name],
-        None => Vec::new(),
-    };
-    step.isolates.0.as_deref().into_iter().chain(of_agents)
-}
+    pub(super) fn texts(step: &Step) -> impl Iterator<Item = &Template> {
+        let items = step.for_each.iter().flat_map(|for_each| for_each.items.texts());
+        let around = step.region.iter().chain(&step.locks).chain(items);
+        step.parts()
+            .flat_map(StepPart::texts)
+            .chain(around)
+            .chain(step.with.iter().map(|binding| &binding.value))
+    }
 
-pub(crate) fn conditions(step: &Step) -> impl Iterator<Item = &Expression> {
-    let of_items = step.for_each.as_ref().and_then(|for_each| for_each.when.0.as_ref());
-    step.when.iter().chain(step.work.action.gate()).chain(of_items).chain(&step.work.success)
+    pub(super) fn conditions(step: &Step) -> impl Iterator<Item = &Expression> {
+        step.outer_conditions().chain(step.work.action.gate()).chain(&step.work.success)
+    }
 }
 
 #[cfg(test)]

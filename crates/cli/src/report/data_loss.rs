@@ -3,6 +3,7 @@
 
 use baton_client::DecisionKind::{self, Approve, Override, Skip};
 use baton_client::view::{Event, RunView};
+use baton_plan::expression::Expression;
 use baton_plan::plan::{Action, Plan, Step};
 use serde::Serialize;
 
@@ -18,7 +19,8 @@ pub(crate) struct DataLoss {
 
 impl DataLoss {
     pub(crate) fn new(plan: &Plan, run: &RunView, events: &[Event]) -> Option<DataLoss> {
-        let is_comparison = |name: &str| comparisons(plan).any(|(step, _)| step.name == name);
+        let is_comparison =
+            |name: &str| comparisons(plan.steps.iter().filter(|step| step.name == name)).next().is_some();
         let accepts = |event: &&Event| {
             let choice =
                 event.fields.get("choice").map_or(Some(Approve), |name| DecisionKind::from_name(name));
@@ -35,27 +37,34 @@ impl DataLoss {
     }
 }
 
-/// The conditions that use `objectives.rpo` or a dataset, with their steps. Gates come first.
-fn comparisons(plan: &Plan) -> impl Iterator<Item = (&Step, &str)> {
-    let gates = plan.steps.iter().filter_map(|step| match &step.work.action {
-        Action::Gate(gate) => Some((step, gate.expression.source())),
+/// The conditions that use `objectives.rpo` or the lag of a copy. Gates come first.
+fn comparisons<'a>(steps: impl Iterator<Item = &'a Step> + Clone) -> impl Iterator<Item = &'a Expression> {
+    const LOSS: [&[&str]; 3] =
+        [&["objectives", "rpo"], &["data", "*", "*", "behind_ms"], &["data", "*", "*", "loss_ms"]];
+    let gates = steps.clone().filter_map(|step| match &step.work.action {
+        Action::Gate(gate) => Some(&gate.expression),
         _ => None,
     });
-    let conditions = plan.steps.iter().filter_map(|step| Some((step, step.when.as_ref()?.source())));
-    gates.chain(conditions).filter(|(_, source)| {
-        ["objectives.rpo", ".behind_ms", ".loss_ms"].iter().any(|name| source.contains(name))
-    })
+    let conditions = steps.filter_map(|step| step.when.as_ref());
+    gates.chain(conditions).filter(|condition| LOSS.iter().any(|path| condition.may_read(path)))
 }
 
 /// The step and the output with the measured loss in seconds, if a condition of the plan looks at it.
-fn measure(plan: &Plan) -> Option<(&str, &str)> {
-    comparisons(plan).find_map(|(_, source)| output(source))
+fn measure(plan: &Plan) -> Option<(String, String)> {
+    if plan.rpo_ms.is_none() && plan.data.0.is_empty() {
+        return None;
+    }
+    comparisons(plan.steps.iter()).find_map(output)
 }
 
-/// The first `steps.NAME.outputs.KEY` in an expression.
-fn output(expression: &str) -> Option<(&str, &str)> {
-    let mut words = expression.split(|letter: char| !(letter.is_alphanumeric() || "._-".contains(letter)));
-    words.find_map(|word| word.strip_prefix("steps.")?.split_once(".outputs."))
+/// The first `steps.NAME.outputs.KEY` in a condition.
+fn output(condition: &Expression) -> Option<(String, String)> {
+    condition.paths().into_iter().find_map(|path| match &path[..] {
+        [root, step, field, key] if root == "steps" && field == "outputs" => {
+            Some((step.clone(), key.clone()))
+        }
+        _ => None,
+    })
 }
 
 /// Whether runs of a plan measure their loss.
@@ -70,19 +79,20 @@ pub(crate) fn loss_ms(plan: &Plan, run: &RunView) -> Option<u64> {
         return losses.try_fold(0, |worst_ms, loss_ms| Some(loss_ms?.max(worst_ms)));
     }
     let (step, key) = measure(plan)?;
-    let seconds: f64 = run.step(step)?.outputs.get(key)?.trim().parse().ok()?;
+    let seconds: f64 = run.step(&step)?.outputs.get(&key)?.trim().parse().ok()?;
     let loss = std::time::Duration::try_from_secs_f64(seconds).ok()?;
     u64::try_from(loss.as_millis()).ok()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::output;
+    use super::*;
 
     #[test]
     fn the_measured_output_is_found_in_a_condition() {
-        let found = output("double(steps.db-lag.outputs.seconds) <= objectives.rpo");
-        assert_eq!(found, Some(("db-lag", "seconds")));
+        let output = |source: &str| output(&Expression::parse(source).unwrap());
+        let found = output("double(steps['db-lag'].outputs.seconds) <= objectives.rpo");
+        assert_eq!(found, Some(("db-lag".into(), "seconds".into())));
         assert_eq!(output("objectives.rpo > 5.0"), None);
     }
 }

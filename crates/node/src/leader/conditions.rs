@@ -74,12 +74,13 @@ async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &
     let take_turn = || Arc::clone(&turns.evaluating).acquire_owned();
     let mut turn = take_turn().await.ok()?;
     let mut evaluation = read()?;
-    if copies::may_read_data(&evaluation.expression) {
+    let named = copies::named_by(&evaluation.expression).await;
+    if !named.is_empty() {
         // A measurement can take seconds, which must not hold up other expressions.
         drop((turn, evaluation));
         let _measuring = turns.measuring.acquire().await.ok()?;
         evaluation = read()?;
-        copies::add_facts(term, &evaluation.expression, &mut evaluation.facts).await;
+        copies::add_facts(term, named, &mut evaluation.facts).await;
         turn = take_turn().await.ok()?;
     }
     let Evaluation { run, step, subject, expression, facts } = evaluation;

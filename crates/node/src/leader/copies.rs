@@ -1,6 +1,6 @@
 //! Measures the copies of datasets: regularly, and before a condition reads them. Most values stay in the leader's memory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -68,15 +68,21 @@ fn schedule(state: &State) -> BTreeMap<CopyId, (u64, Duration)> {
     entries.collect()
 }
 
-/// Whether a condition may need [`add_facts`]. It is not parsed for this.
-pub(super) fn may_read_data(expression: &Expression) -> bool {
-    expression.source().contains("data")
+/// The datasets that a condition reads, each with the copies that it names.
+pub(super) async fn named_by(expression: &Expression) -> BTreeMap<String, BTreeSet<String>> {
+    if expression.reads(&["data"]) == Some(false) {
+        return BTreeMap::new();
+    }
+    let expression = expression.clone();
+    run_blocking(move || expression.references().data).await.unwrap_or_default()
 }
 
 /// Measures the copies that a condition can read, and adds them to its facts.
-pub(super) async fn add_facts(term: &LeaderTerm, expression: &Expression, facts: &mut Facts) {
-    let expression = expression.clone();
-    let named = run_blocking(move || expression.references().data).await.unwrap_or_default();
+pub(super) async fn add_facts(
+    term: &LeaderTerm,
+    named: BTreeMap<String, BTreeSet<String>>,
+    facts: &mut Facts,
+) {
     for (data, mut regions) in named {
         // A condition such as `data.orders[params.to]` names its copy through a parameter or an item.
         let values = facts.params.values().map(|(_, value)| value).chain(&facts.item);

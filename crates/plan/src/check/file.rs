@@ -1,7 +1,5 @@
 //! Reads a whole file of any kind: parses it, lets the reader of its kind check it, and reviews the result.
 
-use std::collections::BTreeSet;
-
 use super::field::Field;
 use super::fields::Fields;
 use super::header::{self, Kind};
@@ -169,11 +167,12 @@ fn read_content(
     match kind {
         Kind::Plan => {
             let read = spec::read(&top, templates);
-            let finally = finally::as_plan(document)
-                .map(|steps| read_finally(&steps, finally::ended_steps(document), templates));
+            let finally = finally::as_plan(document).map(|steps| {
+                let report = report.for_finally(finally::ended_steps(document));
+                read_generated_plan(&steps, templates, report, &finally::source_path)
+            });
             let (finally, of_finally) = split_problems(finally);
-            let (finally, written_finally) = finally.unzip();
-            let warnings = match report.finish() {
+            let mut warnings = match report.finish() {
                 Ok(_) if !of_finally.is_empty() => return Err(of_finally),
                 Err(problems) if of_finally.is_empty() => return Err(problems),
                 Err(mut problems) => {
@@ -184,12 +183,16 @@ fn read_content(
                 Ok(warnings) => warnings,
             };
             let (mut plan, written) = read.ok_or_else(internal_error)?;
-            let of_finally = finally.as_ref().map_or(0, |finally| finally.needed_version.0);
-            plan.needed_version.0 = plan.needed_version.0.max(of_finally);
-            plan.finally = Since(finally.map(Box::new));
             keep_in_region(&mut plan, &written);
-            let written =
-                StepSources { steps: &written, finally: written_finally.as_deref().unwrap_or_default() };
+            let mut written_finally = Vec::new();
+            if let Some(mut finally) = finally {
+                keep_in_region(&mut finally.plan, &finally.written);
+                plan.needed_version.0 = plan.needed_version.0.max(finally.plan.needed_version.0);
+                plan.finally = Since(Some(Box::new(finally.plan)));
+                written_finally = finally.written;
+                warnings.extend(finally.warnings);
+            }
+            let written = StepSources { steps: &written, finally: &written_finally };
             let (warnings, findings) = review::review_file(&plan, written, warnings);
             Ok(Content::Document(CheckedDocument::Plan(Checked { plan, warnings, findings })))
         }
@@ -220,6 +223,13 @@ fn split_problems<T>(read: Option<Result<T, Vec<Problem>>>) -> (Option<T>, Vec<P
     read.transpose().map_or_else(|problems| (None, problems), |read| (read, Vec::new()))
 }
 
+/// A plan that was generated from a part of the file.
+struct GeneratedPlan {
+    plan: Plan,
+    written: Vec<StepSource>,
+    warnings: Vec<Problem>,
+}
+
 /// Reads a plan that was generated from a part of the file. `source_path` gives the path in the file for each problem, or
 /// leaves the problem out.
 fn read_generated_plan(
@@ -227,25 +237,13 @@ fn read_generated_plan(
     templates: &UsedTemplates,
     report: Diagnostics,
     source_path: &dyn Fn(&str) -> Option<String>,
-) -> Result<(Plan, Vec<StepSource>), Vec<Problem>> {
+) -> Result<GeneratedPlan, Vec<Problem>> {
     let read = Field::top(document, &report).fields(&PLAN).and_then(|top| spec::read(&top, templates));
     let in_file = |problem: Problem| Some(Problem { path: source_path(&problem.path)?, ..problem });
-    match report.finish() {
-        Ok(_) => read.ok_or_else(internal_error),
-        Err(problems) => Err(problems.into_iter().filter_map(in_file).collect()),
-    }
-}
-
-/// Reads the steps of `finally` as a plan. Problems that the whole plan has too are left out.
-fn read_finally(
-    document: &Node,
-    ended: BTreeSet<String>,
-    templates: &UsedTemplates,
-) -> Result<(Plan, Vec<StepSource>), Vec<Problem>> {
-    let report = Diagnostics::of_finally(ended);
-    let (mut plan, written) = read_generated_plan(document, templates, report, &finally::source_path)?;
-    keep_in_region(&mut plan, &written);
-    Ok((plan, written))
+    let all_in_file = |problems: Vec<Problem>| problems.into_iter().filter_map(in_file).collect::<Vec<_>>();
+    let warnings = report.finish().map(all_in_file).map_err(all_in_file)?;
+    let (plan, written) = read.ok_or_else(internal_error)?;
+    Ok(GeneratedPlan { plan, written, warnings })
 }
 
 /// Reads the plan that was generated for a trigger, notification, drill or dataset.
@@ -255,7 +253,7 @@ fn read_automation_plan(
     templates: &UsedTemplates,
 ) -> Result<Plan, Vec<Problem>> {
     let source_path = |path: &str| automation::source_path(kind, document, path);
-    let (plan, written) =
+    let GeneratedPlan { plan, written, .. } =
         read_generated_plan(document, templates, Diagnostics::default(), &|path| Some(source_path(path)))?;
     // Nobody reviews such a plan, and a shell would fail at `${params.reason}` only when it matters.
     let (_, findings) = review::review_file(&plan, StepSources { steps: &written, finally: &[] }, Vec::new());

@@ -9,7 +9,7 @@ use super::work::{self, Base, WorkDefaults, WorkSource};
 use crate::keys::{IN_MODE, PERFORMED, VARIANT};
 use crate::plan::{Action, Approval, Gate, Manual, Setting, Step, Variant, Work};
 
-const SETTINGS: [(&str, Setting); 3] =
+pub(super) const SETTINGS: [(&str, Setting); 3] =
     [("graceful", Setting::Graceful), ("ungraceful", Setting::Ungraceful), ("drill", Setting::Drill)];
 
 /// Reads `modes`.

@@ -60,6 +60,8 @@ pub(super) struct Diagnostics {
     pub(super) open_numbers: RefCell<Vec<OpenNumber>>,
     /// The newest cluster version that a value needs.
     pub(super) needed_version: Cell<u32>,
+    /// The size of the steps that were read.
+    pub(super) plan_bytes: Cell<usize>,
 }
 
 /// A number that comes from a parameter.
@@ -73,8 +75,9 @@ pub(super) struct OpenNumber {
 }
 
 impl Diagnostics {
-    pub(super) fn of_finally(ended: BTreeSet<String>) -> Self {
-        Self { in_finally: true, ended, ..Self::default() }
+    /// The diagnostics for the `finally` of this plan.
+    pub(super) fn for_finally(&self, ended: BTreeSet<String>) -> Self {
+        Self { in_finally: true, ended, plan_bytes: self.plan_bytes.clone(), ..Self::default() }
     }
 
     pub(super) fn add(&self, path: &Path<'_>, at: Position, fault: Fault) {

@@ -202,10 +202,11 @@ fn steps(
 
 /// Reads steps until they are too large. Step templates and defaults make a step larger than its text in the file.
 fn read_within_limits(nodes: Vec<Field<'_>>, context: &StepContext<'_>) -> Option<Vec<Outline>> {
-    let (mut outlines, mut plan_bytes) = (Vec::new(), 0);
+    let mut outlines = Vec::new();
     for node in nodes {
         let outline = step::read(node, context);
-        plan_bytes += size::of(&outline.step);
+        let plan_bytes = node.diagnostics.plan_bytes.get() + size::of(&outline.step);
+        node.diagnostics.plan_bytes.set(plan_bytes);
         let step_bytes = outline.step.as_ref().map_or(0, |step| step.size(false, &|_| 0));
         for (what, bytes, most) in [
             ("the texts of the step", step_bytes, MAX_STEP_BYTES),

@@ -32,6 +32,7 @@ pub(super) fn read(item: Field<'_>, context: &StepContext<'_>) -> Outline {
             at: item.node.at,
             sets_timeout: context.sets_timeout,
             sets_undo_timeout: context.sets_timeout,
+            sets_variant_timeout: [false; 3],
             sets_elsewhere: false,
         },
         step: None,
@@ -47,6 +48,8 @@ pub(super) fn read(item: Field<'_>, context: &StepContext<'_>) -> Outline {
     let sets_undo_timeout = fields.get("undo").is_some_and(|undo| undo.node.child_node("timeout").is_some());
     outline.written.sets_timeout |= fields.has("timeout") || fields.has("uses");
     outline.written.sets_undo_timeout |= sets_undo_timeout || fields.has("uses");
+    let variant_timeout = |mode| item.node.child_node("inMode")?.child_node(mode)?.child_node("timeout");
+    outline.written.sets_variant_timeout = modes::SETTINGS.map(|(mode, _)| variant_timeout(mode).is_some());
     outline.written.sets_elsewhere = fields.has("elsewhere");
     outline.step = step(&fields, &outline, context);
     outline.references = item.diagnostics.take_references();

@@ -50,6 +50,7 @@ pub(super) fn read(top: &Fields<'_>) -> Option<(StepTemplate, StepSource)> {
         at: spec.key_at,
         sets_timeout: fields.has("timeout"),
         sets_undo_timeout: fields.get("undo").is_some_and(|undo| undo.node.child_node("timeout").is_some()),
+        sets_variant_timeout: [false; 3],
         sets_elsewhere: false,
     };
     let metadata = metadata?;

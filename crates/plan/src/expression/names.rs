@@ -3,7 +3,7 @@
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, LiteralValue};
 
-use super::{CopyFacts, ExpressionScope, UsedNames};
+use super::{CopyFacts, ExpressionScope, Path, UsedNames};
 use crate::reference::RunField;
 
 /// The deepest nesting of `all`, `exists`, `map` and `filter`. Each level multiplies the work.
@@ -45,12 +45,19 @@ const FUNCTIONS: [&str; 18] = [
     "filter",
 ];
 
+/// The result of the check.
+#[derive(Default)]
+pub(super) struct Names {
+    pub(super) used: UsedNames,
+    pub(super) paths: Vec<Path>,
+    pub(super) tests_presence: bool,
+}
+
 /// Checks the names in an expression. Its size has been checked, so the recursion cannot overflow the stack.
-pub(super) fn check(text: &str, scope: ExpressionScope, root: &IdedExpr) -> Result<UsedNames, String> {
-    let mut walk =
-        NameChecker { text, scope, locals: Vec::new(), depth: 0, used_names: UsedNames::default() };
+pub(super) fn check(text: &str, scope: ExpressionScope, root: &IdedExpr) -> Result<Names, String> {
+    let mut walk = NameChecker { text, scope, locals: Vec::new(), depth: 0, names: Names::default() };
     walk.visit(&root.expr)?;
-    Ok(walk.used_names)
+    Ok(walk.names)
 }
 
 struct NameChecker<'a> {
@@ -58,12 +65,16 @@ struct NameChecker<'a> {
     scope: ExpressionScope,
     locals: Vec<String>,
     depth: usize,
-    used_names: UsedNames,
+    names: Names,
 }
 
 impl NameChecker<'_> {
     fn visit(&mut self, expr: &Expr) -> Result<(), String> {
+        self.names.tests_presence |= matches!(expr, Expr::Select(select) if select.test);
         if let Some(path) = path(expr, &self.locals) {
+            if !self.names.paths.iter().any(|known| *known == path) {
+                self.names.paths.push(path.iter().map(ToString::to_string).collect());
+            }
             return self.record_path(&path);
         }
         match expr {
@@ -128,11 +139,11 @@ impl NameChecker<'_> {
         let of_answer = ANSWER.contains(&name);
         match name {
             _ if of_answer && self.scope == ExpressionScope::Answer => {
-                self.used_names.stderr |= name == "stderr";
+                self.names.used.stderr |= name == "stderr";
                 Ok(())
             }
             ITEM if self.scope != ExpressionScope::Run => {
-                self.used_names.item = true;
+                self.names.used.item = true;
                 Ok(())
             }
             ITEM => Err("there is no variable `item` here; the condition of a fan-out knows it: `forEach: {items: …, when: …}`".to_owned()),
@@ -160,7 +171,7 @@ impl NameChecker<'_> {
     fn record_path(&mut self, path: &[&str]) -> Result<(), String> {
         match *path {
             ["params", name, ..] => {
-                self.used_names.params.insert(name.to_owned());
+                self.names.used.params.insert(name.to_owned());
                 Ok(())
             }
             ["objectives", name, ..] if !OBJECTIVES.contains(&name) => Err(format!(
@@ -168,20 +179,20 @@ impl NameChecker<'_> {
                 OBJECTIVES.join(" and ")
             )),
             ["objectives", name, ..] => {
-                self.used_names.objectives.insert(name.to_owned());
+                self.names.used.objectives.insert(name.to_owned());
                 Ok(())
             }
             ["data", _, _, field, ..] if !CopyFacts::NAMES.contains(&field) => {
                 Err(format!("a copy has no `{field}`; it has {}", CopyFacts::NAMES.join(", ")))
             }
             ["data", name, ref rest @ ..] => {
-                let copies = self.used_names.data.entry(name.to_owned()).or_default();
+                let copies = self.names.used.data.entry(name.to_owned()).or_default();
                 copies.extend(rest.first().map(|copy| (*copy).to_owned()));
                 Ok(())
             }
             ["run", SILENT, ..] => Ok(()),
             ["run", field, ..] if RunField::OF_END.contains(&field) => {
-                self.used_names.endings.insert(field.to_owned());
+                self.names.used.endings.insert(field.to_owned());
                 Ok(())
             }
             ["run", field, ..] if !RunField::NAMES.contains(&field) => {
@@ -191,10 +202,10 @@ impl NameChecker<'_> {
                 "a step has `status` and `outputs`, not `{field}`; write `steps[\"{name}\"].outputs.{field}` for an output of that name"
             )),
             ["steps", name, ref field @ ..] => {
-                self.used_names.steps.insert(name.to_owned());
+                self.names.used.steps.insert(name.to_owned());
                 // `steps["a"]` without a field may use anything of the step, including its outputs.
                 if field.first() != Some(&"status") {
-                    self.used_names.outputs.insert(name.to_owned());
+                    self.names.used.outputs.insert(name.to_owned());
                 }
                 Ok(())
             }

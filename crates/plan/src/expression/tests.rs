@@ -203,3 +203,30 @@ fn a_condition_that_could_fill_the_memory_has_no_answer() {
         Ok(true)
     );
 }
+
+#[test]
+fn paths_come_from_the_syntax_tree() {
+    let reads = |source: &str, path: &[&str]| Expression::parse(source).unwrap().reads(path).unwrap();
+    for source in ["run.mode == 'a'", "run['mode'] == 'a'", "run . mode == 'a'", r"run['\x6dode'] == 'a'"] {
+        assert!(reads(source, &["run", "mode"]) && !reads(source, &["run", "silent"]), "{source}");
+    }
+    for source in ["params.a == 'run.mode'", "run.drill", "[{'mode': 1}].all(run, run.mode == 1)"] {
+        assert!(!reads(source, &["run", "mode"]), "{source}");
+    }
+    assert!(reads("data.orders[params.to].ready", &["data", "*", "west"]));
+    assert!(!reads("params.database == ''", &["data"]));
+    for whole in ["run[params.a] == ''", "dyn(run).mode == ''", "[run].all(one, one.mode == '')"] {
+        assert!(Expression::parse(whole).is_err(), "{whole}");
+    }
+}
+
+#[test]
+fn json_has_only_the_source() {
+    let parsed = Expression::parse("run['mode'] == 'a'").unwrap();
+    let json = serde_json::to_value(&parsed).unwrap();
+    assert_eq!(json, parsed.source());
+    let read: Expression = serde_json::from_value(json).unwrap();
+    assert_eq!(read, parsed);
+    assert_eq!(read.reads(&["run", "mode"]), None);
+    assert!(read.may_read(&["run", "mode"]) && !read.may_read(&["data"]));
+}

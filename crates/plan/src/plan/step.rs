@@ -102,18 +102,7 @@ impl Step {
 
     /// Where its secrets come from: in any variant, its probes and its undo.
     pub fn secret_sources(&self) -> Vec<&Template> {
-        self.works().flat_map(Work::commands).flat_map(Command::secret_sources).collect()
-    }
-
-    /// Its work in each mode, without its undo.
-    pub(crate) fn forward_works(&self) -> impl Iterator<Item = &Work> {
-        self.variants.iter().map(|variant| &variant.work).chain([&self.work])
-    }
-
-    /// Everything that it does: its own work, its undo, and its work in single modes.
-    pub(crate) fn works(&self) -> impl Iterator<Item = &Work> {
-        let of_modes = self.variants.iter().map(|variant| &variant.work);
-        [&self.work].into_iter().chain(self.undo.as_deref()).chain(of_modes)
+        self.commands().flat_map(Command::secret_sources).collect()
     }
 }
 

@@ -3,14 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::codes::{ESTIMATE, OWNER, TIMEOUT, UNDO};
-use super::parts::{Role, StepPart, parts};
 use super::safety::is_read_only;
 use super::{Reviewer, format_names};
 use crate::plan::work::DEFAULT_TIMEOUT_MS;
-use crate::plan::{Action, Step};
+use crate::plan::{Action, Role, Step, StepPart};
 
 pub(super) fn review(reviewer: &mut Reviewer<'_>) {
-    review_timeouts(reviewer);
     for (index, step) in reviewer.steps() {
         review_estimate(index, step, reviewer);
         review_undo(index, step, reviewer);
@@ -21,7 +19,7 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
 pub(super) fn review_timeouts(reviewer: &mut Reviewer<'_>) {
     for (index, step) in reviewer.steps() {
         let mut reported = BTreeSet::new();
-        for part in parts(step) {
+        for part in step.parts() {
             // A mode that changes something else has the step's own timeout.
             let is_inherited = matches!(part.role, Role::InMode(_)) && part.work.action == step.work.action;
             if let Some((message, help)) = missing_timeout(index, &part, reviewer).filter(|_| !is_inherited)
@@ -43,8 +41,7 @@ fn missing_timeout(
     Some(match &part.work.action {
         action if action.is_by_agent() => {
             let is_chosen = match reviewer.written {
-                Some(written) if part.role == Role::Undo => written[index].sets_undo_timeout,
-                Some(written) => written[index].sets_timeout,
+                Some(written) => written[index].sets_timeout_of(part.role),
                 // Without the file, a default that was written out looks like one that was not.
                 None => false,
             };
@@ -82,9 +79,9 @@ fn missing_timeout(
 }
 
 fn review_estimate(index: usize, step: &Step, reviewer: &mut Reviewer<'_>) {
-    let action = &step.work.action;
-    let takes_time = action.is_by_agent() || matches!(action, Action::Manual(_) | Action::Child(_));
-    if takes_time && step.estimate_ms.is_none() {
+    let takes_time =
+        |action: &Action| action.is_by_agent() || matches!(action, Action::Manual(_) | Action::Child(_));
+    if step.forward_works().any(|work| takes_time(&work.action)) && step.estimate_ms.is_none() {
         let message = format!("`{}` has no estimate, so it counts as 1s on the critical path", step.name);
         let help = "add `estimate: 30s`, as long as it took in the last drill";
         reviewer.add_finding(ESTIMATE, Some(index), message, help);
@@ -92,7 +89,8 @@ fn review_estimate(index: usize, step: &Step, reviewer: &mut Reviewer<'_>) {
 }
 
 fn review_undo(index: usize, step: &Step, reviewer: &mut Reviewer<'_>) {
-    let changes_something = matches!(step.work.action, Action::Command(_)) && !is_read_only(step);
+    let changes_something =
+        step.forward_works().any(|work| work.action.is_performed()) && !is_read_only(step);
     if changes_something && step.undo.is_none() && step.lasts_ms.0.is_none() {
         reviewer.add_finding(
             UNDO,

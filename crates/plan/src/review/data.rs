@@ -7,8 +7,7 @@ use super::{Finding, without_accepted};
 use crate::dataset::Dataset;
 use crate::duration::format;
 use crate::nearest::suggestion;
-use crate::plan::Plan;
-use crate::step_references::conditions;
+use crate::plan::{Plan, Step};
 
 const SYNC_HELP: &str =
     "make a copy synchronous and write `sync: true`, or allow some loss, such as `rpo: 5s`";
@@ -61,7 +60,8 @@ pub fn review_promotions(plan: &Plan, datasets: &[Dataset], source: &str) -> Vec
 /// The conditions that read a copy which its dataset does not have.
 fn missing_copies(plan: &Plan, datasets: &[Dataset], source: &str) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let conditions = plan.steps.iter().filter(|_| !datasets.is_empty()).flat_map(conditions);
+    let conditions =
+        plan.all_steps().flat_map(Step::conditions).filter(|condition| condition.may_read(&["data"]));
     for (name, regions) in conditions.flat_map(|condition| condition.references().data) {
         let Some(dataset) = datasets.iter().find(|dataset| dataset.about.name == name) else { continue };
         for region in regions.iter().filter(|region| !dataset.copies.contains_key(*region)) {
@@ -70,6 +70,8 @@ fn missing_copies(plan: &Plan, datasets: &[Dataset], source: &str) -> Vec<Findin
             findings.push(finding(UNREACHABLE, source, "data", message, &help));
         }
     }
+    // A variant repeats the conditions of its step.
+    findings.dedup();
     findings
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::Reviewer;
 use super::codes::UNREACHABLE;
-use super::parts::parts;
 use crate::expression::Expression;
 use crate::plan::{Action, Plan, Step, StepIndex};
 
@@ -21,10 +20,10 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
         let mut conditions: Vec<_> = match &step.when {
             Some(when) => vec![(when, None)],
             None => {
-                parts(step).filter_map(|part| Some((part.work.action.gate()?, Some(part.name())))).collect()
+                step.parts().filter_map(|part| Some((part.work.action.gate()?, Some(part.name())))).collect()
             }
         };
-        conditions.retain(|(condition, _)| condition.source().contains("status"));
+        conditions.retain(|(condition, _)| condition.may_read(&["steps", "*", "status"]));
         // A mode that changes only the timeout has the same gate.
         conditions.dedup_by_key(|(condition, _)| *condition);
         asking.extend(conditions.into_iter().map(|(condition, gate)| (index, condition, gate)));
@@ -56,8 +55,8 @@ fn review_condition(
         None => format!("`{name}` is never done"),
     };
     let asked = condition.references().steps;
-    let strict =
-        asked.iter().find(|name| ends(name) == Some(DONE)).filter(|_| condition.source().contains("failed"));
+    let needs_failure = condition.can_hold(&|name| ends(name).and(Some(DONE_OR_FAILED)));
+    let strict = asked.iter().find(|name| needs_failure && ends(name) == Some(DONE));
     let (message, help) = match strict {
         Some(other) => (
             format!("{what}: when `{other}` fails, nothing goes on that needs it, so its status is never `failed` here"),

@@ -4,11 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::codes::MAYBE_MISSING;
-use super::parts::{Role, StepPart, parts, step_level_conditions, step_level_texts};
 use super::shell::variable;
 use super::{Reviewer, Subject};
 use crate::expression::Expression;
-use crate::plan::{Setting, Step, StepIndex};
+use crate::plan::{Role, Setting, Step, StepIndex, StepPart};
 use crate::reference::{Reference, Template};
 
 type ByName<'a> = BTreeMap<&'a str, &'a Step>;
@@ -22,8 +21,8 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
     for (index, step) in reviewer.steps() {
         // A reference that a mode shares with the step itself is reported once.
         let (mut said, mut asked_by_condition) = (BTreeSet::new(), BTreeSet::new());
-        for part in parts(step) {
-            let around = (part.role == Role::Own).then(|| step_level_texts(step)).into_iter().flatten();
+        for part in step.parts() {
+            let around = (part.role == Role::Own).then(|| step.outer_texts()).into_iter().flatten();
             for (other, key) in referenced_outputs(part.texts().chain(around)) {
                 if let Some(why) = why_outputs_may_be_missing(&part, &other, &by_name, reviewer)
                     && (part.role == Role::Undo || !said.contains(&(other.clone(), key.clone())))
@@ -32,7 +31,7 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
                     said.insert((other, key));
                 }
             }
-            let around = (part.role == Role::Own).then(|| step_level_conditions(step)).into_iter().flatten();
+            let around = (part.role == Role::Own).then(|| step.outer_conditions()).into_iter().flatten();
             let conditions = part.conditions().chain(around).filter(|condition| is_unguarded(condition));
             for other in conditions.flat_map(|condition| condition.references().outputs) {
                 if let Some(why) = why_outputs_may_be_missing(&part, &other, &by_name, reviewer)
@@ -86,11 +85,9 @@ fn referenced_outputs<'a>(texts: impl Iterator<Item = &'a Template>) -> BTreeSet
 
 /// Whether a condition uses outputs of steps without first checking that they exist.
 fn is_unguarded(condition: &Expression) -> bool {
-    let source = condition.source();
-    source.contains("outputs")
-        && source.contains("steps")
-        && !source.contains("has(")
-        && !source.contains("status")
+    let tests_status =
+        condition.may_read(&["steps", "*", "status"]) || condition.may_read(&["run", "status"]);
+    condition.may_read(&["steps"]) && !tests_status && !condition.tests_presence()
 }
 
 /// Why another step may have no outputs when this one runs.
@@ -101,7 +98,7 @@ fn why_outputs_may_be_missing(
     reviewer: &Reviewer<'_>,
 ) -> Option<&'static str> {
     let step = part.step;
-    if step.when.as_ref().is_some_and(|when| when.source().contains(other)) {
+    if step.when.as_ref().is_some_and(|when| when.may_read(&["steps", other])) {
         return None;
     }
     let Some(other) = by_name.get(other) else {

@@ -1,10 +1,9 @@
 //! Finds dangerous plans: promotions without a fence, doubts that nothing can resolve, and runs without a lock.
 
 use super::codes::{DOUBTFUL, UNFENCED, UNLOCKED};
-use super::parts::{Role, StepPart, parts};
 use super::{Reviewer, Subject, is_by_agent};
 use crate::native::FieldValue;
-use crate::plan::{Action, Command, Step, StepIndex, Work};
+use crate::plan::{Action, Command, Role, Step, StepIndex, StepPart, Work};
 
 /// Words in the name or program of a step that makes another system the primary.
 const PROMOTION_WORDS: [&str; 8] =
@@ -25,12 +24,6 @@ const FENCE_WORDS: [&str; 13] = [
     "stop",
     "readonly",
 ];
-
-pub(super) fn review(reviewer: &mut Reviewer<'_>) {
-    review_promotions_without_fence(reviewer);
-    review_doubts(reviewer);
-    review_locks(reviewer);
-}
 
 /// Whether a part of the step's name begins with one of some words.
 pub(super) fn name_has_prefix(step: &Step, words: &[&str]) -> bool {
@@ -73,7 +66,7 @@ pub(super) fn review_promotions_without_fence(reviewer: &mut Reviewer<'_>) {
         part.role != Role::Undo && says_so && !part.work.idempotent
     };
     for (index, step) in reviewer.steps() {
-        if !is_read_only(step) && parts(step).any(promotes) && !fenced[index] && !is_after_fence {
+        if step.parts().any(promotes) && !fenced[index] && !is_after_fence {
             let message =
                 format!("`{}` makes a new primary, and no step before it stops the old one", step.name);
             let help = "let it need a step such as `fence-old-primary` that stops, isolates or demotes the old one; two \
@@ -117,7 +110,7 @@ pub(super) fn review_doubts(reviewer: &mut Reviewer<'_>) {
     for (index, step) in reviewer.steps() {
         // A lost attempt of a step with `lasts` fails it.
         let may_be_lost = |role| role == Role::Undo || step.lasts_ms.0.is_none();
-        for part in parts(step).filter(|part| is_doubtful(part.work) && may_be_lost(part.role)) {
+        for part in step.parts().filter(|part| is_doubtful(part.work) && may_be_lost(part.role)) {
             let name = part.name();
             let is_said = matches!(part.role, Role::InMode(_)) && is_doubtful(&step.work);
             let (message, help) = match part.role {
@@ -143,7 +136,7 @@ fn is_doubtful(work: &Work) -> bool {
     matches!(work.action, Action::Command(_)) && !work.idempotent && work.probe.is_none()
 }
 
-fn review_locks(reviewer: &mut Reviewer<'_>) {
+pub(super) fn review_locks(reviewer: &mut Reviewer<'_>) {
     if !reviewer.plan.locks.is_empty() {
         return;
     }

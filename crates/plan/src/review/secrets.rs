@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use super::Reviewer;
 use super::codes::HIDDEN_SECRET;
-use crate::plan::{Command, Step, Uses, Work};
+use crate::plan::{Command, Step, Uses};
 
 pub(super) fn review(reviewer: &mut Reviewer<'_>) {
-    let secrets: BTreeSet<_> = reviewer.steps().flat_map(|(_, step)| secret_variables(step)).collect();
+    let secrets: BTreeSet<_> = reviewer.whole_plan().all_steps().flat_map(secret_variables).collect();
     for (index, step) in
         reviewer.steps().filter(|(_, step)| !step.uses.as_ref().is_some_and(Uses::is_builtin))
     {
         let own: BTreeSet<_> = secret_variables(step).collect();
         for name in secrets.difference(&own) {
-            if step.works().flat_map(Work::commands).any(|command| inherits(command, name)) {
+            if step.commands().any(|command| inherits(command, name)) {
                 let message = format!(
                     "`{}` reads `${name}`, which it does not get, because another step uses it as a secret",
                     step.name

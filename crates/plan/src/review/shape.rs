@@ -3,19 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::codes::{NEVER_DRAWN, ONE_REGION, UNREACHABLE};
-use super::parts::{Role, parts, step_level_texts};
 use super::{Reviewer, is_by_agent};
 use crate::expression::{Expression, Facts};
-use crate::plan::{Setting, Step, StepIndex};
+use crate::plan::{Role, Setting, Step, StepIndex, StepPart};
 use crate::reference::{Reference, Template};
 
-pub(super) fn review(reviewer: &mut Reviewer<'_>) {
-    review_regions(reviewer);
-    review_unreachable(reviewer);
-    review_resources(reviewer);
-}
-
-fn review_regions(reviewer: &mut Reviewer<'_>) {
+pub(super) fn review_regions(reviewer: &mut Reviewer<'_>) {
     let by_agent: Vec<_> = reviewer.steps().map(|(_, step)| step).filter(|step| is_by_agent(step)).collect();
     let mut regions = by_agent.iter().map(|step| step.region.as_ref().and_then(|region| region.as_literal()));
     let Some(Some(name)) = regions.next() else { return };
@@ -36,7 +29,7 @@ pub(super) fn review_unreachable(reviewer: &mut Reviewer<'_>) {
                 format!("`{}` is never done: its condition does not hold, whatever the run", step.name);
             reviewer.add_finding(UNREACHABLE, Some(index), message, "remove the step, or mend its `when`");
         }
-        let shut = parts(step).find(|part| part.work.action.gate().is_some_and(is_always_false));
+        let shut = step.parts().find(|part| part.work.action.gate().is_some_and(is_always_false));
         if let Some(part) = shut {
             let message = format!(
                 "{} never opens by itself, so what needs it waits for an override in every run",
@@ -51,12 +44,7 @@ pub(super) fn review_unreachable(reviewer: &mut Reviewer<'_>) {
 
 /// Whether a condition without references is always false.
 fn is_always_false(condition: &Expression) -> bool {
-    let source = condition.source();
-    // Most conditions have references. Only the others are worth parsing again.
-    if ["params", "steps", "run"].iter().any(|word| source.contains(word)) {
-        return false;
-    }
-    condition.evaluate(&Facts::default()) == Ok(false)
+    condition.paths().is_empty() && condition.evaluate(&Facts::default()) == Ok(false)
 }
 
 /// Reports a step that refers to outputs which are missing in all of its modes.
@@ -84,13 +72,13 @@ fn review_modes(index: StepIndex, step: &Step, reviewer: &mut Reviewer<'_>) {
 
 /// The steps to whose outputs the step's texts refer, in all modes that have no work of their own.
 fn referenced_steps(step: &Step) -> BTreeSet<String> {
-    let own = parts(step).filter(|part| !matches!(part.role, Role::InMode(_)));
-    let texts = own.flat_map(|part| part.texts()).chain(step_level_texts(step));
+    let own = step.parts().filter(|part| !matches!(part.role, Role::InMode(_)));
+    let texts = own.flat_map(StepPart::texts).chain(step.outer_texts());
     let outputs = texts.flat_map(Template::references).filter_map(Reference::output);
     outputs.map(|(step, _)| step.to_owned()).collect()
 }
 
-fn review_resources(reviewer: &mut Reviewer<'_>) {
+pub(super) fn review_resources(reviewer: &mut Reviewer<'_>) {
     let drawn: BTreeSet<&str> =
         reviewer.plan.steps.iter().flat_map(|step| &step.draws).map(|draw| draw.resource.as_str()).collect();
     for resource in reviewer.plan.resources.iter().filter(|resource| !drawn.contains(resource.name.as_str()))

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::codes::UNFILLED;
-use super::parts::{Role, StepPart, parts, step_level_conditions};
 use super::{Reviewer, Subject};
 use crate::fault::shortened;
-use crate::plan::{Command, Step, StepIndex, Uses};
+use crate::plan::{Command, Role, Step, StepIndex, StepPart, Uses};
 use crate::reference::{Reference, RunField, Template};
 use crate::shell::{expansions, is_bad_substitution};
 
@@ -20,7 +19,7 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
         if !is_of_template {
             review_conditions(index, step, reviewer);
         }
-        for part in parts(step) {
+        for part in step.parts() {
             let is_inherited = |command: &&Command| {
                 matches!(part.role, Role::InMode(_)) && step.work.commands().any(|own| own == *command)
             };
@@ -43,7 +42,7 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
 /// Reports references inside conditions, where the plain name is enough.
 fn review_conditions(index: StepIndex, step: &Step, reviewer: &mut Reviewer<'_>) {
     let mut reported = BTreeSet::new();
-    for condition in step_level_conditions(step).chain(parts(step).flat_map(|part| part.conditions())) {
+    for condition in step.conditions() {
         let source = condition.source();
         let has_item = is_item_of_baton(source, step);
         for (start, text) in braced_names(source) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use baton_client::Client;
 use baton_engine::command::Mode as EngineMode;
 use baton_forecast::{Changes, Setup, Tasks};
-use baton_plan::plan::{Action, Plan};
+use baton_plan::plan::Plan;
 
 use super::progress::forecast;
 use crate::arguments::file_name;
@@ -128,7 +128,7 @@ pub(super) async fn fetch_earlier_samples(plan: &Plan, drill: bool, cluster: Opt
 /// Fetches the child plans of a plan, recursively.
 async fn fetch_child_plans(plan: &Plan, cluster: Option<&Client>) -> Result<Vec<Plan>, Failure> {
     let mut found: Vec<Plan> = Vec::new();
-    let mut wanted = child_plan_names(plan);
+    let mut wanted: Vec<_> = plan.child_plans().cloned().collect();
     while let Some(name) = wanted.pop() {
         if found.iter().any(|plan| plan.name == name) {
             continue;
@@ -138,18 +138,10 @@ async fn fetch_child_plans(plan: &Plan, cluster: Option<&Client>) -> Result<Vec<
                 .hint("name the cluster that has it, with --servers or BATON_SERVERS"));
         };
         let child = executable_plan(&client.get_plan(&name, None, false).await?)?;
-        wanted.extend(child_plan_names(&child));
+        wanted.extend(child.child_plans().cloned());
         found.push(child);
     }
     Ok(found)
-}
-
-fn child_plan_names(plan: &Plan) -> Vec<String> {
-    let children = plan.steps.iter().filter_map(|step| match &step.work.action {
-        Action::Child(child) => Some(child.plan.clone()),
-        _ => None,
-    });
-    children.collect()
 }
 
 pub(super) fn changes(plan: &Plan, assumed: Vec<WhatIf>) -> Result<Changes, Failure> {

@@ -34,7 +34,7 @@ impl OperatorService {
         let (kind, command) = match described {
             CheckedDocument::Plan(checked) => {
                 self.require_role(caller, "author", Some(&checked.plan.name))?;
-                for child in checked.plan.children() {
+                for child in checked.plan.child_plans() {
                     self.require_role(caller, "operator", Some(child))?;
                 }
                 for data in &checked.plan.data.0 {

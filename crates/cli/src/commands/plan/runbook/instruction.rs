@@ -259,12 +259,12 @@ impl Writer<'_> {
             }
         }
         let explanations = [
-            ("run.mode", format!("run.mode is {}", scenario.mode.word())),
-            ("run.drill", format!("run.drill is {}", scenario.drill)),
-            ("run.silent", "run.silent lists the regions that do not answer".to_owned()),
-            (".outputs", "outputs are the values that a step printed".to_owned()),
+            (&["run", "mode"][..], format!("run.mode is {}", scenario.mode.word())),
+            (&["run", "drill"], format!("run.drill is {}", scenario.drill)),
+            (&["run", "silent"], "run.silent lists the regions that do not answer".to_owned()),
+            (&["steps", "*", "outputs"], "outputs are the values that a step printed".to_owned()),
         ];
-        let used = explanations.into_iter().filter(|(name, _)| condition.source().contains(name));
+        let used = explanations.into_iter().filter(|(path, _)| condition.may_read(path));
         values.extend(used.map(|(_, explanation)| explanation));
         let values = if values.is_empty() { String::new() } else { format!(" ({})", values.join("; ")) };
         code(label, format!("{before}the condition below is true{values}.{after}"), condition.source())
