@@ -83,6 +83,16 @@ pub fn diff(old: &Plan, new: &Plan) -> Vec<Change> {
             changes.push(Change::Reordered { of: of.to_owned() });
         }
     }
+    // Entries are written for people, so two values can look the same.
+    if changes.is_empty() && old != new {
+        let after = Some("different; compare the output of `baton plan show -o json`".to_owned());
+        changes.push(Change::Changed {
+            of: "plan".to_owned(),
+            field: "details".to_owned(),
+            before: None,
+            after,
+        });
+    }
     changes
 }
 

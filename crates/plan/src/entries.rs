@@ -1,5 +1,6 @@
-//! A checked plan as a list of entries, one per field, with the names from the plan file. Two plans are equal exactly
-//! if their entries are equal, including their order.
+//! A checked plan as a list of entries, one per field, with the names from the plan file.
+//!
+//! Every type is destructured without `..`, so that a new field does not compile until it has an entry.
 
 mod step;
 mod work;
@@ -9,13 +10,15 @@ use std::fmt::Display;
 use serde::Serialize;
 
 use crate::duration::format;
-use crate::plan::{OnFailure, Param, Pattern, Plan};
+use crate::plan::{Limits, OnFailure, Param, Pattern, Plan, RecoveredData, RegionLoss, Resource};
+use crate::ready::ReadySettings;
 use crate::reference::Template;
+use crate::rule::Rule;
 
 /// The value of one field of a plan.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct PlanField {
-    /// The owner of the field: `plan`, `param to`, `resource restore-io` or `step promote`.
+    /// The owner of the field: `plan`, `param to`, `resource restore-io`, `step promote` or `finally step page`.
     pub of: String,
     /// The field, such as `undo.timeout`.
     pub field: String,
@@ -27,18 +30,6 @@ pub struct PlanField {
 pub fn entries(plan: &Plan) -> Vec<PlanField> {
     let mut list = List { plan, of: "plan".to_owned(), prefix: String::new(), entries: Vec::new() };
     add_plan_entries(plan, &mut list);
-    for param in &plan.params {
-        list.of = format!("param {}", param.name);
-        self::param(param, &mut list);
-    }
-    for resource in &plan.resources {
-        list.of = format!("resource {}", resource.name);
-        list.add_number("capacity", Some(resource.capacity));
-    }
-    for step in &plan.steps {
-        list.of = format!("step {}", step.name);
-        step::list(step, &mut list);
-    }
     list.entries
 }
 
@@ -65,10 +56,14 @@ impl List<'_> {
     }
 
     /// Adds an entry for each name, below this field.
-    fn add_by_name(&mut self, field: &str, values: &[(String, Template)]) {
+    fn add_by_name(&mut self, field: &str, values: impl IntoIterator<Item = (impl Display, impl Display)>) {
         for (name, value) in values {
             self.add(&format!("{field}.{name}"), value);
         }
+    }
+
+    fn add_pairs(&mut self, field: &str, values: &[(String, Template)]) {
+        self.add_by_name(field, values.iter().map(|(name, value)| (name, value)));
     }
 
     fn add_duration(&mut self, field: &str, stored: Option<u64>) {
@@ -104,55 +99,97 @@ impl List<'_> {
     }
 }
 
-fn add_plan_entries(plan: &Plan, list: &mut List<'_>) {
-    list.add("name", &plan.name);
-    list.add_some("owner", plan.owner.as_ref());
-    list.add_some("description", plan.description.as_ref());
-    plan.labels.iter().for_each(|(label, value)| list.add(&format!("labels.{label}"), value));
-    list.add_some("pattern", plan.pattern.map(Pattern::name));
-    list.add_some("objectives.rto", plan.recovery.rto_ms().map(format));
-    list.add_some("objectives.rpo", plan.rpo_ms.map(format));
-    for data in &plan.data.0 {
-        let step = data.step.map_or("the whole run", |step| &plan.steps[step].name);
-        list.add(&format!("data.{}", data.name), format!("promoted by {step}"));
+fn add_plan_entries<'a>(plan: &'a Plan, list: &mut List<'a>) {
+    let Plan {
+        name,
+        owner,
+        description,
+        labels,
+        pattern,
+        recovery,
+        rpo_ms,
+        params,
+        limits: Limits { parallel, per_region },
+        resources,
+        locks,
+        timeout_ms,
+        on_failure: policy,
+        steps,
+        region_loss,
+        finally,
+        rules,
+        profiles,
+        outputs,
+        // It follows from the other fields.
+        needed_version: _,
+        drills_as_written,
+        ready,
+        data,
+    } = plan;
+    list.add("name", name);
+    list.add_some("owner", owner.as_ref());
+    list.add_some("description", description.as_ref());
+    list.add_by_name("labels", labels);
+    list.add_some("pattern", pattern.map(Pattern::name));
+    list.add_some("objectives.rto", recovery.rto_ms().map(format));
+    list.add_some("objectives.rpo", rpo_ms.map(format));
+    for RecoveredData { name, step } in &data.0 {
+        let step = step.map_or("the whole run", |step| &steps[step].name);
+        list.add(&format!("data.{name}"), format!("promoted by {step}"));
     }
-    list.add_some("clock.stop", plan.recovery.stop().map(|stop| &plan.steps[stop].name));
-    list.add_number("limits.parallel", plan.limits.parallel);
-    list.add_number("limits.perRegion", plan.limits.per_region);
-    list.add_texts("locks", &plan.locks);
-    list.add_duration("timeout", plan.timeout_ms);
-    list.add("onFailure", on_failure(plan.on_failure));
-    if let Some(finally) = &plan.finally.0 {
-        list.add_words("finally", finally.steps.iter().map(|step| &step.name));
+    list.add_some("clock.stop", recovery.stop().map(|stop| &steps[stop].name));
+    list.add_number("limits.parallel", *parallel);
+    list.add_number("limits.perRegion", *per_region);
+    list.add_texts("locks", locks);
+    list.add_duration("timeout", *timeout_ms);
+    list.add("onFailure", on_failure(*policy));
+    list.add_words("finally", finally.0.iter().flat_map(|finally| &finally.steps).map(|step| &step.name));
+    for (number, Rule { source, message, test: _ }) in rules.0.iter().enumerate() {
+        list.add(&format!("rules[{number}]"), source);
+        list.add_some(&format!("rules[{number}].message"), message.as_ref());
     }
-    for (number, rule) in plan.rules.0.iter().enumerate() {
-        list.add(&format!("rules[{number}]"), rule);
-        list.add_some(&format!("rules[{number}].message"), rule.message.as_ref());
+    for (profile, values) in &profiles.0 {
+        list.add_some(&format!("profiles.{profile}"), values.is_empty().then_some("{}"));
+        list.add_by_name(&format!("profiles.{profile}"), values);
     }
-    for (profile, set) in &plan.profiles.0 {
-        set.iter().for_each(|(name, value)| list.add(&format!("profiles.{profile}.{name}"), value));
+    list.add_pairs("outputs", &outputs.0);
+    list.add_some("drills", drills_as_written.0.then_some("as-written"));
+    if let Some(ReadySettings { every_ms, params, if_lost }) = ready.0.as_deref() {
+        list.add("ready.every", every_ms.map_or_else(|| "off".to_owned(), format));
+        list.add_some("ready.ifLost", if_lost.as_ref());
+        list.add_by_name("ready.params", params);
     }
-    list.add_by_name("outputs", &plan.outputs.0);
-    list.add_some("drills", plan.drills_as_written.0.then_some("as-written"));
-    if let Some(ready) = &plan.ready.0 {
-        list.add("ready.every", ready.every_ms.map_or_else(|| "off".to_owned(), format));
-        list.add_some("ready.ifLost", ready.if_lost.as_ref());
-        ready.params.iter().for_each(|(name, value)| list.add(&format!("ready.params.{name}"), value));
+    if let Some(RegionLoss { after_ms, agree, witnesses }) = region_loss.0 {
+        list.add("regionLoss.after", format(after_ms));
+        list.add("regionLoss.agree", agree);
+        list.add_some("regionLoss.witnesses", witnesses.0);
     }
-    if let Some(region_loss) = plan.region_loss.0 {
-        list.add("regionLoss.after", format(region_loss.after_ms));
-        list.add("regionLoss.agree", region_loss.agree);
+    for one in params {
+        param(one, list);
+    }
+    for Resource { name, capacity } in resources {
+        list.of = format!("resource {name}");
+        list.add_number("capacity", Some(*capacity));
+    }
+    // The other fields of `finally` are constants, or copies of those above.
+    for (section, kind) in plan.sections().zip(["step", "finally step"]) {
+        list.plan = section;
+        for step in &section.steps {
+            step::list(kind, step, list);
+        }
     }
 }
 
 fn param(param: &Param, list: &mut List<'_>) {
-    list.add("type", param.kind.name());
-    list.add_some("default", param.default.as_ref());
-    list.add_some("description", param.description.as_ref());
-    list.add_texts("enum", &param.choices);
-    list.add_some("pattern", param.pattern.as_ref());
-    list.add_some("min", param.min.map(|min| param.kind.format_bound(min)));
-    list.add_some("max", param.max.map(|max| param.kind.format_bound(max)));
+    let Param { name, kind, default, description, choices, pattern, min, max } = param;
+    list.of = format!("param {name}");
+    list.add("type", kind.name());
+    list.add_some("default", default.as_ref());
+    list.add_some("description", description.as_ref());
+    list.add_texts("enum", choices);
+    list.add_some("pattern", pattern.as_ref());
+    list.add_some("min", min.map(|min| kind.format_bound(min)));
+    list.add_some("max", max.map(|max| kind.format_bound(max)));
 }
 
 fn on_failure(on_failure: OnFailure) -> &'static str {

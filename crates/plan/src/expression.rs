@@ -225,14 +225,14 @@ fn compile(text: &str, scope: ExpressionScope) -> Result<(Program, Names), Strin
 fn format_syntax_error(text: &str, errors: &cel::ParseErrors) -> String {
     if let Some(brackets) = ["${", "{{"].iter().find(|brackets| text.contains(**brackets)) {
         return format!(
-            "a condition has no `{brackets}` in it; name things as they are, as in `params.to == \"west\"`"
+            "a condition has no `{brackets}` in it; write the name directly, as in `params.to == \"west\"`"
         );
     }
     let Some(error) = errors.errors.first() else {
         return "this is not CEL".to_owned();
     };
     if error.msg.contains("Recursion limit") {
-        return "the condition is nested too deep; let a step work part of it out, and ask for its output"
+        return "the condition is nested too deep; compute a part of it in a step, and use that step's output"
             .to_owned();
     }
     let what = error.msg.split(" expecting ").next().unwrap_or_default();
@@ -252,15 +252,15 @@ fn translate_parser_message(what: &str) -> (String, &'static str) {
         return ("there is a single `=`".to_owned(), "compare with `==`");
     }
     if let Some(at) = what.strip_prefix("token recognition error at: ") {
-        return (format!("{at} is not CEL"), "look for a quote that is not closed, or a character too many");
+        return (format!("{at} is not CEL"), "look for a quote that is not closed, or an extra character");
     }
     if what.contains("<EOF>") {
         return ("the condition ends too early".to_owned(), "add what is missing, or close the bracket");
     }
     if let Some(input) = what.strip_prefix("extraneous input ") {
         return (
-            format!("{input} is too much"),
-            "join two conditions with `&&` or `||`; text stands in quotes",
+            format!("{input} is unexpected"),
+            "join two conditions with `&&` or `||`; text needs quotes",
         );
     }
     (format!("this is not CEL: {what}"), "write a condition such as `params.to == \"west\"`")
@@ -269,13 +269,13 @@ fn translate_parser_message(what: &str) -> (String, &'static str) {
 fn format_error(error: &ExecutionError) -> String {
     match error {
         ExecutionError::NoSuchKey(key) => {
-            format!("there is no `{key}`; ask with `has(…)` first where it may be missing")
+            format!("there is no `{key}`; test it with `has(…)` first if it can be missing")
         }
         ExecutionError::NoSuchOverload(wrong) => {
             let operator = wrong.function().trim_matches('_').to_owned();
             let found = wrong.argument_types().join(" and ");
             format!(
-                "`{operator}` does not take {found}; outputs are text, so make numbers of them with `int(…)` or `double(…)`"
+                "`{operator}` does not take {found}; outputs are text, so convert them with `int(…)` or `double(…)`"
             )
         }
         other => other.to_string(),

@@ -177,6 +177,17 @@ impl Plan {
         self.steps_without_drill_mode()
     }
 
+    /// The keys that it sets, but that have no effect while it runs as a child plan.
+    pub fn keys_ignored_in_child(&self) -> Vec<&'static str> {
+        let keys = [
+            ("objectives.rto", self.recovery.rto_ms().is_some()),
+            ("clock", self.recovery.stop().is_some()),
+            ("profiles", !self.profiles.0.is_empty()),
+            ("ready", self.ready.0.is_some()),
+        ];
+        keys.into_iter().filter_map(|(key, is_set)| is_set.then_some(key)).collect()
+    }
+
     /// Whether `baton ready` lists the plan without being given its name.
     pub fn wants_readiness(&self) -> bool {
         self.ready.0.as_ref().map_or(self.recovery.rto_ms().is_some(), |ready| ready.every_ms.is_some())

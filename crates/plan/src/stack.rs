@@ -8,7 +8,7 @@ use std::thread;
 /// is used.
 const STACK_BYTES: usize = 64 << 20;
 
-const DEFECT: &str = "reading this ended in a defect of ours; please report the text";
+const DEFECT: &str = "Baton failed while reading this text; please report it as a bug";
 
 thread_local! {
     static HAS_LARGE_STACK: Cell<bool> = const { Cell::new(false) };

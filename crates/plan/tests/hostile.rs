@@ -47,7 +47,7 @@ fn ten_thousand_steps_are_a_plan() {
 
 #[test]
 fn one_step_more_is_not() {
-    says(&chain(10_001, |_| String::new()), "10001 steps, and 10000 is the most");
+    says(&chain(10_001, |_| String::new()), "10001 steps, and the limit is 10000");
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn references_across_ten_thousand_steps_are_followed() {
     let source = chain(10_000, |index| format!(", when: 'steps[\"step-{}\"].status != \"x\"'", index / 2));
     let problems = refused(&source);
     assert_eq!(problems.len(), 1, "{problems:?}");
-    assert!(problems[0].message.contains("there only once the step itself is done"), "{}", problems[0]);
+    assert!(problems[0].message.contains("exists only after the step has ended"), "{}", problems[0]);
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_step_has_bounded_needs() {
     let needs: Vec<_> = (0..1001).map(|index| format!("s{index}")).collect();
     says(
         &format!("{HEAD}  - {{name: a, noop: {{}}, needs: [{}]}}\n", needs.join(", ")),
-        "needs 1001 others, and 1000 is the most",
+        "needs 1001 others, and the limit is 1000",
     );
 }
 
@@ -118,8 +118,8 @@ fn long_texts_are_refused_with_a_number() {
     let step = |text: &str| {
         format!("{HEAD}  - {{name: a, region: east, idempotent: true, command: [./a, \"{text}\"]}}\n")
     };
-    says(&step(&"x".repeat(8_000_000)), "8000000 bytes long, and 65536 is the most");
-    says(&step(&"x".repeat(9_000_000)), "longer than 8388608 bytes, which is the most");
+    says(&step(&"x".repeat(8_000_000)), "8000000 bytes long, and the limit is 65536");
+    says(&step(&"x".repeat(9_000_000)), "longer than 8388608 bytes, which is the limit");
     assert!(check(&step(&"x".repeat(65_536))).is_ok());
     for text in
         ["1".repeat(70_000), "${".repeat(30_000), "${params.".repeat(7_000) + "}", "$".repeat(60_000) + "{"]
@@ -132,7 +132,7 @@ fn long_texts_are_refused_with_a_number() {
 
 #[test]
 fn very_many_values_are_refused() {
-    says(&format!("a: [{}]", "1,".repeat(600_000)), "500000 values are the most");
+    says(&format!("a: [{}]", "1,".repeat(600_000)), "more than 500000 values");
     refused(&(0..100_000).fold(String::new(), |text, key| text + &format!("k{key}: 1\n")));
     let params =
         (0..201).fold("  params:\n".to_owned(), |text, n| text + &format!("    p{n}: {{type: string}}\n"));
@@ -180,7 +180,7 @@ fn lists_have_bounds() {
     let step = |field: &str| format!("{HEAD}  - {{name: a, noop: {{}}, {field}}}\n");
     let items = numbered(10_001, |n| format!("i{n}"));
     for field in [format!("forEach: [{items}]"), format!("locks: [{items}]")] {
-        says(&step(&field), "the list has 10001 items, and 10000 is the most");
+        says(&step(&field), "the list has 10001 items, and the limit is 10000");
     }
     says(&step(&format!("forEach: \"{}\"", items.replace(' ', ""))), "10000 items at most, and it has 10001");
     assert!(check(&step(&format!("forEach: [{}]", numbered(10_000, |n| format!("i{n}"))))).is_ok());

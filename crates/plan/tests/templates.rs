@@ -135,7 +135,7 @@ fn a_step_without_a_region_takes_the_template_s_and_else_the_plan_s() {
     let step = "  steps:\n    - {name: a, uses: promote, with: {host: db, to: west}}\n";
     let checked = plan(&format!("  defaults: {{region: south}}\n{step}"), &shelf).unwrap();
     assert_eq!(checked.plan.steps[0].region.as_ref().unwrap().to_string(), "south");
-    assert!(plan(step, &shelf).unwrap_err()[0].message.contains("no region says where"));
+    assert!(plan(step, &shelf).unwrap_err()[0].message.contains("has no region"));
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn a_template_that_may_not_be_repeated_cannot_be_made_to() {
     let bare = "apiVersion: baton/v1\nkind: StepTemplate\nmetadata: {name: charge}\nspec: {idempotent: false, command: ./charge}\n";
     let step = "  steps:\n    - {name: a, region: east, uses: charge, retry: {attempts: 2}}\n";
     let problems = plan(step, &Shelf(vec![template(bare)])).unwrap_err();
-    assert!(problems[0].message.contains("cannot be tried again on its own word"), "{problems:?}");
+    assert!(problems[0].message.contains("cannot be retried"), "{problems:?}");
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn an_undo_needs_a_region_whoever_wrote_it() {
     let wait = "apiVersion: baton/v1\nkind: StepTemplate\nmetadata: {name: pause}\nspec: {wait: 3s, undo: {command: ./back, idempotent: true}}\n";
     let shelf = Shelf(vec![template(wait)]);
     let problems = plan("  steps:\n    - {name: a, uses: pause}\n", &shelf).unwrap_err();
-    assert!(problems[0].message.contains("no region whose agent could do it"), "{problems:?}");
+    assert!(problems[0].message.contains("no region to run it in"), "{problems:?}");
     assert!(plan("  steps:\n    - {name: a, region: east, uses: pause}\n", &shelf).is_ok());
 }
 
@@ -234,7 +234,7 @@ fn a_number_from_a_parameter_is_refused_in_a_template() {
         let source = format!("{head}\nspec: {{params: {{x: {{type: duration}}}}, {work}}}\n");
         let problems = check_document(&source, builtin()).expect_err("it is accepted");
         assert_eq!(problems[0].path, path);
-        assert_eq!(problems[0].message, "only in a plan can a number come from a parameter");
+        assert_eq!(problems[0].message, "a number can come from a parameter only in a plan");
     }
 }
 
@@ -266,6 +266,6 @@ fn a_step_template_cannot_multiply_a_plan_without_limit() {
     let doubled =
         |n: usize| format!("    p{}: {{type: string, default: '${{params.p{n}}}${{params.p{n}}}'}}\n", n + 1);
     assert!(refusal(&(0..10).map(doubled).collect::<String>(), "a", 1).contains("more than 1 MiB"));
-    assert!(refusal("", &"${params.p0}".repeat(300), 1).contains("16 MiB is the most"));
-    assert!(refusal("", "a", 600).contains("32 MiB is the most"));
+    assert!(refusal("", &"${params.p0}".repeat(300), 1).contains("the limit is 16 MiB"));
+    assert!(refusal("", "a", 600).contains("the limit is 32 MiB"));
 }

@@ -134,6 +134,30 @@ fn roles_are_enforced_and_the_verified_name_is_recorded() {
 }
 
 #[test]
+fn a_child_plan_needs_the_role_of_an_operator_wherever_it_is_written() {
+    let mut cluster = start_secured_cluster(&[]);
+    cluster.plan("pay-failover", "  steps: [{name: a, noop: {}}]\n");
+    cluster.invite("shop", &["--person", "shop", "--role", "author", "--plans", "shop-*"]).success();
+    (1..=3).for_each(|id| cluster.wait_until_caught_up(id));
+    cluster.act_as("shop");
+    cluster.plan("shop-child", "  steps: [{name: a, noop: {}}]\n");
+    for spec in [
+        "{steps: [{name: c, plan: CHILD}]}",
+        "{steps: [{name: c, plan: CHILD, inMode: {graceful: {noop: {}}}}]}",
+        "{steps: [{name: a, noop: {}}], finally: [{name: c, plan: CHILD}]}",
+    ] {
+        let register = |child: &str| {
+            let spec = spec.replace("CHILD", child);
+            let text =
+                format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: shop-end}}\nspec: {spec}\n");
+            cluster.baton(&["plan", "register", &cluster.write("shop-end.yaml", &text)])
+        };
+        register("pay-failover").fails_with(7, "needs the role `operator`");
+        register("shop-child").success();
+    }
+}
+
+#[test]
 fn an_alert_starts_only_the_plans_of_its_sender_at_whichever_coordinator_it_arrives() {
     let cluster = start_secured_cluster(&[("w1", "west")]);
     for team in ["shop", "pay"] {

@@ -79,7 +79,9 @@ impl Capped {
         if output.code != 0 {
             // A mistake in the plan would be refused too, and prove nothing.
             let said = output.stderr + &output.stdout;
-            assert!(said.contains("is the most") || said.contains("at most"), "{case}: {said:.2000}");
+            let names_limit =
+                ["is the most", "at most", "the limit"].iter().any(|words| said.contains(words));
+            assert!(names_limit, "{case}: {said:.2000}");
             self.refused += 1;
             return;
         }

@@ -45,7 +45,7 @@ impl ActionReader<'_> {
             let more = if given.len() > 2 { ", and more" } else { "" };
             let message = format!("{} has more than one action: `{first}` and `{second}`{more}", self.who);
             let help = match self.who {
-                "the step" => "make a step of each, and let one need the other",
+                "the step" => "write one step for each, and let one need the other",
                 _ => "keep one of them",
             };
             fields.report_at(*second_at, message, help);
@@ -108,7 +108,7 @@ fn read_question(fields: &Fields<'_>, who: &str) -> Option<Command> {
         fields.report(format!("{who} asks nothing"), list_actions(fields));
     }
     if let [_, (second_at, _), ..] = given.as_slice() {
-        fields.report_at(*second_at, format!("{who} asks more than one thing"), &list_actions(fields));
+        fields.report_at(*second_at, format!("{who} has more than one check"), &list_actions(fields));
         return None;
     }
     given.pop().and_then(|(_, command)| command)
@@ -174,12 +174,12 @@ fn read_process(field: Field<'_>) -> Option<Command> {
         }
         Value::List(arguments) if arguments.len() > MAX_ARGUMENTS => {
             let message =
-                format!("the command has {} arguments, and {MAX_ARGUMENTS} is the most", arguments.len());
+                format!("the command has {} arguments, and the limit is {MAX_ARGUMENTS}", arguments.len());
             field.refuse(message, "pass them in a file")
         }
         Value::List(_) => argv(field),
         Value::Text(text) if text.trim().is_empty() => {
-            field.refuse("the command is empty", "write what the shell is to do")
+            field.refuse("the command is empty", "write the shell command")
         }
         Value::Text(text) => {
             if let Some((word, name)) = joined_by_odd_space(text) {

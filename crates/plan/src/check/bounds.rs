@@ -28,7 +28,7 @@ pub(super) fn read(fields: &Fields<'_>, param: &mut Param) -> Option<()> {
         param.max = bound(field, param.kind);
         right &= param.max.is_some();
         if param.min.zip(param.max).is_some_and(|(min, max)| min > max) {
-            field.report("`max` is less than `min`, so no value would do", "exchange the two");
+            field.report("`max` is less than `min`, so no value is valid", "exchange the two");
             right = false;
         }
     }

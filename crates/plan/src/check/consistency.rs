@@ -43,7 +43,7 @@ fn action_name(action: &Action) -> &'static str {
 pub(super) fn default_region(fields: &Fields<'_>, context: &StepContext<'_>) -> Option<Template> {
     if context.region.is_none() {
         let help = "add `region:` with a region's name or a reference such as ${params.to}, or set `spec.defaults.region`";
-        fields.report("an agent does the step, and no region says where", help);
+        fields.report("the step runs on an agent, but has no region", help);
     }
     context.region.clone().flatten()
 }
@@ -60,7 +60,7 @@ fn assign_region(step: &mut Step, fields: &Fields<'_>, context: &StepContext<'_>
     );
     if is_peoples && !needs_one && step.undo.is_none() {
         step.region = None;
-        let message = format!("`region` means nothing for {}", action_name(&step.work.action));
+        let message = format!("`region` has no effect on {}", action_name(&step.work.action));
         warn(fields, "region", &message);
     }
     Some(())
@@ -73,7 +73,7 @@ fn check_undo(step: &Step, fields: &Fields<'_>) {
     let fault = match undo_refusal(&step.work.action) {
         Some(fault) => fault,
         None if step.region.is_none() && !step.work.action.is_by_agent() => Fault::new(
-            "the step has an `undo`, and no region whose agent could do it",
+            "the step has an `undo`, but no region to run it in",
             "add `region:` to the step: an undo is done by an agent of the step's own region",
         ),
         None => return,
@@ -89,7 +89,7 @@ pub(super) fn undo_refusal(action: &Action) -> Option<Fault> {
         }
         Action::Approval(_) | Action::Gate(_) | Action::Barrier(_) => Some(Fault::new(
             format!("{} has no `undo`, as it changes nothing", action_name(action)),
-            "remove it, or put it on the step whose effect it takes back",
+            "remove it, or put it on the step whose effect it reverts",
         )),
         _ => None,
     }
@@ -97,7 +97,7 @@ pub(super) fn undo_refusal(action: &Action) -> Option<Fault> {
 
 fn check_fan_out(step: &Step, fields: &Fields<'_>) {
     if let (Some(field), Action::Gate(_)) = (fields.get("forEach"), &step.work.action) {
-        let help = "remove it: the condition is the same for every item; a list can be asked with `all` and `exists`";
+        let help = "remove it: the condition is the same for every item; test a list with `all` or `exists`";
         field.report_at_key("a gate has no `forEach`", help);
     }
 }
@@ -114,9 +114,13 @@ fn warn_about_estimate(step: &mut Step, fields: &Fields<'_>) {
     if !is_by_agent_somewhere(step) && !is_noop_of_agent {
         let what = action_name(&step.work.action);
         step.draws.clear();
-        warn(fields, "draws", "`draws` means nothing for a step that no agent does");
-        warn(fields, "elsewhere", "`elsewhere` means nothing for a step that no agent does");
-        warn(fields, "idempotent", &format!("`idempotent` means nothing for {what}, which no agent does"));
+        warn(fields, "draws", "`draws` has no effect on a step that runs without an agent");
+        warn(fields, "elsewhere", "`elsewhere` has no effect on a step that runs without an agent");
+        warn(
+            fields,
+            "idempotent",
+            &format!("`idempotent` has no effect on {what}, which runs without an agent"),
+        );
     }
 }
 

@@ -129,7 +129,7 @@ fn list_keys(object: &'static Object, path: &Path<'_>) -> String {
     let kind = if std::ptr::eq(object, &TEMPLATE_SPEC) { "StepTemplate." } else { "" };
     let path: String =
         path.to_string().split('[').map(|part| part.split_once(']').map_or(part, |(_, rest)| rest)).collect();
-    format!("`baton plan explain {kind}{path}` lists the {} keys that can stand here", names.len())
+    format!("`baton plan explain {kind}{path}` lists the {} keys that are allowed here", names.len())
 }
 
 /// Turns a sentence of the reference into a clause of another sentence.

@@ -98,7 +98,7 @@ pub(super) fn read(
     catalogue: Option<&dyn Catalogue>,
 ) -> Result<Content, Vec<Problem>> {
     if source.len() > MAX_BYTES {
-        let message = format!("the file is longer than {MAX_BYTES} bytes, which is the most");
+        let message = format!("the file is longer than {MAX_BYTES} bytes, which is the limit");
         return Err(file_problem(&message, "split the plan, and keep data out of it"));
     }
     // Parsing needs a deep stack and runs on its own thread. The catalogue is read here, because it may not leave its
@@ -110,7 +110,7 @@ pub(super) fn read(
     let most = if header::kind(&document) == Kind::Trigger { MAX_TRIGGER_REFERENCES } else { MAX_REFERENCES };
     if document.count_references() > most {
         let message = format!(
-            "the file has more than {most} references, with all aliases written out, which is the most"
+            "the file has more than {most} references, with all aliases written out, which is the limit"
         );
         return Err(file_problem(&message, "split the file, or use fewer `${…}`"));
     }
@@ -289,7 +289,7 @@ fn read_top_level<'a>(file: &'a Field<'a>, wanted: &[Kind]) -> Option<(Fields<'a
     }
     if header::is_foreign(document) {
         let help = "a plan has `apiVersion: baton/v1`, `kind: Plan`, `metadata: {name: …}` and `spec: {steps: […]}`; `baton plan explain` says more";
-        return file.refuse("this is no plan of Baton: it has none of a plan's keys", help);
+        return file.refuse("this is not a Baton plan: it has none of a plan's keys", help);
     }
     let kind = header::kind(document);
     let object = match kind {

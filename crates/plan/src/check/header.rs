@@ -95,7 +95,7 @@ fn is_our_version(top: &Fields<'_>) -> bool {
             "use a newer build of Baton for this file".to_owned(),
         ),
         _ => (
-            format!("`apiVersion` is `{}`, which is not a plan of Baton", shortened(&text)),
+            format!("`apiVersion` is `{}`, which Baton does not know", shortened(&text)),
             format!("write `apiVersion: {OWN_API_VERSION}`"),
         ),
     };

@@ -47,12 +47,12 @@ pub(super) fn check_step(step: &Step, fields: &Fields<'_>) {
     let (Some(isolates), Some(field)) = (&step.isolates.0, fields.get("isolates")) else { return };
     let fault = if !step.work.action.is_performed() {
         Fault::new(
-            "nothing that the step does could isolate a region",
+            "the step has no action that could isolate a region",
             "give it a command, or remove `isolates`",
         )
     } else if step.work.probe.is_none() {
         Fault::new(
-            "the step says that it isolates a region, and has no `probe` that could confirm it",
+            "the step isolates a region, but has no `probe` to confirm that",
             "add `probe: {command: …}`, which exits with 0 when every machine that may act there is off: a request \
              that was accepted proves nothing",
         )

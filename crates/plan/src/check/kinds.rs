@@ -33,7 +33,7 @@ pub(super) fn barrier(field: Field<'_>, needs: usize, step_ms: Option<u64>) -> O
     if let (Some(field), None) = (fields.get("onTimeout"), timeout_ms)
         && !fields.has("timeout")
     {
-        let message = "`onTimeout` says what happens when the time is over, and there is no `timeout`";
+        let message = "`onTimeout` needs a `timeout`";
         field.report_at_key(message, "add `timeout: 10m`, or remove `onTimeout`");
     }
     if needs == 0 {
@@ -72,8 +72,8 @@ fn read_child_name(field: Field<'_>, own: Option<&str>) -> Option<String> {
     let plan = read_name(field)?;
     if own == Some(plan.as_str()) {
         return field.refuse(
-            format!("plan `{plan}` would start itself, without end"),
-            "name another plan, or make the steps that repeat a plan of their own",
+            format!("plan `{plan}` would start itself endlessly"),
+            "name another plan, or move the repeated steps into a separate plan",
         );
     }
     Some(plan)
@@ -81,7 +81,7 @@ fn read_child_name(field: Field<'_>, own: Option<&str>) -> Option<String> {
 
 /// Reads values by parameter name, each with its field.
 pub(super) fn read_param_values<'a>(field: &'a Field<'a>) -> Vec<(String, Field<'a>, Option<Template>)> {
-    let example = "write them by the names of the parameters: `{path: /etc/motd}`";
+    let example = "write each value after the name of its parameter: `{path: /etc/motd}`";
     let entries = field.read_entries_as("the values", example);
     entries.into_iter().map(|(name, entry)| (name.to_owned(), entry, value(entry))).collect()
 }
@@ -135,7 +135,7 @@ fn items(field: Field<'_>) -> Option<Items> {
     };
     if items.texts().iter().flat_map(Template::references).any(|reference| *reference == Reference::Item) {
         return field.refuse(
-            "the items cannot be made of `${item}`",
+            "the items cannot contain `${item}`",
             "write them out, or name a parameter or an output",
         );
     }
@@ -155,7 +155,7 @@ fn read_items(field: Field<'_>) -> Option<Vec<Template>> {
     }
     if read.is_empty() {
         return field.refuse(
-            "there is no item, so the step would never be done",
+            "the list of items is empty, so the step would never run",
             "list the items, or remove `forEach`",
         );
     }
@@ -172,7 +172,9 @@ fn text(field: Field<'_>) -> Option<Template> {
     let wrong = match (list_violation(&items, NEWEST), twice) {
         (Some(wanted), _) => format!("the list must have {wanted}"),
         (None, Some(twice)) => format!("`{}` is listed twice", shortened(twice)),
-        (None, None) if items.is_empty() => "there is no item, so the step would never be done".to_owned(),
+        (None, None) if items.is_empty() => {
+            "the list of items is empty, so the step would never run".to_owned()
+        }
         (None, None) => {
             return Some(rewrite_for_first_release(literal).map_or(template.clone(), Template::literal));
         }

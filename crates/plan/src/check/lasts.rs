@@ -48,7 +48,7 @@ fn read_fault(step: &mut Step, fields: &Fields<'_>, context: &StepContext<'_>) {
     match fields.get("lasts") {
         None if fields.has("lasts") => {}
         None => {
-            let help = format!("add `lasts: 2m`; {most} is the most");
+            let help = format!("add `lasts: 2m`; the limit is {most}");
             fields.report("the fault does not say how long it lasts", help);
         }
         Some(field) => {

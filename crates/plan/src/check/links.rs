@@ -143,9 +143,8 @@ fn check_upstream(pairs: &[Pair<'_>], graph: &Graph, report: &Diagnostics) {
     let questions: Vec<_> = pairs.iter().map(|(pair, ..)| *pair).collect();
     let answers = graph.are_upstream(&questions);
     for ((_, usage, name), _) in pairs.iter().zip(answers).filter(|(_, is_upstream)| !is_upstream) {
-        let message = format!(
-            "the step asks about `{name}`, which is not upstream of it, so there may be no answer yet"
-        );
+        let message =
+            format!("the step refers to `{name}`, which is not upstream of it and may not have ended yet");
         report.add_at_reference(usage, Fault::new(message, format!("add `{name}` to its `needs`")));
     }
 }
@@ -153,7 +152,7 @@ fn check_upstream(pairs: &[Pair<'_>], graph: &Graph, report: &Diagnostics) {
 fn unknown_objective(name: &str) -> Fault {
     Fault::new(
         format!("the plan has no objective `{name}`"),
-        format!("say under `spec.objectives` what it is, as in `objectives: {{{name}: 30s}}`"),
+        format!("declare it under `spec.objectives`, as in `objectives: {{{name}: 30s}}`"),
     )
 }
 
@@ -170,17 +169,16 @@ fn unknown_dataset(name: &str, in_finally: bool) -> Fault {
 
 fn item_without_for_each() -> Fault {
     Fault::new(
-        "`${item}` means nothing here, as the step has no `forEach`",
+        "`${item}` has no value here, because the step has no `forEach`",
         "add `forEach` with the items, or write the value out",
     )
 }
 
 fn self_reference(usage: &ReferenceUse) -> Fault {
-    let message =
-        format!("the step asks for `{}`, which is there only once the step itself is done", usage.what);
+    let message = format!("the step refers to `{}`, which exists only after the step has ended", usage.what);
     Fault::new(
         message,
-        "ask for it in a step that needs this one, or in its `undo`; `success` reads the answer as `exit_code`, `stdout` and `outputs`",
+        "use it in a step that needs this one, or in its `undo`; `success` reads the answer as `exit_code`, `stdout` and `outputs`",
     )
 }
 

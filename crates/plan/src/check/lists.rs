@@ -11,7 +11,7 @@ use crate::stored::NEWEST;
 pub(super) fn read_limited_list<'a>(field: &'a Field<'a>, example: &str) -> Vec<Field<'a>> {
     let mut items = field.read_items(example);
     if items.len() > MAX_ITEMS {
-        let message = format!("the list has {} items, and {MAX_ITEMS} is the most", items.len());
+        let message = format!("the list has {} items, and the limit is {MAX_ITEMS}", items.len());
         field.report(message, "shorten it");
         items.truncate(1);
     }
@@ -48,7 +48,7 @@ pub(super) fn is_valid_item(item: Field<'_>, what: &str, text: &str, before: &[S
     let wrong = if text.trim().is_empty() {
         Fault::new(format!("{what} is empty"), "write it, or remove the item")
     } else if text.chars().count() > MAX_ITEM || text.contains(char::is_control) {
-        let message = format!("{what} has more than {MAX_ITEM} characters, or one that cannot be seen");
+        let message = format!("{what} has more than {MAX_ITEM} characters, or an invisible one");
         Fault::new(message, "shorten it to one plain line")
     } else if before.iter().any(|before| before == text) {
         Fault::new(format!("`{}` is listed twice", shortened(text)), "remove one of the two")

@@ -17,7 +17,7 @@ pub(super) fn modes(field: Field<'_>) -> Vec<Setting> {
     let mut modes = Vec::new();
     if field.is_empty_list() {
         let help = "name the modes, or remove the key";
-        field.report("there is no mode, so the step would never be done", help);
+        field.report("the list of modes is empty, so the step would never run", help);
     }
     for item in field.read_items("write `modes: [graceful]`").into_iter().take(100) {
         match read_keyword(item, &SETTINGS) {
@@ -50,7 +50,7 @@ pub(super) fn variants(field: Field<'_>, context: &OverrideContext<'_>) -> Vec<V
     for (key, setting) in SETTINGS {
         let Some(field) = fields.get(key) else { continue };
         if !context.modes.is_empty() && !context.modes.contains(&setting) {
-            let message = format!("the step is not done in mode `{key}`, so there is nothing to override");
+            let message = format!("the step does not run in mode `{key}`, so there is nothing to override");
             let help = format!("remove it, or add `{key}` to the step's `modes`");
             field.report_at_key(message, help);
         }
@@ -62,7 +62,7 @@ pub(super) fn variants(field: Field<'_>, context: &OverrideContext<'_>) -> Vec<V
 fn variant(field: Field<'_>, setting: Setting, context: &OverrideContext<'_>) -> Option<Variant> {
     let fields = field.fields(&VARIANT)?;
     if field.is_empty_mapping() {
-        field.report("the override says nothing", "write what is otherwise in this mode, or remove it");
+        field.report("the override is empty", "set what differs in this mode, or remove it");
     }
     let timeout_ms = fields.get("timeout").and_then(read_open_duration);
     let who = "the override";
@@ -102,9 +102,8 @@ fn check_replacement(fields: &Fields<'_>, base: Option<&Action>) {
     }
     for key in ["approval", "manual", "gate"] {
         if let Some(field) = fields.get(key) {
-            let message =
-                format!("`{key}` can only stand in the place of an approval, a manual step or a gate");
-            let help = format!("make a step of its own of it, with `{key}` and `modes`");
+            let message = format!("`{key}` can only replace an approval, a manual step or a gate");
+            let help = format!("write a separate step with `{key}` and `modes`");
             field.report_at_key(message, help);
         }
     }

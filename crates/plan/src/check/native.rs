@@ -108,7 +108,7 @@ fn json(field: Field<'_>) -> Option<FieldValue> {
         Value::Number(text) => match serde_json::from_str::<serde_json::Number>(text) {
             Ok(number) => Some(FieldValue::Scalar(number.to_string())),
             Err(_) => {
-                let message = format!("`{}` is not a number as JSON has them", shortened(text));
+                let message = format!("`{}` is not a JSON number", shortened(text));
                 field.refuse(message, "write it like `12` or `0.5`, or in quotes as text")
             }
         },
@@ -171,7 +171,7 @@ fn check_pointers(fields: &Fields<'_>, key: &'static str) {
         };
         let is_header = may_be_header && pointer.strip_prefix("header:").is_some_and(|name| !name.is_empty());
         if !pointer.is_empty() && !pointer.starts_with('/') && !is_header {
-            let message = format!("`{}` is no JSON pointer", shortened(pointer));
+            let message = format!("`{}` is not a JSON pointer", shortened(pointer));
             let help = match may_be_header {
                 true => "write `/id` for the answer's field `id`, or `header:ETag` for a header",
                 false => "write `/status` for the answer's field `status`",
@@ -187,11 +187,11 @@ fn check_postgres(fields: &Fields<'_>) {
         && let Some(text) = field.node.text()
     {
         if text.trim().is_empty() {
-            field.report("the SQL is empty", "write what is to be executed");
+            field.report("the SQL is empty", "write the statement to execute");
         }
         if text.contains("${") {
             let help = "write `$1` in its place and the value in `args`, where references are filled in: text that is pasted into SQL is SQL";
-            field.report("no reference is filled in in SQL", help);
+            field.report("references are not replaced in SQL", help);
         }
     }
 }
@@ -209,7 +209,7 @@ fn check_haproxy(fields: &Fields<'_>, is_question: bool) {
         && let Some(text @ ("up" | "down")) = field.node.text()
         && !is_question
     {
-        let message = format!("nobody can set a server {text}: HAProxy finds out by its checks");
+        let message = format!("a server cannot be set to {text}: HAProxy's own checks decide that");
         let help = format!("set `ready`, and ask with `wait: {{until: {{haproxy: {{…, state: {text}}}}}}}`");
         field.report(message, help);
     }

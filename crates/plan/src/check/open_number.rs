@@ -51,7 +51,7 @@ pub(super) fn read_open_share(field: Field<'_>, most: u32) -> Option<u32> {
     }
     let percent = digits.trim().parse().ok().filter(|percent| (1..=100).contains(percent));
     let help = "write one from `1%` to `100%`";
-    percent.map(share).or_else(|| field.refuse(format!("`{}` is no share", shortened(text)), help))
+    percent.map(share).or_else(|| field.refuse(format!("`{}` is not a percentage", shortened(text)), help))
 }
 
 /// The position of the parameter that a field names. The outer `None` means that it names none.
@@ -66,7 +66,7 @@ fn resolve_param(field: Field<'_>, text: &str, kind: ParamKind, range: (i64, i64
     let Some(params) = params.as_deref() else {
         let help = "write the value itself, because it is fixed when the file is registered; a step that uses a step \
                     template can set `timeout` and `retry` from the parameters of its plan";
-        return field.refuse("only in a plan can a number come from a parameter", help);
+        return field.refuse("a number can come from a parameter only in a plan", help);
     };
     let template = field.accept(Template::parse(text.trim()))?;
     let Some(name) = template.as_param() else {

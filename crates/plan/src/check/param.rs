@@ -25,8 +25,8 @@ pub(super) fn read(field: Field<'_>) -> Vec<Param> {
     let entries = field.read_entries_as("params", "write `params: {to: {type: region}}`");
     if entries.len() > MAX_PARAMS {
         field.report(
-            format!("there are {} parameters, and {MAX_PARAMS} is the most", entries.len()),
-            "give the steps a file to read",
+            format!("there are {} parameters, and the limit is {MAX_PARAMS}", entries.len()),
+            "put the values in a file that the steps read",
         );
         return Vec::new();
     }
@@ -72,10 +72,10 @@ fn param(field: Field<'_>, name: &str, above: &[Param]) -> Param {
         {
             field.diagnostics.needs_version(since::PARAMETER_SYNTAX);
         } else if let Err(message) = param.check(default, FIRST) {
-            field.report(message, "change the default, or what the parameter takes");
+            field.report(message, "change the default, or the values that the parameter allows");
         } else if default.contains("${params.") {
-            let message = format!("the default of `{name}` stays as it stands, with its `${{params.`");
-            let help = "a default can name the parameters that stand above it, and nothing else";
+            let message = format!("the default of `{name}` is used literally, including its `${{params.`");
+            let help = "a default can name only the parameters above it";
             field.warn(message, help);
         }
     }

@@ -26,7 +26,7 @@ pub(super) fn approval(field: Field<'_>, step_ms: Option<u64>) -> Option<Approva
     if let (Some(field), None) = (fields.get("onTimeout"), timeout_ms)
         && !fields.has("timeout")
     {
-        let message = "`onTimeout` says what silence means, and there is no `timeout`";
+        let message = "`onTimeout` needs a `timeout`";
         field.report_at_key(message, "add `timeout: 10m`, or remove `onTimeout`");
     }
     let two_person = fields.get("twoPerson").and_then(read_flag).unwrap_or(false);
@@ -60,7 +60,7 @@ pub(super) fn manual(field: Field<'_>, step_ms: Option<u64>) -> Option<Manual> {
 fn read_message(field: Field<'_>, what: &str) -> Option<Template> {
     let template = template(field)?;
     if template.as_literal().is_some_and(|text| text.trim().is_empty()) {
-        return field.refuse(format!("`{what}` is empty"), "say what somebody has to know to answer");
+        return field.refuse(format!("`{what}` is empty"), "write what a person needs to know to answer");
     }
     Some(template)
 }
@@ -75,7 +75,7 @@ pub(super) fn read_timeout(fields: &Fields<'_>, step_ms: Option<u64>) -> Option<
     let Some(field) = fields.get("timeout") else { return step_ms };
     if step_ms.is_some() {
         let message =
-            format!("{} has a timeout of its own, so that of the step means nothing", fields.object.name);
+            format!("{} has its own timeout, so the step's timeout has no effect", fields.object.name);
         field.warn_at_key(message, "keep one of the two");
     }
     read_open_duration(field)

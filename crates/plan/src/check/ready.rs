@@ -38,7 +38,7 @@ pub(super) fn settings(field: Field<'_>, params: &[Param]) -> Option<ReadySettin
     let given = fields.get("params").map(|field| rules::profile(field, params)).unwrap_or_default();
     let references = field.diagnostics.take_references();
     for reference in &references {
-        let message = format!("`{}` cannot stand in `ready.params`", reference.what);
+        let message = format!("`{}` is not allowed in `ready.params`", reference.what);
         field.diagnostics.add_at_reference(reference, Fault::new(message, "write the value itself"));
     }
     let unset = params.iter().filter(|param| param.default.is_none() && !given.contains_key(&param.name));

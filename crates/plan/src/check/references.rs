@@ -53,7 +53,7 @@ impl Field<'_> {
     fn check_ending(&self, name: &str) {
         if RunField::OF_END.contains(&name) && !self.diagnostics.in_finally {
             let message = format!("`run.{name}` is known only when the run has ended");
-            let help = "use it in the steps of `finally`; `steps.NAME.status` is what became of a step";
+            let help = "use it in the steps of `finally`; `steps.NAME.status` has the result of a step";
             self.report(message, help);
         }
     }

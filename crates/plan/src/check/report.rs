@@ -145,7 +145,7 @@ impl Diagnostics {
         };
         if self.unlisted.get() > 0 {
             let message = format!("{} further problems are not listed", self.unlisted.get());
-            let fault = Fault::new(message, "mend the ones above and check again");
+            let fault = Fault::new(message, "fix the ones above and check again");
             problems.push(problem("", Position { line, column }, fault));
         }
         Err(problems)

@@ -61,7 +61,7 @@ pub(super) fn profiles(field: Field<'_>, params: &[Param]) -> BTreeMap<String, B
     // Profiles are read before the steps, so every reference collected here comes from a profile.
     for usage in field.diagnostics.take_references() {
         let help = "write the value: it is known before a run starts";
-        let message = format!("`{}` cannot stand in a profile", usage.what);
+        let message = format!("`{}` is not allowed in a profile", usage.what);
         field.diagnostics.add_at_reference(&usage, Fault::new(message, help));
     }
     profiles

@@ -137,7 +137,7 @@ fn check_plan_references(params: &[Param], place: &str, help: &str, report: &Dia
     for usage in report.take_references() {
         let fault = match &usage.what {
             ReferenceTarget::Param(name) => links::unknown_param(name, params),
-            what => Some(Fault::new(format!("`{what}` cannot stand in {place}"), help)),
+            what => Some(Fault::new(format!("`{what}` is not allowed in {place}"), help)),
         };
         if let Some(fault) = fault {
             report.add_at_reference(&usage, fault);
@@ -183,7 +183,7 @@ fn steps(
     let nodes = field.read_items("write the steps as a list, each with `- name: …`");
     if nodes.len() > MAX_STEPS {
         return field.refuse(
-            format!("the plan has {} steps, and {MAX_STEPS} is the most", nodes.len()),
+            format!("the plan has {} steps, and the limit is {MAX_STEPS}", nodes.len()),
             "split the plan",
         );
     }
@@ -216,7 +216,7 @@ fn read_within_limits(nodes: Vec<Field<'_>>, context: &StepContext<'_>) -> Optio
                 let (size, most) = (size::format(bytes), size::format(most));
                 return node.refuse(
                     format!(
-                        "with step templates and defaults, {what} come to {size}, and {most} is the most"
+                        "with step templates and defaults, {what} come to {size}, and the limit is {most}"
                     ),
                     "split the plan, or keep long texts in files on the agents' hosts",
                 );

@@ -66,7 +66,7 @@ fn needs(field: Field<'_>) -> Vec<(String, Position)> {
     }
     let items = field.read_items("write `needs: [first-step, second-step]`");
     if items.len() > MAX_NEEDS {
-        let message = format!("the step needs {} others, and {MAX_NEEDS} is the most", items.len());
+        let message = format!("the step needs {} others, and the limit is {MAX_NEEDS}", items.len());
         field.report(message, "put a `noop` step between, which needs them all");
         return Vec::new();
     }
@@ -134,7 +134,7 @@ fn agents(fields: &Fields<'_>) -> Option<AgentChoice> {
     if let Some(field) = fields.get("agent") {
         if fields.has("agents") {
             let help = "name the agent, or the labels of several";
-            field.report_at_key("`agent` and `agents` say the same twice", help);
+            field.report_at_key("the step has both `agent` and `agents`", help);
         }
         return template(field).map(AgentChoice::Name);
     }

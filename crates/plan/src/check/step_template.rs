@@ -122,16 +122,16 @@ fn check_references(name: Option<&str>, params: &[Param], report: &Diagnostics) 
                 continue;
             }
             ReferenceTarget::Output(step, _) if Some(step.as_str()) == name => Fault::new(
-                "a step template's own outputs are there only once the step is done",
-                "ask for them in `undo`; `success` reads them as `outputs`",
+                "a step template's own outputs exist only after the step has ended",
+                "use them in `undo`; `success` reads them as `outputs`",
             ),
             ReferenceTarget::Objective(_) | ReferenceTarget::Data(_) => Fault::new(
-                format!("a step template knows no plan, so `{}` means nothing in it", usage.what),
+                format!("a step template cannot use `{}`, which belongs to a plan", usage.what),
                 own,
             ),
-            ReferenceTarget::Item => Fault::new("a step template knows no `${item}`", own),
+            ReferenceTarget::Item => Fault::new("a step template cannot use `${item}`", own),
             ReferenceTarget::Status(_) | ReferenceTarget::Output(..) => Fault::new(
-                format!("a step template knows no other steps, so `{}` means nothing in it", usage.what),
+                format!("a step template cannot use `{}`, which belongs to another step", usage.what),
                 own,
             ),
         };

@@ -23,7 +23,7 @@ pub(super) fn value(field: Field<'_>) -> Option<Template> {
     }
     let text = join_list(read_limited_list(&field, ""))?;
     if text.len() > MAX_TEXT {
-        let message = format!("the list is {} bytes long, and {MAX_TEXT} is the most", text.len());
+        let message = format!("the list is {} bytes long, and the limit is {MAX_TEXT}", text.len());
         return field.refuse(message, "shorten it");
     }
     parse_template(field, &text)

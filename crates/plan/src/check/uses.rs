@@ -93,7 +93,7 @@ pub(super) fn read(
 fn refuse_template_keys(fields: &Fields<'_>) {
     for key in STEP.keys.iter().map(|key| key.name).filter(|key| !KEYS_BESIDE_USES.contains(key)) {
         if let Some(field) = fields.get(key) {
-            let message = format!("`{key}` cannot stand beside `uses`: the step template says it");
+            let message = format!("`{key}` is not allowed with `uses`, because the step template sets it");
             let help = format!("remove `{key}`, or write the step out without `uses`");
             field.report_at_key(message, help);
         }

@@ -15,7 +15,7 @@ pub(super) const MAX_DURATION_MS: u64 = 366 * 24 * 3_600_000;
 pub(super) fn read_scalar(field: Field<'_>) -> Option<String> {
     match scalar_text(field.node) {
         Some(text) if text.len() > MAX_TEXT => {
-            let message = format!("the text is {} bytes long, and {MAX_TEXT} is the most", text.len());
+            let message = format!("the text is {} bytes long, and the limit is {MAX_TEXT}", text.len());
             field.refuse(message, "put it in a file on the agents' hosts and name the file here")
         }
         Some(text) if text.contains('\0') => field.refuse(
@@ -23,7 +23,7 @@ pub(super) fn read_scalar(field: Field<'_>) -> Option<String> {
             "remove it: no argument or variable of a process can hold one",
         ),
         Some(text) => Some(text.to_owned()),
-        None => field.refuse_type("text", "write one line of text; \"\" is the empty one"),
+        None => field.refuse_type("text", "write one line of text; \"\" is an empty text"),
     }
 }
 
@@ -49,7 +49,7 @@ pub(super) fn invalid_name(text: &str) -> Fault {
     let message = match text.len() {
         0 => "the name is empty".to_owned(),
         1..=63 => format!("`{}` cannot be a name", shortened(text)),
-        length => format!("the name is {length} bytes long, and 63 is the most"),
+        length => format!("the name is {length} bytes long, and the limit is 63"),
     };
     let dashed = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' };
     let near: String = text.chars().take(64).map(dashed).collect();
@@ -127,10 +127,8 @@ fn read_duration_value(field: Field<'_>, allows_zero: bool) -> Option<u64> {
         return field.refuse_type("a duration", "write one like `500ms`, `90s`, `15m` or `1h30m`");
     };
     match duration::parse(text) {
-        Ok(0) if !allows_zero => field.refuse(
-            format!("{} cannot be nothing", field.name()),
-            "write a longer duration, or remove the key",
-        ),
+        Ok(0) if !allows_zero => field
+            .refuse(format!("{} cannot be zero", field.name()), "write a longer duration, or remove the key"),
         Ok(ms) if ms > MAX_DURATION_MS => {
             field.refuse(format!("`{}` is longer than a year", shortened(text)), "write a shorter duration")
         }

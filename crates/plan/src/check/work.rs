@@ -107,7 +107,7 @@ fn default_idempotent(fields: &Fields<'_>, who: &str, base: Option<&Work>) -> Op
     let Some((key, field)) = command_field(fields).filter(|_| !fields.has("lasts")) else {
         return Some(base.is_none_or(|base| base.idempotent));
     };
-    let message = format!("{who} does not say whether its {key} may be done twice");
+    let message = format!("{who} does not say whether its {key} can safely be repeated");
     let help = "add `idempotent: true` if doing it twice is the same as doing it once: a lost attempt is then simply repeated; \
                 add `idempotent: false` if not: it is then never attempted twice unless the first attempt is known not to have happened";
     fields.report_at(field.key_at, message, help);
@@ -147,16 +147,15 @@ pub(super) fn check_retry_is_safe(
     let what = who.trim_start_matches("the ");
     let article = if what.starts_with(['o', 'u']) { "an" } else { "a" };
     let message = format!(
-        "{article} {what} that is not idempotent cannot be tried again on its own word that it failed"
+        "{article} {what} that is not idempotent cannot be retried, because a failed attempt may have had an effect"
     );
     let help = "add a `probe` that tells whether it happened (it is asked before every attempt), or name in `noEffect` the exit codes \
                 that say that nothing happened, or";
     match fields.get("retry") {
         Some(field) => field.report_at_key(message, format!("{help} remove `retry`")),
         None => {
-            let help = format!(
-                "{help} write `retry: {{attempts: 1}}` here, as the step's own `retry` holds otherwise"
-            );
+            let help =
+                format!("{help} write `retry: {{attempts: 1}}` here, or the step's own `retry` applies");
             fields.report(message, help);
         }
     }
@@ -174,8 +173,8 @@ pub(super) fn undo(field: Field<'_>, timeout_ms: u64) -> Option<Work> {
         let action =
             ActionReader { who: "the undo", plan: None, needs: 0, timeout_ms: None }.require(&fields);
         if let (Some(Action::WaitFor(_)), Some(field)) = (&action, fields.get("wait")) {
-            let help = "write `wait: {until: {command: …}}`, or `noop: {}` if nothing is to be taken back";
-            field.report("an undo that only lets time pass takes nothing back", help);
+            let help = "write `wait: {until: {command: …}}`, or `noop: {}` if there is nothing to revert";
+            field.report("an undo that only waits reverts nothing", help);
         }
         warn_about_unused_keys(&fields, action.as_ref());
         let written_ms = fields.get("timeout").and_then(read_open_duration);
@@ -195,7 +194,7 @@ pub(super) fn warn_about_unused_keys(fields: &Fields<'_>, action: Option<&Action
     }
     for key in ["probe", "noEffect", "fenced", "strict", "retry", "success"] {
         if let Some(field) = fields.get(key) {
-            field.warn_at_key(format!("`{key}` means nothing for a step without a `command`"), "remove it");
+            field.warn_at_key(format!("`{key}` has no effect on a step without a `command`"), "remove it");
         }
     }
 }

@@ -81,6 +81,7 @@ fn no_two_different_plans_have_the_same_entries() {
             let mangled = format!("{}{other}{}", &source[..at], &source[at + 1..]);
             let Ok(new) = crate::check(&mangled).map(|checked| checked.plan) else { continue };
             assert_eq!(diff(&old, &new).is_empty(), old == new, "{mangled}");
+            assert_eq!(entries(&old) == entries(&new), old == new, "{mangled}");
             changed += usize::from(old != new);
         }
     }

@@ -80,7 +80,7 @@ fn space_name(letter: char) -> Option<&'static str> {
         '\u{a0}' | '\u{202f}' | '\u{2007}' => "a no-break space",
         '\u{2000}'..='\u{200a}' | '\u{205f}' => "a space of another width",
         '\u{3000}' => "a full-width space",
-        '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{ad}' | '\u{feff}' => "a character that nobody sees",
+        '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{ad}' | '\u{feff}' => "an invisible character",
         _ => return None,
     })
 }

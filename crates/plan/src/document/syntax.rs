@@ -19,7 +19,7 @@ pub(super) fn explain(error: &Error, source: &str) -> (Position, Fault) {
         Error::DuplicateMappingKey { key, .. } => duplicate(key.as_deref().unwrap_or("this")),
         Error::UnsupportedTag { .. } => {
             let tag = text.trim_start_matches("unsupported ");
-            Fault::new(format!("the {tag} means nothing here"), "remove it; a plan needs no tags")
+            Fault::new(format!("the {tag} is not supported"), "remove it; a plan needs no tags")
         }
         Error::UnknownAnchor { .. } => Fault::new(
             format!("`{}` stands for an anchor that is not defined above", first_word(&rest)),
@@ -78,7 +78,7 @@ fn explain_limit(text: &str) -> Option<Fault> {
     } else if text.contains("recursive references") {
         ("this anchor contains itself".to_owned(), "write the value out")
     } else if text.contains("budget breached") {
-        (format!("the file holds too much: {MAX_VALUES} values are the most"), "split the plan in two")
+        (format!("the file has more than {MAX_VALUES} values"), "split the plan in two")
     } else {
         return None;
     };
@@ -88,7 +88,7 @@ fn explain_limit(text: &str) -> Option<Fault> {
 fn explain_grammar(text: &str, line: &str, rest: &str) -> Fault {
     if rest.starts_with('$') || (text.contains("flow") && line.contains("${")) {
         let message =
-            "a reference inside `[…]` or `{…}` must stand in quotes, as YAML takes its `{` for a mapping";
+            "a reference inside `[…]` or `{…}` must be in quotes, because YAML reads its `{` as a mapping";
         return Fault::new(message, "write \"${params.NAME}\" with the quotes");
     }
     if text.contains("mapping values are not allowed") {
@@ -125,12 +125,12 @@ const PARSER_MESSAGES: [(&str, &str, &str); 11] = [
     ),
     (
         "illegal placement of ':'",
-        "a `:` cannot stand here",
+        "a `:` is not allowed here",
         "look above for a `[`, `{` or quote that is not closed",
     ),
     (
         "multiline quoted scalar",
-        "the text in quotes goes on into this line",
+        "the quoted text continues on this line",
         "close the quote on the line where it starts",
     ),
     (
@@ -169,7 +169,7 @@ fn misplaced_colon(line: &str) -> Fault {
         );
     }
     Fault::new(
-        "a `:` cannot stand here",
+        "a `:` is not allowed here",
         "the line above may lack its `:`, or this line is indented deeper than the ones it belongs to",
     )
 }

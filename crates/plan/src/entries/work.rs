@@ -3,10 +3,13 @@
 use super::{List, json, quoted};
 use crate::duration::format;
 use crate::expression::Expression;
-use crate::native::{FieldValue, NOTHING_HAPPENED};
+use crate::native::{FieldValue, NOTHING_HAPPENED, Native};
 use crate::plan::work::SINGLE_ATTEMPT;
-use crate::plan::{Action, Command, Plan, Probe, Retry, TimeoutAnswer, Work};
+use crate::plan::{
+    Action, Approval, Barrier, Child, Command, Gate, Manual, Plan, Probe, Retry, TimeoutAnswer, Work,
+};
 use crate::ready::ReadyCheck;
+use crate::reference::Template;
 
 pub(super) fn ready(check: &ReadyCheck, list: &mut List<'_>) {
     match check {
@@ -16,19 +19,20 @@ pub(super) fn ready(check: &ReadyCheck, list: &mut List<'_>) {
 }
 
 pub(super) fn work(work: &Work, list: &mut List<'_>) {
-    action(&work.action, list);
-    list.add("idempotent", work.idempotent);
-    list.add_flag("strict", work.strict);
-    list.add_flag("fenced", work.fenced);
+    let Work { action, idempotent, strict, fenced, no_effect, probe, success, timeout_ms, retry } = work;
+    self::action(action, list);
+    list.add("idempotent", idempotent);
+    list.add_flag("strict", *strict);
+    list.add_flag("fenced", *fenced);
     // Every native action has this code by default, and plans do not set it.
-    let codes = work.no_effect.iter().filter(|code| !work.action.is_native() || **code != NOTHING_HAPPENED);
+    let codes = no_effect.iter().filter(|code| !action.is_native() || **code != NOTHING_HAPPENED);
     list.add_words("noEffect", codes);
-    if let Some(probe) = &work.probe {
+    if let Some(probe) = probe {
         self::probe(probe, list);
     }
-    list.add_some("success", work.success.as_ref().map(Expression::source));
-    list.add_duration("timeout", Some(work.timeout_ms));
-    list.add_some("retry", retry(work.retry, list.plan));
+    list.add_some("success", success.as_ref().map(Expression::source));
+    list.add_duration("timeout", Some(*timeout_ms));
+    list.add_some("retry", self::retry(*retry, list.plan));
 }
 
 fn action(action: &Action, list: &mut List<'_>) {
@@ -40,40 +44,39 @@ fn action(action: &Action, list: &mut List<'_>) {
         Action::WaitStable { probe, interval_ms, stable_ms } => {
             until(probe, *interval_ms, Some(*stable_ms), list)
         }
-        Action::Approval(approval) => {
-            list.add("approval", &approval.message);
-            list.add("approval.approvers", approval.approvers);
-            list.add_texts("approval.roles", &approval.roles);
-            list.add_duration("approval.timeout", approval.timeout_ms);
-            let approves = approval.on_timeout == TimeoutAnswer::Approve;
-            list.add_some("approval.onTimeout", approves.then_some("approve"));
-            list.add_flag("approval.twoPerson", approval.two_person);
+        Action::Approval(Approval { message, approvers, roles, timeout_ms, on_timeout, two_person }) => {
+            list.add("approval", message);
+            list.add("approval.approvers", approvers);
+            list.add_texts("approval.roles", roles);
+            list.add_duration("approval.timeout", *timeout_ms);
+            list.add_some("approval.onTimeout", (*on_timeout == TimeoutAnswer::Approve).then_some("approve"));
+            list.add_flag("approval.twoPerson", *two_person);
         }
-        Action::Manual(manual) => {
-            list.add("manual", &manual.instructions);
-            list.add_texts("manual.roles", &manual.roles);
-            list.add_duration("manual.timeout", manual.timeout_ms);
+        Action::Manual(Manual { instructions, roles, timeout_ms }) => {
+            list.add("manual", instructions);
+            list.add_texts("manual.roles", roles);
+            list.add_duration("manual.timeout", *timeout_ms);
         }
-        Action::Gate(gate) => {
-            list.add("gate", gate.expression.source());
-            list.add_duration("gate.timeout", gate.timeout_ms);
+        Action::Gate(Gate { expression, timeout_ms }) => {
+            list.add("gate", expression.source());
+            list.add_duration("gate.timeout", *timeout_ms);
         }
-        Action::Barrier(barrier) => {
-            list.add_number("barrier.atLeast", Some(barrier.at_least));
-            list.add_duration("barrier.timeout", barrier.timeout_ms);
-            list.add_some("barrier.onTimeout", barrier.proceed.then_some("proceed"));
+        Action::Barrier(Barrier { at_least, timeout_ms, proceed }) => {
+            list.add_number("barrier.atLeast", Some(*at_least));
+            list.add_duration("barrier.timeout", *timeout_ms);
+            list.add_some("barrier.onTimeout", proceed.then_some("proceed"));
         }
-        Action::Child(child) => {
-            list.add("plan", &child.plan);
-            list.add_by_name("plan.params", &child.params);
+        Action::Child(Child { plan, params }) => {
+            list.add("plan", plan);
+            list.add_pairs("plan.params", params);
         }
     }
 }
 
 fn until(probe: &Command, interval_ms: u64, stable_ms: Option<u64>, list: &mut List<'_>) {
-    match probe {
-        Command::Shell(_) | Command::Argv(_) => list.add("wait.until", process(probe)),
-        other => list.within("wait.until", |list| command(other, list)),
+    match process(probe) {
+        Some(text) => list.add("wait.until", text),
+        None => list.within("wait.until", |list| command(probe, list)),
     }
     list.add_duration("wait.every", Some(interval_ms));
     list.add_duration("wait.stableFor", stable_ms);
@@ -83,25 +86,31 @@ fn command(command: &Command, list: &mut List<'_>) {
     match command {
         Command::Secretive { run, secrets } => {
             self::command(run, list);
-            list.add_by_name("command.secrets", secrets);
+            list.add_pairs("command.secrets", secrets);
         }
         Command::Placed { run, env, workdir, user } => {
-            list.add("command", process(run));
-            list.add_by_name("command.env", env);
+            self::command(run, list);
+            list.add_pairs("command.env", env);
             list.add_some("command.workdir", workdir.as_ref());
             list.add_some("command.user", user.as_ref());
         }
-        Command::Native(native) => native_entries(native.kind.word(), &native.fields, list),
-        command => list.add("command", process(command)),
+        Command::Native(Native { kind, fields }) => native_entries(kind.word(), fields, list),
+        Command::Shell(_) | Command::Argv(_) => list.add_some("command", process(command)),
     }
 }
 
 /// The entries of a native action's values: one for each text, but only one for a whole list.
 fn native_entries(field: &str, values: &[(String, FieldValue)], list: &mut List<'_>) {
+    let is_json = |text: &Template| serde_json::from_str::<serde_json::Value>(&text.to_string()).is_ok();
     for (name, value) in values {
+        let field = format!("{field}.{name}");
         match value {
-            FieldValue::Map(inner) => native_entries(&format!("{field}.{name}"), inner, list),
-            other => list.add(&format!("{field}.{name}"), in_one_line(other)),
+            FieldValue::Map(inner) if !inner.is_empty() => native_entries(&field, inner, list),
+            // In a body, the text "1" is not the number 1.
+            FieldValue::Text(text) if field.starts_with("http.json") && is_json(text) => {
+                list.add(&field, quoted(&text.to_string()))
+            }
+            other => list.add(&field, in_one_line(other)),
         }
     }
 }
@@ -126,29 +135,32 @@ fn in_one_line(value: &FieldValue) -> String {
     }
 }
 
-/// The text of a process: a shell string unchanged, and arguments in brackets.
-fn process(command: &Command) -> String {
+/// The text of a shell string or of arguments; `None` if the command needs several entries.
+fn process(command: &Command) -> Option<String> {
     match command {
         // In quotes if it looks like arguments or quoted text.
-        Command::Shell(text) if text.starts_with(['[', '"']) => quoted(text),
-        Command::Shell(text) => text.clone(),
-        Command::Argv(arguments) => json(arguments),
-        Command::Secretive { run, .. } | Command::Placed { run, .. } => process(run),
-        Command::Native(native) => native.kind.word().to_owned(),
+        Command::Shell(text) if text.starts_with(['[', '"']) => Some(quoted(text)),
+        Command::Shell(text) => Some(text.clone()),
+        Command::Argv(arguments) => Some(json(arguments)),
+        Command::Secretive { .. } | Command::Placed { .. } | Command::Native(_) => None,
     }
 }
 
 /// One entry for the probe if it is a process, several if it is a native action.
 fn probe(probe: &Probe, list: &mut List<'_>) {
-    let (Command::Shell(_) | Command::Argv(_)) = probe.command else { return question("probe", probe, list) };
-    let timeout = list.plan.written_duration(probe.timeout_ms);
-    list.add("probe", format!("{}, at most {timeout}", process(&probe.command)));
+    let Probe { command, timeout_ms } = probe;
+    match process(command) {
+        Some(text) => {
+            list.add("probe", format!("{text}, at most {}", list.plan.written_duration(*timeout_ms)))
+        }
+        None => question("probe", probe, list),
+    }
 }
 
-fn question(field: &str, probe: &Probe, list: &mut List<'_>) {
+fn question(field: &str, Probe { command, timeout_ms }: &Probe, list: &mut List<'_>) {
     list.within(field, |list| {
-        command(&probe.command, list);
-        list.add_duration("timeout", Some(probe.timeout_ms));
+        self::command(command, list);
+        list.add_duration("timeout", Some(*timeout_ms));
     });
 }
 

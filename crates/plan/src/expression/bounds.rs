@@ -8,7 +8,7 @@ const MAX_DEPTH: usize = 24;
 /// The largest number of operators, dots, commas and brackets together.
 const MAX_OPERATORS: usize = 250;
 
-const SIMPLER: &str = "let a step work part of it out, and ask for its output";
+const SIMPLER: &str = "compute a part of it in a step, and use that step's output";
 
 pub(super) fn check(text: &str) -> Result<(), String> {
     if text.trim().is_empty() {
@@ -16,7 +16,7 @@ pub(super) fn check(text: &str) -> Result<(), String> {
     }
     if text.len() > MAX_BYTES {
         return Err(format!(
-            "the condition is {} bytes long, and {MAX_BYTES} is the most; {SIMPLER}",
+            "the condition is {} bytes long, and the limit is {MAX_BYTES}; {SIMPLER}",
             text.len()
         ));
     }

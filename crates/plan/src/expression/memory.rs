@@ -65,7 +65,7 @@ pub(super) fn check(condition: &IdedExpr, context: &Context<'_, '_>) -> Result<(
     estimate.visit(condition);
     if estimate.bytes > MAX_BYTES {
         return Err(format!(
-            "its values could come to more than {}, which is the most; let a step work part of it out, and ask for its \
+            "its values could come to more than {}, which is the limit; let a step work part of it out, and ask for its \
              output",
             size::format(MAX_BYTES)
         ));

@@ -85,7 +85,7 @@ impl NameChecker<'_> {
             Expr::List(list) => list.elements.iter().try_for_each(|element| self.visit(&element.expr)),
             Expr::Map(map) => map.entries.iter().try_for_each(|entry| self.entry(&entry.expr)),
             Expr::Struct(message) => Err(format!(
-                "`{}{{…}}` makes a message, and a condition knows no messages; compare texts, numbers and lists",
+                "`{}{{…}}` creates a message, which conditions do not support; compare texts, numbers and lists",
                 message.type_name
             )),
             Expr::Literal(_) | Expr::Unspecified => Ok(()),
@@ -118,7 +118,7 @@ impl NameChecker<'_> {
     fn comprehension(&mut self, inner: &ComprehensionExpr) -> Result<(), String> {
         self.visit(&inner.iter_range.expr)?;
         if self.depth == MAX_COMPREHENSIONS {
-            return Err("all, exists, map and filter cannot stand inside one another; let a step work part of it out, and ask for its output".to_owned());
+            return Err("all, exists, map and filter cannot be nested; compute a part of it in a step, and use that step's output".to_owned());
         }
         self.depth += 1;
         let known = self.locals.len();
@@ -146,25 +146,25 @@ impl NameChecker<'_> {
                 self.names.used.item = true;
                 Ok(())
             }
-            ITEM => Err("there is no variable `item` here; the condition of a fan-out knows it: `forEach: {items: …, when: …}`".to_owned()),
+            ITEM => Err("there is no variable `item` here; it exists only in the condition of a fan-out: `forEach: {items: …, when: …}`".to_owned()),
             _ if of_answer => Err(format!(
-                "there is no variable `{name}` here; `exit_code`, `stdout`, `stderr` and `outputs` are those of the step's own action, and known in `success` alone"
+                "there is no variable `{name}` here; `exit_code`, `stdout`, `stderr` and `outputs` belong to the step's own action, and exist only in `success`"
             )),
-            "params" => Err("the condition asks for all `params` at once; name the one, as in `params.to`".to_owned()),
-            "run" => Err("the condition asks for all of `run` at once; name the field, as in `run.mode`".to_owned()),
-            "objectives" => Err("the condition asks for all `objectives` at once; name the one, as in `objectives.rpo`".to_owned()),
-            "data" => Err("the condition asks for all `data` at once; name the dataset, as in `data.orders.west.behind_ms`".to_owned()),
+            "params" => Err("the condition uses `params` as a whole; name one parameter, as in `params.to`".to_owned()),
+            "run" => Err("the condition uses `run` as a whole; name one field, as in `run.mode`".to_owned()),
+            "objectives" => Err("the condition uses `objectives` as a whole; name one objective, as in `objectives.rpo`".to_owned()),
+            "data" => Err("the condition uses `data` as a whole; name one dataset, as in `data.orders.west.behind_ms`".to_owned()),
             _ if self.text.contains("data.") && self.text.contains('-') => Err(format!(
                 "there is no variable `{name}`; a name with a dash in it must be written `data[\"a-b\"][\"us-west\"].behind_ms`, or CEL reads a minus"
             )),
-            "steps" => Err("the condition asks for all `steps` at once; name the one, as in `steps.check.status`: whether it is upstream must be known before the run".to_owned()),
+            "steps" => Err("the condition uses `steps` as a whole; name one step, as in `steps.check.status`: whether it is upstream must be known before the run".to_owned()),
             _ if self.text.contains("steps.") && self.text.contains('-') => Err(format!(
                 "there is no variable `{name}`; a step's name with a dash in it must be written `steps[\"a-b\"].outputs.key`, or CEL reads a minus"
             )),
             _ if self.scope == ExpressionScope::Answer => Err(format!(
-                "there is no variable `{name}`; `success` knows `exit_code`, `stdout`, `stderr` and `outputs`, and `params`, `run`, `steps` and `objectives` (and text stands in quotes)"
+                "there is no variable `{name}`; `success` knows `exit_code`, `stdout`, `stderr` and `outputs`, and `params`, `run`, `steps` and `objectives` (and text needs quotes)"
             )),
-            _ => Err(format!("there is no variable `{name}`; a condition knows `params`, `run`, `steps` and `objectives` (and text stands in quotes)")),
+            _ => Err(format!("there is no variable `{name}`; a condition knows `params`, `run`, `steps` and `objectives` (and text needs quotes)")),
         }
     }
 

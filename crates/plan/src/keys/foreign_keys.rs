@@ -35,12 +35,12 @@ static FOREIGN_KEYS: [(&[&str], &str, &str); 18] = [
     (
         &["onExit", "notify", "handlers", "finally", "always", "rescue", "onSuccess", "hooks"],
         "needs",
-        "make a step of it that needs this one; to be done after a failure too, this one must be `optional: true`, and the other can ask `when: steps.NAME.status == \"failed\"`",
+        "write a step under `spec.finally`, which runs after every run; it can test `when: steps.NAME.status == \"failed\"`",
     ),
     (
         &["steps", "tasks", "block", "parallel", "jobs", "dag", "sequence"],
         "needs",
-        "all steps stand in one list; those that do not `need` one another are done at the same time. Another plan as a step is `plan: NAME`",
+        "all steps are in one list; those that do not `need` one another run at the same time. Another plan as a step is `plan: NAME`",
     ),
     (
         &["next", "nextStep", "isEnd", "then", "onFailureNext", "before"],
@@ -50,12 +50,12 @@ static FOREIGN_KEYS: [(&[&str], &str, &str); 18] = [
     (
         &["action", "module", "uri", "type", "kind"],
         "needs",
-        "what is done has a key of its own, such as `command`, `http`, `postgres`, `dns` or `wait`",
+        "each action has its own key, such as `command`, `http`, `postgres`, `dns` or `wait`",
     ),
     (
         &["failedWhen", "changedWhen", "expect", "successWhen"],
         "success",
-        "write `success` with the condition that holds when it went well, such as `exit_code == 0 || exit_code == 3`",
+        "write `success` with the condition for success, such as `exit_code == 0 || exit_code == 3`",
     ),
     (
         &["isCritical", "critical", "required"],
@@ -66,7 +66,7 @@ static FOREIGN_KEYS: [(&[&str], &str, &str); 18] = [
     (
         &["onExit", "handlers", "hooks"],
         "steps",
-        "make a step of it that needs the others; to be done after a failure too, those must be `optional: true`",
+        "write these steps under `finally`, which runs after every run",
     ),
     (
         &["env", "environment", "vars"],

@@ -103,7 +103,11 @@ spec:
     let wrong = crate::check(plan).unwrap_err();
     assert_eq!(wrong[0].message, "parameter `width` is `${params.many}`, but must be a whole number");
     let plan = crate::check(&plan.replace("width: {type: integer", "width: {type: string")).unwrap();
-    assert!(plan.warnings.iter().any(|warning| warning.message.contains("the default of `width` stays")));
+    assert!(
+        plan.warnings
+            .iter()
+            .any(|warning| warning.message.contains("the default of `width` is used literally"))
+    );
     let values = |given: &[(&str, &str)], version| {
         let given = given.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let values = plan.plan.resolve_params(&given, version).unwrap();

@@ -46,7 +46,7 @@ fn reference(inner: &str) -> Result<Reference, Fault> {
             Ok(Reference::OutputOr { step, key, otherwise: otherwise.to_owned() })
         }
         named => Err(Fault::new(
-            format!("`{named}` always has a value, so `:-` means nothing in it"),
+            format!("`{named}` always has a value, so `:-` has no effect"),
             "remove `:-` and what follows it; only outputs of steps may be missing",
         )),
     }
@@ -74,7 +74,7 @@ fn unreadable(inner: &str) -> Fault {
     let is_name =
         inner.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-')) && !inner.is_empty();
     let is_variable = is_name && !inner.contains(|c: char| c.is_ascii_lowercase() || c == '-');
-    let as_text = format!("or `$${{{short}}}` to pass the text on as it stands");
+    let as_text = format!("or `$${{{short}}}` to pass the text on unchanged");
     let help = if is_variable {
         format!(
             "no shell reads this text, so its variables are not filled in; write the command as one string, as in `command: ./restore \"${short}\"`, {as_text}"

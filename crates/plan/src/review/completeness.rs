@@ -49,19 +49,19 @@ fn missing_timeout(
                 return None;
             }
             (
-                format!("nobody chose how long {name} may take; it is 5m"),
+                format!("{name} has no timeout of its own, so the default of 5m applies"),
                 "add `timeout: 2m`, or `spec.defaults.timeout` for all steps",
             )
         }
         Action::Approval(approval) if approval.timeout_ms.is_none() => (
-            format!("{name} waits for an answer without end"),
-            "add `timeout: 15m` to the approval, and with `onTimeout` what silence means",
+            format!("{name} waits for an answer without a timeout"),
+            "add `timeout: 15m` to the approval, and choose the result with `onTimeout`",
         ),
         Action::Manual(manual) if manual.timeout_ms.is_none() => {
-            (format!("{name} waits for a person without end"), "add `timeout: 1h`; then the step fails")
+            (format!("{name} waits for a person without a timeout"), "add `timeout: 1h`; then the step fails")
         }
         Action::Gate(gate) if gate.timeout_ms.is_none() => (
-            format!("{name} waits for an override without end where its condition does not hold"),
+            format!("{name} waits for an override without a timeout if its condition is false"),
             "add `timeout: 15m`; then the step fails",
         ),
         Action::Barrier(barrier)
@@ -70,8 +70,8 @@ fn missing_timeout(
         {
             let at_least = reviewer.plan.written_number(barrier.at_least);
             (
-                format!("{name} waits without end for {at_least} of its steps"),
-                "add `timeout: 10m` to the barrier, and with `onTimeout` what happens then",
+                format!("{name} waits for {at_least} of its steps without a timeout"),
+                "add `timeout: 10m` to the barrier, and choose the result with `onTimeout`",
             )
         }
         _ => return None,
@@ -95,10 +95,10 @@ fn review_undo(index: usize, step: &Step, reviewer: &mut Reviewer<'_>) {
         reviewer.add_finding(
             UNDO,
             Some(index),
-            format!("`{}` has no `undo`, so a run that unwinds leaves its effect behind", step.name),
+            format!("`{}` has no `undo`, so its effect remains when the run is undone", step.name),
             match step.uses {
                 Some(_) => "its step template has none; if that is right here, write `# accept B204: why` above the step",
-                None => "add `undo: {command: …, idempotent: true}`, or `undo: {noop: {}}` to say that nothing is to be taken back",
+                None => "add `undo: {command: …, idempotent: true}`, or `undo: {noop: {}}` if there is nothing to revert",
             },
         );
     }
@@ -111,7 +111,7 @@ fn review_owners(reviewer: &mut Reviewer<'_>) {
     let nobodys = reviewer.steps().filter(|(_, step)| step.owner.is_none());
     let nobodys: Vec<_> = nobodys.map(|(index, _)| index).collect();
     let [first, ..] = nobodys[..] else { return };
-    let message = format!("nobody answers for {}", format_names(reviewer.plan, &nobodys, 3));
+    let message = format!("no owner is named for {}", format_names(reviewer.plan, &nobodys, 3));
     let help = "add `metadata.owner` with the team that is called at night, or an `owner` to each step";
     let place = Some(first).filter(|_| nobodys.len() < reviewer.plan.steps.len());
     reviewer.add_finding(OWNER, place, message, help);

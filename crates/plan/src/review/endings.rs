@@ -52,20 +52,20 @@ fn review_condition(
     let name = &plan.steps[index].name;
     let what = match gate {
         Some(gate) => format!("{gate} never opens by itself"),
-        None => format!("`{name}` is never done"),
+        None => format!("`{name}` never runs"),
     };
     let asked = condition.references().steps;
     let needs_failure = condition.can_hold(&|name| ends(name).and(Some(DONE_OR_FAILED)));
     let strict = asked.iter().find(|name| needs_failure && ends(name) == Some(DONE));
     let (message, help) = match strict {
         Some(other) => (
-            format!("{what}: when `{other}` fails, nothing goes on that needs it, so its status is never `failed` here"),
+            format!("{what}: when `{other}` fails, the steps that need it do not run, so its status is never `failed` here"),
             format!(
                 "write `optional: true` in `{other}`: then the run goes on after its failure, and `{name}` is done; give the other steps that need it `when: steps[\"{other}\"].status == \"succeeded\"`"
             ),
         ),
         None => (
-            format!("{what}: no step that it needs can end as its condition asks"),
+            format!("{what}: no step that it needs can end with a status that its condition accepts"),
             "a step that others need ends as `succeeded` or `skipped`, and one that is `optional` as `failed` as well".to_owned(),
         ),
     };

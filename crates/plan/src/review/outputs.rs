@@ -39,10 +39,10 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
                 {
                     let name = &step.name;
                     let message = format!(
-                        "a condition of `{name}` asks for an output of `{other}`, and `{other}` {why}; then the condition has no answer"
+                        "a condition of `{name}` uses an output of `{other}`, and `{other}` {why}; then the condition cannot be evaluated"
                     );
                     let help =
-                        format!("ask first whether it is there: `has(steps[\"{other}\"].outputs.KEY) && …`");
+                        format!("test first whether it exists: `has(steps[\"{other}\"].outputs.KEY) && …`");
                     reviewer.add_finding(MAYBE_MISSING, Some(index), message, &help);
                 }
             }
@@ -61,12 +61,12 @@ fn report_missing_output(
 ) {
     let name = part.name();
     let message = format!(
-        "{name} asks for `${{steps.{other}.outputs.{key}}}`, and `{other}` {why}; then there is no such output, and {name} fails"
+        "{name} uses `${{steps.{other}.outputs.{key}}}`, and `{other}` {why}; then there is no such output, and {name} fails"
     );
     let help = match reviewer.subject {
         Subject::Finally(_) => format!("write `${{steps.{other}.outputs.{key}:-none}}`"),
         _ => format!(
-            "let both be done in the same cases; or let a shell text read it with another value to fall back on, `\"${{BATON_OUTPUT_{}_{}:-none}}\"`, where `{other}` is in `needs`",
+            "run both in the same cases; or read it in a shell text with a default, `\"${{BATON_OUTPUT_{}_{}:-none}}\"`, where `{other}` is in `needs`",
             variable(other),
             variable(key)
         ),

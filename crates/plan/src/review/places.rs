@@ -23,7 +23,7 @@ pub(super) fn review(reviewer: &mut Reviewer<'_>) {
     for (region, steps) in open {
         let names = format_names(reviewer.plan, &steps, MAX_NAMES);
         let message = format!(
-            "once `{region}` is lost, agents of other regions run the commands of {names}, and nobody has said that they may"
+            "once `{region}` is lost, agents of other regions run the commands of {names}, but the plan does not say that they may"
         );
         let help = "add `elsewhere: false` to each that acts on the region's own machines, and `elsewhere: true` to each that any \
                     agent can do";

@@ -70,7 +70,7 @@ pub(super) fn review_promotions_without_fence(reviewer: &mut Reviewer<'_>) {
             let message =
                 format!("`{}` makes a new primary, and no step before it stops the old one", step.name);
             let help = "let it need a step such as `fence-old-primary` that stops, isolates or demotes the old one; two \
-                        primaries that both take writes cannot be joined again";
+                        primaries that both accept writes cannot be merged again";
             reviewer.add_finding(UNFENCED, Some(index), message, help);
         }
     }
@@ -120,11 +120,9 @@ pub(super) fn review_doubts(reviewer: &mut Reviewer<'_>) {
                 ),
                 _ if approved[index] || is_said => continue,
                 _ => (
-                    format!(
-                        "when an attempt at {name} is lost, nothing but a person can tell whether it happened"
-                    ),
+                    format!("if an attempt at {name} is lost, only a person can tell whether it happened"),
                     "add `probe: {command: …}`, which exits with 0 when it happened and with 1 when it did not; or put an \
-                     `approval` before it, so that somebody is there; or make it idempotent",
+                     `approval` before it, so that a person is present; or make it idempotent",
                 ),
             };
             reviewer.add_finding(DOUBTFUL, Some(index), message, help);

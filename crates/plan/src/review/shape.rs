@@ -15,9 +15,8 @@ pub(super) fn review_regions(reviewer: &mut Reviewer<'_>) {
     if by_agent.len() < 2 || regions.any(|other| other != Some(name)) {
         return;
     }
-    let message = format!(
-        "every step is done in region `{name}`; when that is the one that is lost, the plan cannot be carried out"
-    );
+    let message =
+        format!("every step is done in region `{name}`; if that region is lost, the plan cannot run");
     let help = "declare a parameter, `to: {type: region}`, and write `region: ${params.to}`";
     reviewer.add_finding(ONE_REGION, None, message, help);
 }
@@ -25,17 +24,16 @@ pub(super) fn review_regions(reviewer: &mut Reviewer<'_>) {
 pub(super) fn review_unreachable(reviewer: &mut Reviewer<'_>) {
     for (index, step) in reviewer.steps() {
         if step.when.as_ref().is_some_and(is_always_false) {
-            let message =
-                format!("`{}` is never done: its condition does not hold, whatever the run", step.name);
-            reviewer.add_finding(UNREACHABLE, Some(index), message, "remove the step, or mend its `when`");
+            let message = format!("`{}` never runs: its condition is always false", step.name);
+            reviewer.add_finding(UNREACHABLE, Some(index), message, "remove the step, or correct its `when`");
         }
         let shut = step.parts().find(|part| part.work.action.gate().is_some_and(is_always_false));
         if let Some(part) = shut {
             let message = format!(
-                "{} never opens by itself, so what needs it waits for an override in every run",
+                "{} never opens by itself, so the steps that need it wait for an override in every run",
                 part.name()
             );
-            let help = "mend the condition; where a person is meant to decide each time, write an `approval`";
+            let help = "correct the condition; if a person should decide each time, write an `approval`";
             reviewer.add_finding(UNREACHABLE, Some(index), message, help);
         }
         review_modes(index, step, reviewer);
@@ -58,13 +56,13 @@ fn review_modes(index: StepIndex, step: &Step, reviewer: &mut Reviewer<'_>) {
             let words =
                 |modes: &[Setting]| modes.iter().map(|mode| mode.word()).collect::<Vec<_>>().join(", ");
             let message = format!(
-                "`{}` asks for an output of `{asked}`, which is done only in mode {}, and is itself done only in mode {}",
+                "`{}` uses an output of `{asked}`, which runs only in mode {}, but itself runs only in mode {}",
                 step.name,
                 words(&other.modes),
                 words(&step.modes)
             );
             let help =
-                format!("give both a mode in common, or a step like `{asked}` for the mode of this one");
+                format!("give both a common mode, or add a step like `{asked}` for the mode of this one");
             reviewer.add_finding(UNREACHABLE, Some(index), message, &help);
         }
     }

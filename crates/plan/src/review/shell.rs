@@ -49,7 +49,7 @@ fn review_conditions(index: StepIndex, step: &Step, reviewer: &mut Reviewer<'_>)
             let Some(meant) = parse_baton_reference(&source[..start], text, has_item) else { continue };
             if reported.insert(text) {
                 let message = format!(
-                    "a condition of `{}` has `{}` in it, which nobody fills in",
+                    "a condition of `{}` has `{}` in it, which is not replaced",
                     step.name,
                     shortened(text)
                 );
@@ -166,7 +166,7 @@ fn find_foreign_references<'a>(
 fn describe_unfilled(found: &Unfilled, part: &StepPart<'_>, reviewer: &Reviewer<'_>) -> (String, String) {
     let (name, text) = (part.name(), shortened(&found.text));
     if found.is_argument {
-        let message = format!("an argument of {name} has `{text}` in it, which nobody fills in");
+        let message = format!("an argument of {name} has `{text}` in it, which is not replaced");
         let meant = found.meant.as_ref().map(ToString::to_string).unwrap_or_default();
         return (message, format!("write `{meant}`"));
     }
@@ -178,7 +178,7 @@ fn describe_unfilled(found: &Unfilled, part: &StepPart<'_>, reviewer: &Reviewer<
         format!("a shell text of {name} has `{text}` in it, which Baton does not fill in, and {effect}");
     let help = match &found.meant {
         Some(meant) => variable_for(meant, part.step, reviewer),
-        None => "a shell variable has no dot in its name; put the text in single quotes if the shell shall leave it alone"
+        None => "a shell variable has no dot in its name; put the text in single quotes if the shell must not expand it"
             .to_owned(),
     };
     match &part.step.uses {

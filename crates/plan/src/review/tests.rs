@@ -335,7 +335,7 @@ fn at_least_can_be_a_share_or_a_parameter() {
     - {{name: each, region: '${{item}}', elsewhere: false, idempotent: true, command: ./c, forEach: {{items: [east, west], atLeast: '{at_least}'}}}}
 "
         );
-        let endless = format!("`enough` waits without end for {at_least} of its steps");
+        let endless = format!("`enough` waits for {at_least} of its steps without a timeout");
         assert_eq!(render_findings(&spec).contains(&endless), !is_all, "{at_least}");
         assert_eq!(has_finding("B302", &spec), is_all, "{at_least}");
         let east = crate::region_needs(&plan(&spec).plan).remove(0).steps.join(" ");

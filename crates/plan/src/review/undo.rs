@@ -84,7 +84,7 @@ fn review_branch(
                     "when `{failed}` fails, the undo of `{member}` touches {thing}, which `{other}` outside of the branch uses as well"
                 );
                 let help = format!(
-                    "give each one of its own, or let `{other}` need `{failed}`, or write `onFailure: undo` or `onFailure: pause`"
+                    "give each step its own, or let `{other}` need `{failed}`, or write `onFailure: undo` or `onFailure: pause`"
                 );
                 reviewer.add_finding(SHARED, Some(end), message, &help);
             }

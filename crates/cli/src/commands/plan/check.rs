@@ -1,11 +1,13 @@
 //! `baton plan check`: checks plan files. It asks a cluster only for step templates and datasets that are neither
 //! built in nor in the files.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use baton_client::{Client, Error};
 use baton_plan::dataset::Dataset;
 use baton_plan::problem::{render, render_warnings};
 use baton_plan::{
-    Automation, CheckReport, CheckedDocument, CheckedFile, Finding, Problem, RegionNeed, Risk,
+    Automation, CheckReport, Checked, CheckedDocument, CheckedFile, Finding, Problem, RegionNeed, Risk,
     check_document_bytes, is_automation, region_needs, review_dataset, review_promotions,
 };
 use owo_colors::OwoColorize;
@@ -45,6 +47,12 @@ struct Report {
     /// What to do about templates that were not found.
     #[serde(skip)]
     hint: Option<&'static str>,
+    /// The name of each child plan, with the file of its parent.
+    #[serde(skip)]
+    parents: BTreeSet<(String, String)>,
+    /// For each plan, its keys that do not apply to a child plan.
+    #[serde(skip)]
+    ignored_keys: BTreeMap<String, Vec<&'static str>>,
 }
 
 pub(crate) async fn run(arguments: &CheckArgs) -> Result<Exit, Failure> {
@@ -120,6 +128,10 @@ async fn fetch_dataset(
 
 impl Report {
     fn add(&mut self, file: &str, source: &str, checked: Result<CheckedDocument, Vec<Problem>>) {
+        if let Ok(CheckedDocument::Plan(Checked { plan, .. })) = &checked {
+            self.parents.extend(plan.child_plans().map(|child| (child.clone(), file.to_owned())));
+            self.ignored_keys.insert(plan.name.clone(), plan.keys_ignored_in_child());
+        }
         self.page += &match &checked {
             Ok(document) => document_page(file, source, document, self.strict),
             Err(problems) => render(source, file, problems),
@@ -140,9 +152,20 @@ impl Report {
         self.checked.add_automation(file, checked, findings);
     }
 
+    /// A note for each child plan among the files that has keys which do not apply to it.
+    fn child_notes(&self) -> String {
+        let notes = self.parents.iter().filter_map(|(child, file)| {
+            let keys = self.ignored_keys.get(child).filter(|keys| !keys.is_empty())?.join(", ");
+            let note = "note:".bold();
+            Some(format!("{note} these keys of {child} do not apply while it runs as a child plan: {keys}\n --> {file}\n\n"))
+        });
+        notes.collect()
+    }
+
     fn print_details(&self) {
-        if !self.page.is_empty() {
-            stderr::print_line(self.page.trim_end());
+        let page = self.page.clone() + &self.child_notes();
+        if !page.is_empty() {
+            stderr::print_line(page.trim_end());
         }
         if let Some(hint) = self.hint {
             stderr::print_line(format!("{} {hint}", "hint:".bold()));
@@ -246,10 +269,7 @@ fn paragraph(file: &str, finding: &Finding, same: &[&Finding]) -> String {
     let step = step.as_ref().map(|step| format!(" (step {step})")).unwrap_or_default();
     let also: Vec<_> = same.iter().take(10).map(|other| format_location(other)).collect();
     let more = if same.len() > 10 { format!(" and {} more", same.len() - 10) } else { String::new() };
-    let also = match also.is_empty() {
-        true => String::new(),
-        false => format!("  = also: {}{more}\n", also.join(", ")),
-    };
+    let also = if also.is_empty() { String::new() } else { format!("  = also: {}{more}\n", also.join(", ")) };
     format!("finding[{code}]: {message}\n --> {file}:{line}:{column}{step}\n{also}  = help: {help}\n\n")
 }
 

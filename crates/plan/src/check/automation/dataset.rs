@@ -50,7 +50,7 @@ fn invalid_region(text: &str) -> Fault {
 fn copies(field: Field<'_>, plan: Option<&Plan>) -> Option<BTreeMap<String, DataCopy>> {
     let entries = field.read_entries("write `copies: {west: {by: log, behind: …}}`")?;
     if entries.len() > MAX_COPIES {
-        let message = format!("the dataset has {} copies, and {MAX_COPIES} is the most", entries.len());
+        let message = format!("the dataset has {} copies, and the limit is {MAX_COPIES}", entries.len());
         return field.refuse(message, "list only the copies that a plan can promote");
     }
     let mut copies = Vec::new();

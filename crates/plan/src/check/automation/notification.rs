@@ -29,7 +29,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     let plans = plans.map(|field| lists::texts(field, "the plan", "write `plans: [shop-*]`"));
     if !["uses", "command", "http"].iter().any(|key| fields.has(key)) {
         let help = "add `command: …`, `http: {url: …}` or `uses: STEP-TEMPLATE`";
-        spec.report("a notification must say how it tells", help);
+        spec.report("the notification has no action", help);
     }
     Some(Notification { about: about?, on: on?, plans: plans.unwrap_or_default(), plan: Box::new(plan?) })
 }

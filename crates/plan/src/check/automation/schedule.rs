@@ -86,5 +86,5 @@ fn minute(field: Field<'_>) -> Option<u32> {
     let number = |text: &str, most: u32| text.parse::<u32>().ok().filter(|number| *number <= most);
     let minute = parts.and_then(|(hour, minute)| Some(number(hour, 23)? * 60 + number(minute, 59)?));
     let help = "write hours and minutes in quotes, such as \"03:00\"";
-    minute.or_else(|| field.refuse("this is no time of day", help))
+    minute.or_else(|| field.refuse("this is not a time of day", help))
 }

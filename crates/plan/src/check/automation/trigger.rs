@@ -206,5 +206,5 @@ fn percent(field: Field<'_>) -> Option<u32> {
     let text = read_scalar(field)?;
     let percent = text.trim().strip_suffix('%').and_then(|number| number.trim().parse().ok());
     let percent = percent.filter(|percent| (1..=100).contains(percent));
-    percent.or_else(|| field.refuse("this is no part of the regions", "write a percentage such as `50%`"))
+    percent.or_else(|| field.refuse("this is not a share of the regions", "write a percentage such as `50%`"))
 }

@@ -73,3 +73,18 @@ fn a_review_says_what_cannot_run_without_a_region() {
     ]);
     assert_eq!(json["regions"], regions);
 }
+
+#[test]
+fn keys_that_do_not_apply_to_a_child_plan_get_a_note() {
+    let parent = "{apiVersion: baton/v1, kind: Plan, metadata: {name: parent, owner: sre},
+                   spec: {steps: [{name: a, noop: {}}], finally: [{name: b, plan: child}]}}";
+    let child = "{apiVersion: baton/v1, kind: Plan, metadata: {name: child, owner: sre},
+                  spec: {objectives: {rto: 5m}, timeout: 1h, steps: [{name: a, noop: {}}]}}";
+    let both = report(&[("parent.yaml", parent), ("child.yaml", child)], true);
+    assert_eq!(
+        plain(&both.child_notes()),
+        "note: these keys of child do not apply while it runs as a child plan: objectives.rto\n --> parent.yaml\n\n"
+    );
+    assert!(both.verdict().is_none());
+    assert_eq!(report(&[("child.yaml", child)], true).child_notes(), "");
+}
