@@ -106,7 +106,7 @@ fn a_drill_passes_if_it_makes_way_for_the_recovery_that_it_expects() {
     let cluster = Cluster::start(&REGIONS, "");
     cluster.plan(
         "cut",
-        "  locks: [shop]\n  steps: [{name: cut, wait: 1h}]\n  finally: [{name: tell, noop: {}}]\n",
+        "  locks: [shop]\n  steps: [{name: cut, noop: {}}]\n  finally: [{name: tell, noop: {}}]\n",
     );
     cluster.plan("shop", "  locks: [shop]\n  steps: [{name: move, noop: {}}]\n");
     register(
@@ -121,7 +121,7 @@ fn a_drill_passes_if_it_makes_way_for_the_recovery_that_it_expects() {
     cluster.register("drill", "it", &drill);
     let verdict_after = |arguments: &[&str]| {
         let run = cluster.run_with("drill:it", &["--drill"]);
-        cluster.wait_for_step(&run, "expect", "running");
+        cluster.wait_for_step(&run, "drill", "succeeded");
         cluster.baton(arguments).success();
         cluster.wait_for_run(&run, "undone");
         cluster.json(&["drill", "report", &run])["verdict"].clone()
