@@ -116,6 +116,24 @@ pub enum Outcome {
     NotStarted,
 }
 
+/// Why an attempt ended, as far as the engine decides by it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    /// It reached the timeout of its assignment, or one of its native action.
+    TimedOut,
+    Other,
+}
+
+impl Cause {
+    /// Its stored name.
+    fn name(self) -> &'static str {
+        match self {
+            Cause::TimedOut => "timed-out",
+            Cause::Other => "other",
+        }
+    }
+}
+
 /// The outcome of an attempt, with details for people and for later steps.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
@@ -139,6 +157,9 @@ pub(crate) const MISSING_OUTPUTS: &str = "";
 /// and older agents can still read the report.
 pub(crate) const FOOTPRINT: &str = " footprint";
 
+/// The name of the entry among a report's outputs that has the attempt's [`Cause`], for the same reason.
+const CAUSE: &str = " cause";
+
 impl Report {
     /// A report without a process behind it.
     pub fn bare(key: Key, outcome: Outcome, reason: impl Into<String>) -> Report {
@@ -152,6 +173,28 @@ impl Report {
             stdout: String::new(),
             stderr: String::new(),
         }
+        .with_cause(Cause::Other)
+    }
+
+    /// Stores the cause among the outputs, if the outcome can have more than one cause.
+    pub fn with_cause(mut self, cause: Cause) -> Report {
+        if self.may_have_timed_out() {
+            self.outputs.insert(CAUSE.into(), cause.name().into());
+        }
+        self
+    }
+
+    /// Removes the cause from the outputs. Returns `None` if an older release wrote the report.
+    pub fn take_cause(&mut self) -> Option<Cause> {
+        match self.outputs.remove(CAUSE) {
+            Some(name) if name == Cause::TimedOut.name() => Some(Cause::TimedOut),
+            None if self.may_have_timed_out() => None,
+            _ => Some(Cause::Other),
+        }
+    }
+
+    fn may_have_timed_out(&self) -> bool {
+        matches!(self.outcome, Outcome::Failed | Outcome::Unknown)
     }
 
     /// The report of a `noop` step, which needs no process.

@@ -11,7 +11,7 @@
 //! | When is a command ended, and what kills it? | `supervisor/watch/limits` decides; `supervisor/watch/finish` sends the signals |
 //! | How is `BATON_OUTPUT` read and limited? | `supervisor/outputs` |
 //! | Which environment variables does a step get? | `supervisor/spawn/environment` |
-//! | Which outcome does an exit code, a signal or a timeout give? | `supervisor/action_end`; for native actions, `actions/result` |
+//! | Which outcome and cause does an exit code, a signal or a timeout give? | `supervisor/action_end`; for native actions, `actions/result` |
 //! | What do the actions `http`, `postgres`, `dns` and `haproxy` do? | `actions` |
 //! | When does the process of a step with `lasts` end? | `supervisor/watch/lasting`, `supervisor/spawn/tether` |
 //! | How is a fault injected, and what protects the coordinators from it? | `actions/fault` |

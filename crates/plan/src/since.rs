@@ -138,3 +138,5 @@ pub const KEPT_VERSIONS: u32 = 4;
 pub const RECONCILED_UNDOS: u32 = 4;
 /// A condition is stored with the paths that it reads.
 pub const PARSED_CONDITIONS: u32 = 4;
+/// A report says whether its attempt timed out.
+pub const TYPED_CAUSES: u32 = 4;

@@ -15,7 +15,7 @@ use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType, TSigner};
 use serde::Deserialize;
 
 use super::call::NativeCall;
-use super::result::{ActionOutput, ActionResult};
+use super::result::{ActionOutput, ActionResult, Failure};
 
 /// Seconds that the clocks of both sides may differ (TSIG's "fudge"). RFC 8945 recommends this value.
 const MAX_CLOCK_SKEW_SECS: u16 = 300;
@@ -79,7 +79,7 @@ fn default_timeout() -> u64 {
 /// Replaces the records, or asks for the current ones.
 pub(super) fn perform(params: Dns, call: &NativeCall) -> ActionResult {
     let answered = match call.is_question {
-        true if call.only_connects => params.check_access().map_err(ActionResult::NothingHappened),
+        true if call.only_connects => params.check_access().map_err(Failure::without_effect),
         true => params.ask(),
         false => params.set(call),
     };
@@ -91,10 +91,10 @@ impl Dns {
         let nothing = ActionResult::NothingHappened;
         let signer = self.signer().map_err(nothing)?;
         let update = self.build_update().map_err(nothing)?;
-        let stream = self.connect().map_err(nothing)?;
+        let stream = self.connect().map_err(Failure::without_effect)?;
         call.check_may_act()?;
-        let unknown =
-            |why| ActionResult::Unknown(format!("the update was sent to {}, and {why}", self.server));
+        let sent = format!("the update was sent to {}", self.server);
+        let unknown = |failure: Failure| failure.after(&sent).with_unknown_outcome();
         let answer = exchange(stream, update, signer.as_ref()).map_err(unknown)?;
         match answer.response_code {
             ResponseCode::NoError => Ok(ActionResult::done([("records", self.to.join(","))])),
@@ -112,15 +112,17 @@ impl Dns {
                 self.server,
                 explain_refusal(code, &answer)
             ))),
-            ResponseCode::ServFail => Err(unknown("the name server failed over it (SERVFAIL)".into())),
-            code => Err(unknown(format!("the name server answered with {code}"))),
+            ResponseCode::ServFail => {
+                Err(unknown("the name server failed over it (SERVFAIL)".to_owned().into()))
+            }
+            code => Err(unknown(format!("the name server answered with {code}").into())),
         }
     }
 
     /// Runs when a prerequisite did not hold. If the records are as wanted, they were replaced before.
     fn check_already_set(&self) -> Result<ActionResult, ActionResult> {
-        let CurrentRecords { records, alias } = self.current_records().map_err(|why| {
-            ActionResult::Unknown(format!("what was expected does not hold any more, and {why}"))
+        let CurrentRecords { records, alias } = self.current_records().map_err(|failure| {
+            failure.after("what was expected does not hold any more").with_unknown_outcome()
         })?;
         let name = &self.name;
         Err(ActionResult::NothingHappened(match (alias, &self.from) {
@@ -140,17 +142,21 @@ impl Dns {
     }
 
     /// Checks that the server answers for the zone and accepts the key.
-    fn check_access(&self) -> Result<ActionResult, String> {
+    fn check_access(&self) -> Result<ActionResult, Failure> {
         let answer = self.query(&self.zone, RecordType::SOA, self.signer()?.as_ref())?;
         match answer.response_code {
             ResponseCode::NoError if answer.authoritative => Ok(ActionResult::done([])),
-            ResponseCode::NoError => Err(format!("{} does not answer for {} itself", self.server, self.zone)),
-            code => Err(format!("{} refused a query: {}", self.server, explain_refusal(code, &answer))),
+            ResponseCode::NoError => {
+                Err(format!("{} does not answer for {} itself", self.server, self.zone).into())
+            }
+            code => {
+                Err(format!("{} refused a query: {}", self.server, explain_refusal(code, &answer)).into())
+            }
         }
     }
 
     fn ask(&self) -> Result<ActionResult, ActionResult> {
-        let found = self.current_records().map_err(ActionResult::Unknown)?.records;
+        let found = self.current_records().map_err(Failure::with_unknown_outcome)?.records;
         let summary = format!("{} is {}", self.name, format_records(&found));
         Ok(match found == self.desired_values()? {
             true => ActionResult::Done(ActionOutput { outputs: Vec::new(), text: summary + "\n" }),
@@ -163,10 +169,10 @@ impl Dns {
         self.tsig.as_ref().filter(|tsig| !tsig.name.is_empty()).map(Tsig::signer).transpose()
     }
 
-    fn query(&self, name: &str, kind: RecordType, signer: Option<&TSigner>) -> Result<Message, String> {
+    fn query(&self, name: &str, kind: RecordType, signer: Option<&TSigner>) -> Result<Message, Failure> {
         let message = message_about(parse_name(name)?, kind);
         exchange(self.connect()?, message, signer)
-            .map_err(|why| format!("{} was asked for {name}, and {why}", self.server))
+            .map_err(|failure| failure.after(&format!("{} was asked for {name}", self.server)))
     }
 
     fn desired_values(&self) -> Result<BTreeSet<String>, ActionResult> {
@@ -175,14 +181,16 @@ impl Dns {
     }
 
     /// The current records, from the zone's own server.
-    fn current_records(&self) -> Result<CurrentRecords, String> {
+    fn current_records(&self) -> Result<CurrentRecords, Failure> {
         let answer = self.query(&self.name, self.record_type(), None)?;
         match answer.response_code {
             ResponseCode::NoError | ResponseCode::NXDomain if answer.authoritative => {}
             ResponseCode::NoError | ResponseCode::NXDomain => {
-                return Err(format!("{} does not answer for the zone of {} itself", self.server, self.name));
+                return Err(
+                    format!("{} does not answer for the zone of {} itself", self.server, self.name).into()
+                );
             }
-            code => return Err(format!("{} answered with {code}", self.server)),
+            code => return Err(format!("{} answered with {code}", self.server).into()),
         }
         let own = parse_name(&self.name)?;
         let alias = answer.answers.iter().find_map(|record| match &record.data {
@@ -254,7 +262,7 @@ impl Dns {
         Ok(message)
     }
 
-    fn connect(&self) -> Result<TcpStream, String> {
+    fn connect(&self) -> Result<TcpStream, Failure> {
         let limit = Duration::from_millis(self.timeout);
         let connect = || {
             let addresses = match self.server.contains(':') {
@@ -267,7 +275,7 @@ impl Dns {
             stream.set_write_timeout(Some(limit))?;
             Ok(stream)
         };
-        connect().map_err(|error: io::Error| format!("{} cannot be reached: {error}", self.server))
+        connect().map_err(|error| Failure::of_socket(&format!("{} cannot be reached", self.server), &error))
     }
 }
 
@@ -298,7 +306,7 @@ fn exchange(
     mut stream: TcpStream,
     mut message: Message,
     signer: Option<&TSigner>,
-) -> Result<Message, String> {
+) -> Result<Message, Failure> {
     message.metadata.id = fastrand::u16(..);
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_secs());
     let mut verifier = match signer {
@@ -306,11 +314,11 @@ fn exchange(
         None => None,
     };
     let request = message.to_vec().map_err(|error| error.to_string())?;
-    let bytes =
-        send_and_receive(&mut stream, &request).map_err(|error| format!("no answer came: {error}"))?;
+    let bytes = send_and_receive(&mut stream, &request)
+        .map_err(|error| Failure::of_socket("no answer came", &error))?;
     let answer = Message::from_vec(&bytes).map_err(|error| format!("its answer cannot be read: {error}"))?;
     if answer.id != message.id {
-        return Err("its answer is to another question".into());
+        return Err("its answer is to another question".to_owned().into());
     }
     // A server that refuses the key cannot sign its answer with it. Believing an unsigned refusal is harmless: it
     // changes nothing.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::Deserialize;
 
 use super::call::NativeCall;
-use super::result::ActionResult;
+use super::result::{ActionResult, Failure};
 
 /// Bytes read of an answer at most. The longest answer lists the servers of one backend.
 const MAX_ANSWER: u64 = 4 << 20;
@@ -79,7 +79,7 @@ struct State {
 /// Sets the state, or asks whether the servers have it.
 pub(super) fn perform(params: Haproxy, call: &NativeCall) -> ActionResult {
     let answered = match call.is_question {
-        true if call.only_connects => params.check_access().map_err(ActionResult::NothingHappened),
+        true if call.only_connects => params.check_access().map_err(Failure::without_effect),
         true => params.ask(),
         false => params.set(call),
     };
@@ -91,7 +91,7 @@ impl Haproxy {
         // Ask first: if HAProxy does not answer or a server does not exist, nothing happened, and the outcome is not in
         // doubt.
         for server in &self.servers {
-            self.state_of(server).map_err(ActionResult::NothingHappened)?;
+            self.state_of(server).map_err(Failure::without_effect)?;
         }
         call.check_may_act()?;
         for server in &self.servers {
@@ -101,27 +101,27 @@ impl Haproxy {
                 self.run_command(&format!("shutdown sessions server {server}"))?;
             }
         }
-        match self.find_mismatch().map_err(ActionResult::Unknown)? {
+        match self.find_mismatch().map_err(Failure::with_unknown_outcome)? {
             None => Ok(ActionResult::done([("servers", self.servers.join(","))])),
             Some(why) => Ok(ActionResult::Failed(format!("HAProxy accepted it, and still {why}"))),
         }
     }
 
     /// Checks that HAProxy answers and has the servers.
-    fn check_access(&self) -> Result<ActionResult, String> {
+    fn check_access(&self) -> Result<ActionResult, Failure> {
         self.servers.iter().try_for_each(|server| self.state_of(server).map(drop))?;
         Ok(ActionResult::done([]))
     }
 
     fn ask(&self) -> Result<ActionResult, ActionResult> {
-        match self.find_mismatch().map_err(ActionResult::Unknown)? {
+        match self.find_mismatch().map_err(Failure::with_unknown_outcome)? {
             None => Ok(ActionResult::done([])),
             Some(why) => Ok(ActionResult::Failed(why)),
         }
     }
 
     /// Describes the first server that is not in the wanted state.
-    fn find_mismatch(&self) -> Result<Option<String>, String> {
+    fn find_mismatch(&self) -> Result<Option<String>, Failure> {
         for server in &self.servers {
             let state = self.state_of(server)?;
             if !self.state.is_met_by(state) {
@@ -137,31 +137,33 @@ impl Haproxy {
 
     /// Sends a command that HAProxy answers with nothing on success.
     fn run_command(&self, command: &str) -> Result<(), ActionResult> {
-        let unknown = |why| ActionResult::Unknown(format!("`{command}` was sent, and {why}"));
+        let unknown =
+            |failure: Failure| failure.after(&format!("`{command}` was sent")).with_unknown_outcome();
         match self.send(command).map_err(unknown)?.trim() {
             "" => Ok(()),
             answer => Err(ActionResult::Failed(format!("HAProxy answered `{command}` with: {answer}"))),
         }
     }
 
-    fn state_of(&self, server: &str) -> Result<State, String> {
+    fn state_of(&self, server: &str) -> Result<State, Failure> {
         let (backend, name) =
             server.split_once('/').ok_or_else(|| format!("`{server}` is not BACKEND/SERVER"))?;
         let plain = |c: char| !c.is_whitespace() && !c.is_control() && c != ';';
         if !server.chars().all(plain) {
-            return Err(format!("`{server}` cannot be the name of a server"));
+            return Err(format!("`{server}` cannot be the name of a server").into());
         }
         let answer = self.send(&format!("show servers state {backend}"))?;
         parse_server_state(&answer, name).ok_or_else(|| {
-            match answer.lines().any(|line| line.starts_with('#')) {
-                true => format!("{backend} has no server {name}"),
-                false => format!("HAProxy says: {}", answer.trim()),
+            if answer.lines().any(|line| line.starts_with('#')) {
+                format!("{backend} has no server {name}").into()
+            } else {
+                format!("HAProxy says: {}", answer.trim()).into()
             }
         })
     }
 
     /// Sends one command on its own connection, because HAProxy closes the connection after the answer.
-    fn send(&self, command: &str) -> Result<String, String> {
+    fn send(&self, command: &str) -> Result<String, Failure> {
         let heard = self.connect().and_then(|mut stream| {
             stream.write_all(command.as_bytes())?;
             stream.write_all(b"\n")?;
@@ -169,7 +171,9 @@ impl Haproxy {
             stream.take(MAX_ANSWER).read_to_string(&mut answer)?;
             Ok(answer)
         });
-        heard.map_err(|error| format!("HAProxy at {} did not answer: {error}", self.socket))
+        heard.map_err(|error| {
+            Failure::of_socket(&format!("HAProxy at {} did not answer", self.socket), &error)
+        })
     }
 
     fn connect(&self) -> io::Result<Box<dyn Stream>> {

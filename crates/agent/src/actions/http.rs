@@ -76,7 +76,11 @@ pub(super) fn perform(params: Http, call: &NativeCall) -> ActionResult {
 fn ignore_failure(answer: ActionResult) -> ActionResult {
     let (mut success, arrived) = match answer {
         ActionResult::Done(success) => (success, true),
-        ActionResult::Failed(why) | ActionResult::NothingHappened(why) | ActionResult::Unknown(why) => {
+        ActionResult::Failed(why)
+        | ActionResult::NothingHappened(why)
+        | ActionResult::Unknown(why)
+        | ActionResult::TimedOut(why)
+        | ActionResult::TimedOutWithoutEffect(why) => {
             (ActionOutput { outputs: Vec::new(), text: format!("{why}\n") }, false)
         }
         ActionResult::NotStarted(why) => return ActionResult::NotStarted(why),
@@ -91,22 +95,28 @@ async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, Actio
     let request = params.build_request(&uri, call).map_err(nothing)?;
     let deadline = Instant::now() + Duration::from_millis(params.timeout);
     let connected = timeout_at(deadline, connect(&uri, &params.tls)).await;
-    let in_time = |_| nothing(format!("no connection to {} within {}ms", params.url, params.timeout));
-    let mut sender = connected.map_err(in_time)?.map_err(nothing)?;
+    let late = |_| {
+        ActionResult::TimedOutWithoutEffect(format!(
+            "no connection to {} within {}ms",
+            params.url, params.timeout
+        ))
+    };
+    let mut sender = connected.map_err(late)?.map_err(nothing)?;
     if call.only_connects {
         return Ok(ActionResult::done([]));
     }
     call.check_may_act()?;
-    let lost =
-        |why: String| ActionResult::Unknown(format!("the request was sent to {}, and {why}", params.url));
+    let sent = format!("the request was sent to {}", params.url);
     let answer = async {
         let response = sender.send_request(request).await.map_err(|error| describe_error(&error))?;
         params.read(response).await
     };
     match timeout_at(deadline, answer).await {
         Ok(Ok(response)) => Ok(params.interpret(&response, call.is_question)),
-        Ok(Err(why)) => Err(lost(why)),
-        Err(_) => Err(lost(format!("no answer came within {}ms", params.timeout))),
+        Ok(Err(why)) => Err(ActionResult::Unknown(format!("{sent}, and {why}"))),
+        Err(_) => {
+            Err(ActionResult::TimedOut(format!("{sent}, and no answer came within {}ms", params.timeout)))
+        }
     }
 }
 

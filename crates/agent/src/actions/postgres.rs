@@ -7,8 +7,9 @@ use tokio::time::timeout;
 use tokio_postgres::Error;
 
 use super::call::{NativeCall, block_on};
-use super::result::{ActionOutput, ActionResult};
-use connection::describe_error;
+use super::result::{ActionOutput, ActionResult, Failure};
+use crate::attempt::Cause;
+use connection::{cause_of, describe_error};
 use execution::{ExecutionError, Rows};
 use meaning::SqlOutcome;
 use params::Postgres;
@@ -36,7 +37,12 @@ impl Postgres {
         let text = text::read(&self.sql);
         let connecting = self.connect(call, text.fits_in_transaction);
         let connected = timeout(Duration::from_millis(self.connect_timeout), connecting).await;
-        let late = |_| nothing(format!("no connection to {server} within {}ms", self.connect_timeout));
+        let late = |_| {
+            ActionResult::TimedOutWithoutEffect(format!(
+                "no connection to {server} within {}ms",
+                self.connect_timeout
+            ))
+        };
         let session = connected.map_err(late)?.map_err(nothing)?;
         if call.only_connects {
             return Ok(ActionResult::done([]));
@@ -45,19 +51,25 @@ impl Postgres {
         let client_timeout = Duration::from_millis(self.timeout.saturating_add(CLIENT_GRACE_MS));
         let mut execution = std::pin::pin!(self.execute(&session));
         let mut ended = timeout(client_timeout, &mut execution).await;
-        if ended.is_err() {
+        let is_late = ended.is_err();
+        if is_late {
             self.cancel(&session).await;
             // The server's answer to the cancellation may still tell the outcome.
             ended = timeout(Duration::from_millis(CLIENT_GRACE_MS), execution).await;
         }
         match ended {
             Ok(Ok(rows)) => Ok(self.interpret_rows(rows, call.is_question)),
-            Ok(Err(ExecutionError::Before(why))) => Err(nothing(why)),
+            Ok(Err(ExecutionError::Before(failure))) => Err(failure.without_effect()),
             Ok(Err(ExecutionError::During { error, complete })) => {
-                Err(self.interpret_error(&error, text.safety, complete))
+                let cause = if is_late { Cause::TimedOut } else { cause_of(&error) };
+                Err(match self.interpret_error(&error, cause, text.safety, complete) {
+                    // Only a result can answer a question with no.
+                    ActionResult::Failed(why) if call.is_question => ActionResult::Unknown(why),
+                    result => result,
+                })
             }
             Err(_) => {
-                Err(ActionResult::Unknown(format!("{server} did not answer within {}ms", self.timeout)))
+                Err(ActionResult::TimedOut(format!("{server} did not answer within {}ms", self.timeout)))
             }
         }
     }
@@ -76,24 +88,31 @@ impl Postgres {
         ActionResult::Done(ActionOutput { outputs, text })
     }
 
-    fn interpret_error(&self, error: &Error, safety: RollbackSafety, complete: usize) -> ActionResult {
+    fn interpret_error(
+        &self,
+        error: &Error,
+        cause: Cause,
+        safety: RollbackSafety,
+        complete: usize,
+    ) -> ActionResult {
         let server = self.server_label();
         let Some(db_error) = error.as_db_error() else {
-            return ActionResult::Unknown(format!("{server} was lost: {}", describe_error(error)));
+            let reason = format!("{server} was lost: {}", describe_error(error));
+            return Failure { reason, cause }.with_unknown_outcome();
         };
         let code = db_error.code().code();
         let is_one_of = |codes: &[String]| codes.iter().any(|listed| listed == code);
         if is_one_of(&self.already) {
             return ActionResult::already_done();
         }
-        let why = format!("{server}: {} (SQLSTATE {code})", db_error.message());
+        let reason = format!("{server}: {} (SQLSTATE {code})", db_error.message());
         if is_one_of(&self.no_effect) {
-            return ActionResult::NothingHappened(why);
+            return Failure { reason, cause }.without_effect();
         }
         match meaning::meaning(db_error.into(), safety, complete) {
-            SqlOutcome::NothingHappened => ActionResult::NothingHappened(why),
-            SqlOutcome::Failed => ActionResult::Failed(why),
-            SqlOutcome::Unknown => ActionResult::Unknown(why),
+            SqlOutcome::NothingHappened => Failure { reason, cause }.without_effect(),
+            SqlOutcome::Failed => ActionResult::Failed(reason),
+            SqlOutcome::Unknown => Failure { reason, cause }.with_unknown_outcome(),
         }
     }
 }

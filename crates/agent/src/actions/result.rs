@@ -1,14 +1,18 @@
 //! How a native action reports its outcome: to the supervisor by its exit code, to people by the last line on stderr.
 
 use std::fs::OpenOptions;
-use std::io::{self, Write as _};
+use std::io::{self, ErrorKind, Write as _};
 use std::path::Path;
 
 use baton_plan::native::NOTHING_HAPPENED;
 
+use crate::attempt::Cause;
+
 /// Exit code of an action that was never started.
 const EXIT_NOT_STARTED: i32 = 76;
 const EXIT_UNKNOWN: i32 = 3;
+const EXIT_TIMED_OUT: i32 = 4;
+const EXIT_TIMED_OUT_WITHOUT_EFFECT: i32 = 77;
 
 /// The outcome of an action, or the answer to a question.
 #[derive(Debug, PartialEq, Eq)]
@@ -23,6 +27,53 @@ pub(crate) enum ActionResult {
     Unknown(String),
     /// The action was not started and never will be.
     NotStarted(String),
+    /// As `Unknown`, after a timeout of the action.
+    TimedOut(String),
+    /// As `NothingHappened`, after a timeout of the action.
+    TimedOutWithoutEffect(String),
+}
+
+/// Why a part of an action failed. Only the caller knows whether the action may have taken effect by then.
+pub(super) struct Failure {
+    pub(super) reason: String,
+    pub(super) cause: Cause,
+}
+
+impl From<String> for Failure {
+    fn from(reason: String) -> Failure {
+        Failure { reason, cause: Cause::Other }
+    }
+}
+
+impl Failure {
+    /// The error of a blocking socket that has timeouts.
+    pub(super) fn of_socket(what: &str, error: &io::Error) -> Failure {
+        match error.kind() {
+            ErrorKind::TimedOut | ErrorKind::WouldBlock => {
+                Failure { reason: what.into(), cause: Cause::TimedOut }
+            }
+            _ => format!("{what}: {error}").into(),
+        }
+    }
+
+    /// Says what happened before the failure.
+    pub(super) fn after(self, event: &str) -> Failure {
+        Failure { reason: format!("{event}, and {}", self.reason), ..self }
+    }
+
+    pub(super) fn without_effect(self) -> ActionResult {
+        match self.cause {
+            Cause::TimedOut => ActionResult::TimedOutWithoutEffect(self.reason),
+            Cause::Other => ActionResult::NothingHappened(self.reason),
+        }
+    }
+
+    pub(super) fn with_unknown_outcome(self) -> ActionResult {
+        match self.cause {
+            Cause::TimedOut => ActionResult::TimedOut(self.reason),
+            Cause::Other => ActionResult::Unknown(self.reason),
+        }
+    }
 }
 
 /// The results of a successful action.
@@ -37,19 +88,21 @@ pub(crate) struct ActionOutput {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum ExitMeaning {
     Done,
-    /// The exit code.
-    Failed(i32),
+    /// With the exit code for the report.
+    Failed(i32, Cause),
     NotStarted,
-    Unknown,
+    Unknown(Cause),
 }
 
 /// Translates an exit code. A code that no `ActionResult` has means a defect, so the outcome is unknown.
 pub(crate) fn exit_meaning(code: i32) -> ExitMeaning {
     match code {
         0 => ExitMeaning::Done,
-        1 | NOTHING_HAPPENED => ExitMeaning::Failed(code),
+        1 | NOTHING_HAPPENED => ExitMeaning::Failed(code, Cause::Other),
+        EXIT_TIMED_OUT_WITHOUT_EFFECT => ExitMeaning::Failed(NOTHING_HAPPENED, Cause::TimedOut),
         EXIT_NOT_STARTED => ExitMeaning::NotStarted,
-        _ => ExitMeaning::Unknown,
+        EXIT_TIMED_OUT => ExitMeaning::Unknown(Cause::TimedOut),
+        _ => ExitMeaning::Unknown(Cause::Other),
     }
 }
 
@@ -80,6 +133,11 @@ impl ActionResult {
             ActionResult::NothingHappened(reason) => (NOTHING_HAPPENED, reason),
             ActionResult::NotStarted(reason) => (EXIT_NOT_STARTED, reason),
             ActionResult::Unknown(reason) => (EXIT_UNKNOWN, reason),
+            // Up to cluster version 3, the engine recognizes a timeout by the first two words.
+            ActionResult::TimedOut(reason) => (EXIT_TIMED_OUT, format!("timed out: {reason}")),
+            ActionResult::TimedOutWithoutEffect(reason) => {
+                (EXIT_TIMED_OUT_WITHOUT_EFFECT, format!("timed out: {reason}"))
+            }
         };
         eprintln!("{}", one_line(&reason));
         code
@@ -120,11 +178,16 @@ mod tests {
         let text = || "why".to_owned();
         let meaning = |result: ActionResult| exit_meaning(result.finish(&output));
         assert_eq!(meaning(ActionResult::already_done()), ExitMeaning::Done);
-        assert_eq!(meaning(ActionResult::Failed(text())), ExitMeaning::Failed(1));
-        assert_eq!(meaning(ActionResult::NothingHappened(text())), ExitMeaning::Failed(75));
+        assert_eq!(meaning(ActionResult::Failed(text())), ExitMeaning::Failed(1, Cause::Other));
+        assert_eq!(meaning(ActionResult::NothingHappened(text())), ExitMeaning::Failed(75, Cause::Other));
         assert_eq!(meaning(ActionResult::NotStarted(text())), ExitMeaning::NotStarted);
-        assert_eq!(meaning(ActionResult::Unknown(text())), ExitMeaning::Unknown);
-        assert_eq!(exit_meaning(101), ExitMeaning::Unknown, "a panic");
+        assert_eq!(meaning(ActionResult::Unknown(text())), ExitMeaning::Unknown(Cause::Other));
+        assert_eq!(meaning(ActionResult::TimedOut(text())), ExitMeaning::Unknown(Cause::TimedOut));
+        assert_eq!(
+            meaning(ActionResult::TimedOutWithoutEffect(text())),
+            ExitMeaning::Failed(75, Cause::TimedOut)
+        );
+        assert_eq!(exit_meaning(101), ExitMeaning::Unknown(Cause::Other), "a panic");
         assert_eq!(std::fs::read_to_string(output).unwrap(), "already=true\n");
     }
 

@@ -28,6 +28,8 @@ fn facts(version: u16) -> Vec<Fact> {
         stderr: "a warning\n".into(),
         ..Report::bare(key(2), Outcome::Succeeded, "")
     };
+    let killed =
+        Report { outputs: [].into(), ..Report::bare(key(4), Outcome::Unknown, "killed by signal 9") };
     let mut facts = vec![
         Fact::Remembered { run: "failover-0".into(), step: "step-1".into(), token: 300 },
         started(1),
@@ -35,7 +37,7 @@ fn facts(version: u16) -> Vec<Fact> {
         Fact::Finished(succeeded),
         Fact::Abandoned { key: key(3), reason: "late".into() },
         started(4),
-        Fact::Finished(Report::bare(key(4), Outcome::Unknown, "killed by signal 9")),
+        Fact::Finished(killed),
         Fact::Acknowledged { token: 4 },
     ];
     if version >= 2 {

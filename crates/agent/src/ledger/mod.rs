@@ -18,7 +18,7 @@ mod tests;
 
 use baton_storage::sabotage::{self, Bug};
 
-use crate::attempt::{Action, Assignment, Key, Outcome, Report};
+use crate::attempt::{Action, Assignment, Cause, Key, Outcome, Report};
 use crate::journal::{Fact, Facts, Newest, Owner, Started};
 use attempts::{Attempt, Attempts};
 use stage::{Stage, action_hash};
@@ -175,7 +175,7 @@ impl Ledger {
         }
         report.probe = attempt.probe;
         if report.probe && report.outcome == Outcome::NotStarted {
-            report.outcome = Outcome::Unknown;
+            report = Report { outcome: Outcome::Unknown, ..report }.with_cause(Cause::Other);
         }
         if let Some(why) = attempt.forgotten.filter(|_| report.outcome == Outcome::Unknown) {
             report.reason = why.into();

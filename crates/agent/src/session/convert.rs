@@ -9,7 +9,7 @@ use baton_api::to_agent::Message as Down;
 use baton_api::{FromAgent, ToAgent};
 
 use super::{AgentIdentity, ToLeader};
-use crate::attempt::{Action, Assignment, Call, FOOTPRINT, Key, MISSING_OUTPUTS, Outcome, Report};
+use crate::attempt::{Action, Assignment, Call, Cause, FOOTPRINT, Key, MISSING_OUTPUTS, Outcome, Report};
 use crate::drill_marks::Mark;
 use crate::footprint::Footprint;
 use crate::journal::Owner;
@@ -178,6 +178,11 @@ fn key_to_wire(key: &Key) -> wire::AttemptKey {
 fn report_to_wire(mut report: Report) -> wire::Report {
     let lacks = report.outputs.remove(MISSING_OUTPUTS);
     let footprint = report.outputs.remove(FOOTPRINT).and_then(|json| serde_json::from_str(&json).ok());
+    let cause = match report.take_cause() {
+        Some(Cause::TimedOut) => wire::Cause::TimedOut,
+        Some(Cause::Other) => wire::Cause::Other,
+        None => wire::Cause::Unspecified,
+    };
     let outcome = match report.outcome {
         Outcome::Succeeded => wire::Outcome::Succeeded,
         Outcome::Failed => wire::Outcome::Failed,
@@ -194,6 +199,7 @@ fn report_to_wire(mut report: Report) -> wire::Report {
         stderr: report.stderr,
         probe: report.probe,
         lacks,
+        cause: cause.into(),
         footprint: footprint.map(footprint_to_wire),
     }
 }
@@ -209,5 +215,26 @@ fn footprint_to_wire(footprint: Footprint) -> wire::Footprint {
         cpus: footprint.cpus,
         memory_limit_bytes: footprint.memory_limit_bytes,
         timeout_ms: footprint.timeout_ms,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_report_that_an_older_release_stored_has_no_cause() {
+        let key = Key { run: "r".into(), step: "s".into(), attempt: 1, token: 1 };
+        let lost = Report::bare(key.clone(), Outcome::Unknown, "timed out after 3s");
+        let table = [
+            (Report::noop(key), wire::Cause::Other),
+            (lost.clone(), wire::Cause::Other),
+            (lost.clone().with_cause(Cause::TimedOut), wire::Cause::TimedOut),
+            (Report { outputs: [].into(), ..lost }, wire::Cause::Unspecified),
+        ];
+        for (report, cause) in table {
+            let sent = report_to_wire(report);
+            assert_eq!((sent.cause(), sent.outputs.len()), (cause, 0), "{sent:?}");
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use baton_plan::duration;
 
-use crate::attempt::{Assignment, Outcome};
+use crate::attempt::{Assignment, Cause, Outcome};
 
 /// How the action ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -10,7 +10,7 @@ pub(super) enum ActionEnd {
     /// It exited with this code.
     Exited(i32),
     /// A native action reported its outcome. `None` means that the outcome is unknown.
-    Answered { code: Option<i32>, reason: String },
+    Answered { code: Option<i32>, reason: String, cause: Cause },
     /// A signal ended it that the supervisor did not send.
     Signalled(i32),
     /// The supervisor ended it after its timeout. `note` says how far it had come, if that is known.
@@ -25,6 +25,16 @@ pub(super) enum ActionEnd {
     NotExecuted { code: i32, reason: String },
     /// The action was not started and never will be.
     NotStarted { reason: String },
+}
+
+impl ActionEnd {
+    pub(super) fn cause(&self) -> Cause {
+        match self {
+            ActionEnd::TimedOut { .. } => Cause::TimedOut,
+            ActionEnd::Answered { cause, .. } => *cause,
+            _ => Cause::Other,
+        }
+    }
 }
 
 /// The outcome, exit code and reason for the report.
@@ -45,14 +55,16 @@ fn step_outcome(ended: &ActionEnd, of: &Assignment) -> (Outcome, Option<i32>, St
     match ended {
         ActionEnd::Exited(0) => (Outcome::Succeeded, Some(0), String::new()),
         ActionEnd::Exited(code) => (Outcome::Failed, Some(*code), format!("exited with {code}")),
-        ActionEnd::Answered { code: Some(code), reason } => (Outcome::Failed, Some(*code), reason.clone()),
-        ActionEnd::Answered { code: None, reason } => (cut_short, None, reason.clone()),
+        ActionEnd::Answered { code: Some(code), reason, .. } => {
+            (Outcome::Failed, Some(*code), reason.clone())
+        }
+        ActionEnd::Answered { code: None, reason, .. } => (cut_short, None, reason.clone()),
         ActionEnd::Signalled(signal) => {
             let name = signal_name(*signal);
             let reason = format!("killed by signal {signal}{name}, which Baton did not send");
             (Outcome::Unknown, None, reason)
         }
-        // The engine recognizes a timeout by the first two words.
+        // Up to cluster version 3, the engine recognizes a timeout by the first two words.
         ActionEnd::TimedOut { note } => {
             (cut_short, None, format!("timed out after {}{note}", duration::format(of.timeout_ms)))
         }
@@ -105,7 +117,7 @@ mod tests {
     #[test]
     fn the_outcome_depends_on_the_end_and_the_class_of_the_step() {
         let text = String::new;
-        let answered = |code| ActionEnd::Answered { code, reason: text() };
+        let answered = |code| ActionEnd::Answered { code, reason: text(), cause: Cause::Other };
         //            end                    once        idempotent  probe
         let table = [
             (ActionEnd::Exited(0), Succeeded, Succeeded, Succeeded),

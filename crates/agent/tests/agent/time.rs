@@ -1,6 +1,6 @@
 //! Timeouts, leases and the leader's request to stop.
 
-use baton_api::{Assignment, Outcome};
+use baton_api::{Assignment, Cause, Outcome};
 
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, is_alive, key, wait_for, wait_until};
@@ -41,6 +41,7 @@ async fn a_wait_that_times_out_reports_the_last_answer() {
     let report = bench.execute(Assignment { timeout_ms: 3000, ..bench.wait(7, "exit 4") }).await;
     report.assert_outcome(Outcome::Failed);
     assert_eq!(report.reason, "timed out after 3s, and the last answer was exit 4");
+    assert_eq!(report.cause(), Cause::TimedOut);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -53,6 +54,7 @@ async fn a_stop_ends_the_tree_and_says_why() {
         let report = bench.leader.report(token).await;
         report.assert_outcome(outcome);
         assert_eq!(report.reason, "stopped: the run is cancelled");
+        assert_eq!(report.cause(), Cause::Other);
         assert!(!is_alive(pid) && !is_alive(grandchild));
         bench.remove("pid");
         bench.remove("grandchild");

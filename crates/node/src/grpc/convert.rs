@@ -2,6 +2,7 @@
 
 mod decision;
 pub(crate) mod footprint;
+pub(crate) mod legacy;
 
 pub(crate) use decision::{decision, decision_name, mode};
 
@@ -128,10 +129,20 @@ pub(crate) fn report(instance: AgentInstance, report: api::Report) -> Result<Com
         api::Outcome::NotStarted => None,
         api::Outcome::Unspecified => return Err("it names no outcome"),
     };
+    let timed_out = Since(report.cause() == api::Cause::TimedOut);
     let api::Report { exit_code, reason, outputs, stdout, stderr, lacks, footprint, .. } = report;
     let footprint = Since(footprint.map(|wire| Box::new(footprint::from_wire(wire))));
-    let ending =
-        AttemptResult { outcome, exit_code, reason, outputs, stdout, stderr, lacks: Since(lacks), footprint };
+    let ending = AttemptResult {
+        outcome,
+        exit_code,
+        reason,
+        outputs,
+        stdout,
+        stderr,
+        lacks: Since(lacks),
+        footprint,
+        timed_out,
+    };
     Ok(Command::Report { instance, key, ending })
 }
 

@@ -1,10 +1,12 @@
 //! Converts between the types of the engine and those of the agent, as the wire would.
 
-use baton_agent::attempt::{self, Action, Assignment, Key, Outcome, Report};
+use baton_agent::attempt::{self, Action, Assignment, Cause, Key, Outcome, Report};
 use baton_engine::Command;
 use baton_engine::command::{AgentInstance, AttemptKey, AttemptResult};
 use baton_engine::effect::{self, AgentAction, Call};
 use baton_engine::step::{self, ProbeAnswer};
+use baton_plan::since;
+use baton_plan::stored::Since;
 
 pub(crate) fn key_down(key: &AttemptKey) -> Key {
     let AttemptKey { run, step, attempt, token } = key.clone();
@@ -50,7 +52,9 @@ pub(crate) fn recount_up(instance: AgentInstance, held: &[Key], over: &[Key]) ->
     Command::Recount { instance, held: keys(held), over: keys(over) }
 }
 
-pub(crate) fn report_up(instance: AgentInstance, report: Report) -> Command {
+pub(crate) fn report_up(instance: AgentInstance, mut report: Report, cluster_version: u32) -> Command {
+    let cause = report.take_cause().filter(|_| cluster_version >= since::TYPED_CAUSES);
+    let timed_out = Since(cause == Some(Cause::TimedOut));
     let key = key_up(&report.key);
     let Report { outcome, exit_code, reason, outputs, stdout, stderr, .. } = report;
     if report.probe {
@@ -67,7 +71,15 @@ pub(crate) fn report_up(instance: AgentInstance, report: Report) -> Command {
         Outcome::Unknown => Some(step::Outcome::Unknown),
         Outcome::NotStarted => None,
     };
-    let ending =
-        AttemptResult { outcome, exit_code, reason, outputs, stdout, stderr, ..AttemptResult::default() };
+    let ending = AttemptResult {
+        outcome,
+        exit_code,
+        reason,
+        outputs,
+        stdout,
+        stderr,
+        timed_out,
+        ..AttemptResult::default()
+    };
     Command::Report { instance, key, ending }
 }

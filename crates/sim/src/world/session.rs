@@ -326,7 +326,7 @@ impl World {
         if self.is_sabotaged(Sabotage::AcknowledgeBeforeCommit) {
             self.send_down(member, place, id, Down::Acknowledged(key.clone()));
         }
-        let command = report_up(instance, report);
+        let command = report_up(instance, report, self.script.world.cluster_version);
         self.propose(member, command, Caller::Report { session: id, key: key_up(&key) });
     }
 

@@ -1,7 +1,7 @@
 //! Supervisors and the processes of steps, by the rules of `agent/src/supervisor`: marker, last check, execution,
 //! effect and exit record. Each can be interrupted at any point in between.
 
-use baton_agent::attempt::{Action, Assignment, Outcome, Report};
+use baton_agent::attempt::{Action, Assignment, Cause, Outcome, Report};
 
 use super::agent::AgentEvent;
 use super::fault_end::Frozen;
@@ -334,5 +334,6 @@ fn report(of: &Assignment, ended: &ActionEnd) -> Report {
         (true, Action::Command(_) | Action::Call(_)) if exit_code.is_none() => Outcome::Unknown,
         _ => outcome,
     };
-    Report { exit_code, probe: of.probe, ..Report::bare(of.key.clone(), outcome, reason) }
+    let cause = if matches!(ended, ActionEnd::TimedOut) { Cause::TimedOut } else { Cause::Other };
+    Report { exit_code, probe: of.probe, ..Report::bare(of.key.clone(), outcome, reason) }.with_cause(cause)
 }

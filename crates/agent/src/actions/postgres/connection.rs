@@ -12,6 +12,7 @@ use std::time::Duration;
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 use tokio_postgres::config::SslMode;
+use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::TlsConnect;
 use tokio_postgres::{Client, Config, Error, NoTls};
 
@@ -19,6 +20,7 @@ use super::params::Postgres;
 use super::stream::{Encryption, UntilClosed};
 use crate::actions::call::NativeCall;
 use crate::actions::stream::{Stream, connect_tcp};
+use crate::attempt::Cause;
 
 /// A connection on which the SQL can be executed.
 pub(super) struct Session {
@@ -165,6 +167,11 @@ where
     // If the connection breaks, the statement fails too, so this result is not needed.
     tokio::spawn(connection);
     Ok(client)
+}
+
+/// The server has one SQLSTATE for a timeout and for a cancellation, and translates its messages. So both count as a timeout.
+pub(super) fn cause_of(error: &Error) -> Cause {
+    if error.code() == Some(&SqlState::QUERY_CANCELED) { Cause::TimedOut } else { Cause::Other }
 }
 
 /// The server's own message, or else the client's error with its cause.

@@ -4,9 +4,10 @@ use futures::StreamExt;
 use tokio_postgres::types::{FromSql as _, Type};
 use tokio_postgres::{Client, Error, RowStream, SimpleQueryMessage, Statement};
 
-use super::connection::{Limits, Session, describe_error};
+use super::connection::{Limits, Session, cause_of, describe_error};
 use super::params::Postgres;
 use super::values::{TextParam, TextValue};
+use crate::actions::result::Failure;
 
 /// The result of the SQL: the first row with its column names, and the number of rows.
 #[derive(Debug, Default)]
@@ -18,7 +19,7 @@ pub(super) struct Rows {
 /// A failed execution. The moment of the failure limits what the SQL can have done.
 pub(super) enum ExecutionError {
     /// Before the server executed anything.
-    Before(String),
+    Before(Failure),
     /// During the execution, after `complete` statements had succeeded.
     During { error: Error, complete: usize },
 }
@@ -72,18 +73,18 @@ impl Postgres {
     /// Executes one statement with parameters. Preparing it first shows the result's types before anything is executed.
     async fn execute_prepared(&self, client: &Client) -> Result<Rows, ExecutionError> {
         let statement = client.prepare(&self.sql).await.map_err(|error| {
-            let why = format!("{} refuses the SQL: {}", self.server_label(), describe_error(&error));
-            ExecutionError::Before(why)
+            let reason = format!("{} refuses the SQL: {}", self.server_label(), describe_error(&error));
+            ExecutionError::Before(Failure { reason, cause: cause_of(&error) })
         })?;
         let (wanted, given) = (statement.params().len(), self.args.len());
         if wanted != given {
             let why = format!("the SQL has {wanted} parameters, and `args` has {given}");
-            return Err(ExecutionError::Before(why));
+            return Err(ExecutionError::Before(why.into()));
         }
         if let Some(column) = statement.columns().iter().find(|column| !TextValue::accepts(column.type_())) {
             let (name, kind) = (column.name(), column.type_());
             let why = format!("the column `{name}` is of type {kind}; make text of it, as in `{name}::text`");
-            return Err(ExecutionError::Before(why));
+            return Err(ExecutionError::Before(why.into()));
         }
         let args: Vec<_> = self.args.iter().map(|arg| TextParam(arg)).collect();
         let rows = read(client.query_raw(&statement, args).await).await?;

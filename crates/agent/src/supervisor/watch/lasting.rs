@@ -3,7 +3,7 @@
 use baton_plan::duration;
 
 use super::Watch;
-use crate::attempt::Call;
+use crate::attempt::{Call, Cause};
 use crate::os::host::boottime_ns;
 use crate::supervisor::action_end::ActionEnd;
 use crate::supervisor::outputs;
@@ -30,7 +30,7 @@ impl Watch {
         match end {
             ActionEnd::Exited(0) if !self.is_ready => {
                 let reason = "exited with 0 before it wrote `ready=true` to BATON_OUTPUT".into();
-                ActionEnd::Answered { code: Some(0), reason }
+                ActionEnd::Answered { code: Some(0), reason, cause: Cause::Other }
             }
             ActionEnd::TimedOut { .. } if !self.is_ready => {
                 ActionEnd::TimedOut { note: ", before it wrote `ready=true` to BATON_OUTPUT".into() }

@@ -35,5 +35,6 @@ impl Watch {
         let reason = self.secrets.mask(&notes.collect::<Vec<_>>().join("; "));
         let (stdout, stderr) = (self.stdout.tail.text(&self.secrets), self.stderr.tail.text(&self.secrets));
         Report { key: key.clone(), probe, outcome, exit_code, reason, outputs: values, stdout, stderr }
+            .with_cause(end.cause())
     }
 }

@@ -4,7 +4,7 @@ use baton_plan::native::NOTHING_HAPPENED;
 
 use super::Watch;
 use crate::actions::{self, ExitMeaning};
-use crate::attempt::Call;
+use crate::attempt::{Call, Cause};
 use crate::lease::Deadline;
 use crate::os::host::boottime_ns;
 use crate::secret::{KnownSources, Secrets};
@@ -43,9 +43,9 @@ impl Watch {
         let reason = last.map_or_else(|| format!("it ended with {code} and said nothing"), str::to_owned);
         match actions::exit_meaning(code) {
             ExitMeaning::Done => ActionEnd::Exited(0),
-            ExitMeaning::Failed(code) => ActionEnd::Answered { code: Some(code), reason },
+            ExitMeaning::Failed(code, cause) => ActionEnd::Answered { code: Some(code), reason, cause },
             ExitMeaning::NotStarted => ActionEnd::NotStarted { reason },
-            ExitMeaning::Unknown => ActionEnd::Answered { code: None, reason },
+            ExitMeaning::Unknown(cause) => ActionEnd::Answered { code: None, reason, cause },
         }
     }
 
@@ -131,6 +131,8 @@ impl Watch {
 fn secret_failure(call: &Call, reason: String) -> ActionEnd {
     match call {
         Call::Process { .. } => ActionEnd::NotExecuted { code: 126, reason },
-        Call::Native { .. } => ActionEnd::Answered { code: Some(NOTHING_HAPPENED), reason },
+        Call::Native { .. } => {
+            ActionEnd::Answered { code: Some(NOTHING_HAPPENED), reason, cause: Cause::Other }
+        }
     }
 }

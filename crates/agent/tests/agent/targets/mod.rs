@@ -2,6 +2,7 @@
 //! their packages are installed.
 
 pub(crate) mod aws;
+mod causes;
 mod deaths;
 pub(crate) mod dns;
 pub(crate) mod haproxy;

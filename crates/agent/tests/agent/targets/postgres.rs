@@ -166,6 +166,7 @@ async fn each_end_has_its_meaning() {
     let slow = merge_params(asked("SELECT pg_sleep(60)"), json!({"timeout": 200}));
     let report = bench.run_native("postgres", slow).await;
     report.assert_outcome(Outcome::Unknown);
+    assert_eq!(report.cause(), baton_api::Cause::TimedOut);
     assert!(report.reason.contains("statement timeout"), "the server itself ended it: {report:?}");
 }
 
@@ -178,6 +179,7 @@ async fn a_question_is_answered_by_the_first_column() {
         ("SELECT pg_is_in_recovery()", Outcome::Failed),
         ("SELECT true WHERE false", Outcome::Failed),
         ("SELECT nonsense", Outcome::Unknown),
+        ("SELECT 1 / 0 = 1", Outcome::Unknown),
     ];
     for (sql, outcome) in table {
         let asked = database.params(json!({"sql": sql}));

@@ -68,4 +68,6 @@ pub struct AttemptResult {
     pub lacks: Since<2, Option<String>>,
     /// What its processes used and waited for.
     pub footprint: Since<3, Option<Box<Footprint>>>,
+    /// Whether it reached its timeout, or one of its native action.
+    pub timed_out: Since<4, bool>,
 }

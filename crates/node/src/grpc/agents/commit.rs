@@ -56,6 +56,11 @@ impl Session {
         // In cluster version 1, an attempt that lacks outputs counts as succeeded. The version only rises, so the entry
         // can hold the field.
         report.lacks = report.lacks.filter(|_| self.term.cluster.version() >= since::OUTPUT_CHECKS);
+        if self.term.cluster.version() < since::TYPED_CAUSES {
+            report.set_cause(api::Cause::Other);
+        } else if report.cause() == api::Cause::Unspecified {
+            report.set_cause(convert::legacy::cause(&report));
+        }
         let key = report.key.clone();
         let (term, outgoing) = (Arc::clone(&self.term), self.outgoing.clone());
         let command = match convert::report(self.instance.clone(), report) {

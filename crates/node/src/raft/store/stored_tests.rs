@@ -202,6 +202,7 @@ impl Writer {
             stdout: format!("{step} wrote this"),
             stderr: format!("{step} warned"),
             lacks: Since(None),
+            timed_out: Since(outcome == Outcome::Unknown),
             footprint: Since(Some(Box::new(Footprint {
                 cpu_ms: 120,
                 peak_memory_kib: 4096,
