@@ -228,6 +228,51 @@ mod tests {
         }
     }
 
+    /// The requirement of each RPC, and whether it changes anything.
+    const PINNED: [(Requirement, bool, &str); 12] = [
+        (Requirement::Nothing, false, "GetProvider"),
+        (Requirement::Nothing, true, "Enroll RenewCertificate"),
+        (Requirement::Certificate, false, "GetAccess"),
+        (
+            Requirement::Role("viewer"),
+            false,
+            "ListPlans GetPlan ListTemplates GetTemplate GetReadiness GetAnsweringRegions ListRuns GetRun WatchRun \
+             GetEvents GetOutput ListAutomations TestTrigger ListRegions ListLocks ListResources GetClusterStatus \
+             GetUpgrade GetDrillTerms GetDrillMarks",
+        ),
+        (Requirement::AnyRole, true, "Decide"),
+        (Requirement::Signal, true, "SendSignal"),
+        (Requirement::Role("operator"), true, "StartRun"),
+        (
+            Requirement::RoleForAll("operator"),
+            true,
+            "DeclareLost RestoreRegion SwitchAutomation TransferLeader ConfirmData ChangeAgent TakeLeaderAway",
+        ),
+        (Requirement::Role("author"), true, "RegisterPlan RegisterAutomation ChangeAutomation"),
+        (Requirement::RoleForAll("author"), true, "SetCapacity"),
+        (Requirement::RoleForAll("admin"), false, "GetAudit"),
+        (
+            Requirement::RoleForAll("admin"),
+            true,
+            "AddMember PromoteMember RemoveMember PreferLeader SetRetention FinalizeUpgrade Backup ChangeAccess",
+        ),
+    ];
+
+    #[test]
+    fn every_rpc_of_the_protocol_has_its_pinned_role() {
+        let mut pinned = BTreeSet::new();
+        for (requirement, changes, names) in PINNED {
+            for name in names.split(' ') {
+                let path = format!("/baton.v1.Operator/{name}");
+                assert_eq!((requirement_for(&path), is_change(&path)), (requirement, changes), "{name}");
+                pinned.insert(name);
+            }
+        }
+        let lines = include_str!("../../../../proto/operator.proto").lines();
+        let declared = lines.filter_map(|line| line.trim().strip_prefix("rpc ")?.split('(').next());
+        assert_eq!(pinned, declared.collect());
+    }
+
     #[test]
     fn only_coordinators_are_members_and_only_agents_do_steps() {
         let (agent, coordinator) = (caller("agent/east/e1", ""), caller("coordinator/2", ""));
