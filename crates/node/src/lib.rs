@@ -2,7 +2,8 @@
 //!
 //! | question | where it is answered |
 //! |---|---|
-//! | Who may do what? | `access`: `requirement` for each call, `roles` for each caller |
+//! | Which requests can an operator send, and with which role? | `grpc/operator/rpcs` |
+//! | Who may do what? | `access`: `requirement` for each service, `roles` for each caller |
 //! | How is a request handled? | `grpc/operator`, `grpc/agents`, `grpc/peer`; wire types stop at `convert` and `view` |
 //! | How does an alert arrive over HTTP? | `signals` |
 //! | How is a request to the HTTP interface served? | `http` |

@@ -6,50 +6,30 @@ use baton_api as api;
 use baton_engine::access::Access;
 use baton_identity::accept::Caller;
 use baton_identity::name::{Name, VerifiedIdentity};
-use tonic::{Code, Extensions, Request, Status};
+use tonic::{Code, Extensions, Status};
 
 use super::roles::{describe_missing, has_role, names, roles_of};
 
-/// A request that says who sends it.
-pub(crate) trait Claims {
-    /// The operator and the roles.
-    fn claims(&mut self) -> (&mut String, Option<&mut Vec<String>>);
+/// The fields in which a request says who sends it.
+pub(crate) struct Claims {
+    pub(crate) operator: String,
+    pub(crate) roles: Vec<String>,
 }
 
-macro_rules! claims {
-    ($($with_roles:ident),*; $($without:ident),*) => {
-        $(impl Claims for api::$with_roles {
-            fn claims(&mut self) -> (&mut String, Option<&mut Vec<String>>) {
-                (&mut self.operator, Some(&mut self.roles))
-            }
-        })*
-        $(impl Claims for api::$without {
-            fn claims(&mut self) -> (&mut String, Option<&mut Vec<String>>) {
-                (&mut self.operator, None)
-            }
-        })*
-    };
-}
-
-claims!(StartRunRequest, DecisionRequest, RegionRequest, SetCapacityRequest, PreferLeaderRequest,
-    ConfirmDataRequest, ChangeAgentRequest, SetRetentionRequest;
-    RegisterPlanRequest, RegisterAutomationRequest, ChangeAutomationRequest, SwitchAutomationRequest,
-    ChangeAccessRequest);
-
-/// Puts the caller's proven name into the request, and the roles that the caller has for this plan. Without a plan, only
-/// roles for all plans count.
-pub(crate) fn name_caller<T: Claims>(request: Request<T>, access: &Access, plan: Option<&str>) -> T {
-    let caller = caller_of(request.extensions());
-    let mut request = request.into_inner();
-    // A coordinator passes on what somebody else has asked it for.
-    let (Some(name), Caller::Proven(proven)) = (proven_name(&caller), &caller) else { return request };
-    let roles = roles_of(proven, access, |grant| grant.covers(plan));
-    let (operator, claimed) = request.claims();
-    *operator = name;
-    if let Some(claimed) = claimed {
-        *claimed = roles.into_iter().map(str::to_owned).collect();
+impl Claims {
+    /// The caller's verified name, and its roles for this plan. Without a plan, only roles for all plans count.
+    /// `None` if the request's own claims apply: without certificates, or when a coordinator forwards it.
+    pub(crate) fn proven_by(caller: &Caller, access: &Access, plan: Option<&str>) -> Option<Claims> {
+        let Caller::Proven(proven) = caller else { return None };
+        if matches!(proven.name, Name::Coordinator(_)) {
+            return None;
+        }
+        let roles = roles_of(proven, access, |grant| grant.covers(plan));
+        Some(Claims {
+            operator: identity_name(proven),
+            roles: roles.into_iter().map(str::to_owned).collect(),
+        })
     }
-    request
 }
 
 /// Refuses a caller without this role for the plan. Without a plan, the caller needs it for all plans.
@@ -61,10 +41,10 @@ pub(crate) fn require_role(
 ) -> Result<(), Status> {
     let Caller::Proven(proven) = caller else { return Ok(()) };
     let roles = roles_of(proven, access, |grant| grant.covers(plan));
-    match matches!(proven.name, Name::Coordinator(_)) || has_role(&roles, role) {
-        true => Ok(()),
-        false => Err(refused(describe_missing(&proven.name, &[role], plan), plan.unwrap_or_default())),
+    if matches!(proven.name, Name::Coordinator(_)) || has_role(&roles, role) {
+        return Ok(());
     }
+    Err(refused(describe_missing(&proven.name, &[role], plan), plan.unwrap_or_default()))
 }
 
 /// The plans for which a caller is at least an operator, separated by commas; `None` if that is so for all plans.
@@ -80,7 +60,7 @@ pub(crate) fn operated_plans(caller: &Caller, access: &Access) -> Option<String>
     Some(Vec::from_iter(plans).join(","))
 }
 
-/// A refusal. The audit says what it was about.
+/// A refusal. `about` is its subject in the audit.
 fn refused(why: String, about: &str) -> Status {
     Status::with_details(Code::PermissionDenied, why, about.to_owned().into())
 }
@@ -88,19 +68,6 @@ fn refused(why: String, about: &str) -> Status {
 /// Who sends a request, as its certificate proves it.
 pub(crate) fn caller_of(request: &Extensions) -> Caller {
     request.get::<Caller>().cloned().unwrap_or(Caller::Unsecured)
-}
-
-/// The name of a person or a program, as its certificate proves it. Coordinators pass on what others have said.
-pub(crate) fn proven_name(caller: &Caller) -> Option<String> {
-    match caller {
-        Caller::Proven(proven) if !matches!(proven.name, Name::Coordinator(_)) => Some(identity_name(proven)),
-        _ => None,
-    }
-}
-
-/// The sender's name, for a request without an `operator` field.
-pub(crate) fn requester_name<T>(request: &Request<T>) -> String {
-    caller_name(&caller_of(request.extensions()))
 }
 
 /// A caller's name in the audit.
@@ -148,10 +115,12 @@ pub(crate) fn authorize_decision(
         return refused(describe_missing(name, asked_for, plan));
     }
     let is_asked = answers && is_asked;
-    match is_asked || has_role(&roles, "operator") || matches!(name, Name::Coordinator(_)) {
-        true => Ok(()),
-        false if answers && !asked_for.is_empty() => refused(describe_missing(name, asked_for, plan)),
-        false => refused(describe_missing(name, &["operator"], plan)),
+    if is_asked || has_role(&roles, "operator") || matches!(name, Name::Coordinator(_)) {
+        Ok(())
+    } else if answers && !asked_for.is_empty() {
+        refused(describe_missing(name, asked_for, plan))
+    } else {
+        refused(describe_missing(name, &["operator"], plan))
     }
 }
 

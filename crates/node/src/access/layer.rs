@@ -14,7 +14,7 @@ use tower::ServiceExt as _;
 
 use super::claims::{caller_name, caller_of};
 use super::refusals::Refusals;
-use super::requirement::{is_change, refusal, requirement_for};
+use super::requirement::{is_change, is_unknown_rpc, refusal, requirement_for};
 use super::roles::is_administrator;
 use crate::grpc::convert::not_leader;
 use crate::leader::term::CurrentTerm;
@@ -37,6 +37,10 @@ impl AccessLayer {
             return self.pass_on(request).await;
         }
         let path = request.uri().path().to_owned();
+        // A newer client must learn that the call is missing here. A refusal would ask for a role that does not help.
+        if is_unknown_rpc(&path) {
+            return Status::unimplemented("").into_http();
+        }
         let need = requirement_for(&path);
         let removed = self.cluster.removed_ids();
         let reason = self.cluster.read(|state| refusal(&caller, need, &state.access.0, &removed));

@@ -5,5 +5,5 @@
 pub(crate) mod claims;
 pub(crate) mod layer;
 pub(crate) mod refusals;
-mod requirement;
+pub(crate) mod requirement;
 pub(crate) mod roles;

@@ -7,6 +7,7 @@ use baton_identity::accept::Caller;
 use baton_identity::name::Name;
 
 use super::roles::{describe_missing, has_role, roles_of};
+use crate::grpc::operator::rpcs;
 
 /// What a call needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,46 +32,25 @@ pub(crate) enum Requirement {
     AnyRole,
 }
 
-/// What a call to this path needs. What is unknown needs the highest role, so that no new call is open by mistake.
+/// The requirement of the call at this path. An unknown call needs the highest role, so that none is open by mistake.
 pub(crate) fn requirement_for(path: &str) -> Requirement {
-    let Some((service, method)) = path.trim_start_matches('/').split_once('/') else {
-        return Requirement::RoleForAll("admin");
-    };
-    match (service, method) {
-        ("baton.v1.Peer", "Identify") => Requirement::AnyCoordinator,
-        ("baton.v1.Peer", _) => Requirement::Coordinator,
-        ("baton.v1.Agents", _) => Requirement::Agent,
-        ("signals", _) => Requirement::Role("operator"),
-        // These check the certificate themselves, because it may be expired or missing.
-        ("baton.v1.Operator", "Enroll" | "RenewCertificate" | "GetProvider") => Requirement::Nothing,
-        ("baton.v1.Operator", "GetAudit") => Requirement::RoleForAll("admin"),
-        // Everybody sees their own roles.
-        ("baton.v1.Operator", "GetAccess") => Requirement::Certificate,
-        ("baton.v1.Operator", "SendSignal") => Requirement::Signal,
-        ("baton.v1.Operator", "Decide") => Requirement::AnyRole,
-        ("baton.v1.Operator", method) if method.starts_with("List") || method.starts_with("Get") => {
-            Requirement::Role("viewer")
-        }
-        ("baton.v1.Operator", "WatchRun" | "TestTrigger") => Requirement::Role("viewer"),
-        ("baton.v1.Operator", "StartRun") => Requirement::Role("operator"),
-        (
-            "baton.v1.Operator",
-            "DeclareLost" | "RestoreRegion" | "SwitchAutomation" | "TransferLeader" | "ConfirmData"
-            | "ChangeAgent" | "TakeLeaderAway",
-        ) => Requirement::RoleForAll("operator"),
-        ("baton.v1.Operator", "RegisterPlan" | "RegisterAutomation" | "ChangeAutomation") => {
-            Requirement::Role("author")
-        }
-        ("baton.v1.Operator", "SetCapacity") => Requirement::RoleForAll("author"),
-        _ => Requirement::RoleForAll("admin"),
+    match path.trim_start_matches('/').split_once('/') {
+        Some(("baton.v1.Peer", "Identify")) => Requirement::AnyCoordinator,
+        Some(("baton.v1.Peer", _)) => Requirement::Coordinator,
+        Some(("baton.v1.Agents", _)) => Requirement::Agent,
+        Some(("signals", _)) => Requirement::Role("operator"),
+        _ => rpcs::find(path).map_or(Requirement::RoleForAll("admin"), |rpc| rpc.requirement),
     }
 }
 
 /// Whether a call changes something, so that only the leader can answer it.
 pub(crate) fn is_change(path: &str) -> bool {
-    let method = path.strip_prefix("/baton.v1.Operator/");
-    method
-        .is_some_and(|method| !["Get", "List", "Watch", "Test"].iter().any(|reads| method.starts_with(reads)))
+    rpcs::find(path).is_some_and(|rpc| rpc.kind == rpcs::Kind::Changes)
+}
+
+/// Whether this is a call of the operator's service that this release does not have.
+pub(crate) fn is_unknown_rpc(path: &str) -> bool {
+    path.starts_with(rpcs::PATH_PREFIX) && rpcs::find(path).is_none()
 }
 
 /// Why a caller is refused, in a sentence with what to do; `None` if it is not.
@@ -101,7 +81,7 @@ pub(crate) fn refusal(
         (_, Name::Coordinator(id)) if retired.contains(id) => {
             return Some(format!("{name} was removed from the cluster"));
         }
-        // They pass on signals that somebody else has sent them.
+        // Coordinators forward the signals that they receive.
         (Requirement::Coordinator | Requirement::Signal, Name::Coordinator(_)) => return None,
         (Requirement::Agent, Name::Agent { .. }) => return None,
         (Requirement::Coordinator | Requirement::AnyCoordinator, _) => {
@@ -119,10 +99,12 @@ pub(crate) fn refusal(
         role.map_or_else(|| roles.iter().any(|role| *role != "viewer"), |role| has_role(&roles, role));
     (!is_allowed).then(|| {
         let why = describe_missing(name, &[role.unwrap_or("operator")], None);
-        match for_all {
-            _ if matches!(name, Name::Coordinator(_) | Name::Agent { .. }) => why,
-            true => format!("{why}; a role for some plans is not enough, because this concerns all plans"),
-            false => format!("{why}; add `--plans` to limit it to some plans"),
+        if matches!(name, Name::Coordinator(_) | Name::Agent { .. }) {
+            why
+        } else if for_all {
+            format!("{why}; a role for some plans is not enough, because this concerns all plans")
+        } else {
+            format!("{why}; add `--plans` to limit it to some plans")
         }
     })
 }
@@ -265,12 +247,14 @@ mod tests {
             for name in names.split(' ') {
                 let path = format!("/baton.v1.Operator/{name}");
                 assert_eq!((requirement_for(&path), is_change(&path)), (requirement, changes), "{name}");
+                assert!(!is_unknown_rpc(&path), "{name}");
                 pinned.insert(name);
             }
         }
         let lines = include_str!("../../../../proto/operator.proto").lines();
         let declared = lines.filter_map(|line| line.trim().strip_prefix("rpc ")?.split('(').next());
         assert_eq!(pinned, declared.collect());
+        assert!(is_unknown_rpc("/baton.v1.Operator/GetNew") && !is_unknown_rpc("/baton.v1.Peer/Append"));
     }
 
     #[test]

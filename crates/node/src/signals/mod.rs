@@ -179,7 +179,7 @@ impl SignalService {
     ) -> Result<(), Status> {
         let mut leadership = self.operator.cluster.leadership();
         leadership.mark_unchanged();
-        let Err(refused) = self.operator.handle_send_signal(signal.clone(), caller).await else {
+        let Err(refused) = self.operator.commit_signal(signal.clone(), caller).await else {
             return Ok(());
         };
         let named =

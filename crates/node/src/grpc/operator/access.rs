@@ -75,6 +75,13 @@ impl OperatorService {
         Ok(api::AuditView { records, revision })
     }
 
+    pub(super) async fn handle_get_provider(
+        &self,
+        _: api::GetProviderRequest,
+    ) -> Handled<api::IdentityProvider> {
+        Ok(self.provider().map(provider).unwrap_or_default())
+    }
+
     /// Issues a certificate for the secret of an invitation, or for an ID token.
     pub(super) async fn handle_enroll(&self, request: EnrollRequest) -> Handled<api::Enrolled> {
         self.credentials()?;
@@ -124,12 +131,12 @@ impl OperatorService {
     /// Issues a new certificate to a caller with a valid one, or to an agent with an expired one.
     pub(super) async fn handle_renew_certificate(
         &self,
-        caller: Caller,
-        request: &RenewCertificateRequest,
+        request: RenewCertificateRequest,
+        caller: &Caller,
     ) -> Handled<api::Enrolled> {
         self.credentials()?;
         let proven = match caller {
-            Caller::Proven(proven) => proven,
+            Caller::Proven(proven) => proven.clone(),
             _ if request.expired.is_empty() => {
                 return Err(Status::permission_denied("there is no certificate to renew; log in first"));
             }
@@ -263,7 +270,7 @@ fn audit_view(record: &AuditRecord) -> api::AuditRecordView {
     api::AuditRecordView { sequence, at_ms: at.stamp.wall_ms, who, roles, what, about, reason, digest }
 }
 
-pub(super) fn provider(known: IdentityProvider) -> api::IdentityProvider {
+fn provider(known: IdentityProvider) -> api::IdentityProvider {
     let IdentityProvider { issuer, client, groups } = known;
     api::IdentityProvider { issuer, client, groups }
 }

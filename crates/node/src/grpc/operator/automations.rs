@@ -160,7 +160,20 @@ impl OperatorService {
         known.map_or(Ok(()), |known| self.require_author(caller, &known.automation))
     }
 
-    pub(crate) async fn handle_send_signal(
+    pub(super) async fn handle_send_signal(
+        &self,
+        mut request: SendSignalRequest,
+        caller: &Caller,
+    ) -> Handled<SendSignalResponse> {
+        if let Some(proven) = self.proven_claims(caller, None) {
+            request.source = proven.operator;
+        }
+        self.scope_signal(&mut request, caller);
+        self.commit_signal(request, caller).await
+    }
+
+    /// Writes a signal to the log, after [`Self::scope_signal`].
+    pub(crate) async fn commit_signal(
         &self,
         request: SendSignalRequest,
         caller: &Caller,

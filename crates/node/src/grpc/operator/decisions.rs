@@ -4,9 +4,10 @@ use baton_api::{DecisionRequest, DecisionResponse};
 use baton_engine::command::{Choice, Decision, Request as By};
 use baton_engine::run::Run;
 use baton_engine::{Command, State, scope};
+use baton_identity::accept::Caller;
 use baton_plan::since;
 use baton_plan::stored::Since;
-use tonic::{Code, Request, Status};
+use tonic::{Code, Status};
 
 use super::runs::require_run;
 use super::{Handled, OperatorService};
@@ -15,14 +16,9 @@ use crate::grpc::{convert, view};
 
 impl OperatorService {
     /// Refuses a decision that the caller's roles do not cover, and puts the caller's name and roles into the others.
-    pub(super) fn authorize_decision(
-        &self,
-        request: Request<DecisionRequest>,
-    ) -> Result<DecisionRequest, Status> {
-        let caller = claims::caller_of(request.extensions());
-        let (run, step) = (request.get_ref().run.clone(), request.get_ref().step.clone());
-        let about = self.cluster.machine().read_run(&run, |state, run| {
-            let index = scope::find(run, &state.plans, &step);
+    fn authorize_decision(&self, request: &mut DecisionRequest, caller: &Caller) -> Result<(), Status> {
+        let about = self.cluster.machine().read_run(&request.run, |state, run| {
+            let index = scope::find(run, &state.plans, &request.step);
             let asked_for = index.map(|index| state.approvers(run, index)).unwrap_or_default();
             // People approve steps of the plan that asks, also where another one carries it out.
             let frame =
@@ -32,12 +28,19 @@ impl OperatorService {
         // A run that is not there is refused with its own reason.
         let (plan, asked_for) = about.ok().flatten().unwrap_or_default();
         let plan = self.plan_behind(&plan);
-        let request = self.name_caller(request, plan.as_deref());
-        claims::authorize_decision(&caller, &request, plan.as_deref(), &asked_for)?;
-        Ok(request)
+        if let Some(proven) = self.proven_claims(caller, plan.as_deref()) {
+            request.operator = proven.operator;
+            request.roles = proven.roles;
+        }
+        claims::authorize_decision(caller, request, plan.as_deref(), &asked_for)
     }
 
-    pub(super) async fn handle_decide(&self, request: DecisionRequest) -> Handled<DecisionResponse> {
+    pub(super) async fn handle_decide(
+        &self,
+        mut request: DecisionRequest,
+        caller: &Caller,
+    ) -> Handled<DecisionResponse> {
+        self.authorize_decision(&mut request, caller)?;
         let decision =
             convert::decision(&request.decision, &request.step).map_err(Status::invalid_argument)?;
         // Older members cannot read it.

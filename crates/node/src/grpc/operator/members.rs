@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::pin::Pin;
 
 use baton_api::{
-    self as api, AddMemberRequest, ConfirmDataRequest, ConfirmDataResponse, PreferLeaderRequest,
-    PreferLeaderResponse, SetRetentionRequest, SetRetentionResponse, TransferLeaderRequest,
-    TransferLeaderResponse,
+    self as api, AddMemberRequest, ConfirmDataRequest, ConfirmDataResponse, GetClusterStatusRequest,
+    MemberChanged, MemberRequest, PreferLeaderRequest, PreferLeaderResponse, SetRetentionRequest,
+    SetRetentionResponse, TransferLeaderRequest, TransferLeaderResponse,
 };
 use baton_engine::Command;
-use baton_engine::command::Request as By;
+use baton_engine::command::{AdminAction, Request as By};
 use baton_engine::name_matching::normalize;
 use baton_engine::retention::DAY_MS;
+use baton_identity::accept::Caller;
 use baton_plan::since;
 use baton_transport::connect::check_address;
 use tokio_stream::{Stream, StreamExt};
@@ -19,7 +20,7 @@ use tonic::Status;
 
 use super::{Handled, OperatorService};
 use crate::clock::wall_ms;
-use crate::grpc::convert;
+use crate::grpc::{convert, view};
 use crate::raft::backup::BackupPrefix;
 use crate::raft::membership::ChangeError;
 
@@ -30,7 +31,27 @@ const PART_BYTES: usize = 1 << 20;
 pub(crate) type Parts = Pin<Box<dyn Stream<Item = Result<api::BackupPart, Status>> + Send>>;
 
 impl OperatorService {
-    pub(super) async fn handle_add_member(&self, request: AddMemberRequest) -> Handled<api::MemberChanged> {
+    pub(super) async fn handle_get_cluster_status(
+        &self,
+        _: GetClusterStatusRequest,
+    ) -> Handled<api::ClusterStatus> {
+        let mut status = self.cluster.status().await;
+        let question = self.cluster.read(|state| {
+            status.agents = view::agents(state);
+            status.runs_kept_days = state.retention.0.keep_ms.and_then(|ms| u32::try_from(ms / DAY_MS).ok());
+            state.reconciliation.question()
+        });
+        status.warnings.extend(question);
+        status.warnings.extend(view::drain_warnings(&status.agents));
+        status.answered_by = self.config.id;
+        Ok(status)
+    }
+
+    pub(super) async fn handle_add_member(
+        &self,
+        request: AddMemberRequest,
+        caller: &Caller,
+    ) -> Handled<MemberChanged> {
         self.require_leader()?;
         let AddMemberRequest { id, region, address } = request;
         if id == 0 || region.is_empty() {
@@ -38,21 +59,31 @@ impl OperatorService {
         }
         check_address(&address).map_err(Status::invalid_argument)?;
         self.linearize().await?;
-        self.member_changed(self.cluster.add_member(id, region, address).await)
+        let added = self.cluster.add_member(id, region, address).await;
+        self.member_changed(added, caller, AdminAction::AddMember(id)).await
     }
 
-    pub(super) async fn handle_promote_member(&self, id: u64) -> Handled<api::MemberChanged> {
+    pub(super) async fn handle_promote_member(
+        &self,
+        MemberRequest { id }: MemberRequest,
+        caller: &Caller,
+    ) -> Handled<MemberChanged> {
         self.confirm_leader().await?;
-        self.member_changed(self.cluster.promote_member(id).await)
+        self.member_changed(self.cluster.promote_member(id).await, caller, AdminAction::PromoteMember(id))
+            .await
     }
 
     /// Removes a member. Its id is retired first: from then on the id can never return, and every leader finishes the
     /// removal.
-    pub(super) async fn handle_remove_member(&self, id: u64) -> Handled<api::MemberChanged> {
+    pub(super) async fn handle_remove_member(
+        &self,
+        MemberRequest { id }: MemberRequest,
+        caller: &Caller,
+    ) -> Handled<MemberChanged> {
         self.confirm_leader().await?;
         self.cluster.check_removable(id).await.map_err(|error| self.change_error_status(error))?;
         self.propose(Command::RetireMember { node: id }).await?;
-        self.member_changed(self.cluster.finish_change().await)
+        self.member_changed(self.cluster.finish_change().await, caller, AdminAction::RemoveMember(id)).await
     }
 
     pub(super) async fn handle_transfer_leader(
@@ -122,7 +153,7 @@ impl OperatorService {
         Ok(SetRetentionResponse { revision })
     }
 
-    pub(super) async fn handle_backup(&self) -> Handled<Parts> {
+    pub(super) async fn handle_backup(&self, _: api::BackupRequest, caller: &Caller) -> Handled<Parts> {
         self.require_leader()?;
         let begun = self.cluster.begin_backup(wall_ms()).await;
         let BackupPrefix { bytes, archived } =
@@ -132,12 +163,21 @@ impl OperatorService {
         }));
         let rest = self.cluster.archive_parts(0, archived);
         let rest = rest.map(|part| part.map(|bytes| api::BackupPart { bytes }).map_err(backup_error));
+        self.audit(caller, AdminAction::Backup).await;
         Ok(Box::pin(beginning.chain(rest)))
     }
 
-    fn member_changed(&self, changed: Result<(), ChangeError>) -> Result<api::MemberChanged, Status> {
+    /// Records a successful change of the members in the audit.
+    async fn member_changed(
+        &self,
+        changed: Result<(), ChangeError>,
+        caller: &Caller,
+        action: AdminAction,
+    ) -> Handled<MemberChanged> {
         changed.map_err(|error| self.change_error_status(error))?;
-        Ok(api::MemberChanged { revision: self.cluster.machine().revision() })
+        let revision = self.cluster.machine().revision();
+        self.audit(caller, action).await;
+        Ok(MemberChanged { revision })
     }
 
     fn change_error_status(&self, error: ChangeError) -> Status {

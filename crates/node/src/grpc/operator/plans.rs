@@ -2,7 +2,8 @@
 
 use baton_api::{
     GetPlanRequest, GetPlanResponse, GetTemplateRequest, GetTemplateResponse, ListPlansRequest,
-    ListPlansResponse, RegisterPlanRequest, RegisterPlanResponse,
+    ListPlansResponse, ListTemplatesRequest, ListTemplatesResponse, RegisterPlanRequest,
+    RegisterPlanResponse,
 };
 use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::{Answer, Command};
@@ -105,6 +106,15 @@ impl OperatorService {
             let plan = Some(view::plan(history, found, state.readiness.0.plans.get(&name)));
             Ok(GetPlanResponse { plan, source: found.source.clone(), revision, checked })
  })
+    }
+
+    pub(super) async fn handle_list_templates(
+        &self,
+        request: ListTemplatesRequest,
+    ) -> Handled<ListTemplatesResponse> {
+        let revision = self.revision(request.stale).await?;
+        let templates = self.cluster.read(TemplateCatalogue::of).all().iter().map(view::template).collect();
+        Ok(ListTemplatesResponse { templates, revision })
     }
 
     pub(super) async fn handle_get_template(

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_api::{
-    self as api, GetEventsRequest, GetEventsResponse, GetRunRequest, ListRunsRequest, ListRunsResponse,
-    StartRunRequest, StartRunResponse,
+    self as api, AnsweringRegions, GetEventsRequest, GetEventsResponse, GetRunRequest, ListRunsRequest,
+    ListRunsResponse, StartRunRequest, StartRunResponse,
 };
 use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::command::{Mode, Request as By};
@@ -17,6 +17,7 @@ use baton_engine::run::Run;
 use baton_engine::stamp::utc;
 use baton_engine::state::size::check_start;
 use baton_engine::{Answer, Batch, Command, State};
+use baton_identity::accept::Caller;
 use baton_plan::params::is_region;
 use baton_plan::plan::{Action, ParamKind, Setting};
 use baton_plan::stored::Since;
@@ -56,7 +57,17 @@ const QUORUM_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) type Views = Pin<Box<dyn Stream<Item = Result<api::RunView, Status>> + Send>>;
 
 impl OperatorService {
-    pub(super) async fn handle_start_run(&self, request: StartRunRequest) -> Handled<StartRunResponse> {
+    pub(super) async fn handle_start_run(
+        &self,
+        mut request: StartRunRequest,
+        caller: &Caller,
+    ) -> Handled<StartRunResponse> {
+        let plan = self.plan_behind(&request.plan);
+        self.require_role(caller, "operator", plan.as_deref())?;
+        if let Some(proven) = self.proven_claims(caller, plan.as_deref()) {
+            request.operator = proven.operator;
+            request.roles = proven.roles;
+        }
         let (request_id, not_before_ms) = (request.request_id.clone(), request.not_before_ms);
         let command = self.start_command(request)?;
         match self.propose(command).await? {
@@ -94,16 +105,22 @@ impl OperatorService {
     }
 
     /// Starts the run in a copy of the state, and returns the regions that it would isolate although they answer.
-    pub(super) fn handle_get_answering_regions(&self, request: StartRunRequest) -> Handled<Vec<String>> {
+    pub(super) async fn handle_get_answering_regions(
+        &self,
+        request: StartRunRequest,
+    ) -> Handled<AnsweringRegions> {
         if request.drill || request.mode == "graceful" {
-            return Ok(Vec::new());
+            return Ok(AnsweringRegions::default());
         }
         let command = self.start_command(request)?;
         let (index, mut state) = self.cluster.machine().copy();
         let batch = Batch { stamp: state.stamp, term: state.leader.term, commands: vec![command] };
         let replies = in_place(|| state.apply(index + 1, &batch));
-        let Some(Ok(Answer::Started { run })) = replies.first() else { return Ok(Vec::new()) };
-        Ok(state.run(run).map(|run| state.answering(run).into_iter().collect()).unwrap_or_default())
+        let Some(Ok(Answer::Started { run })) = replies.first() else {
+            return Ok(AnsweringRegions::default());
+        };
+        let regions = state.run(run).map(|run| state.answering(run).into_iter().collect());
+        Ok(AnsweringRegions { regions: regions.unwrap_or_default() })
     }
 
     /// Warns of a run that isolates regions although they answer.
@@ -253,7 +270,8 @@ impl OperatorService {
         Ok(api::RunView { remaining, ..view })
     }
 
-    pub(super) async fn handle_watch_run(&self, id: String) -> Handled<Views> {
+    pub(super) async fn handle_watch_run(&self, request: GetRunRequest) -> Handled<Views> {
+        let id = request.run;
         self.linearize().await?;
         let leader_term = self.require_leader()?;
         let machine = self.cluster.machine();

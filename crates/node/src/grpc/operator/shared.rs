@@ -1,8 +1,9 @@
 //! Regions, locks and resources, which runs share.
 
 use baton_api::{
-    ChangeAgentRequest, ChangeAgentResponse, ListRegionsRequest, ListRegionsResponse, RegionRequest,
-    RegionResponse, SetCapacityRequest, SetCapacityResponse,
+    ChangeAgentRequest, ChangeAgentResponse, ListLocksRequest, ListLocksResponse, ListRegionsRequest,
+    ListRegionsResponse, ListResourcesRequest, ListResourcesResponse, RegionRequest, RegionResponse,
+    SetCapacityRequest, SetCapacityResponse,
 };
 use baton_engine::Command;
 use baton_engine::command::{AgentChange, Request as By};
@@ -45,6 +46,20 @@ impl OperatorService {
             view::mark_silent_regions(&mut regions, &self.cluster.contact_reports(), wall_ms());
         }
         Ok(ListRegionsResponse { regions, revision })
+    }
+
+    pub(super) async fn handle_list_locks(&self, request: ListLocksRequest) -> Handled<ListLocksResponse> {
+        let revision = self.revision(request.stale).await?;
+        let locks = self.cluster.read(|state| view::locks(state, self.now_ms(state)));
+        Ok(ListLocksResponse { locks, revision })
+    }
+
+    pub(super) async fn handle_list_resources(
+        &self,
+        request: ListResourcesRequest,
+    ) -> Handled<ListResourcesResponse> {
+        let revision = self.revision(request.stale).await?;
+        Ok(ListResourcesResponse { resources: self.cluster.read(view::resources), revision })
     }
 
     pub(super) async fn handle_set_capacity(

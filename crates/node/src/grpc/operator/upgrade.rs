@@ -2,6 +2,8 @@
 
 use baton_api as api;
 use baton_engine::Command;
+use baton_engine::command::AdminAction;
+use baton_identity::accept::Caller;
 use baton_plan::{since, stored};
 use tonic::Status;
 
@@ -29,7 +31,7 @@ const OLD_VERSION_RISKS: [(u32, &str); 7] = [
 ];
 
 impl OperatorService {
-    pub(super) async fn handle_get_upgrade(&self) -> Handled<api::Upgrade> {
+    pub(super) async fn handle_get_upgrade(&self, _: api::GetUpgradeRequest) -> Handled<api::Upgrade> {
         let leader_term = self.require_leader()?;
         let revision = self.linearize().await?;
         let members = self.cluster.releases().await;
@@ -50,10 +52,15 @@ impl OperatorService {
     }
 
     /// Raises the cluster's version to the newest one. Does nothing if the cluster already has it.
-    pub(super) async fn handle_finalize_upgrade(&self) -> Handled<api::Upgrade> {
+    pub(super) async fn handle_finalize_upgrade(
+        &self,
+        _: api::FinalizeUpgradeRequest,
+        caller: &Caller,
+    ) -> Handled<api::Upgrade> {
         loop {
-            let upgrade = self.handle_get_upgrade().await?;
+            let upgrade = self.handle_get_upgrade(api::GetUpgradeRequest {}).await?;
             if upgrade.cluster_version == upgrade.newest_version {
+                self.audit(caller, AdminAction::FinalizeUpgrade(upgrade.cluster_version)).await;
                 return Ok(upgrade);
             }
             if !upgrade.waits_for.is_empty() {
