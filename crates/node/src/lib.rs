@@ -16,8 +16,9 @@
 //! | When does a lease expire? What is an agent sent? When is a region silent? | [`baton_engine::leader`] |
 //! | May this agent join? | `grpc/agents/admission`, `leader/sessions` |
 //! | Who evaluates conditions and forecasts runs? | `leader/conditions`, `forecasts`, `objectives` |
-//! | When is a plan checked for readiness, and at what cost? | `leader/readiness` |
-//! | When is the lag of a dataset's copy measured? | `leader/copies` |
+//! | When is a regular check on agents due? | `leader/schedule` |
+//! | How is a plan checked for readiness, and at what cost? | `leader/readiness` |
+//! | How is the lag of a dataset's copy measured? | `leader/copies` |
 //! | How are agents asked for output or drill marks, or to run a query? | `leader/questions` |
 //! | When does the leader hand over? | `leader/preference`, `leader/handover`; `drill/` for `baton drill leader` |
 //! | What is on disk, and in which format? What if the disk is full? | `raft/store` |

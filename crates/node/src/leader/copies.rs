@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use baton_engine::datasets::{CopyState, Measurement};
 use baton_engine::effect::{Purpose, Query, QueryAnswer, Unanswered};
-use baton_engine::{Command, State};
+use baton_engine::{Command, Stamp, State};
 use baton_plan::dataset::LagProbe;
 use baton_plan::expression::{CopyFacts, Expression, Facts};
 use baton_plan::params::ParamScope;
@@ -16,10 +16,11 @@ use tokio::time::{Instant, sleep};
 use crate::blocking::run_blocking;
 use crate::clock::wall_ms;
 use crate::leader::measurements::CopyId;
+use crate::leader::schedule::{LastCheck, RegularCheck, Schedule};
 use crate::leader::term::LeaderTerm;
 use crate::locks::lock;
 
-const SCHEDULE_INTERVAL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause before a measurement is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// How long agents get to connect to a new leader.
@@ -31,39 +32,40 @@ const HOME_PREFIX: &str = "home_";
 
 /// Measures each copy at its interval while this coordinator leads.
 pub(super) async fn follow(term: &Arc<LeaderTerm>) {
-    // A copy that is being measured has no due time.
-    let mut due: BTreeMap<CopyId, (u64, Option<Instant>)> = BTreeMap::new();
+    let mut schedule = Schedule::default();
+    let mut running = BTreeSet::new();
     let mut tasks = JoinSet::new();
     loop {
-        sleep(SCHEDULE_INTERVAL).await;
-        while let Some(Ok((id, next))) = tasks.try_join_next() {
-            due.entry(id).and_modify(|(_, due_at)| *due_at = Some(next));
+        sleep(POLL_INTERVAL).await;
+        while let Some(Ok(id)) = tasks.try_join_next() {
+            running.remove(&id);
         }
-        let copies = term.cluster.read(schedule);
-        due.retain(|id, (known, due_at)| {
-            due_at.is_none() || copies.get(id).is_some_and(|(generation, _)| generation == known)
-        });
-        lock(&term.measurements).retain(|id, _| copies.contains_key(id));
-        for (id, (generation, interval)) in copies {
-            let now = Instant::now();
-            if due.get(&id).is_none_or(|(_, due_at)| due_at.is_some_and(|due_at| due_at <= now)) {
-                due.insert(id.clone(), (generation, None));
+        let checks = term.cluster.read(regular_checks);
+        lock(&term.measurements).retain(|id, _| checks.contains_key(id));
+        let Stamp { time_ms, wall_ms } = term.clock.now();
+        for (id, _) in schedule.poll(&checks, time_ms) {
+            if running.insert(id.clone()) {
+                let version = checks[&id].version;
+                schedule.record(
+                    id.clone(),
+                    LastCheck { version, began_ms: time_ms, wall_ms, needs_retry: false },
+                );
                 let term = Arc::clone(term);
                 tasks.spawn(async move {
                     measure(&term, &id, false).await;
-                    (id, now + interval - SCHEDULE_INTERVAL / 2)
+                    id
                 });
             }
         }
     }
 }
 
-/// The generation and the interval of each copy that has a probe.
-fn schedule(state: &State) -> BTreeMap<CopyId, (u64, Duration)> {
+/// The check of each copy that has a probe.
+fn regular_checks(state: &State) -> BTreeMap<CopyId, RegularCheck> {
     let measured = state.all_copies().filter(|copy| copy.copy.behind.is_some());
     let entries = measured.map(|copy| {
         let id = (copy.dataset.about.name.clone(), copy.region.to_owned());
-        (id, (copy.state.generation, Duration::from_millis(copy.interval_ms())))
+        (id, RegularCheck { version: copy.state.generation, first_ms: 0, interval_ms: copy.interval_ms() })
     });
     entries.collect()
 }
@@ -124,7 +126,7 @@ async fn measure(term: &LeaderTerm, id: &CopyId, must_record: bool) -> Option<()
             let is_news = copy.needs_record(&after, now_ms);
             Some((after, is_news, is_worse))
         })?;
-        // A new problem must show twice, so that a write in flight or one broken agent alarms nobody.
+        // A new problem must show twice, so that a write in flight or one broken agent raises no alarm.
         if (!is_worse && after.failure.is_none()) || attempt > 0 {
             break (after, is_news);
         }

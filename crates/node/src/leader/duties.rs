@@ -64,7 +64,7 @@ async fn lead(
         preference::follow(config, cluster),
         handover::follow(&leader_term),
         contacts::follow(&leader_term),
-        readiness::schedule::follow(&leader_term),
+        readiness::follow(&leader_term),
         forecasts::follow(&leader_term),
         objectives::follow(&leader_term)
     );

@@ -14,5 +14,6 @@ pub(crate) mod propose;
 pub(crate) mod questions;
 pub(crate) mod readiness;
 mod room;
+mod schedule;
 mod sessions;
 pub(crate) mod term;

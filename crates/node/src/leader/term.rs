@@ -16,7 +16,7 @@ use crate::config::Config;
 use crate::leader::measurements::Measurements;
 use crate::leader::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use crate::leader::questions::Questions;
-use crate::leader::readiness::checker::Checker;
+use crate::leader::readiness::Checker;
 use crate::leader::room::Room;
 use crate::leader::sessions::Sessions;
 use crate::locks::lock;

@@ -1,21 +1,23 @@
-//! Checks whether plans would work now: regularly in `schedule`, and when somebody asks.
+//! Checks whether plans would work now: regularly, and on request.
 
 mod answers;
-pub(super) mod checker;
 mod outlooks;
-pub(super) mod schedule;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use baton_engine::automations::is_part;
 use baton_engine::effect::readiness::{Scenario, Survey};
 use baton_engine::readiness::CheckResult;
 use baton_engine::{Command, State};
 use baton_plan::since;
+use tokio::time::{Instant, sleep};
 
-use self::checker::LastCheck;
+use self::answers::Answers;
+use self::outlooks::ForecastCache;
 use super::forecasts::run_low_priority;
+use super::schedule::{LastCheck, RegularCheck, Schedule};
 use super::term::LeaderTerm;
 use crate::clock::wall_ms;
 use crate::locks::lock;
@@ -25,6 +27,30 @@ use crate::raft::Cluster;
 pub(crate) const MAX_PLANS: usize = 8;
 /// How soon a check notices that a recovery has begun.
 const PAUSE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Agents need a moment to find a new leader, and a new plan is often started at once.
+const SETTLE_MS: u64 = 10_000;
+/// The leader rests for this many times as long as it has computed, which keeps the checks near 1 % of a core.
+const REST_FACTOR: u32 = 100;
+/// The leader rests only when it owes more than this, so a small cluster never waits.
+const MAX_OWED_REST: Duration = Duration::from_secs(600);
+
+/// The checks of readiness in one term.
+#[derive(Default)]
+pub(crate) struct Checker {
+    /// Locked during a check, so that requests cannot multiply the load on agents.
+    answers: tokio::sync::Mutex<Answers>,
+    outlooks: Arc<ForecastCache>,
+    /// The last regular check of each plan. The log has only those with a new result.
+    schedule: Mutex<Schedule<String>>,
+}
+
+impl Checker {
+    /// When the regular check of a plan last ended in this term, Unix milliseconds.
+    pub(crate) fn checked_wall_ms(&self, plan: &str) -> Option<i64> {
+        lock(&self.schedule).last(&plan.to_owned()).map(|last| last.wall_ms)
+    }
+}
 
 /// The results of some plans.
 #[derive(Default)]
@@ -35,18 +61,57 @@ pub(crate) struct Round {
     cost: Duration,
 }
 
-/// Checks some plans, and records the regular checks whose result has changed. An agent is not asked again for what it
-/// was asked since the cluster time `fresh_ms`.
+/// Checks the plans in turn while this coordinator leads.
+pub(super) async fn follow(term: &LeaderTerm) {
+    let began_ms = term.clock.now().time_ms;
+    let mut rested_at = Instant::now();
+    let mut is_idle = true;
+    loop {
+        let owed = rested_at.saturating_duration_since(Instant::now() + MAX_OWED_REST);
+        sleep(if is_idle { owed.max(POLL_INTERVAL) } else { owed }).await;
+        let due = term.cluster.read(|state| due_plans(state, term, began_ms));
+        is_idle = true;
+        if let Some(fresh_ms) = due.iter().map(|(_, fresh_ms)| *fresh_ms).max() {
+            let scenarios = due.iter().map(|(plan, _)| Scenario::regular(plan)).collect();
+            let round = check(term, scenarios, fresh_ms).await;
+            rested_at = rested_at.max(Instant::now()) + round.cost * REST_FACTOR;
+            is_idle = round.results.len() < MAX_PLANS;
+        }
+    }
+}
+
+/// The plans of the next round, as [`Schedule::poll`] returns them.
+fn due_plans(state: &State, term: &LeaderTerm, began_ms: u64) -> Vec<(String, u64)> {
+    if state.version.0 < since::READINESS || state.run_that_pauses_checks().is_some() {
+        return Vec::new();
+    }
+    let checks = state.plans.iter().filter(|(name, _)| !is_part(name)).filter_map(|(name, history)| {
+        let newest = history.version(None)?;
+        let interval_ms = newest.plan.ready_interval_ms()?;
+        let first_ms = newest.registered.stamp.time_ms.max(began_ms) + SETTLE_MS.min(interval_ms);
+        Some((name.clone(), RegularCheck { version: newest.version.into(), first_ms, interval_ms }))
+    });
+    let due = lock(&term.readiness.schedule).poll(&checks.collect(), term.clock.now().time_ms);
+    due.into_iter()
+        .filter(|(plan, _)| state.run_that_pauses_check_of(plan).is_none())
+        .take(MAX_PLANS)
+        .collect()
+}
+
+/// Checks some plans, and records the regular checks whose result has changed. Reuses the answers that agents have given
+/// since the cluster time `fresh_ms`.
 pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh_ms: u64) -> Round {
-    let (cluster, checker) = (&term.cluster, &term.readiness);
+    let checker = &term.readiness;
     let mut answers = checker.answers.lock().await;
-    let (machine, time_ms) = (cluster.machine(), term.clock.now().time_ms);
+    let machine = term.cluster.machine();
+    let time_ms = term.clock.now().time_ms;
     let state = machine.read(|state| {
         scenarios.retain(|scenario| state.run_that_pauses_check_of(&scenario.plan).is_none());
         (!scenarios.is_empty()).then(|| state.copy_for_survey())
     });
     let Some(state) = state else { return Round::default() };
-    let (outlooks, history) = (Arc::clone(&checker.outlooks), machine.clone());
+    let outlooks = Arc::clone(&checker.outlooks);
+    let history = machine.clone();
     let prepare = move || {
         let began = std::time::Instant::now();
         let surveys: Vec<_> = scenarios.iter().filter_map(|scenario| state.survey(scenario).ok()).collect();
@@ -60,7 +125,7 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
     let queries = surveys.iter().flat_map(Survey::queries);
     tokio::select! {
         biased;
-        () = wait_for_run(cluster) => return Round { cost, ..Round::default() },
+        () = wait_for_run(&term.cluster) => return Round { cost, ..Round::default() },
         () = answers.refresh(&term.questions, queries, fresh_ms, time_ms) => {}
     }
     let mut results = BTreeMap::new();
@@ -69,8 +134,13 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
         let plan = &survey.scenario.plan;
         if survey.scenario.is_regular() && record(term, survey, &result).await {
             let CheckResult { version, wall_ms, ready, .. } = result;
-            let last = LastCheck { version, time_ms, wall_ms, is_unknown: ready.is_none() };
-            lock(&checker.last).insert(plan.clone(), last);
+            let last = LastCheck {
+                version: version.into(),
+                began_ms: time_ms,
+                wall_ms,
+                needs_retry: ready.is_none(),
+            };
+            lock(&checker.schedule).record(plan.clone(), last);
         }
         results.insert(plan.clone(), result);
     }
@@ -79,7 +149,7 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
 
 async fn wait_for_run(cluster: &Cluster) {
     while cluster.read(|state| state.run_that_pauses_checks().is_none()) {
-        tokio::time::sleep(PAUSE_CHECK_INTERVAL).await;
+        sleep(PAUSE_CHECK_INTERVAL).await;
     }
 }
 
