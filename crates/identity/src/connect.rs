@@ -4,6 +4,7 @@ use std::io;
 
 use baton_transport::connect::{Connect, Connecting, tcp};
 use hyper_util::rt::TokioIo;
+use rustls::{AlertDescription, CertificateError};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint, Uri};
@@ -60,15 +61,41 @@ async fn dial(to: Uri) -> io::Result<TcpStream> {
 
 /// Explains a failed handshake to the user.
 fn explain_handshake_error(error: &io::Error) -> String {
-    let text = error.to_string();
-    let hint = if text.contains("InvalidContentType") || error.kind() == io::ErrorKind::UnexpectedEof {
-        "the coordinator does not speak TLS; leave out the certificates, or start it with --certs"
-    } else if text.contains("UnknownIssuer") || text.contains("UnknownCA") {
-        "its certificate, or this one, is of another cluster"
-    } else if text.contains("Expired") {
-        "a certificate has expired; `baton cert show DIR` says which, and `baton cert renew DIR` makes a new one"
-    } else {
-        "no secure connection"
+    use rustls::Error::{AlertReceived, InvalidCertificate, InvalidMessage};
+    let no_tls = "the coordinator does not speak TLS; leave out the certificates, or start it with --certs";
+    let hint = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(InvalidMessage(rustls::InvalidMessage::InvalidContentType)) => no_tls,
+        Some(
+            InvalidCertificate(CertificateError::UnknownIssuer) | AlertReceived(AlertDescription::UnknownCA),
+        ) => "its certificate, or this one, is of another cluster",
+        Some(
+            InvalidCertificate(CertificateError::Expired | CertificateError::ExpiredContext { .. })
+            | AlertReceived(AlertDescription::CertificateExpired),
+        ) => {
+            "a certificate has expired; `baton cert show DIR` says which, and `baton cert renew DIR` makes a new one"
+        }
+        _ if error.kind() == io::ErrorKind::UnexpectedEof => no_tls,
+        _ => "no secure connection",
     };
-    format!("{hint} ({text})")
+    format!("{hint} ({error})")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_handshake_gets_a_hint() {
+        let explain = |error: rustls::Error| {
+            explain_handshake_error(&io::Error::new(io::ErrorKind::InvalidData, error))
+        };
+        assert!(explain(rustls::InvalidMessage::InvalidContentType.into()).contains("--certs"));
+        assert!(explain_handshake_error(&io::ErrorKind::UnexpectedEof.into()).contains("--certs"));
+        assert!(explain(CertificateError::UnknownIssuer.into()).contains("another cluster"));
+        assert!(
+            explain(rustls::Error::AlertReceived(AlertDescription::UnknownCA)).contains("another cluster")
+        );
+        assert!(explain(CertificateError::Expired.into()).contains("baton cert renew"));
+        assert!(explain(rustls::Error::DecryptError).starts_with("no secure connection"));
+    }
 }

@@ -38,7 +38,9 @@
 
 mod access;
 mod blocking;
+mod budget;
 mod certificate;
+mod checksum;
 mod clock;
 pub mod config;
 mod connections;

@@ -58,8 +58,11 @@ impl OperatorService {
         if sabotage::planted(Bug::AckBeforeCommit) {
             return self.answer_early(&leader_term, command);
         }
-        let _reserved = leader_term.room.reserve(&self.cluster, &command).await.map_err(convert::rejected)?;
-        leader_term.proposer.propose(command).await.map_err(|error| convert::status(error, &self.cluster))
+        let bytes = command.check_size().map_err(convert::rejected)?;
+        let _reserved =
+            leader_term.room.reserve(&self.cluster, &command, bytes).await.map_err(convert::rejected)?;
+        let proposed = leader_term.proposer.propose_measured(command, bytes).await;
+        proposed.map_err(|error| convert::status(error, &self.cluster))
     }
 
     /// Proposes a command whose answer does not matter, and returns the index of its entry.

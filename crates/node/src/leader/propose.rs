@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep_until};
 use tracing::field::Empty;
 use tracing::{Instrument as _, debug_span};
 
+use crate::budget::count_within;
 use crate::clock::Clock;
 use crate::raft::{Cluster, WriteError};
 use crate::tasks::spawn;
@@ -73,6 +74,11 @@ impl Proposer {
     /// Waits until the command is committed and applied, or refused.
     pub(crate) async fn propose(&self, command: Command) -> Proposed {
         let bytes = command.check_size().map_err(ProposeError::Rejected)?;
+        self.propose_measured(command, bytes).await
+    }
+
+    /// Proposes a command whose size [`Command::check_size`] has returned.
+    pub(crate) async fn propose_measured(&self, command: Command, bytes: usize) -> Proposed {
         let (reply, answer) = oneshot::channel();
         let sent = self.proposals.send(Proposal { command, bytes, reply }).await;
         sent.map_err(|_| ProposeError::NotLeader)?;
@@ -83,10 +89,12 @@ impl Proposer {
 /// Writes the waiting commands in entries. Raft gets the entries in order, because each one is started before the next
 /// is collected.
 async fn propose_all(cluster: Cluster, clock: Clock, term: u64, mut waiting: mpsc::Receiver<Proposal>) {
-    let (mut proposals, mut in_flight) = (Vec::new(), FuturesUnordered::new());
+    let mut proposals = Vec::new();
+    let mut in_flight = FuturesUnordered::new();
     let mut next = Instant::now();
     loop {
-        let (alone, full) = (in_flight.is_empty(), in_flight.len() == MAX_IN_FLIGHT);
+        let alone = in_flight.is_empty();
+        let full = in_flight.len() == MAX_IN_FLIGHT;
         let collected = async {
             if !alone {
                 sleep_until(next).await;
@@ -105,13 +113,7 @@ async fn propose_all(cluster: Cluster, clock: Clock, term: u64, mut waiting: mps
             break;
         }
         next = Instant::now() + BATCH_WINDOW;
-        let mut bytes = 0;
-        let fits = |proposal: &&Proposal| {
-            let has_room = bytes < MAX_BATCH_BYTES;
-            bytes += proposal.bytes;
-            has_room
-        };
-        let fitting = proposals.iter().take_while(fits).count();
+        let fitting = count_within(MAX_BATCH_BYTES, proposals.iter().map(|proposal| proposal.bytes));
         let (commands, callers) = proposals.drain(..fitting).map(|p| (p.command, p.reply)).unzip();
         in_flight.push(write_and_reply(&cluster, Batch { stamp: clock.now(), term, commands }, callers));
     }

@@ -39,9 +39,9 @@ impl Room {
         &self,
         cluster: &Cluster,
         command: &Command,
+        bytes: usize,
     ) -> Result<Option<MutexGuard<'_, Estimate>>, Rejection> {
         let Some((limit, advice)) = limit_of(command) else { return Ok(None) };
-        let bytes = command.check_size()?;
         let is_large = bytes >= MIN_LARGE_BYTES;
         let mut estimate = self.0.lock().await;
         let began = Instant::now();

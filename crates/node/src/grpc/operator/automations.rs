@@ -23,6 +23,7 @@ use tonic::Status;
 use super::plans::check;
 use super::{Handled, OperatorService, format_regions, known_regions, unexpected, without_roles};
 use crate::access::claims;
+use crate::checksum::Checksum;
 use crate::grpc::catalogue::TemplateCatalogue;
 use crate::grpc::view;
 
@@ -216,7 +217,8 @@ impl OperatorService {
     pub(crate) fn scope_signal(&self, signal: &mut SendSignalRequest, caller: &Caller) {
         let scope = self.cluster.read(|state| claims::operated_plans(caller, &state.access.0));
         if let Some(scope) = scope.filter(|_| self.cluster.version() >= since::SPARED_PLANS) {
-            signal.request_id = format!("{}/{:x}", signal.request_id, baton_engine::chain::digest(&scope));
+            let checksum = Checksum::default().text(&scope).finish();
+            signal.request_id = format!("{}/{checksum:x}", signal.request_id);
             signal.labels.insert(SCOPE_LABEL.to_owned(), scope);
         }
     }

@@ -12,7 +12,6 @@ use baton_api::{
 };
 use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::command::{Mode, Request as By};
-use baton_engine::event::TimelineEntry;
 use baton_engine::run::Run;
 use baton_engine::stamp::utc;
 use baton_engine::state::size::check_start;
@@ -32,6 +31,7 @@ use tonic::Status;
 use super::list_runs::{check_filter, list};
 use super::{Handled, OperatorService, format_regions, known_regions, unexpected};
 use crate::blocking::{in_place, run_blocking_io};
+use crate::budget::count_within;
 use crate::grpc::{convert, view};
 use crate::leader::term::{self, LeaderTerm};
 use crate::raft::{Machine, Watch, WatchKey};
@@ -288,22 +288,12 @@ impl OperatorService {
         let machine = self.cluster.machine();
         let run = require_run(machine, &run, machine.run(&run))?;
         let after = after as usize;
-        let limit = page_length(run.timeline.get(after..).unwrap_or_default(), limit);
+        let sizes = run.timeline.iter().skip(after).take(limit).map(|entry| size::of(&entry.event));
+        let limit = count_within(MAX_PAGE_BYTES, sizes);
         let more = run.timeline.len() > after.saturating_add(limit);
         let events = in_place(|| view::events(&run, after, limit, records));
         Ok(GetEventsResponse { events, more, revision })
     }
-}
-
-/// How many of these events make a page.
-fn page_length(events: &[TimelineEntry], limit: usize) -> usize {
-    let mut bytes = 0;
-    let fits = |entry: &&TimelineEntry| {
-        let has_room = bytes < MAX_PAGE_BYTES;
-        bytes += size::of(&entry.event);
-        has_room
-    };
-    events.iter().take(limit).take_while(fits).count()
 }
 
 /// Whether a region has never had a coordinator or an agent.

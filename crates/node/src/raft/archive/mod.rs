@@ -10,7 +10,7 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, RwLock};
 
-use baton_engine::chain;
+use baton_engine::event::TimelineEntry;
 use baton_engine::run::Run;
 use baton_engine::summary::Summary;
 use baton_plan::stored::FormatVersion;
@@ -21,6 +21,7 @@ use baton_storage::codec;
 use self::index::Index;
 pub(crate) use self::index::Row;
 use self::repair::RepairSources;
+use crate::checksum::Checksum;
 use crate::locks::{lock, read_lock, write_lock};
 use crate::raft::store::formats::{ArchivedLine, ArchivedRun, DeletedRun, verify_run};
 use crate::raft::types::Membership;
@@ -86,7 +87,9 @@ impl RunArchive {
 
     /// Updates the members of the cluster.
     pub(crate) fn set_members(&self, members: &Membership) {
-        self.repair_sources.get().into_iter().for_each(|repair_sources| repair_sources.set_members(members));
+        if let Some(repair_sources) = self.repair_sources.get() {
+            repair_sources.set_members(members);
+        }
     }
 
     /// Sets the position to `mark`, and indexes the runs before it. Returns false if the files do not hold exactly
@@ -235,10 +238,17 @@ fn read(body: &[u8]) -> Result<Option<Arc<Run>>, codec::Error> {
 
 /// Distinguishes the run from every other, also from one with its number in another history of the cluster.
 fn digest(run: &Run) -> u64 {
-    match run.timeline.last() {
-        Some(last) if last.digest == 0 => chain::digest(&(run.number, run.changed, &run.salt.0, last.at)),
-        last => chain::digest(&(run.number, run.changed, last.map(|last| last.digest))),
-    }
+    let checksum = Checksum::default().numbers(&[run.number, run.changed]);
+    let checksum = match run.timeline.last() {
+        Some(TimelineEntry { digest: 0, at, .. }) => checksum.text(&run.salt.0).numbers(&[
+            at.index,
+            at.stamp.time_ms,
+            at.stamp.wall_ms.cast_unsigned(),
+        ]),
+        Some(last) => checksum.numbers(&[1, last.digest]),
+        None => checksum.numbers(&[0]),
+    };
+    checksum.finish()
 }
 
 fn damaged(error: codec::Error) -> io::Error {
