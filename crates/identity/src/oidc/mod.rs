@@ -4,6 +4,7 @@
 pub mod device;
 mod http;
 pub mod token;
+mod verifier;
 
 use serde::Deserialize;
 
@@ -34,10 +35,10 @@ impl Provider {
     async fn discover(&self) -> Result<Discovery, Error> {
         let address = format!("{}/.well-known/openid-configuration", self.issuer.trim_end_matches('/'));
         let found: Discovery = http::get(&address).await?;
-        match found.issuer == self.issuer {
-            true => Ok(found),
-            false => Err(Error(format!("{} calls itself {}; use that name", self.issuer, found.issuer))),
+        if found.issuer != self.issuer {
+            return Err(Error(format!("{} calls itself {}; use that name", self.issuer, found.issuer)));
         }
+        Ok(found)
     }
 
     /// The keys with which the provider signs, as it publishes them.

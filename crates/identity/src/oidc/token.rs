@@ -1,19 +1,17 @@
-//! Checks ID tokens: JSON Web Tokens, signed by the provider. Pure.
+//! Checks ID tokens: JSON Web Tokens, signed by the provider.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
-use ring::signature::{
-    ECDSA_P256_SHA256_FIXED, RSA_PKCS1_2048_8192_SHA256, RsaPublicKeyComponents, UnparsedPublicKey,
-};
+use jsonwebtoken::errors::ErrorKind;
+use jsonwebtoken::{DecodingKey, Validation, decode, decode_header};
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::Provider;
+use super::verifier::RING;
 use crate::Error;
 use crate::name::{group, is_word};
 
 /// How far the provider's clock may be ahead or behind, seconds.
-const MAX_CLOCK_SKEW_S: i64 = 60;
+const MAX_CLOCK_SKEW_S: u64 = 60;
 
 /// The keys of a provider, by their ids.
 #[derive(Debug, Clone, Deserialize)]
@@ -42,50 +40,26 @@ pub struct Person {
     pub groups: Vec<String>,
 }
 
-#[derive(Deserialize)]
-struct Head {
-    alg: String,
-    kid: Option<String>,
-}
-
 /// Verifies a token and returns the person that it names.
 ///
 /// # Errors
-/// If it is not signed by the provider, is for somebody else, or has expired.
-pub fn read(token: &str, keys: &Keys, provider: &Provider, now_s: i64) -> Result<Person, Error> {
-    let wrong = |why: &str| Error(format!("the login at {} does not count: {why}", provider.issuer));
-    let broken = || wrong("its token is damaged");
-    let (signed, signature) = token.rsplit_once('.').ok_or_else(broken)?;
-    let (head, claims) = signed.split_once('.').ok_or_else(broken)?;
-    let decoded = |part: &str| BASE64.decode(part).map_err(|_| broken());
-    let head: Head = serde_json::from_slice(&decoded(head)?).map_err(|_| broken())?;
-    let signature = decoded(signature)?;
-    let fitting = keys.keys.iter().filter(|key| head.kid.is_none() || key.kid == head.kid);
-    if !fitting.clone().any(|key| key.has_signed(&head.alg, signed.as_bytes(), &signature)) {
-        return Err(wrong("no key of the provider has signed it"));
-    }
-    let claims: Value = serde_json::from_slice(&decoded(claims)?).map_err(|_| broken())?;
-    if claims["iss"] != provider.issuer.as_str() {
-        return Err(wrong("another provider has made it"));
-    }
-    let audience = &claims["aud"];
-    let is_ours = |one: &Value| *one == provider.client.as_str();
-    if !is_ours(audience) && !audience.as_array().is_some_and(|all| all.iter().any(is_ours)) {
-        return Err(wrong("it is for another program"));
-    }
-    if claims["exp"].as_i64().is_none_or(|ends_s| ends_s + MAX_CLOCK_SKEW_S < now_s) {
-        return Err(wrong("it has expired"));
-    }
+/// If the provider has not signed it, if it is for another client, or if it has expired.
+pub fn read(token: &str, keys: &Keys, provider: &Provider) -> Result<Person, Error> {
+    let wrong = |why: &str| Error(format!("the login at {} is not valid: {why}", provider.issuer));
+    let claims = verify(token, keys, provider).map_err(|kind| wrong(describe(&kind)))?;
     let text = |claim: &str| claims[claim].as_str();
     // Anyone can enter any email address. Some providers omit the claim, and some send it as a string.
     let is_unverified = claims["email_verified"] == false || claims["email_verified"] == "false";
     let email = text("email").filter(|_| !is_unverified);
     let names = [text("preferred_username"), email, text("sub")];
-    let name =
-        names.into_iter().flatten().find(|name| is_word(name)).ok_or_else(|| wrong("it names nobody"))?;
+    let name = names
+        .into_iter()
+        .flatten()
+        .find(|name| is_word(name))
+        .ok_or_else(|| wrong("its token has no usable name"))?;
     let id = text("sub").unwrap_or(name);
     if !(1..=255).contains(&id.len()) || id.contains(char::is_control) {
-        return Err(wrong("its `sub` is no id"));
+        return Err(wrong("the `sub` of its token is not a valid id"));
     }
     // Some providers write a single group without a list.
     let groups = match &claims[&provider.groups] {
@@ -96,29 +70,89 @@ pub fn read(token: &str, keys: &Keys, provider: &Provider, now_s: i64) -> Result
     Ok(Person { id: id.to_owned(), name: name.to_owned(), groups: groups.map(str::to_owned).collect() })
 }
 
+/// Returns the claims of a valid token.
+fn verify(token: &str, keys: &Keys, provider: &Provider) -> Result<Value, ErrorKind> {
+    // Only the first call installs it.
+    let _ = RING.install_default();
+    let header = decode_header(token).map_err(|error| error.into_kind())?;
+    // The verifier refuses all algorithms but RS256 and ES256.
+    let mut validation = Validation::new(header.alg);
+    validation.leeway = MAX_CLOCK_SKEW_S;
+    validation.set_issuer(&[&provider.issuer]);
+    validation.set_audience(&[&provider.client]);
+    validation.set_required_spec_claims(&["iss", "aud", "exp"]);
+    let fitting = keys.keys.iter().filter(|key| header.kid.is_none() || key.kid == header.kid);
+    for key in fitting.filter_map(Key::decode) {
+        match decode::<Value>(token, &key, &validation).map_err(|error| error.into_kind()) {
+            Err(ErrorKind::InvalidSignature) => {}
+            // The library also accepts a list of issuers, which OpenID Connect does not.
+            Ok(token) if !token.claims["iss"].is_string() => return Err(ErrorKind::InvalidIssuer),
+            decoded => return decoded.map(|token| token.claims),
+        }
+    }
+    Err(ErrorKind::InvalidSignature)
+}
+
+fn describe(error: &ErrorKind) -> &'static str {
+    match error {
+        ErrorKind::InvalidSignature => "no key of the provider has signed its token with RS256 or ES256",
+        ErrorKind::InvalidIssuer => "another provider has issued its token",
+        ErrorKind::InvalidAudience => "its token is for another program",
+        ErrorKind::ExpiredSignature => "its token has expired",
+        ErrorKind::MissingRequiredClaim(_) => "its token lacks a valid `iss`, `aud` or `exp`",
+        _ => "its token is damaged, or no key has signed it",
+    }
+}
+
 impl Key {
-    fn has_signed(&self, algorithm: &str, text: &[u8], signature: &[u8]) -> bool {
-        let part = |part: &Option<String>| part.as_deref().and_then(|part| BASE64.decode(part).ok());
-        match (self.kty.as_str(), algorithm) {
-            ("RSA", "RS256") => part(&self.n).zip(part(&self.e)).is_some_and(|(n, e)| {
-                RsaPublicKeyComponents { n, e }.verify(&RSA_PKCS1_2048_8192_SHA256, text, signature).is_ok()
-            }),
-            ("EC", "ES256") => part(&self.x).zip(part(&self.y)).is_some_and(|(x, y)| {
-                let point = [&[4], x.as_slice(), y.as_slice()].concat();
-                UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point).verify(text, signature).is_ok()
-            }),
-            // This also rejects the algorithm `none`.
-            _ => false,
+    fn decode(&self) -> Option<DecodingKey> {
+        match self.kty.as_str() {
+            "RSA" => DecodingKey::from_rsa_components(self.n.as_ref()?, self.e.as_ref()?).ok(),
+            "EC" => DecodingKey::from_ec_components(self.x.as_ref()?, self.y.as_ref()?).ok(),
+            _ => None,
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine as _;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
+    use jsonwebtoken::get_current_timestamp;
     use ring::rand::SystemRandom;
     use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _};
 
     use super::*;
+
+    /// The modulus of an RSA key, and a token without `kid` that this key has signed. It expires in the year 3000.
+    const MODULUS: &str = "\
+        4dz0g1lujI1MGJK88K3IwuOSH2wqmHeb0Um_gWKmzbEEParj8Spm4akZfeiwyem3RFOyMWmOC-Sgi3tdixOKZ5N_MuN-E7Avtwso\
+        Hjm24UWVHPzpBY_CD1HyVqRplfaY8jXhTUMnJOGnI73ASbZ1i11_nZDuLwbA9SAdBrNVstGAb3BRW0fUTZiNiKyoKcPjXlvG0Zs3\
+        zp4sdR7vEKAKP8GdajoasY2xMTgxjw6a900ocQmSRQxwamBJioH6VM-qSgbTjCgucQ1HcehjqB7FAzyi1hVvXxfFdBjk8YGEcSAN\
+        hdXLew08kPhbkATWbX5sCnB7fytDIoIBeLmsMz_p6w";
+    const RSA_TOKEN: &str = "\
+        eyJhbGciOiJSUzI1NiJ9.eyJpc3MiOiJodHRwczovL2lkLmV4YW1wbGUiLCJhdWQiOiJiYXRvbiIsImV4cCI6MzI1MDM2ODAwMDA\
+        sInN1YiI6IjcifQ.G29uDsPR11dnx-0GFTW5c_lVV9ZB5spwXlzPxT_ARSDSl3VHcg3UqCTWsCziD2YT5HG3-lKeuvDP9ET3obHG\
+        rlPrEMDPMRiVmf7WgBnvZxeXu0lwM6RFpnBgCsg3QcPZas9a15SvX5QYntH2xJJL8l15mZVCvFdH-AcfVFPzSsyML7fPiAFaD5Mm\
+        J1uu9K8pFcwCY4C-gxbZjbCs3UVXDQvfzfCvv4qyU8uMc2FJCt7vsOU71fZcOPTj7ICgo11su6F2pOOP1LPPd7WbTzu8XkiWPiwX\
+        Vi4QpW2BzXtBtL3_ZwP6DiNlhVVbHY567RcHxNd4J8stKjkltNgBM1sjBA";
+
+    fn provider() -> Provider {
+        Provider { issuer: "https://id.example".into(), client: "baton".into(), groups: "groups".into() }
+    }
+
+    #[test]
+    fn a_token_without_a_key_id_is_checked_with_every_key() {
+        let rsa = |n: &str| serde_json::json!({"kty": "RSA", "n": n, "e": "AQAB"});
+        let unknown = serde_json::json!({"kty": "OKP", "x": "AA"});
+        let other = rsa(&format!("{}{}", &MODULUS[..8].repeat(2), &MODULUS[16..]));
+        let read = |keys: Value| {
+            let keys = serde_json::from_value(serde_json::json!({"keys": keys})).unwrap();
+            read(RSA_TOKEN, &keys, &provider()).map(|person| person.id).map_err(|error| error.0)
+        };
+        assert_eq!(read(serde_json::json!([unknown, other, rsa(MODULUS)])), Ok("7".into()));
+        assert!(read(serde_json::json!([unknown, other])).unwrap_err().contains("no key of the provider"));
+    }
 
     #[test]
     fn only_a_fresh_token_of_the_provider_for_this_cluster_counts() {
@@ -129,26 +163,26 @@ mod tests {
         let (x, y) = (BASE64.encode(&point[1..33]), BASE64.encode(&point[33..]));
         let keys = format!(r#"{{"keys": [{{"kty": "EC", "kid": "1", "x": "{x}", "y": "{y}"}}]}}"#);
         let keys: Keys = serde_json::from_str(&keys).unwrap();
+        let now_s = get_current_timestamp();
+        let encode = |claims: &str| BASE64.encode(claims.replace("LATER", &(now_s + 3600).to_string()));
         let sign = |head: &str, claims: &str| {
-            let text = format!("{}.{}", BASE64.encode(head), BASE64.encode(claims));
+            let text = format!("{}.{}", BASE64.encode(head), encode(claims));
             let signature = key.sign(&random, text.as_bytes()).unwrap();
             format!("{text}.{}", BASE64.encode(signature))
         };
-        let [issuer, client, groups] = ["https://id.example", "baton", "groups"].map(str::to_owned);
-        let provider = Provider { issuer, client, groups };
-        let claims = r#"{"iss": "https://id.example", "aud": ["baton"], "exp": 1000, "preferred_username": "ana",
+        let claims = r#"{"iss": "https://id.example", "aud": ["baton"], "exp": LATER, "preferred_username": "ana",
             "sub": "7", "groups": ["/sre", "/shop/leads", "baton:admins", "/baton:admins", "On Call"]}"#;
         let head = r#"{"alg": "ES256", "kid": "1"}"#;
-        let read = |token: &str, now_s| read(token, &keys, &provider, now_s).map_err(|error| error.0);
+        let read = |token: &str| read(token, &keys, &provider()).map_err(|error| error.0);
         // A group at the provider must not make anyone an administrator.
         let person = |name: &str, groups: &[&str]| {
             let groups = groups.iter().map(|group| (*group).to_owned()).collect();
             Ok(Person { id: "7".into(), name: name.into(), groups })
         };
-        assert_eq!(read(&sign(head, claims), 900), person("ana", &["sre", "shop/leads", "On Call"]));
+        assert_eq!(read(&sign(head, claims)), person("ana", &["sre", "shop/leads", "On Call"]));
         let other = |claims: &str| {
-            let common = r#""iss": "https://id.example", "aud": "baton", "exp": 1000, "sub": "7""#;
-            read(&sign(head, &format!("{{{common}, {claims}}}")), 900)
+            let common = r#""iss": "https://id.example", "aud": "baton", "exp": LATER, "sub": "7""#;
+            read(&sign(head, &format!("{{{common}, {claims}}}")))
         };
         assert_eq!(
             other(r#""email": "ana@shop.example", "groups": "sre""#),
@@ -156,13 +190,24 @@ mod tests {
         );
         assert_eq!(other(r#""email": "ben@shop.example", "email_verified": false"#), person("7", &[]));
         assert_eq!(other(r#""email": "ben@shop.example", "email_verified": "false""#), person("7", &[]));
-        let refused = |token: String, now_s| read(&token, now_s).unwrap_err();
-        assert!(refused(sign(head, claims), 1100).contains("expired"));
-        assert!(refused(sign(head, &claims.replace("baton\"]", "mail\"]")), 900).contains("another program"));
-        assert!(refused(sign(head, &claims.replace("id.example", "evil")), 900).contains("another provider"));
-        assert!(refused(sign(r#"{"alg": "none"}"#, claims), 900).contains("no key"));
-        let forged =
-            sign(head, claims).replace(&BASE64.encode(claims), &BASE64.encode(claims.replace("ana", "kim")));
-        assert!(refused(forged, 900).contains("no key"));
+        let refused = |token: String| read(&token).unwrap_err();
+        let ending_at = |ends_s: u64| sign(head, &claims.replace("LATER", &ends_s.to_string()));
+        assert!(refused(ending_at(now_s - 100)).contains("expired"));
+        assert!(read(&ending_at(now_s - 1)).is_ok(), "the provider's clock may be behind");
+        for claim in [r#""iss""#, r#""aud""#, r#""exp""#] {
+            assert!(refused(sign(head, &claims.replace(claim, r#""other""#))).contains("lacks"), "{claim}");
+        }
+        assert!(refused(sign(head, &claims.replace("LATER", r#""LATER""#))).contains("lacks"));
+        let issuers = claims.replace(r#""https://id.example""#, r#"["https://id.example"]"#);
+        assert!(refused(sign(head, &issuers)).contains("another provider"));
+        for head in [r#"{"alg": "ES256", "kid": "2"}"#, r#"{"alg": "HS256"}"#, r#"{"alg": "RS256"}"#] {
+            assert!(refused(sign(head, claims)).contains("no key of the provider"), "{head}");
+        }
+        assert!(refused("not a token".into()).contains("damaged"));
+        assert!(refused(sign(head, &claims.replace("baton\"]", "mail\"]"))).contains("another program"));
+        assert!(refused(sign(head, &claims.replace("id.example", "evil"))).contains("another provider"));
+        assert!(refused(sign(r#"{"alg": "none"}"#, claims)).contains("no key"));
+        let forged = sign(head, claims).replace(&encode(claims), &encode(&claims.replace("ana", "kim")));
+        assert!(refused(forged).contains("no key"));
     }
 }

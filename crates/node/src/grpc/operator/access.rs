@@ -86,7 +86,7 @@ impl OperatorService {
     pub(super) async fn handle_enroll(&self, request: EnrollRequest) -> Handled<api::Enrolled> {
         self.credentials()?;
         if !request.token.is_empty() {
-            let person = self.logins.person(&self.provider()?, &request.token, now_s()).await?;
+            let person = self.logins.person(&self.provider()?, &request.token).await?;
             let name = self.admit_person(&person, &request.request).await?;
             return self.sign(&request.request, &Name::Person(name), &person.groups, LOGIN);
         }

@@ -12,12 +12,7 @@ pub(crate) struct Logins(Mutex<Option<(String, Keys)>>);
 
 impl Logins {
     /// Verifies an ID token and returns the person that it names.
-    pub(super) async fn person(
-        &self,
-        provider: &IdentityProvider,
-        token: &str,
-        now_s: i64,
-    ) -> Result<Person, Status> {
+    pub(super) async fn person(&self, provider: &IdentityProvider, token: &str) -> Result<Person, Status> {
         let IdentityProvider { issuer, client, groups } = provider.clone();
         let provider = Provider { issuer, client, groups };
         let mut known = self.0.lock().await;
@@ -28,8 +23,7 @@ impl Logins {
         let Some((_, keys)) = known.as_ref().filter(|(issuer, _)| *issuer == provider.issuer) else {
             return Err(Status::unavailable(format!("{} cannot be asked for its keys", provider.issuer)));
         };
-        token::read(token, keys, &provider, now_s)
-            .map_err(|error| Status::permission_denied(error.to_string()))
+        token::read(token, keys, &provider).map_err(|error| Status::permission_denied(error.to_string()))
     }
 
     /// Whether the provider answers now.
