@@ -65,7 +65,7 @@ async fn run_locally(
     #[cfg(feature = "sabotage")]
     baton_storage::sabotage::announce();
     let home = DataDir::open(&config.data_dir)?;
-    let boot = host::boot_id().context("the kernel does not tell the boot's id")?;
+    let boot = host::boot_id().context("cannot read the boot id from the kernel")?;
     // Recovery blocks, and the agent must not start before it is complete.
     let recover = move || home.recover().map(|contents| (home, contents));
     let (home, contents) = tokio::task::spawn_blocking(recover).await??;
@@ -152,7 +152,7 @@ async fn run_with(
         };
         let address = baton_observe::serve(address, Arc::new(observation))
             .await
-            .with_context(|| format!("cannot answer monitoring on {address}; is something else there?"))?;
+            .with_context(|| format!("cannot serve metrics on {address}; does another process use it?"))?;
         tracing::info!(%address, "answers monitoring");
     }
     let identity = AgentIdentity {
@@ -213,14 +213,14 @@ impl Agent {
                 }
                 () = drain.may_end.notified(), if is_leaving => break,
                 () = &mut drain_deadline, if is_leaving => {
-                    tracing::warn!(steps = self.held.borrow().len(), "ends before its steps, which have taken too long");
+                    tracing::warn!(steps = self.held.borrow().len(), "exiting, because its steps take too long to end");
                     break;
                 }
                 Some(failure) = failed.recv() => anyhow::bail!(
-                    "{failure}; what runs goes on, start the agent again once that is mended"
+                    "{failure}; running steps continue; fix this, then restart the agent"
                 ),
                 Some(event) = inbox.recv() => self.handle(event),
-                () = &mut session => anyhow::bail!("the leader ended the session for good; start the agent again"),
+                () = &mut session => anyhow::bail!("the leader ended the session permanently; start the agent again"),
             }
         }
         let up = self.up;
@@ -247,7 +247,7 @@ impl Agent {
             match self.platform.inspect(token) {
                 Ok(seen) => self.handle(Event::Inspected { token, seen }),
                 Err(error) => {
-                    tracing::error!(token, %error, "the attempt cannot be looked at yet");
+                    tracing::error!(token, %error, "the attempt cannot be inspected yet");
                     self.platform.adopt(token);
                 }
             }
@@ -297,14 +297,14 @@ impl Agent {
             Decision::End { token, reason } => self.platform.end(token, &reason),
             Decision::PreventStart(key) => self.platform.prevent_start(key),
             Decision::EndOrphans(key) => {
-                tracing::warn!(%key, "its supervisor is gone; ending what it left");
+                tracing::warn!(%key, "its supervisor is gone; stopping its remaining processes");
                 self.platform.end_orphans(key);
             }
             Decision::Recount { held, over } => {
                 tracing::info!(
                     held = held.len(),
                     over = over.len(),
-                    "the cluster was restored; tells what was done"
+                    "the cluster was restored; reporting the journal"
                 );
                 self.send(ToLeader::Recount { held, over });
             }

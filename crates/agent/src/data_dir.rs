@@ -33,7 +33,8 @@ impl DataDir {
     /// If another agent uses it, or the file system refuses.
     pub(crate) fn open(data_dir: &Path) -> anyhow::Result<DataDir> {
         let shown = data_dir.display();
-        create_folder_durably(data_dir).with_context(|| format!("the data folder {shown} cannot be made"))?;
+        create_folder_durably(data_dir)
+            .with_context(|| format!("the data folder {shown} cannot be created"))?;
         let path = fs::canonicalize(data_dir)?;
         let lock = OpenOptions::new().create(true).truncate(false).write(true).open(path.join("lock"))?;
         let mut tries = LOCK_ATTEMPTS;
@@ -89,7 +90,7 @@ impl DataDir {
         let reports = orphans::end_all_unfinished(&self.path)?;
         let incarnation = random_id()?;
         let kept = kept.map(|kept| kept.display().to_string());
-        tracing::info!(%incarnation, why, kept, "a new journal begins; this host has been swept");
+        tracing::info!(%incarnation, why, kept, "starting a new journal; the remaining processes on this host were stopped");
         // The exit records that are still on disk may resolve an unknown outcome (R7).
         let facts = reports.into_iter().map(Fact::Finished).collect();
         Ok(journal::create(&self.journal(), &incarnation, &facts)?)

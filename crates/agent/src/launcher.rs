@@ -108,7 +108,7 @@ impl Launcher {
         });
     }
 
-    /// Ends what a dead supervisor left running.
+    /// Ends the processes of a dead supervisor.
     pub(crate) fn end_orphans(&self, key: Key) {
         self.spawn("orphans", key.token, move |launcher| {
             launcher.decide_end(key, |key, attempt| {
@@ -129,7 +129,7 @@ impl Launcher {
         let attempt = self.attempt_dir(token);
         // The attempt may still wait for its directory.
         if let Err(error) = attempt.create().and_then(|()| attempt.write_stop(reason)) {
-            tracing::error!(token, %error, "the attempt could not be told why it has to stop");
+            tracing::error!(token, %error, "the reason for stopping the attempt could not be saved");
         }
         // Without an identity, the supervisor has not looked for the `stop` file yet, and will. With an exit record, it
         // may be reading a daemon's output, and must continue.

@@ -145,7 +145,7 @@ fn kill_matching_once(belongs: impl Fn(&Process) -> io::Result<bool>) -> io::Res
     let mut found = 0;
     for process in Process::all()?.iter().filter(|process| !process.ended && process.pid != own) {
         if belongs(process)? {
-            tracing::info!(pid = process.pid, "ending what an attempt left");
+            tracing::info!(pid = process.pid, "stopping the remaining processes of an attempt");
             process.signal(Signal::KILL);
             found += 1;
         }

@@ -52,7 +52,7 @@ pub trait Platform: Send + Sync {
     /// Makes sure that an attempt which has not acted never will. [`Event::Ended`] follows.
     fn prevent_start(&self, key: Key);
 
-    /// Ends what a dead supervisor left running. [`Event::Ended`] follows.
+    /// Ends the processes of a dead supervisor. [`Event::Ended`] follows.
     fn end_orphans(&self, key: Key);
 
     /// Removes the directory of an attempt that may be forgotten, if there is one.

@@ -28,7 +28,7 @@ pub(crate) struct Queries {
 }
 
 impl Queries {
-    /// Removes what an earlier agent left in `home`. A supervisor that is still running ends at its timeout.
+    /// Removes the files of an earlier agent in `home`. A supervisor that is still running ends at its timeout.
     pub(crate) fn new(home: &Path, launcher: Launcher) -> Queries {
         let _ = fs::remove_dir_all(home.join(DIRECTORY));
         Queries { launcher, permits: Arc::new(Semaphore::new(MAX_RUNNING)) }

@@ -88,7 +88,7 @@ impl Collector {
     /// Writes the buffered lines. `mask` hides secrets.
     ///
     /// # Errors
-    /// Those of the file system. The step goes on without a record of its output.
+    /// Those of the file system. The step continues without a record of its output.
     pub(crate) fn write(&mut self, home: &Path, token: u64, mask: impl Fn(&str) -> String) -> io::Result<()> {
         let lines = mask(&std::mem::take(&mut self.lines));
         let path = output_path(home, token);
@@ -197,7 +197,7 @@ fn open_part(path: &Path) -> io::Result<(File, u64, u64)> {
     let first = start[..length].split(|byte| *byte == b'\n').next().unwrap_or_default();
     let offset =
         std::str::from_utf8(first).ok().and_then(|line| line.strip_prefix(FORMAT)?.trim().parse().ok());
-    let offset = offset.ok_or_else(|| io::Error::other("this is no output of a step"))?;
+    let offset = offset.ok_or_else(|| io::Error::other("this is not the output of a step"))?;
     Ok((file, first.len() as u64 + 1, offset))
 }
 
@@ -237,7 +237,7 @@ mod tests {
         let mut collector = Collector::default();
         let line = vec![b'x'; 1 << 10];
         for at_ms in 0..18_000 {
-            // Short lines fit into what a long one leaves of a piece.
+            // Short lines fill the rest of a piece after a long line.
             collector.take(Stream::Stdout, at_ms, &line[..at_ms as usize % line.len()]);
             collector.take(Stream::Stdout, at_ms, b"\n");
             if at_ms % 500 == 499 {

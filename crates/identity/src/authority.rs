@@ -57,7 +57,7 @@ pub fn server_name(cluster: &str) -> String {
 }
 
 fn signing_error(error: impl std::fmt::Display) -> Error {
-    Error::of("a certificate cannot be made", error)
+    Error::of("a certificate cannot be created", error)
 }
 
 fn set_validity(params: &mut CertificateParams, time: Duration) {

@@ -67,7 +67,7 @@ fn explain_handshake_error(error: &io::Error) -> String {
         Some(InvalidMessage(rustls::InvalidMessage::InvalidContentType)) => no_tls,
         Some(
             InvalidCertificate(CertificateError::UnknownIssuer) | AlertReceived(AlertDescription::UnknownCA),
-        ) => "its certificate, or this one, is of another cluster",
+        ) => "its certificate, or this one, belongs to another cluster",
         Some(
             InvalidCertificate(CertificateError::Expired | CertificateError::ExpiredContext { .. })
             | AlertReceived(AlertDescription::CertificateExpired),

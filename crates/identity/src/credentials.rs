@@ -129,7 +129,7 @@ impl Credentials {
                     *loaded = new;
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "new certificates cannot be used yet; the ones before stay");
+                    tracing::warn!(%error, "new certificates cannot be used yet; keeping the old ones");
                     loaded.modification_times = loaded.folder.modification_times();
                 }
             }

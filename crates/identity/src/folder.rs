@@ -56,7 +56,7 @@ impl Folder {
         fs::read_to_string(&path).map_err(|error| match error.kind() {
             ErrorKind::NotFound => Error(format!(
                 "there is no {}; `baton cert init` makes the certificates of a cluster, and `baton agent invite` or \
-                 `baton access invite` those of one more",
+                 `baton access invite` those of an agent or a person",
                 path.display()
             )),
             _ => Error::of(format!("cannot read {}", path.display()), error),

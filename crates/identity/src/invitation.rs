@@ -37,7 +37,7 @@ pub struct Invitation {
 /// If the system has no randomness.
 pub fn secret() -> Result<String, Error> {
     let mut bytes = [0; 24];
-    SystemRandom::new().fill(&mut bytes).map_err(|_| Error("there is no randomness for a secret".into()))?;
+    SystemRandom::new().fill(&mut bytes).map_err(|_| Error("cannot generate a random secret".into()))?;
     Ok(BASE64.encode(bytes))
 }
 
@@ -63,7 +63,7 @@ impl Invitation {
     pub fn decode(text: &str) -> Result<Invitation, Error> {
         let broken = || {
             Error(format!(
-                "this is not a whole invitation: it begins with `{PREFIX}`, and is one long word; copy all of it"
+                "this is not a complete invitation: it begins with `{PREFIX}`, and is one long word; copy all of it"
             ))
         };
         let text: String = text.split_whitespace().collect();

@@ -128,7 +128,7 @@ impl VerifiedIdentity {
             .and_then(|uri| uri.split_once('/'))
             .and_then(|(cluster, name)| Some((cluster.to_owned(), Name::parse(name)?)))
             .ok_or_else(|| {
-                wrong("it names nobody; `baton cert init` and `baton access invite` make ones that do")
+                wrong("it has no Baton identity; get one from `baton cert init` or `baton access invite`")
             })?;
         let groups = certificate.subject().iter_organization();
         let groups = groups.filter_map(|group| group.as_str().ok()).flat_map(split).collect();

@@ -72,7 +72,7 @@ pub async fn provider(cluster: &str, root: &str, servers: &[String]) -> Result<P
 }
 
 async fn fetch_provider(connect: &Tls, server: &str) -> Result<IdentityProvider, Error> {
-    let failed = |why: String| Error(format!("{server} cannot be asked where people log in: {why}"));
+    let failed = |why: String| Error(format!("{server} did not name its identity provider: {why}"));
     let endpoint =
         Endpoint::from_shared(format!("http://{server}")).map_err(|error| failed(error.to_string()))?;
     let channel = connect.connect(&endpoint.connect_timeout(REQUEST_TIMEOUT).timeout(REQUEST_TIMEOUT)).await;
@@ -114,7 +114,7 @@ async fn fill_folder(
 fn keep_answer(folder: &Folder, (server, enrolled): (String, Enrolled), key: String) -> Result<(), Error> {
     let Enrolled { certificates, servers: members, .. } = enrolled;
     folder.keep(&CertifiedKey { certificates, key })?;
-    // Whoever comes through a proxy or a tunnel may be unable to reach the members' own addresses.
+    // A caller behind a proxy or a tunnel may be unable to reach the members' own addresses.
     let is_direct = members.contains(&server);
     folder.keep_servers(&if is_direct { members } else { folder.servers_after(&[server]) })
 }
@@ -202,7 +202,7 @@ fn describe_renewal_failure(folder: &Folder, own: &VerifiedIdentity, error: &Err
     let ends = OffsetDateTime::from_unix_timestamp(own.ends_s)
         .map_or_else(|_| String::new(), |ends| ends.date().to_string());
     format!(
-        "the certificate cannot be renewed: {error}. It ends on {ends}, and then nobody talks to this coordinator any more. Let \
+        "the certificate cannot be renewed: {error}. It expires on {ends}, and then all connections to this coordinator fail. Let \
          the user that runs it write to {}, which a systemd unit does with `ReadWritePaths=`, or replace the files there in time",
         folder.path().display()
     )
@@ -270,7 +270,7 @@ async fn request_certificate(
         tokio::time::sleep(ELECTION_RETRY_INTERVAL).await;
     }
     Err(Error(format!(
-        "no coordinator gave a certificate; the last one said: {last}. If the coordinators have moved, name one with \
+        "no coordinator issued a certificate; the last one said: {last}. If the coordinators have moved, name one with \
          --servers or BATON_SERVERS"
     )))
 }
@@ -333,6 +333,9 @@ mod tests {
             ends_s: 86_400,
         };
         let message = describe_renewal_failure(&folder, &own, &error);
-        assert!(message.contains("ends on 1970-01-02") && message.contains("ReadWritePaths="), "{message}");
+        assert!(
+            message.contains("expires on 1970-01-02") && message.contains("ReadWritePaths="),
+            "{message}"
+        );
     }
 }

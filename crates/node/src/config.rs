@@ -45,7 +45,7 @@ pub struct Config {
     pub observe: Option<SocketAddr>,
     /// Where people find its console, `HOST:PORT`, so that the consoles of others can lead them there.
     pub console: Option<String>,
-    /// The folder with its certificate. Without one, whoever reaches it may do everything.
+    /// The folder with its certificate. Without one, every caller has full access.
     pub certs: Option<PathBuf>,
     /// Whether it still takes connections without TLS, while a cluster gets its certificates.
     pub plain: bool,
@@ -202,7 +202,9 @@ impl Config {
             ));
         }
         if self.snapshot_after == 0 {
-            return contradiction("snapshot_after = 0 would take a snapshot of nothing: leave it out".into());
+            return contradiction(
+                "snapshot_after = 0 is not valid: remove the setting, or use a positive number".into(),
+            );
         }
         Ok(())
     }

@@ -99,7 +99,7 @@ impl ConnectionLimits {
         let Some(places) = self.try_acquire(guest) else {
             tracing::warn!(
                 ?guest,
-                "a connection is closed at once: there are as many as this process can have"
+                "closed a new connection, because this process has reached its connection limit"
             );
             return None;
         };

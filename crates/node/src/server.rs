@@ -67,11 +67,11 @@ fn run_boxed(config: Config, shutdown: BoxFuture<'_, ()>) -> BoxFuture<'_, anyho
 async fn listen_and_serve(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
     let files = allow_many_connections();
     let address = config.listen;
-    let listener =
-        listen(address).with_context(|| format!("cannot listen on {address}; is something else there?"))?;
+    let listener = listen(address)
+        .with_context(|| format!("cannot listen on {address}; does another process use it?"))?;
     let Some(folder) = config.certs.clone() else {
         if !address.ip().is_loopback() {
-            tracing::warn!(%address, "whoever reaches this address may do everything; `baton cert init` secures a cluster");
+            tracing::warn!(%address, "anyone who can reach this address has full access; `baton cert init` secures a cluster");
         }
         let connections = TcpIncoming::from(listener).with_nodelay(Some(true));
         let connections = limit_connections(connections.map_ok(Connection::accepted), files);
@@ -166,13 +166,13 @@ async fn coordinate(
         let observation = Observation::new(cluster.clone(), credentials.clone(), current.clone());
         let address = baton_observe::serve(address, Arc::new(observation))
             .await
-            .with_context(|| format!("cannot answer monitoring on {address}; is something else there?"))?;
+            .with_context(|| format!("cannot serve metrics on {address}; does another process use it?"))?;
         tracing::info!(%address, "answers monitoring");
     }
     let was_secured = cluster.read(|state| !state.access.0.grants.is_empty());
     if credentials.is_none() && was_secured {
         tracing::warn!(
-            "this cluster has roles, and without --certs nobody is asked for one: anybody may do everything"
+            "this cluster has roles, and without --certs they are not checked: everyone has full access"
         );
     }
     let leading = spawn(follow_leadership(Arc::clone(&config), cluster.clone(), leader_term));

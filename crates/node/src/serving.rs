@@ -201,7 +201,7 @@ mod tests {
         assert!(!is_apart(&server.connect(), "baton.v1.Runs").await);
         assert!(!is_apart(&first[0], AGENTS).await);
 
-        // Whoever leaves makes room for the next.
+        // An agent that leaves makes room for the next.
         first.pop();
         while is_apart(&server.connect(), AGENTS).await {}
         assert!(is_apart(&one_more, AGENTS).await);

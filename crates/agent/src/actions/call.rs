@@ -40,11 +40,13 @@ impl NativeCall {
         let (call, waits) = match action {
             Action::Call(call) | Action::Lasting { call, .. } => (call, false),
             Action::Until { question, .. } => (question, true),
-            other => return Err(format!("{other:?} is no native action")),
+            other => return Err(format!("{other:?} is not a native action")),
         };
-        let Call::Native { kind, asked } = call else { return Err("a process is no native action".into()) };
-        let params =
-            serde_json::from_str(&asked).map_err(|error| format!("what is asked is no JSON: {error}"))?;
+        let Call::Native { kind, asked } = call else {
+            return Err("a process is not a native action".into());
+        };
+        let params = serde_json::from_str(&asked)
+            .map_err(|error| format!("the request is not valid JSON: {error}"))?;
         let purpose = environment.get(query::PURPOSE).map(String::as_str);
         Ok(NativeCall {
             attempt: attempt.clone(),
@@ -61,7 +63,7 @@ impl NativeCall {
 
     pub(super) fn parse_params<T: DeserializeOwned>(&self) -> Result<T, String> {
         serde_json::from_value(self.params.clone())
-            .map_err(|error| format!("what is asked cannot be understood: {error}"))
+            .map_err(|error| format!("the request is not valid: {error}"))
     }
 
     /// The last check before the action sends something that may take effect (Z02). Since the supervisor's own check,

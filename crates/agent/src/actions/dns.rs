@@ -113,7 +113,7 @@ impl Dns {
                 explain_refusal(code, &answer)
             ))),
             ResponseCode::ServFail => {
-                Err(unknown("the name server failed over it (SERVFAIL)".to_owned().into()))
+                Err(unknown("the name server failed (SERVFAIL)".to_owned().into()))
             }
             code => Err(unknown(format!("the name server answered with {code}").into())),
         }
@@ -122,17 +122,18 @@ impl Dns {
     /// Runs when a prerequisite did not hold. If the records are as wanted, they were replaced before.
     fn check_already_set(&self) -> Result<ActionResult, ActionResult> {
         let CurrentRecords { records, alias } = self.current_records().map_err(|failure| {
-            failure.after("what was expected does not hold any more").with_unknown_outcome()
+            failure.after("the expected records have changed").with_unknown_outcome()
         })?;
         let name = &self.name;
         Err(ActionResult::NothingHappened(match (alias, &self.from) {
             (Some(alias), _) if !matches!(self.kind, Kind::Cname) => format!(
-                "{name} is an alias of {alias}, beside which no other record can stand; nothing was changed. Change the alias, with `type: CNAME`, or what it leads to"
+                "{name} is an alias of {alias}, so it cannot have other records; nothing was changed. \
+                 Change the alias, with `type: CNAME`, or its target"
             ),
             _ if records == self.desired_values()? => return Ok(ActionResult::already_done()),
-            (_, None) => format!(
-                "{name} has records of other types, beside which no alias can stand; nothing was changed"
-            ),
+            (_, None) => {
+                format!("{name} has records of other types, so it cannot be an alias; nothing was changed")
+            }
             (_, Some(from)) => {
                 let (found, expected) = (format_records(&records), from.join(", "));
                 let expected = if expected.is_empty() { "no record" } else { &expected };
@@ -147,7 +148,7 @@ impl Dns {
         match answer.response_code {
             ResponseCode::NoError if answer.authoritative => Ok(ActionResult::done([])),
             ResponseCode::NoError => {
-                Err(format!("{} does not answer for {} itself", self.server, self.zone).into())
+                Err(format!("{} is not authoritative for {}", self.server, self.zone).into())
             }
             code => {
                 Err(format!("{} refused a query: {}", self.server, explain_refusal(code, &answer)).into())
@@ -187,7 +188,7 @@ impl Dns {
             ResponseCode::NoError | ResponseCode::NXDomain if answer.authoritative => {}
             ResponseCode::NoError | ResponseCode::NXDomain => {
                 return Err(
-                    format!("{} does not answer for the zone of {} itself", self.server, self.name).into()
+                    format!("{} is not authoritative for the zone of {}", self.server, self.name).into()
                 );
             }
             code => return Err(format!("{} answered with {code}", self.server).into()),
@@ -212,10 +213,10 @@ impl Dns {
     }
 
     fn parse_record_data(&self, value: &str) -> Result<RData, String> {
-        let cannot = |why: &str| format!("`{value}` cannot be such a record: {why}");
+        let cannot = |why: &str| format!("`{value}` is not a valid value for this record: {why}");
         Ok(match self.kind {
-            Kind::A => RData::A(A(value.parse().map_err(|_| cannot("it is no IPv4 address"))?)),
-            Kind::Aaaa => RData::AAAA(AAAA(value.parse().map_err(|_| cannot("it is no IPv6 address"))?)),
+            Kind::A => RData::A(A(value.parse().map_err(|_| cannot("it is not an IPv4 address"))?)),
+            Kind::Aaaa => RData::AAAA(AAAA(value.parse().map_err(|_| cannot("it is not an IPv6 address"))?)),
             Kind::Cname => RData::CNAME(CNAME(parse_name(value)?)),
             Kind::Txt if value.len() > 255 => return Err(cannot("it is longer than 255 bytes")),
             Kind::Txt => RData::TXT(TXT::new(vec![value.to_owned()])),
@@ -355,7 +356,8 @@ fn normalize(data: &RData) -> String {
 }
 
 fn parse_name(text: &str) -> Result<Name, String> {
-    let mut name = Name::from_ascii(text).map_err(|error| format!("`{text}` is no name: {error}"))?;
+    let mut name =
+        Name::from_ascii(text).map_err(|error| format!("`{text}` is not a valid name: {error}"))?;
     name.set_fqdn(true);
     Ok(name.to_lowercase())
 }

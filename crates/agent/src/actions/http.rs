@@ -205,7 +205,9 @@ impl Http {
         let wants_body = !self.must_hold.is_empty() || !self.outputs.is_empty();
         let body = match read {
             Ok(body) => String::from_utf8_lossy(&body.to_bytes()).into_owned(),
-            Err(error) if wants_body => return Err(format!("its answer could not be read whole: {error}")),
+            Err(error) if wants_body => {
+                return Err(format!("its answer could not be read completely: {error}"));
+            }
             // The status alone tells the outcome.
             Err(_) => String::new(),
         };

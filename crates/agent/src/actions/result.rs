@@ -125,7 +125,7 @@ impl ActionResult {
                 print!("{}", action_output.text);
                 if let Err(error) = write_outputs(output, &action_output.outputs) {
                     // The action is done all the same. A step that needs an output will find it missing.
-                    eprintln!("its outputs could not be written down: {error}");
+                    eprintln!("its outputs could not be saved: {error}");
                 }
                 return 0;
             }

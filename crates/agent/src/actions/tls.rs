@@ -58,7 +58,9 @@ fn roots(tls: &Tls) -> Result<RootCertStore, String> {
         None => {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
             if roots.is_empty() {
-                return Err("this host trusts no authority at all; name one with `tls: {ca: FILE}`".into());
+                return Err(
+                    "this host trusts no certificate authority; name one with `tls: {ca: FILE}`".into()
+                );
             }
         }
     }

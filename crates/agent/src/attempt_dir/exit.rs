@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::AttemptDir;
 use crate::attempt::{QUERY_TOKEN, Report};
 
-/// The supervisor of an attempt. The start time tells it from a later process with the same pid.
+/// The supervisor of an attempt. The start time distinguishes it from a later process with the same pid.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SupervisorIdentity {
     pub(crate) boot: String,

@@ -12,7 +12,8 @@ use crate::attempt::Assignment;
 impl AttemptDir {
     /// Writes the assignment and returns its lock, which goes to the supervisor.
     pub(crate) fn assign(&self, assignment: &Assignment) -> io::Result<File> {
-        let mut file = self.try_lock()?.ok_or_else(|| io::Error::other("somebody else keeps the attempt"))?;
+        let mut file =
+            self.try_lock()?.ok_or_else(|| io::Error::other("another process has locked the attempt"))?;
         file.write_all(&codec::encode(assignment))?;
         Ok(file)
     }

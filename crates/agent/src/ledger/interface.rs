@@ -83,7 +83,7 @@ pub enum Decision {
     End { token: u64, reason: String },
     /// Make sure that an attempt which has not acted never will. Then send [`Event::Ended`].
     PreventStart(Key),
-    /// End what a dead supervisor left running, then send [`Event::Ended`].
+    /// End the processes of a dead supervisor, then send [`Event::Ended`].
     EndOrphans(Key),
     /// Tell the leader which attempts the journal holds, and which have ended.
     Recount { held: Vec<Key>, over: Vec<Key> },

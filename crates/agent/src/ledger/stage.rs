@@ -17,7 +17,7 @@ pub(super) enum Stage {
     Asking(Assignment),
     /// The fact `Started` is being written to the journal.
     Starting(Assignment),
-    /// A supervisor runs it, or what a dead one left is being ended.
+    /// A supervisor runs it, or the processes of a dead one are being ended.
     Running { boot: String },
     /// The end is being written to the journal.
     Concluding(Report),

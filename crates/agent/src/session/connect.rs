@@ -191,7 +191,7 @@ impl LeaderSearch {
                     refused.get_or_insert_with(|| (reason, Instant::now() + REFUSAL_GRACE));
                     continue;
                 }
-                CoordinatorAnswer::Welcome(_) => format!("{server} has been succeeded by another leader"),
+                CoordinatorAnswer::Welcome(_) => format!("{server} has been replaced by another leader"),
                 CoordinatorAnswer::Leader(leader) => {
                     if asked.insert(leader.clone()) {
                         asking.spawn(ask(leader.clone()));

@@ -170,7 +170,7 @@ fn store_servers(config: &Config, servers: &[String]) {
         && folder.read(SERVERS).ok().as_ref() != Some(&text)
         && let Err(error) = folder.write(SERVERS, &text)
     {
-        tracing::warn!(%error, "the coordinators' new addresses cannot be kept");
+        tracing::warn!(%error, "the coordinators' new addresses cannot be saved");
     }
 }
 

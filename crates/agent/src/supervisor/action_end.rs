@@ -50,7 +50,7 @@ pub(super) fn conclude(ended: &ActionEnd, of: &Assignment) -> (Outcome, Option<i
 
 fn step_outcome(ended: &ActionEnd, of: &Assignment) -> (Outcome, Option<i32>, String) {
     // The outcome if the supervisor ended the action half-way. An idempotent step can be repeated, so it has failed.
-    // For any other step, nobody knows how far it came.
+    // For any other step, its progress is unknown.
     let cut_short = if of.idempotent { Outcome::Failed } else { Outcome::Unknown };
     match ended {
         ActionEnd::Exited(0) => (Outcome::Succeeded, Some(0), String::new()),

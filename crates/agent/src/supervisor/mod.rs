@@ -82,7 +82,7 @@ fn take_lock(attempt: &AttemptDir) -> io::Result<File> {
     let same = (a.dev(), a.ino()) == (b.dev(), b.ino());
     let lock = if same { inherited } else { own };
     flock(&lock, FlockOperation::NonBlockingLockExclusive)
-        .map_err(|_| io::Error::other("another supervisor keeps this attempt"))?;
+        .map_err(|_| io::Error::other("another supervisor has locked this attempt"))?;
     Ok(lock)
 }
 

@@ -104,7 +104,7 @@ fn parse_key(key: &[u8]) -> Result<String, String> {
     }
     match (first.is_ascii_alphabetic() || *first == b'_') && rest.iter().all(fits) {
         true => Ok(String::from_utf8_lossy(key).into_owned()),
-        false => Err("a key begins with a letter or _ and goes on with letters, digits, _ or -".into()),
+        false => Err("a key begins with a letter or _ and continues with letters, digits, _ or -".into()),
     }
 }
 
@@ -127,7 +127,9 @@ impl Outputs {
                 self.problems.push(format!("output {key} is left out: there are {MAX_KEYS} others"));
             } else if total + length > MAX_TOTAL_LEN {
                 let bytes = value.len();
-                let why = format!("it has {bytes} bytes, and all outputs of a step {MAX_TOTAL_LEN} at most");
+                let why = format!(
+                    "it has {bytes} bytes, and the limit for all outputs of a step is {MAX_TOTAL_LEN}"
+                );
                 self.problems.push(format!("output {key} is left out: {why}"));
             } else {
                 total += length;
@@ -173,7 +175,7 @@ mod tests {
         assert_eq!(
             outputs.problems.join("\n"),
             "BATON_OUTPUT line 1 is left out: it is not key=value, nor between key<<END and END\n\
-             BATON_OUTPUT line 2 is left out: a key begins with a letter or _ and goes on with letters, digits, _ or -\n\
+             BATON_OUTPUT line 2 is left out: a key begins with a letter or _ and continues with letters, digits, _ or -\n\
              BATON_OUTPUT line 4 is left out: the value is not UTF-8\n\
              BATON_OUTPUT line 5 is left out: the value holds a NUL byte"
         );
@@ -187,7 +189,8 @@ mod tests {
         let report = "x".repeat(2 * MAX_TOTAL_LEN);
         let outputs = parse(format!("report={report}\nlag=12345\nafter=1\n").as_bytes());
         assert_eq!(outputs.values, values([("after", "1"), ("lag", "12345")]));
-        let why = "output report is left out: it has 32768 bytes, and all outputs of a step 16384 at most";
+        let why =
+            "output report is left out: it has 32768 bytes, and the limit for all outputs of a step is 16384";
         assert_eq!(outputs.problems, [why]);
         let often: String = (0..10_000).map(|percent| format!("done={percent}\n")).collect();
         assert_eq!(parse(often.as_bytes()), Outputs { values: values([("done", "9999")]), problems: vec![] });

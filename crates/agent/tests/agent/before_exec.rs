@@ -28,7 +28,7 @@ async fn a_supervisor_that_dies_before_it_acts_never_acted() {
         let late = late.arg("supervise").arg(&attempt).output().unwrap();
         assert!(!late.status.success());
         let output = String::from_utf8_lossy(&late.stderr).into_owned();
-        (!output.contains("another supervisor keeps this attempt")).then_some(output)
+        (!output.contains("another supervisor has locked this attempt")).then_some(output)
     };
     let output = wait_for("nobody holds the attempt", late).await;
     assert!(output.contains("the attempt is over"), "{output}");

@@ -153,7 +153,7 @@ fn a09_a_copied_agent_is_refused_while_the_first_lives_and_while_its_steps_are_u
     let mut cluster = Cluster::start(&WEST, SHORT_LEASES);
     let run = cluster.start_classes_and_wait();
     cluster.clone_agent("west-1", "copy");
-    cluster.wait_until("the copy to be refused", || cluster.log("agent-copy").contains("connected already"));
+    cluster.wait_until("the copy to be refused", || cluster.log("agent-copy").contains("already connected"));
     cluster.wait_for_classes(&run, ["running"; 4]);
     // The first dies with its steps, and its copy knows nothing of their end.
     cluster.lose_host("west-1");

@@ -174,7 +174,7 @@ fn what_would_lose_the_quorum_is_refused() {
     cluster.kill_server(dead);
     cluster.leader();
     let said = cluster.baton(&["cluster", "remove", &other.to_string(), "-o", "json"]).with_code(7);
-    assert!(message(&said).contains("no majority"), "{said:?}");
+    assert!(message(&said).contains("not a majority"), "{said:?}");
     // The dead one may go: the two that are left are all that is counted.
     retry_until_accepted(&cluster, "the dead one to be removed", &["cluster", "remove", &dead.to_string()]);
     cluster.start_server(dead);

@@ -182,7 +182,7 @@ fn large_requests_one_after_the_other_end_no_coordinator() {
         |id: u32| capped.send("a large run", &["run", "start", "large", "--request-id", &id.to_string()]);
     let refused = (0..100).map(start).find(|output| output.code != 0).expect("a refusal");
     assert_contains(&start(0).success().stdout, &["large-1"]);
-    assert_contains(&refused.stderr, &["active runs would have", "is the most; nothing was done"]);
+    assert_contains(&refused.stderr, &["active runs would exceed the limit", "MiB; nothing was done"]);
     capped.send("a full cluster", &["cluster", "backup", &capped.cluster.file("backup")]).success();
     for run in 1..=6 {
         capped

@@ -95,7 +95,7 @@ pub async fn login(provider: &Provider, ask: impl FnOnce(Prompt)) -> Result<Stri
             }
             PollResult::TemporaryError(_) => failed_polls += 1,
             PollResult::Refused(why) => {
-                return Err(Error(format!("{} let nobody in: {why}", provider.issuer)));
+                return Err(Error(format!("{} refused the login: {why}", provider.issuer)));
             }
         }
         tokio::time::sleep(Duration::from_secs(pause_s << failed_polls)).await;

@@ -25,7 +25,7 @@ const MAX_ANSWER_BYTES: usize = 1 << 20;
 /// How many characters of an unexpected answer are shown.
 const MAX_SHOWN_CHARS: usize = 120;
 
-/// What a provider has answered.
+/// A provider's answer.
 pub(super) struct Answer {
     pub(super) status: u16,
     pub(super) body: Bytes,
@@ -48,7 +48,7 @@ impl Answer {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         let start: String =
             text.chars().filter(|letter| !letter.is_control()).take(MAX_SHOWN_CHARS).collect();
-        format!("{whose} answered {} and `{start}`, which is not what was asked for", self.status)
+        format!("{whose} answered {} and `{start}`, which is not the expected answer", self.status)
     }
 }
 
@@ -85,7 +85,7 @@ async fn exchange(
     address: &str,
     body: String,
 ) -> Result<Answer, Box<dyn StdError + Send + Sync>> {
-    let uri: Uri = address.parse().map_err(|_| "this is no address")?;
+    let uri: Uri = address.parse().map_err(|_| "this is not a valid address")?;
     let host = uri.host().ok_or("it names no host")?.trim_matches(['[', ']']).to_owned();
     let secure = uri.scheme_str() == Some("https");
     if !secure && !["127.0.0.1", "::1", "localhost"].contains(&host.as_str()) {

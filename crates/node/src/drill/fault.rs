@@ -1,4 +1,4 @@
-//! The faults of a drill. Each of them hits this very process, and nobody is asked to undo it.
+//! The faults of a drill. Each of them affects this process, and needs no undo.
 
 use std::io;
 use std::mem::zeroed;

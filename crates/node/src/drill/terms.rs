@@ -11,7 +11,7 @@ use crate::raft::Cluster;
 pub(crate) enum DrillFault {
     /// It hands over.
     Transfer,
-    /// It stops for some seconds and then goes on.
+    /// It stops for some seconds and then continues.
     Freeze,
     /// It dies without any preparation.
     Kill,
@@ -25,7 +25,7 @@ impl DrillFault {
             "transfer" => Ok(DrillFault::Transfer),
             "freeze" => Ok(DrillFault::Freeze),
             "kill" => Ok(DrillFault::Kill),
-            _ => Err(format!("`{word}` is no way to take the leader away: use transfer, freeze or kill")),
+            _ => Err(format!("`{word}` is not a valid kind of leader drill: use transfer, freeze or kill")),
         }
     }
 }
@@ -72,8 +72,8 @@ fn hindrances(how: DrillFault, voters: &[Voter], recoveries: &[String]) -> Vec<S
     let least = if how == DrillFault::Transfer { 2 } else { 3 };
     if voters.len() < least {
         hindrances.push(format!(
-            "the cluster has {} coordinator(s) with a vote, and nothing could go on without the leader: add others with \
-             `baton cluster add`, up to {least} at least",
+            "the cluster has {} coordinator(s) with a vote, and would stop without the leader: add more with `baton cluster \
+             add` until it has at least {least}",
             voters.len()
         ));
     }
@@ -91,7 +91,7 @@ fn hindrances(how: DrillFault, voters: &[Voter], recoveries: &[String]) -> Vec<S
     }
     if !recoveries.is_empty() {
         hindrances.push(format!(
-            "a recovery is in progress: {}; wait for its end, or use --despite-runs",
+            "a recovery is in progress: {}; wait until it has ended, or use --despite-runs",
             recoveries.join(", ")
         ));
     }

@@ -68,9 +68,9 @@ impl Agents for AgentsService {
         let caller = caller_of(request.extensions());
         let mut incoming = request.into_inner();
         let hello = tokio::time::timeout(HELLO_TIMEOUT, incoming.message()).await;
-        let hello = hello.map_err(|_| Status::deadline_exceeded("no Hello came"))??;
+        let hello = hello.map_err(|_| Status::deadline_exceeded("the agent sent no Hello"))??;
         let Some(api::FromAgent { message: Some(from_agent::Message::Hello(hello)) }) = hello else {
-            return Err(Status::invalid_argument("the first message of a session is Hello"));
+            return Err(Status::invalid_argument("the first message of a session must be Hello"));
         };
         let (outgoing, stream) = mpsc::channel(MAX_QUEUED);
         let version = self.cluster.version();

@@ -94,7 +94,8 @@ pub(crate) fn join(hello: api::Hello) -> Result<Join, String> {
     }
     if !hello.swept {
         return Err(
-            "what an earlier agent left on this host has not been ended; start the agent again".into()
+            "the processes of an earlier agent on this host have not been stopped; start the agent again"
+                .into(),
         );
     }
     if hello.slots == 0 {

@@ -67,7 +67,7 @@ const MAX_REPORTED_OUTPUT_BYTES: usize = 128 << 10;
 pub(crate) fn shorten_report(report: &mut api::Report) {
     if size::of(&report.outputs) > MAX_REPORTED_OUTPUT_BYTES {
         report.outputs.clear();
-        report.lacks = Some(format!("they come to more than {}", size::format(MAX_REPORTED_OUTPUT_BYTES)));
+        report.lacks = Some(format!("they are larger than {}", size::format(MAX_REPORTED_OUTPUT_BYTES)));
     }
     for text in
         [&mut report.reason, &mut report.stdout, &mut report.stderr].into_iter().chain(&mut report.lacks)
@@ -92,7 +92,7 @@ fn length(action: &api::Action) -> usize {
 /// A command that fails with the same exit code as one whose arguments are too long, and prints the reason.
 fn refusal(length: usize, most: usize) -> api::Action {
     let why = format!(
-        "this step was not started: its arguments come to {length} bytes, and its agent takes {most}; pass large values in \
+        "this step was not started: its arguments have {length} bytes, and its agent accepts at most {most}; pass large values in \
          files of your own"
     );
     let argv = ["sh", "-c", "echo \"$1\" >&2; exit 126", "baton", &why].map(str::to_owned).to_vec();
@@ -148,7 +148,7 @@ mod tests {
         assert!(!fits(&report));
         shorten_report(&mut report);
         assert!(fits(&report));
-        assert_eq!(report.lacks.as_deref(), Some("they come to more than 128 KiB"));
+        assert_eq!(report.lacks.as_deref(), Some("they are larger than 128 KiB"));
     }
 
     #[test]
@@ -157,6 +157,6 @@ mod tests {
         Limits::of("0.2.0").truncate_outputs(&mut long);
         let Some(api::Action { action: Some(Action::Command(command)) }) = long.action else { panic!() };
         assert_eq!(command.argv[2], "echo \"$1\" >&2; exit 126");
-        assert!(command.argv[4].contains("come to 33554"), "{}", command.argv[4]);
+        assert!(command.argv[4].contains("have 33554"), "{}", command.argv[4]);
     }
 }

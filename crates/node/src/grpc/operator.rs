@@ -82,7 +82,7 @@ impl OperatorService {
         match replies.into_iter().next() {
             Some(Ok(answer)) => Ok((index, answer)),
             Some(Err(rejection)) => Err(convert::rejected(rejection)),
-            None => Err(Status::internal("the engine answered nothing")),
+            None => Err(Status::internal("the engine returned no answer")),
         }
     }
 

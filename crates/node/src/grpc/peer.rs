@@ -171,7 +171,7 @@ impl Peer for PeerService {
             incoming = added.await.map_err(internal)?;
             last = Some((frame, part.vote));
         }
-        let (frame, vote) = last.ok_or_else(|| Status::invalid_argument("a snapshot without a part came"))?;
+        let (frame, vote) = last.ok_or_else(|| Status::invalid_argument("received an empty snapshot"))?;
         let (snapshot, archived) = run_blocking_io(move || incoming.finish()).await.map_err(internal)?;
         let sender = self.sender_of(&frame, snapshot.meta.last_membership.membership().get_node(&frame.from));
         let fetched = self.cluster.fetch_archive(&sender, archived).await;
@@ -194,7 +194,7 @@ impl Peer for PeerService {
         let files = self.cluster.machine().archive().files();
         if !files.holds(from) || !files.holds(to) {
             return Err(Status::failed_precondition(
-                "the archive of ended runs there is no beginning of the one here, so it cannot be completed from here",
+                "the requester's archive of ended runs differs from this member's, so this member cannot complete it",
             ));
         }
         let (cluster, incarnation) = (self.cluster.clone(), frame.incarnation);
@@ -224,5 +224,5 @@ fn stopped(error: impl std::fmt::Display) -> Status {
 }
 
 fn internal(error: impl std::fmt::Display) -> Status {
-    Status::internal(format!("the snapshot could not be kept: {error}"))
+    Status::internal(format!("the snapshot could not be stored: {error}"))
 }

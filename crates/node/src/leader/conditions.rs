@@ -85,7 +85,7 @@ async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &
     }
     let Evaluation { run, step, subject, expression, facts } = evaluation;
     let result = run_blocking(move || evaluate_with_deadline(expression, facts, turn)).await;
-    let mut result = result.unwrap_or_else(|_| Err("its evaluation was cut off".into()));
+    let mut result = result.unwrap_or_else(|_| Err("its evaluation was interrupted".into()));
     if let Err(reason) = &mut result {
         size::cut(reason, MAX_REASON_BYTES);
     }

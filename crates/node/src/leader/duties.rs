@@ -99,7 +99,7 @@ async fn begin_term(config: &Config, cluster: &Cluster, term: u64) -> Option<Arc
             Ok(_) => break,
             Err(ProposeError::Rejected(_)) => return None,
             Err(reason) => {
-                tracing::debug!(%reason, "the outage cannot be noted yet");
+                tracing::debug!(%reason, "the outage cannot be recorded yet");
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
         }

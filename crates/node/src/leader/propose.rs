@@ -147,6 +147,6 @@ fn answer_to(written: &Result<(u64, Vec<Reply>), ProposeError>, position: usize)
         Some(Ok(answer)) => Ok((*index, answer.clone())),
         Some(Err(Rejection::Deposed)) => Err(ProposeError::NotLeader),
         Some(Err(rejection)) => Err(ProposeError::Rejected(rejection.clone())),
-        None => Err(ProposeError::Unknown("the entry was answered in part".into())),
+        None => Err(ProposeError::Unknown("the engine answered only some commands of the entry".into())),
     }
 }

@@ -23,7 +23,7 @@ const SESSION_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 type Outgoing = Result<ToAgent, Status>;
 
-/// An agent's name, and what it answered.
+/// An agent's name and its answer.
 pub(crate) type Answer = (String, from_agent::Message);
 
 /// The questions of one leader term.

@@ -55,8 +55,8 @@ impl Room {
         if estimate.bytes + bytes > limit && !command.request().is_some_and(is_repeated) {
             let limit = size::format(limit);
             return Err(Rejection::Refused(format!(
-                "with this request, the cluster's plans, alerts and active runs would have more than {limit}, which is the \
-                 most; nothing was done: {advice}"
+                "with this request, the cluster's plans, alerts and active runs would exceed the limit of \
+                 {limit}; nothing was done: {advice}"
             )));
         }
         estimate.bytes += bytes;

@@ -134,7 +134,7 @@ impl LeaderTerm {
         self.leases().grant_on_connect(instance, self.cluster.uptime())
     }
 
-    /// Whether a quorum follows this leader, so that it can keep what it promises an agent. A newer leader waits for a
+    /// Whether a quorum follows this leader, so that it can keep its promises to agents. A newer leader waits for a
     /// full lease and the margin from its election on, so a promise is safe until the margin after that election.
     /// Without a quorum the agent should look for the newer leader.
     pub(crate) fn is_followed(&self) -> bool {

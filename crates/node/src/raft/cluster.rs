@@ -213,7 +213,7 @@ impl Cluster {
     pub async fn shutdown(&self) -> anyhow::Result<()> {
         let ended = self.0.raft.shutdown().await;
         self.write_memory(true).await;
-        ended.context("raft had broken off")
+        ended.context("Raft has stopped")
     }
 
     /// The leader to ask instead. Raft may name this member itself, when its lease has expired; that counts as none.

@@ -51,7 +51,7 @@ impl Cluster {
             tracing::error!(
                 member,
                 index,
-                "THE STATE OF MEMBER {member} IS NOT THE STATE OF THIS ONE ({own}), though both applied the log up to entry \
+                "THE STATE OF MEMBER {member} DIFFERS FROM THE STATE OF THIS ONE ({own}), though both applied the log up to entry \
                  {index}. Take a backup, find out with `baton run events` at each of them which is right, and replace the \
                  other: `baton cluster remove`, then a new one with an empty folder"
             );

@@ -41,7 +41,10 @@ pub(super) fn follow(raft: &Raft) -> watch::Receiver<Leadership> {
                 Err(fatal) => {
                     // A runtime that shuts down drops Raft's tasks one by one, which the others report as a failure. It
                     // starts no new task, so only a real failure ends the process.
-                    let _ = spawn(async move { end(&format!("raft broke off: {fatal}. Start again")) }).await;
+                    let _ = spawn(async move {
+                        end(&format!("Raft has stopped: {fatal}. Restart this coordinator"))
+                    })
+                    .await;
                     return;
                 }
             }

@@ -112,17 +112,17 @@ async fn restore_archive(
     let others = archive.set_repair_sources(others);
     if !begin().await?? {
         others.complete(&archive, mark).await?;
-        anyhow::ensure!(begin().await??, "the archive of ended runs does not go with the snapshot");
+        anyhow::ensure!(begin().await??, "the archive of ended runs does not match the snapshot");
     }
     Ok(archive)
 }
 
-/// Reads what this member knew of the others. Losing that is harmless: it only knows less.
+/// Reads this member's record of the others. Losing that record is harmless.
 async fn load_peer_memory(data: &Path, incarnation: &str) -> anyhow::Result<(PeerMemoryStore, PeerMemory)> {
     let (folder, owner) = (data.to_path_buf(), incarnation.to_owned());
     let (file, remembered, lost) = run_blocking(move || PeerMemoryFile::open(&folder, &owner)).await??;
     if let Some(error) = lost {
-        tracing::warn!(%error, "what this member knew of the others is lost, and begun anew");
+        tracing::warn!(%error, "this member's record of the other members is lost; starting a new one");
     }
     Ok((Arc::new(Mutex::new(Some(file))), PeerMemory::of(remembered)))
 }
@@ -132,8 +132,8 @@ type OpenedData = (Opened, SnapshotFolder, Option<Loaded>, RunArchive);
 fn open_data(data: &Path, id: u64, open_log: &OpenLog) -> anyhow::Result<OpenedData> {
     let failure = Arc::new(|error: &io::Error| {
         end(&format!(
-            "a write to the disk failed ({error}). What is on it is not known now, so nothing more is \
-             acknowledged: mend the disk and start again"
+            "a write to the disk failed ({error}). Its contents are now unknown, so no more writes are \
+             acknowledged: repair the disk and restart this coordinator"
         ));
     });
     let (log, found) = open_log(data, id, failure)?;
@@ -142,7 +142,7 @@ fn open_data(data: &Path, id: u64, open_log: &OpenLog) -> anyhow::Result<OpenedD
     let held = loaded.as_ref().and_then(|loaded| loaded.meta.last_log_id);
     if opened.purged > held {
         anyhow::bail!(
-            "{}: the log begins behind a snapshot that is not there: this member's data is damaged. {REPLACE}",
+            "{}: the log begins after a snapshot that is missing: this member's data is damaged. {REPLACE}",
             data.display()
         );
     }
@@ -168,5 +168,5 @@ fn raft_config(config: &Config) -> anyhow::Result<Arc<openraft::Config>> {
         install_snapshot_timeout: 60_000,
         ..openraft::Config::default()
     };
-    Ok(Arc::new(raft.validate().context("raft's settings do not fit")?))
+    Ok(Arc::new(raft.validate().context("Raft's settings are not valid")?))
 }

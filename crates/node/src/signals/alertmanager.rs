@@ -36,7 +36,7 @@ struct Alert {
 /// same id. If its start was corrected, its labels still tell that it is the same.
 pub(super) fn read(_: &HeaderMap, body: &[u8]) -> Result<Vec<ParsedSignal>, String> {
     let webhook: Webhook = serde_json::from_slice(body)
-        .map_err(|error| format!("this is no webhook of Alertmanager, version 4: {error}"))?;
+        .map_err(|error| format!("this is not a webhook of Alertmanager, version 4: {error}"))?;
     let signal = |alert: Alert| {
         let Alert { status, labels, starts_at, ends_at, fingerprint } = alert;
         let status = status.trim().to_lowercase();

@@ -27,7 +27,7 @@ const HEADER: &str = "ce-";
 /// A signal for each event. Its labels are the attributes and the texts in its data. Source and id identify an event, so
 /// a repeat has the same request id.
 pub(super) fn read(headers: &HeaderMap, body: &[u8]) -> Result<Vec<ParsedSignal>, String> {
-    let wrong = |error: serde_json::Error| format!("this is no event of CloudEvents 1.0: {error}");
+    let wrong = |error: serde_json::Error| format!("this is not an event of CloudEvents 1.0: {error}");
     let attributes = headers.iter().filter_map(|(name, value)| {
         let name = name.as_str().strip_prefix(HEADER)?;
         Some((name.to_owned(), Value::from(decode_attribute(value.as_bytes()))))

@@ -32,7 +32,7 @@ use crate::blocking::in_place;
 use crate::grpc::operator::OperatorService;
 use crate::locks::lock;
 
-/// The largest body, bytes. Alertmanager sends all alerts of a group at once, and never again what is too large.
+/// The largest body, bytes. Alertmanager sends all alerts of a group at once, and does not resend a body that is too large.
 const MAX_BODY_BYTES: usize = 32 << 20;
 /// How much of a larger body is read, bytes. A sender that is cut off while it sends never sees the answer.
 const MAX_DISCARDED_BYTES: usize = 64 << 20;

@@ -115,7 +115,7 @@ impl Traffic {
         let networks =
             params.to.split(',').map(|text| parse_network(text.trim())).collect::<Result<Vec<_>, _>>()?;
         if networks.len() > MAX_NETWORKS {
-            return Err(format!("`to` has {} networks, and {MAX_NETWORKS} is the most", networks.len()));
+            return Err(format!("`to` has {} networks; the limit is {MAX_NETWORKS}", networks.len()));
         }
         let is_named = |coordinator: &&SocketAddr| {
             networks.contains(&host(coordinator.ip())) && port.is_none_or(|port| port == coordinator.port())
@@ -251,6 +251,6 @@ mod tests {
         for port in ["0", "65536", "http"] {
             assert!(traffic("10.0.1.2", port).unwrap_err().contains("`port`"), "{port}");
         }
-        assert!(traffic(&["10.0.1.2"; MAX_NETWORKS + 1].join(","), "").unwrap_err().contains("is the most"));
+        assert!(traffic(&["10.0.1.2"; MAX_NETWORKS + 1].join(","), "").unwrap_err().contains("the limit is"));
     }
 }

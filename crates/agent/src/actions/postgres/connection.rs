@@ -85,7 +85,7 @@ impl Postgres {
             other => other,
         };
         begun.map_err(|error| {
-            format!("{} begins no transaction: {}", self.server_label(), describe_error(&error))
+            format!("{} could not begin a transaction: {}", self.server_label(), describe_error(&error))
         })
     }
 
@@ -107,7 +107,7 @@ impl Postgres {
             None => start_session(config.ssl_mode(SslMode::Disable), stream, NoTls).await,
         };
         started.map_err(|error| {
-            let why = format!("{} lets nobody in: {}", self.server_label(), describe_error(&error));
+            let why = format!("{} refused the connection: {}", self.server_label(), describe_error(&error));
             // A wrong password, a missing database and a server that is full or shutting down have nothing to do with
             // the settings in the startup message.
             let is_unrelated =
@@ -137,7 +137,7 @@ impl Postgres {
     }
 
     fn port(&self) -> Result<u16, String> {
-        self.port.parse().map_err(|_| format!("`{}` is no port", self.port))
+        self.port.parse().map_err(|_| format!("`{}` is not a valid port", self.port))
     }
 
     fn tls(&self) -> Option<Encryption> {

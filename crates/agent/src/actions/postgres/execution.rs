@@ -83,7 +83,7 @@ impl Postgres {
         }
         if let Some(column) = statement.columns().iter().find(|column| !TextValue::accepts(column.type_())) {
             let (name, kind) = (column.name(), column.type_());
-            let why = format!("the column `{name}` is of type {kind}; make text of it, as in `{name}::text`");
+            let why = format!("the column `{name}` is of type {kind}; cast it to text, as in `{name}::text`");
             return Err(ExecutionError::Before(why.into()));
         }
         let args: Vec<_> = self.args.iter().map(|arg| TextParam(arg)).collect();

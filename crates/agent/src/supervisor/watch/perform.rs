@@ -39,10 +39,10 @@ impl Watch {
                 held_since_ns = None;
                 last = match end {
                     ActionEnd::Exited(code) => format!("the last answer was exit {code}"),
-                    ActionEnd::Signalled(signal) => format!("the last one asked died by signal {signal}"),
+                    ActionEnd::Signalled(signal) => format!("the last check was killed by signal {signal}"),
                     ActionEnd::Answered { reason, .. } => format!("the last answer was: {reason}"),
                     ActionEnd::NotExecuted { reason, .. } if has_asked => {
-                        format!("the last one could not be asked: {reason}")
+                        format!("the last check could not run: {reason}")
                     }
                     other => return with_note(other, &last),
                 };

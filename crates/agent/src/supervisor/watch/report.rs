@@ -16,7 +16,7 @@ impl Watch {
         for (name, value) in &mut values {
             let masked = self.secrets.mask(value);
             if *value != masked {
-                let why = "it holds a secret, which is named and never passed on";
+                let why = "it contains a secret, and secrets are never passed on";
                 problems.push(format!("output {name} is masked: {why}"));
                 *value = masked;
             }

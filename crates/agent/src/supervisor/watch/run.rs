@@ -23,7 +23,7 @@ impl Watch {
         if !self.assignment.is_query()
             && let Err(error) = KnownSources::learn(&self.home, self.secrets.places())
         {
-            return secret_failure(call, format!("it could not be noted which secrets it uses: {error}"));
+            return secret_failure(call, format!("the list of its secrets could not be saved: {error}"));
         }
         match call {
             Call::Process { argv, .. } => self.run_process(argv),
@@ -86,11 +86,11 @@ impl Watch {
         let first = self.until_ns.is_none();
         let environment = Environment::of(&self.assignment, argv, &self.secrets, &self.attempt, first);
         self.environment = environment.map_err(|error| {
-            not_started(format!("the outputs that it gets could not be written down: {error}"))
+            not_started(format!("the outputs of earlier steps could not be saved for it: {error}"))
         })?;
         if first {
             let marked = self.attempt.mark_executing(&self.identity);
-            marked.map_err(|error| not_started(format!("it could not be noted that it starts: {error}")))?;
+            marked.map_err(|error| not_started(format!("its start could not be recorded: {error}")))?;
             self.is_marked_executing = true;
         }
         if let Some(reason) = self.attempt.stop_reason() {

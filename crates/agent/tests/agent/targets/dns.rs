@@ -155,7 +155,7 @@ async fn each_refusal_is_a_value_and_not_a_text() {
             (unsigned, "refused the update"),
             (nobody.clone(), "Connection refused"),
             (with(json!({"zone": "other.test"})), "is not in the zone"),
-            (with(json!({"to": ["west"]})), "no IPv4 address"),
+            (with(json!({"to": ["west"]})), "not an IPv4 address"),
             (with(json!({"type": "AAAA", "to": ["::1"], "from": []})), "refused the update"),
         ];
         for (asked, reason) in table {

@@ -27,14 +27,14 @@ pub(super) fn certificate_mismatch(caller: &Caller, hello: &api::Hello) -> Optio
 /// agent continue.
 pub(super) fn journal_mismatch(hello: &api::Hello, own: &str, state: &State) -> Option<String> {
     let api::Hello { name, cluster, .. } = hello;
-    let elsewhere = "start it with the addresses of its own cluster, where what it did is waited for, or with an empty \
+    let elsewhere = "start it with the addresses of its own cluster, which waits for its reports, or with an empty \
                      --data-dir to make it an agent of this one";
     let newest = hello.held.iter().map(|key| key.token).max().unwrap_or(0).max(hello.newest_token);
     if !cluster.is_empty() && cluster != own && !state.ancestors.0.contains(cluster) {
         let mismatch = format!("its journal belongs to the cluster {cluster}, and this is {own}");
         let related = parse_restored(cluster).filter(|(origin, _)| state.ancestors.0.contains(*origin));
         let Some((_, their_epoch)) = related else { return Some(format!("{mismatch}: {elsewhere}")) };
-        // What an agent did under an earlier restore lies in this cluster's lost time, and is reconciled. It never goes
+        // An agent's work under an earlier restore falls in this cluster's lost time, and is reconciled. It never goes
         // back, because a cluster asks only once what a journal holds.
         let own_epoch = parse_restored(own).map_or(0, |(_, epoch)| epoch);
         if their_epoch >= own_epoch || newest > epoch::base(own_epoch) {

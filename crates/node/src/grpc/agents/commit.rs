@@ -77,7 +77,7 @@ impl Session {
                 Ok(_) => {}
                 // A report of a run that this cluster never had, or with names that it never gave, can only be dropped.
                 Err(ProposeError::Rejected(rejection @ (Rejection::NotFound(_) | Rejection::Invalid(_)))) => {
-                    tracing::warn!(%rejection, "a report of something unknown is dropped");
+                    tracing::warn!(%rejection, "dropped a report about an unknown attempt");
                 }
                 Err(_) => return,
             }

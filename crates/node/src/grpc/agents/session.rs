@@ -77,7 +77,7 @@ impl Session {
         tracing::info!(agent = %self.instance.agent, "session closed");
     }
 
-    /// Sends the agent what it should be doing and was not sent in this session.
+    /// Sends the agent the effects that it has not received in this session.
     async fn send_effects(&mut self) -> Result<(), SessionClosed> {
         let was_busy = self.dispatcher.is_busy();
         let effects = self.term.cluster.read(|state| self.dispatcher.next_effects(state, &self.instance));

@@ -45,9 +45,9 @@ fn decisions(step: &str) -> Vec<(&'static str, Decision)> {
 pub(crate) fn decision(name: &str, step: &str) -> Result<Decision, String> {
     let find = |step| decisions(step).into_iter().find(|known| known.0 == name).map(|known| known.1);
     find(step).ok_or_else(|| match (find(""), find("any")) {
-        (Some(_), _) => format!("`{name}` is decided about a run, not about a step"),
-        (_, Some(_)) => format!("`{name}` is decided about a step, and none is named"),
-        _ => format!("`{name}` is nothing that can be decided"),
+        (Some(_), _) => format!("`{name}` applies to a run, not to a step"),
+        (_, Some(_)) => format!("`{name}` applies to a step; name one"),
+        _ => format!("`{name}` is not a valid decision"),
     })
 }
 
@@ -72,8 +72,8 @@ mod tests {
         let choice = Choice::Resolve(Resolution::Retry);
         assert_eq!(decision("resolve_retry", "a"), Ok(Decision::Step { step: "a".into(), choice }));
         assert_eq!(decision("retry", ""), Ok(Decision::Reopen));
-        assert!(decision("pause", "a").unwrap_err().contains("not about a step"));
-        assert!(decision("skip", "").unwrap_err().contains("none is named"));
-        assert!(decision("dance", "a").unwrap_err().contains("nothing that can be decided"));
+        assert!(decision("pause", "a").unwrap_err().contains("not to a step"));
+        assert!(decision("skip", "").unwrap_err().contains("name one"));
+        assert!(decision("dance", "a").unwrap_err().contains("not a valid decision"));
     }
 }

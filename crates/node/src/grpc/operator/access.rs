@@ -95,12 +95,13 @@ impl OperatorService {
         let id = format!("enroll/{digest}/{}", digest_of(&request.request));
         let name =
             self.admit(without_roles(id, "invitation".into()), AccessChange::Accept { digest }).await?;
-        let name = Name::parse(&name).ok_or_else(|| Status::internal(format!("`{name}` is no name")))?;
+        let name =
+            Name::parse(&name).ok_or_else(|| Status::internal(format!("`{name}` is not a valid name")))?;
         let time = if matches!(name, Name::Agent { .. }) { AGENT } else { PERSON };
         self.sign(&request.request, &name, &[], time)
     }
 
-    /// Proposes a change that lets somebody in, and returns the name that the cluster has for them.
+    /// Proposes a change that admits a caller, and returns the caller's name in the cluster.
     async fn admit(&self, request: By, change: AccessChange) -> Result<String, Status> {
         match self.propose(Command::ChangeAccess { request, change }).await? {
             (_, Answer::Accepted { name }) => Ok(name),

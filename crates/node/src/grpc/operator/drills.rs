@@ -43,7 +43,7 @@ impl OperatorService {
         if !terms.hindrances.is_empty() {
             return Err(Status::aborted(terms.hindrances.join("\n")));
         }
-        tracing::warn!(how, "a drill takes this leader away");
+        tracing::warn!(how, "a drill removes this coordinator as the leader");
         match DrillFault::parse(&how).map_err(Status::invalid_argument)? {
             DrillFault::Transfer => {
                 self.handle_transfer_leader(TransferLeaderRequest { from, to: None }).await?;

@@ -21,7 +21,10 @@ impl Logins {
             Err(error) => tracing::warn!(%error, "cannot reload the identity provider's keys"),
         }
         let Some((_, keys)) = known.as_ref().filter(|(issuer, _)| *issuer == provider.issuer) else {
-            return Err(Status::unavailable(format!("{} cannot be asked for its keys", provider.issuer)));
+            return Err(Status::unavailable(format!(
+                "cannot fetch the keys of {}; try again later",
+                provider.issuer
+            )));
         };
         token::read(token, keys, &provider).map_err(|error| Status::permission_denied(error.to_string()))
     }

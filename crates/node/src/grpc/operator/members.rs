@@ -192,5 +192,5 @@ impl OperatorService {
 }
 
 fn backup_error(error: std::io::Error) -> Status {
-    Status::internal(format!("the backup broke off: {error}"))
+    Status::internal(format!("the backup was interrupted: {error}"))
 }

@@ -337,7 +337,7 @@ async fn stream_run(
             () = views.closed() => return,
             () = sleep(QUORUM_CHECK_INTERVAL) => if !leader_term.is_followed() {
                 // This fails only if the client is gone.
-                let _ = views.send(Err(Status::unavailable("it is without a quorum"))).await;
+                let _ = views.send(Err(Status::unavailable("it has lost its quorum"))).await;
                 return;
             },
         }

@@ -92,6 +92,8 @@ fn agent_change(word: &str) -> Result<AgentChange, Status> {
         "drain" => Ok(AgentChange::Drain),
         "resume" => Ok(AgentChange::Resume),
         "remove" => Ok(AgentChange::Remove),
-        other => Err(Status::invalid_argument(format!("an agent cannot be asked to `{other}`"))),
+        other => Err(Status::invalid_argument(format!(
+            "`{other}` is not a valid change; write `drain`, `resume` or `remove`"
+        ))),
     }
 }

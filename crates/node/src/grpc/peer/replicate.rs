@@ -11,7 +11,7 @@ use tonic::{Status, Streaming};
 use super::{Frames, PeerService, stopped};
 use crate::raft::{AppendRequest, Appended, Cluster, convert};
 
-/// What was learned from a stream's frames.
+/// The facts from a stream's frames.
 #[derive(Default)]
 struct StreamState {
     /// The leader's data folder, which the answers are for.

@@ -82,7 +82,7 @@ fn automation(state: &State, one: &Registered) -> api::AutomationView {
     }
 }
 
-/// What it waits for, and what it does.
+/// The automation's condition and its action.
 fn describe_automation(automation: &Automation) -> (String, String) {
     match automation {
         Automation::Trigger(trigger) => {

@@ -20,7 +20,7 @@ pub(crate) fn summary(state: &State, run: &Run) -> api::RunSummary {
     api::RunSummary { needs_operator, has_question, ..archived_summary(state.summary(run)) }
 }
 
-/// The same for a run in the archive, which needs nobody.
+/// The same for a run in the archive, which waits for no person.
 pub(crate) fn archived_summary(summary: Summary) -> api::RunSummary {
     api::RunSummary {
         run: summary.id,

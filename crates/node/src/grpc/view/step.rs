@@ -1,4 +1,4 @@
-//! One step of a run: its attempts, what people are asked about it, and what it waits for.
+//! One step of a run: its attempts, its question to people, and its blocker.
 
 use std::collections::BTreeMap;
 

@@ -59,7 +59,7 @@ async fn fetch(
                 let continues = files.extend(before, entry)?;
                 continues
                     .then(|| files.reach())
-                    .ok_or_else(|| io::Error::other("the archive has gone on by itself"))
+                    .ok_or_else(|| io::Error::other("the archive changed during the transfer"))
             });
             match kept {
                 Ok(_) if unsynced == 0 => files.sync().and(kept),
@@ -68,7 +68,7 @@ async fn fetch(
         });
         reach = kept.await??;
     }
-    anyhow::ensure!(files.holds(to), "the archive of ended runs that came is not the snapshot's");
+    anyhow::ensure!(files.holds(to), "the received archive of ended runs does not match the snapshot");
     Ok(())
 }
 
@@ -90,21 +90,21 @@ impl RepairSources {
         );
         anyhow::ensure!(
             !self.members().is_empty(),
-            "no other member has what is damaged in the archive of ended runs"
+            "no other member has the damaged part of the archive of ended runs"
         );
         let mut last_logged = String::new();
         loop {
             for member in self.members() {
                 match fetch(&self.identity, &self.peers, archive, &member, to).await {
                     Ok(()) => {
-                        tracing::info!(from = member.address, "the archive of ended runs is whole again");
+                        tracing::info!(from = member.address, "the archive of ended runs is repaired");
                         return Ok(());
                     }
                     Err(error) if last_logged != error.to_string() => {
                         last_logged = error.to_string();
                         tracing::warn!(
                             from = member.address,
-                            "the archive of ended runs is not whole yet: {last_logged}"
+                            "the archive of ended runs is not repaired yet: {last_logged}"
                         );
                     }
                     Err(_) => {}

@@ -49,7 +49,7 @@ impl RunArchive {
         let archive = Self::open_files(folder)?;
         if !archive.begin_at(mark)? {
             anyhow::bail!(
-                "{}: the snapshot goes with an archive of {} ended runs, and this one has {}: this member's data is damaged. \
+                "{}: the snapshot needs an archive of {} ended runs, and this one has {}: this member's data is damaged. \
                  {REPLACE}",
                 folder.display(),
                 mark.count,
@@ -196,7 +196,7 @@ impl RunArchive {
         };
         match self.files.overwrite_damaged(count, &entry)? {
             true => tracing::error!(
-                "run {count} of the archive was damaged on this disk; another member had it, and it is mended"
+                "run {count} of the archive was damaged on this disk; it was repaired from another member"
             ),
             false => tracing::error!(
                 "run {count} of the archive is damaged on this disk; it is read from another member"
@@ -253,8 +253,8 @@ fn digest(run: &Run) -> u64 {
 
 fn damaged(error: codec::Error) -> io::Error {
     let text = format!(
-        "the archive of ended runs is damaged here, and no other member could be asked for it: {error}. Once one is there, \
-         it is mended by itself"
+        "the archive of ended runs is damaged here, and no other member could be asked for it: {error}. It is repaired \
+         automatically when another member answers"
     );
     io::Error::new(io::ErrorKind::InvalidData, text)
 }

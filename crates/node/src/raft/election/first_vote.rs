@@ -59,7 +59,7 @@ impl FirstVote {
         match *lock(&self.0) {
             Votes::Held => Some("this coordinator has just started, and asks the others before it votes"),
             Votes::From(longest, until) if now < until && last < Some(longest) => {
-                Some("another coordinator has more of the log, and is to lead first")
+                Some("another coordinator has a longer log, and should lead first")
             }
             Votes::From(..) | Votes::Free => None,
         }

@@ -25,8 +25,8 @@ impl Cluster {
         let folder = self.0.config.data_dir.display();
         let sentence = format!(
             "this member ({}) has acknowledged entries that the leader, member {from}, lacks, from entry {lost} on: others were \
-             set back to old data while this one was away. Keep {folder}: IT MAY BE THE ONLY COPY. To go on from it, stop all \
-             coordinators and use `baton cluster restore --from-data-dir {folder}`; to go on without it, put the folder aside \
+             set back to old data while this one was away. Keep {folder}: IT MAY BE THE ONLY COPY. To continue from it, stop all \
+             coordinators and use `baton cluster restore --from-data-dir {folder}`; to continue without it, move the folder away \
              and bring the member back under a new id, with an empty one",
             self.0.config.id
         );

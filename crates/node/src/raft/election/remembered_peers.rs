@@ -59,7 +59,7 @@ impl Cluster {
             written
         });
         if let Ok(Err(error)) = written.await {
-            tracing::warn!(%error, "what this member knows of the others cannot be kept");
+            tracing::warn!(%error, "cannot store this member's record of the other members");
         }
     }
 }

@@ -134,7 +134,7 @@ impl BackupWriter {
     /// # Errors
     /// If the bytes are no complete backup; those of the file system.
     pub fn finish(self) -> anyhow::Result<Contents> {
-        let not_whole = "what came from the cluster is no whole backup: take it again";
+        let not_whole = "the cluster sent an incomplete backup: take it again";
         let Backup { head, state, archived } = read(&self.unfinished).context(not_whole)?;
         for entry in archived {
             entry.context(not_whole)?;
@@ -161,12 +161,13 @@ impl Drop for BackupWriter {
 /// Reads a backup's head and state. The archive's entries are read on demand.
 pub(crate) fn read(path: &Path) -> anyhow::Result<Backup> {
     let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
-    begin(BufReader::new(file))
-        .with_context(|| format!("{} is no backup that can be restored; take an earlier one", path.display()))
+    begin(BufReader::new(file)).with_context(|| {
+        format!("{} is not a backup that can be restored; use an earlier one", path.display())
+    })
 }
 
 fn begin(mut stream: BufReader<File>) -> anyhow::Result<Backup> {
-    let head: BackupHead = next(&mut stream).context("its head cannot be read")?;
+    let head: BackupHead = next(&mut stream).context("its header cannot be read")?;
     let SnapshotState(state) = next(&mut stream).context("its state cannot be read")?;
     let archived = Archived { stream, left: head.archived, entries: Vec::new().into_iter() };
     Ok(Backup { head, state, archived })
@@ -188,7 +189,7 @@ pub(crate) struct Archived {
 impl Archived {
     fn advance(&mut self) -> anyhow::Result<Option<Entry>> {
         if self.left == 0 {
-            ensure!(self.stream.read(&mut [0])? == 0, "something follows its end");
+            ensure!(self.stream.read(&mut [0])? == 0, "it has extra data after its end");
             return Ok(None);
         }
         if self.entries.len() == 0 {

@@ -64,7 +64,7 @@ impl Cluster {
                 return Ok(membership.clone());
             }
             tracing::info!("finishing a change of members that was interrupted");
-            // The last half alone needs nobody whom both halves did not need, so nobody is asked first.
+            // The last half needs no member that the joint membership did not need, so no check comes first.
             self.change(ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
         }
     }

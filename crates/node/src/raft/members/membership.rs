@@ -57,7 +57,7 @@ impl Cluster {
         };
         if (found.id, &found.region) != (id, &region) {
             return refused(format!(
-                "at {address} answers coordinator {} in region {}, not {id} in {region}",
+                "the coordinator at {address} is {} in region {}, not {id} in {region}",
                 found.id, found.region
             ));
         }
@@ -182,7 +182,7 @@ impl Cluster {
             }
             Some(id) => id,
             None => {
-                let nobody = "no other member answers and has all of the log: nobody could take over";
+                let nobody = "no other member answers and has all of the log, so none can take over";
                 self.successor().await.ok_or_else(|| ChangeError::Refused(nobody.into()))?
             }
         };
@@ -193,7 +193,7 @@ impl Cluster {
         asked.map_err(|error| ChangeError::Unknown(error.to_string()))?;
         self.wait_for_other_leader().await;
         match self.leadership().borrow().leads {
-            true => refused(format!("member {to} did not take over; this one leads on")),
+            true => refused(format!("member {to} did not take over; this one is still the leader")),
             false => Ok(()),
         }
     }
@@ -260,7 +260,7 @@ fn require_majority(change: &str, voters: BTreeSet<u64>, members: &[MemberView])
         return Ok(());
     }
     refused(format!(
-        "{change}, {able} of the {all} members with a vote would answer and take writes, which is no majority: bring \
+        "{change}, {able} of the {all} members with a vote would answer and take writes, which is not a majority: bring \
          back or replace another first; `baton cluster status` says what each of them lacks"
     ))
 }
@@ -276,7 +276,7 @@ fn outcome<T>(
         Ok(Ok(_)) => Ok(()),
         Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Err(ChangeError::NotLeader),
         Ok(Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error)))) => {
-            refused(format!("the members cannot be changed so, or not now: {error}"))
+            refused(format!("this change of members is not possible now: {error}"))
         }
         Ok(Err(error)) => Err(ChangeError::Unknown(error.to_string())),
         Err(_) => Err(ChangeError::Unknown(format!("within {} s", CHANGE_TIMEOUT.as_secs()))),

@@ -120,8 +120,8 @@ pub async fn restore_over(
     let running_members = running_members(connect, &copy).await;
     if copy.cause == Cause::Forced && !running_members.is_empty() {
         bail!(
-            "these members of the cluster can still be reached: {}. A new cluster is only forced when the others are gone \
-             for good: start the member again if they are a majority with it, else stop them first",
+            "these members of the cluster can still be reached: {}. Force a new cluster only if the others are permanently \
+             lost: start the member again if they are a majority with it, else stop them first",
             running_members.join(", ")
         );
     }
@@ -144,7 +144,7 @@ fn read(source: &Source) -> anyhow::Result<RestoredData> {
 /// acknowledged.
 fn read_member(folder: &Path) -> anyhow::Result<RestoredData> {
     let (_, hard) = HardStateFile::open(&folder.join("hard_state"))
-        .with_context(|| format!("{} is no coordinator's data folder", folder.display()))?;
+        .with_context(|| format!("{} is not a coordinator's data folder", folder.display()))?;
     let own = hard.identity.node;
     let Opened { store, cluster, .. } = LogStore::open(folder, own, Arc::new(|_: &io::Error| {}))?;
     let (_, loaded) = SnapshotFolder::open(&folder.join("snapshots"))?;
@@ -165,7 +165,7 @@ fn read_member(folder: &Path) -> anyhow::Result<RestoredData> {
             EntryPayload::Membership(changed) => members = changed,
         }
     }
-    let at = at.with_context(|| format!("{} holds nothing yet", folder.display()))?;
+    let at = at.with_context(|| format!("{} has no data yet", folder.display()))?;
     let others = members_where(&members, |id| id != own);
     let entries = (0..mark.count).map(move |count| Ok(archive.files().entry(count)?));
     let (at, archived) = (convert::position(at), Box::new(entries));
@@ -225,7 +225,7 @@ fn write(copy: RestoredData, founder: &Founder, running_members: Vec<String>) ->
     // Waits for the second to end, so that another restore of the same copy gets another epoch.
     let left_ms = epoch::over_at_ms(epoch).saturating_sub(wall_ms()).clamp(0, 1000);
     std::thread::sleep(Duration::from_millis(left_ms.unsigned_abs()));
-    std::fs::rename(&unfinished, target).with_context(|| format!("cannot make {}", target.display()))?;
+    std::fs::rename(&unfinished, target).with_context(|| format!("cannot create {}", target.display()))?;
     let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty());
     file::sync_folder(parent.unwrap_or(Path::new(".")))?;
     Ok(restored)
@@ -283,7 +283,7 @@ fn write_data_dir(
         incarnation: identity.incarnation,
     };
     let membership = Membership::new(vec![[founder.id].into()], BTreeMap::from([(founder.id, member)]))
-        .context("the founder makes no membership")?;
+        .context("the founding member is not a valid membership")?;
     let last = convert::log_id(at);
     let meta = SnapshotMeta {
         last_log_id: Some(last),

@@ -62,7 +62,7 @@ pub(crate) fn hindrances(members: &[MemberRelease], to: u32) -> Vec<String> {
     let old = members.iter().filter(|member| member.newest_version < to);
     let why = |member: &MemberRelease| match member.reachable {
         false => format!(
-            "member {} does not answer, so nobody knows its version: bring it back, or remove it with `baton cluster \
+            "member {} does not answer, so its version is unknown: bring it back, or remove it with `baton cluster \
              remove {0}`",
             member.id
         ),

@@ -52,11 +52,11 @@ pub(crate) enum CallError {
     Late(Duration),
     #[error("{}", .0.message())]
     Refused(Box<Status>),
-    #[error("it answers no more")]
+    #[error("it has stopped answering")]
     Ended,
     #[error("this leader is silent, because no quorum answers it")]
     Muted,
-    #[error("an answer came that nobody had asked for")]
+    #[error("it sent an answer without a request")]
     Unasked,
     #[error("an answer cannot be read: {0}")]
     Unreadable(#[from] codec::Error),

@@ -69,7 +69,7 @@ impl<'s> Transport<'s> {
     }
 }
 
-/// What a pipeline has to report.
+/// The progress of a pipeline.
 enum Progress {
     /// An answer; the pipeline continues.
     Answer(StreamAppendResult<Types>),
@@ -164,7 +164,7 @@ impl<'s> Pipeline<'s> {
     }
 
     /// # Errors
-    /// What Raft must be told, if the event leads to that.
+    /// Returns the progress to report to Raft, if there is any.
     fn handle_event(&mut self, event: Event) -> Result<(), Progress> {
         match event {
             Event::Answer(Some(Ok(frame))) => Err(self.handle_answer(&frame)),

@@ -319,7 +319,7 @@ async fn an_unexpected_answer_ends_the_pipeline() {
     stream.says(AppendAnswer::Taken);
     leader.hears(1).await;
     let error = leader.fails().await.to_string();
-    assert!(error.contains("nobody had asked for"), "{error}");
+    assert!(error.contains("without a request"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]

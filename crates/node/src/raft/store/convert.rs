@@ -47,7 +47,7 @@ pub(crate) fn membership(members: Members) -> Result<Membership, codec::Error> {
         return Ok(Membership::default());
     }
     Membership::new(members.voters, members.nodes)
-        .map_err(|error| codec::Error::Body(format!("the membership cannot be: {error}")))
+        .map_err(|error| codec::Error::Body(format!("the membership is not valid: {error}")))
 }
 
 pub(crate) fn payload(entry: &Entry) -> Payload {

@@ -45,7 +45,7 @@ async fn check_disk_space(cluster: Cluster) {
     let log = Arc::clone(&cluster.0.log);
     let free = match run_blocking_io(move || log.free_bytes()).await {
         Ok(free) => free,
-        Err(error) => return tracing::warn!(%error, "cannot tell how much room the disk has"),
+        Err(error) => return tracing::warn!(%error, "cannot read the free space of the disk"),
     };
     cluster.0.free_bytes.store(free, Ordering::Relaxed);
     let was_short = cluster.is_low_on_disk();

@@ -70,7 +70,7 @@ impl LogStore {
         if found.dropped > 0 {
             tracing::info!(
                 entries = found.dropped,
-                "the log's end was half written when the process ended; nobody had been told of it"
+                "the log's end was half written when the process ended; that write had not been acknowledged"
             );
         }
         let Recovered { identity, cluster, vote, committed, purged, entries, .. } = found;

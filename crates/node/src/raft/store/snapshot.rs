@@ -123,7 +123,7 @@ impl SnapshotFolder {
         let bytes = bytes.read_all()?;
         let loaded = decode(&bytes).map_err(io::Error::other)?;
         if !archive.seek(loaded.archived)? {
-            return Err(io::Error::other("a snapshot came without the archive that goes with it"));
+            return Err(io::Error::other("received a snapshot without its archive"));
         }
         archive.files().sync()?;
         let _writing = lock(&self.writing);

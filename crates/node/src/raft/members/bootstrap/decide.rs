@@ -45,7 +45,7 @@ pub(crate) fn decide(
     let strangers = answers.iter().filter_map(|(id, other)| Some((id, other.as_ref()?)));
     if let Some((id, other)) = strangers.clone().find(|(id, other)| **id != other.id) {
         return Step::Refuse(format!(
-            "--peers says that member {id} is at {}, where member {} answers: mend the list",
+            "--peers says that member {id} is at {}, where member {} answers: correct the list",
             peers[id], other.id
         ));
     }
