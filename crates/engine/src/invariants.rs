@@ -5,9 +5,13 @@ use std::collections::BTreeSet;
 
 use baton_plan::plan::Action;
 
+use crate::agents::state::index_free_slots;
 use crate::log::{Choice, Direction, Event, Outcome, RunStatus, TimelineEntry};
-use crate::state::agents::index_free_slots;
-use crate::state::{Attempt, Plans, Run, State, Status, StepState, scope};
+use crate::plans::versions::Plans;
+use crate::run::scope;
+use crate::run::state::Run;
+use crate::run::step::{Attempt, Status, StepState};
+use crate::state::State;
 
 /// A violated invariant, as a sentence.
 pub type Violation = String;
@@ -78,11 +82,11 @@ pub fn needs_are_respected(run: &Run, plans: &Plans) -> Result<(), Violation> {
         let counts = |attempt: &Attempt| attempt.begun.is_some() || attempt.is_under_way();
         let began = state.attempts.iter().any(counts) || !state.members.is_empty();
         // A region that falls silent on the way can make an isolation necessary that was left out before.
-        let isolates = |need: &usize| run.unattended.0 && scope::step(run, plans, *need).isolates.0.is_some();
+        let isolates = |need: &usize| run.unattended && scope::step(run, plans, *need).isolates.0.is_some();
         // A step with `lasts` is no longer done if its process ends too early.
-        let was_ready = |need: usize| run.steps[need].attempts.iter().any(|attempt| attempt.is_ready());
+        let was_runnable = |need: usize| run.steps[need].attempts.iter().any(|attempt| attempt.is_ready());
         let too_early = needs(run, plans, index)
-            .any(|need| !run.steps[need].done && !isolates(&need) && !was_ready(need));
+            .any(|need| !run.steps[need].done && !isolates(&need) && !was_runnable(need));
         if too_early && began && !is_to_be_repeated(run, state) {
             return Err(format!("{}/{} was attempted before what it needs was done", run.id, name()));
         }
@@ -131,7 +135,8 @@ pub fn at_most_one_attempt_may_act(run: &Run, plans: &Plans) -> Result<(), Viola
     for (index, state) in run.steps.iter().enumerate() {
         let earlier = state.attempts.split_last().map_or(&[][..], |(_, earlier)| earlier);
         if let Some(attempt) = earlier.iter().find(|attempt| attempt.is_under_way()) {
-            let (name, number) = (scope::name(run, plans, index), attempt.number);
+            let name = scope::name(run, plans, index);
+            let number = attempt.number;
             return Err(format!("{}/{name}: attempt {number} is under way beside a later one", run.id));
         }
     }
@@ -202,7 +207,7 @@ pub fn sets_mirror_statuses(run: &Run) -> Result<(), Violation> {
     let open: BTreeSet<_> = (0..run.steps.len()).filter(|index| run.steps[*index].status.is_open()).collect();
     let ready: BTreeSet<_> =
         run.steps_in(Status::Waiting).filter(|index| run.steps[*index].unmet == 0).collect();
-    let listed: BTreeSet<_> = run.ready.iter().map(|(_, index)| *index).collect();
+    let listed: BTreeSet<_> = run.runnable.iter().map(|(_, index)| *index).collect();
     if open != run.open {
         return Err(format!("{}: open steps are {open:?}, listed {:?}", run.id, run.open));
     }
@@ -215,7 +220,8 @@ pub fn sets_mirror_statuses(run: &Run) -> Result<(), Violation> {
 /// An agent holds an attempt exactly while it is under way, unless the agent has a new journal.
 pub fn open_attempts_are_held(state: &State, run: &Run) -> Result<(), Violation> {
     for attempt in run.steps.iter().flat_map(|step| &step.attempts) {
-        let (same_journal, token) = (state.agents.instance(&attempt.instance), attempt.token);
+        let same_journal = state.agents.instance(&attempt.instance);
+        let token = attempt.token;
         let held = same_journal.is_some_and(|agent| agent.open.contains_key(&token));
         let expected = attempt.is_under_way() && same_journal.is_some();
         if held != expected {
@@ -335,18 +341,20 @@ pub fn slots_are_kept(state: &State) -> Result<(), Violation> {
 
 /// The index of free slots agrees with the agents.
 pub fn free_slots_mirror_agents(state: &State) -> Result<(), Violation> {
-    match state.agents.free_slots == index_free_slots(state.agents.by_name.values()) {
-        true => Ok(()),
-        false => Err(format!("{:?} is not what the agents are", state.agents.free_slots)),
+    if state.agents.free_slots == index_free_slots(state.agents.by_name.values()) {
+        Ok(())
+    } else {
+        Err(format!("{:?} is not what the agents are", state.agents.free_slots))
     }
 }
 
 /// The index of runs that wait for a slot agrees with the runs.
 pub fn slot_waiters_mirror_runs(state: &State) -> Result<(), Violation> {
     let now = state.find_slot_waiters();
-    match state.slot_waiters.agrees_with(&now) {
-        true => Ok(()),
-        false => Err(format!("{:?} is not where the starved are: {now:?}", state.slot_waiters)),
+    if state.slot_waiters.agrees_with(&now) {
+        Ok(())
+    } else {
+        Err(format!("{:?} is not where the starved are: {now:?}", state.slot_waiters))
     }
 }
 

@@ -60,24 +60,35 @@
 //! | From which cluster version does a rule apply? | [`baton_plan::since`] |
 //! | What must hold in every state? | [`invariants`]; `tests/interactions/*.txt` has examples as scripts |
 
-pub mod apply;
+pub mod access;
+pub mod agents;
+mod apply;
+pub mod automations;
+pub mod cluster;
+pub mod data;
+mod derived;
+mod drills;
 pub mod effect;
-pub mod index;
 pub mod invariants;
-pub mod leader;
 pub mod log;
+pub mod plans;
+pub mod readiness;
+pub mod regions;
+pub mod restore;
+pub mod run;
 pub mod sabotage;
-pub mod schedule;
 pub mod state;
-pub mod view;
+mod triggers;
 
+pub use access::{audit, name_matching};
+pub use cluster::requests;
 pub use effect::{Effect, Evaluation};
 pub use log::command::{Answer, Batch, Command, Reply};
 pub use log::rejection::Rejection;
 pub use log::stamp::Stamp;
 pub use log::{chain, command, event, stamp};
-pub use state::{
-    State, access, agents, audit, automations, datasets, epoch, forecast, locks, name_matching, plans,
-    readiness, regions, requests, resources, retention, run, scope, step,
-};
-pub use view::{choices, summary, trace};
+pub use plans::retention;
+pub use restore::epoch;
+pub use run::view::{choices, summary, trace};
+pub use run::{forecast, locks, resources, scope, step};
+pub use state::State;

@@ -64,9 +64,10 @@ static PLANTED_BUG: AtomicU8 = AtomicU8::new(0);
 /// # Panics
 /// In a release, which carries no bugs.
 pub fn plant(bug: Bug) {
-    match cfg!(debug_assertions) {
-        true => PLANTED_BUG.store(bug as u8, Ordering::Relaxed),
-        false => panic!("a release carries no planted bugs"),
+    if cfg!(debug_assertions) {
+        PLANTED_BUG.store(bug as u8, Ordering::Relaxed)
+    } else {
+        panic!("a release carries no planted bugs")
     }
 }
 

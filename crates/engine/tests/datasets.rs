@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use baton_engine::command::{ContactUpdate, Mode, Request};
-use baton_engine::datasets::{Measurement, Promotion};
-use baton_engine::view::data::CopyStatus;
+use baton_engine::data::{CopyStatus, Measurement, Promotion};
+use baton_engine::plans::PlanKind;
 use baton_engine::{Batch, Command, Stamp, State};
-use baton_plan::stored::{NEWEST, Since};
+use baton_plan::stored::NEWEST;
 use baton_plan::{Automation, Finding, builtin, check, check_automation, review_dataset, review_promotions};
 
 const START_MS: i64 = 1_700_000_000_000;
@@ -98,11 +98,11 @@ impl Cluster {
             mode: Mode::Ungraceful,
             drill,
             queue: false,
-            salt: Since("salt".into()),
-            not_before_wall_ms: Since(0),
+            salt: "salt".into(),
+            not_before_wall_ms: 0,
         });
         let runs = self.state.runs.values().filter(|run| run.plan == "move");
-        runs.max_by_key(|run| run.number).expect("a run").promotions.0.clone()
+        runs.max_by_key(|run| run.number).expect("a run").promotions.clone()
     }
 
     fn home(&self) -> &str {
@@ -110,7 +110,7 @@ impl Cluster {
     }
 
     fn notifications(&self) -> usize {
-        self.state.runs.values().filter(|run| run.is_notification()).count()
+        self.state.runs.values().filter(|run| run.kind() == PlanKind::Notification).count()
     }
 }
 

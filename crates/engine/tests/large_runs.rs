@@ -88,7 +88,7 @@ impl Two {
                 let ending = AttemptResult { outcome, outputs, ..AttemptResult::default() };
                 self.apply(Command::Report { instance: instance(region), key: assigned.key, ending });
                 let run = &self.state.runs["large-1"];
-                let count = run.dirty_steps.count(&run.open, &run.ready);
+                let count = run.dirty_steps.count(&run.open, &run.runnable);
                 (most, self.looked_at) = (most.max(count), self.looked_at + count);
             }
         }
@@ -122,7 +122,7 @@ fn steps_under_way_are_left_alone() {
 #[test]
 fn steps_that_wait_for_a_slot_are_passed_over_until_there_is_one() {
     let mut two = Two::starting(&plan("", "command: [\"true\"]"), 4);
-    assert_eq!(two.state.runs["large-1"].ready.len(), STEPS - 12);
+    assert_eq!(two.state.runs["large-1"].runnable.len(), STEPS - 12);
     assert!(two.carry_out() <= 6);
     assert_eq!(two.state.runs["large-1"].status.word(), "succeeded");
 }

@@ -10,7 +10,6 @@ use baton_engine::run::Run;
 use baton_engine::step::{Attempt, Origin, Status};
 use baton_engine::{State, scope};
 use baton_plan::plan::Action;
-use baton_plan::stored::Since;
 
 /// How long the steps of one run took.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -71,7 +70,7 @@ impl PastRun {
                     past.add_wait(&name(), ended.time_ms.saturating_sub(began.time_ms));
                 }
                 // How long others needed a step with `lasts` says nothing about it.
-                (_, _, Some(Attempt { ready_ms: Since(Some(ready_ms)), granted, .. })) => {
+                (_, _, Some(Attempt { ready_ms: Some(ready_ms), granted, .. })) => {
                     past.add(&name(), ready_ms.saturating_sub(granted.stamp.time_ms));
                 }
                 // With a reason, a person or a probe has decided, and the end of the attempt says nothing about the work.

@@ -38,12 +38,12 @@ pub fn critical_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
 /// The start and the end of a step with its members, without its undo.
 pub(crate) fn span(run: &Run, index: usize) -> Option<(u64, u64)> {
     let step = &run.steps[index];
-    let own = step.span.0.as_ref().and_then(|span| Some((span.began.time_ms, span.ended?.time_ms)));
+    let own = step.span.as_ref().and_then(|span| Some((span.began.time_ms, span.ended?.time_ms)));
     let doings = step.attempts.iter().filter(|attempt| attempt.direction == Direction::Do);
     let attempts = doings.filter_map(|attempt| Some((attempt.granted.stamp.time_ms, end_ms(attempt)?)));
     let members = step.members.clone().filter_map(|member| span(run, member));
     // A gate that holds takes no time.
-    let at_once = step.ready_ms.filter(|_| step.status == Status::Succeeded).map(|at_ms| (at_ms, at_ms));
+    let at_once = step.runnable_ms.filter(|_| step.status == Status::Succeeded).map(|at_ms| (at_ms, at_ms));
     let all = own.into_iter().chain(attempts).chain(members);
     all.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1))).or(at_once)
 }
@@ -52,7 +52,7 @@ pub(crate) fn span(run: &Run, index: usize) -> Option<(u64, u64)> {
 /// ready.
 fn end_ms(attempt: &Attempt) -> Option<u64> {
     let ended_ms = attempt.ended?.stamp.time_ms;
-    Some(attempt.ready_ms.0.filter(|_| attempt.stopping).unwrap_or(ended_ms))
+    Some(attempt.ready_ms.filter(|_| attempt.stopping).unwrap_or(ended_ms))
 }
 
 /// Finds the critical path by walking back from the step that ended last. A step waits for the steps that it needs, and

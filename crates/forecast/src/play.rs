@@ -213,8 +213,8 @@ impl SimulatedRun<'_> {
             mode: setup.mode,
             drill: setup.drill,
             queue: false,
-            salt: Since("forecast".into()),
-            not_before_wall_ms: Since(0),
+            salt: "forecast".into(),
+            not_before_wall_ms: 0,
         };
         self.simulation.apply(0, start)?;
         let id = format!("{}-1", setup.plan.name);
@@ -417,7 +417,7 @@ impl SimulatedRun<'_> {
                     let request = Request { roles: roles.clone(), ..request };
                     let decision = Decision::Step { step: step.clone(), choice };
                     let (run, reason) = (id.to_owned(), "forecast".to_owned());
-                    self.send(Command::Decide { request, run, decision, reason, question: Since(None) });
+                    self.send(Command::Decide { request, run, decision, reason, question: None });
                 }
             }
         }

@@ -2,7 +2,7 @@
 
 use baton_engine::State;
 use baton_engine::command::Mode;
-use baton_engine::effect::readiness::{Outlook, Survey};
+use baton_engine::readiness::{Outlook, Survey};
 use baton_engine::run::Run;
 
 use crate::duration::Trial;

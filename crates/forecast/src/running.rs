@@ -29,7 +29,7 @@ const MIN_ENDED_PERCENT: usize = 50;
 /// Whether a run is small enough for a forecast.
 pub fn can_forecast(run: &Run) -> bool {
     // The simulation has no triggers, so a drill that expects a recovery would always fail in it.
-    run.drill_checks.0.is_none() && run.steps.len() * MIN_DRAWS <= MAX_BACKGROUND_STEPS
+    run.drill_checks.is_none() && run.steps.len() * MIN_DRAWS <= MAX_BACKGROUND_STEPS
 }
 
 /// The number of draws for this many steps.
@@ -85,7 +85,7 @@ pub fn remaining(state: &State, run: &str) -> Option<DurationRange> {
     if now.is_over || seen.status.has_ended() || to_come > MAX_REMAINING_STEPS {
         return None;
     }
-    let foreseen = seen.forecast.0.as_ref().map_or_else(BTreeMap::new, |forecast| forecast.steps.clone());
+    let foreseen = seen.forecast.as_ref().map_or_else(BTreeMap::new, |forecast| forecast.steps.clone());
     let setup = setup(state, seen, History::from_forecast(&foreseen));
     let played = play(&setup, state, run, draw_count(to_come, MAX_REQUEST_STEPS))?;
     Some(duration_range(played.iter().map(|one| one.took_ms.saturating_sub(now.elapsed_ms))))

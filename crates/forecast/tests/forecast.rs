@@ -178,8 +178,8 @@ fn begun(agents: usize, spec: &str) -> State {
         mode: Mode::Ungraceful,
         drill: false,
         queue: false,
-        salt: Since("1".into()),
-        not_before_wall_ms: Since(0),
+        salt: "1".into(),
+        not_before_wall_ms: 0,
     });
     let mut state = State::new(NEWEST);
     let replies = state.apply(1, &Batch { stamp: Stamp::default(), term: 1, commands });

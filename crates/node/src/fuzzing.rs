@@ -3,7 +3,6 @@
 use baton_api::{DecisionRequest, FromAgent, Message, from_agent};
 use baton_engine::Command;
 use baton_engine::command::{AgentInstance, Request};
-use baton_plan::stored::Since;
 use baton_storage::codec;
 use baton_storage::fuzzing::read;
 
@@ -47,7 +46,7 @@ fn convert_decision(request: DecisionRequest) -> Option<Command> {
     let decision = convert::decision(&request.decision, &request.step).ok()?;
     let DecisionRequest { request_id: id, run, reason, operator, roles, question, .. } = request;
     let request = Request { id, operator, roles };
-    Some(Command::Decide { request, run, decision, reason, question: Since(question) })
+    Some(Command::Decide { request, run, decision, reason, question })
 }
 
 /// Reads bytes as another member's messages, in an envelope with a valid checksum.

@@ -61,7 +61,7 @@ mod serving;
 mod signals;
 mod tasks;
 
-pub use baton_engine::audit::link as audit_link;
+pub use baton_engine::chain::link as audit_link;
 pub use config::{Config, Profile};
 pub use platform::{OpenLog, Platform, Witness};
 pub use server::{run, serve};

@@ -6,12 +6,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use baton_engine::State;
-use baton_engine::automations::is_part;
+use baton_engine::data::{CopyRef, CopyStatus};
 use baton_engine::forecast::Objective;
 use baton_engine::log::run_status::RunStatus;
+use baton_engine::plans::PlanKind;
 use baton_engine::readiness::PlanSuccesses;
 use baton_engine::step::Status;
-use baton_engine::view::data::{CopyRef, CopyStatus};
 use baton_identity::credentials::Credentials;
 use baton_observe::{Check, Metric, Observed, Sample};
 use baton_plan::plan::Plan;
@@ -194,9 +194,9 @@ fn state_metrics(state: &State) -> Vec<Metric> {
         .map(|((place, status), number)| sample(vec![region(place), ("status", status.to_owned())], number));
     let slots = slots.into_iter().map(|(place, number)| sample(vec![region(place)], number));
     let of_plans = |of: &dyn Fn(&Plan, PlanSuccesses) -> Option<u64>| {
-        let plans = state.plans.iter().filter(|(name, _)| !is_part(name));
+        let plans = state.plans.iter().filter(|(name, _)| !PlanKind::of(name).is_internal());
         let samples = plans.filter_map(|(name, history)| {
-            let practice = state.readiness.0.plans.get(name).copied().unwrap_or_default();
+            let practice = state.readiness.plans.get(name).copied().unwrap_or_default();
             let value = of(&history.version(None)?.plan, practice)?;
             Some(sample(vec![("plan", name.clone())], value))
         });
@@ -205,15 +205,15 @@ fn state_metrics(state: &State) -> Vec<Metric> {
     let objective = |plan: &Plan| plan.recovery.rto_ms();
     // The stored counts include only ended runs.
     let missed = || {
-        let late = active().filter(|run| run.objective.0 == Objective::Missed).count() as u64;
-        late + state.readiness.0.plans.values().map(|practice| practice.missed).sum::<u64>()
+        let late = active().filter(|run| run.objective == Objective::Missed).count() as u64;
+        late + state.readiness.plans.values().map(|practice| practice.missed).sum::<u64>()
     };
     let seconds = |wall_ms: i64| wall_ms.unsigned_abs() / 1000;
     vec![
         Metric::gauge(
             "last_backup_timestamp_seconds",
             "When the last backup was made, Unix seconds; 0: never",
-            count(seconds(state.readiness.0.backup_wall_ms)),
+            count(seconds(state.readiness.backup_wall_ms)),
         ),
         Metric::gauges(
             "last_success_timestamp_seconds",
@@ -226,7 +226,7 @@ fn state_metrics(state: &State) -> Vec<Metric> {
             "plan_ready",
             "Whether the last check found that a plan would work now; 0 also if something could not be checked",
             of_plans(&|plan, _| {
-                let result = plan.ready_interval_ms().and(state.readiness.0.results.0.get(&plan.name))?;
+                let result = plan.ready_interval_ms().and(state.readiness.results.get(&plan.name))?;
                 let is_current = result.version as usize == state.plans.get(&plan.name)?.versions.len();
                 is_current.then_some(u64::from(result.ready == Some(true)))
             }),

@@ -169,7 +169,7 @@ async fn coordinate(
             .with_context(|| format!("cannot serve metrics on {address}; does another process use it?"))?;
         tracing::info!(%address, "answers monitoring");
     }
-    let was_secured = cluster.read(|state| !state.access.0.grants.is_empty());
+    let was_secured = cluster.read(|state| !state.access.grants.is_empty());
     if credentials.is_none() && was_secured {
         tracing::warn!(
             "this cluster has roles, and without --certs they are not checked: everyone has full access"

@@ -11,8 +11,9 @@ use crate::nearest::suggestion;
 use crate::plan::{Param, ParamKind, Plan};
 use crate::reference::Missing;
 use crate::rule::Rule;
-use crate::since;
+use crate::since::Rules;
 use crate::stored::NEWEST;
+
 pub use default::ParamScope;
 
 pub use check::max_items;
@@ -123,7 +124,8 @@ impl Param {
     ) -> Result<Option<String>, Missing> {
         let Some(default) = &self.default else { return Ok(None) };
         let known = |name: &str| above.iter().any(|param| param.name == name);
-        match default::parse_with_params(default, known).filter(|_| version >= since::PARAMETER_SYNTAX) {
+        match default::parse_with_params(default, known).filter(|_| Rules::of(version).has_parameter_syntax())
+        {
             // No type takes a value of that length, so the start is enough to refuse it.
             Some(open) => open.render_start(&ParamScope(values), 2 * check::MAX_VALUE_BYTES).map(Some),
             None => Ok(Some(default.clone())),
@@ -135,7 +137,7 @@ impl Param {
         self.check(value, version)?;
         match self.kind {
             ParamKind::List => items(value, version).map(|items| items.join(",")),
-            ParamKind::Boolean if version >= since::PARAMETER_SYNTAX => Ok(value.to_ascii_lowercase()),
+            ParamKind::Boolean if Rules::of(version).has_parameter_syntax() => Ok(value.to_ascii_lowercase()),
             _ => Ok(value.to_owned()),
         }
     }

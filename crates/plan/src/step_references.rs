@@ -5,21 +5,21 @@ use std::collections::BTreeSet;
 use crate::expression::Expression;
 use crate::plan::{Plan, Step};
 use crate::reference::{Reference, Template};
-use crate::since;
+use crate::since::Rules;
 use crate::stored::NEWEST;
 
 impl Plan {
     /// Whether one of its steps may refer to a step with this name. This never parses a condition.
     pub fn may_refer_to(&self, name: &str, cluster_version: u32) -> bool {
+        let rules = Rules::of(cluster_version);
         let in_text =
             |text: &Template| text.references().filter_map(Reference::output).any(|(step, _)| step == name);
         let in_condition = |condition: &Expression| {
-            let parsed =
-                condition.reads(&["steps", name]).filter(|_| cluster_version >= since::PARSED_CONDITIONS);
+            let parsed = condition.reads(&["steps", name]).filter(|_| rules.parses_conditions());
             parsed.unwrap_or_else(|| condition.source().contains(name))
         };
         self.steps.iter().any(|step| {
-            if cluster_version < since::COMPLETE_FINALLY {
+            if !rules.has_complete_finally() {
                 return legacy::texts(step).any(in_text) || legacy::conditions(step).any(in_condition);
             }
             step.texts().any(in_text) || step.conditions().any(in_condition)

@@ -9,6 +9,8 @@ use std::cell::Cell;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::since::Rules;
+
 /// The cluster version of the first release (commit dbfd70a).
 pub const FIRST: u32 = 1;
 
@@ -52,6 +54,32 @@ impl<'de, const V: u32, T: Default + Deserialize<'de>> Deserialize<'de> for Sinc
         }
     }
 }
+
+/// The rules of the version in which values are being read or written.
+pub fn rules() -> Rules {
+    Rules::of(VERSION.get())
+}
+
+macro_rules! attributes {
+    ($($module:ident = $version:literal),*) => {$(
+        /// For `#[serde(with = "…")]`: stores a field of a plain type like a [`Since`] of this version.
+        pub mod $module {
+            use super::{Deserialize, Deserializer, Serialize, Serializer, Since};
+
+            /// Writes the field, if the version has it.
+            pub fn serialize<T: Serialize, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
+                Since::<$version, _>(value).serialize(to)
+            }
+
+            /// Reads the field, or returns its default.
+            pub fn deserialize<'de, T: Default + Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
+                Since::<$version, T>::deserialize(from).map(|field| field.0)
+            }
+        }
+    )*};
+}
+
+attributes!(since_2 = 2, since_3 = 3, since_4 = 4);
 
 /// The cluster version in which the surrounding value was written. It takes no bytes, because the record's envelope has
 /// the version.

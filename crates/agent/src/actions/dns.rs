@@ -112,18 +112,16 @@ impl Dns {
                 self.server,
                 explain_refusal(code, &answer)
             ))),
-            ResponseCode::ServFail => {
-                Err(unknown("the name server failed (SERVFAIL)".to_owned().into()))
-            }
+            ResponseCode::ServFail => Err(unknown("the name server failed (SERVFAIL)".to_owned().into())),
             code => Err(unknown(format!("the name server answered with {code}").into())),
         }
     }
 
     /// Runs when a prerequisite did not hold. If the records are as wanted, they were replaced before.
     fn check_already_set(&self) -> Result<ActionResult, ActionResult> {
-        let CurrentRecords { records, alias } = self.current_records().map_err(|failure| {
-            failure.after("the expected records have changed").with_unknown_outcome()
-        })?;
+        let CurrentRecords { records, alias } = self
+            .current_records()
+            .map_err(|failure| failure.after("the expected records have changed").with_unknown_outcome())?;
         let name = &self.name;
         Err(ActionResult::NothingHappened(match (alias, &self.from) {
             (Some(alias), _) if !matches!(self.kind, Kind::Cname) => format!(

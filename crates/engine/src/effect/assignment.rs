@@ -3,14 +3,18 @@
 use std::collections::BTreeMap;
 
 use baton_plan::plan::StepIndex;
-use baton_plan::{since, size};
+use baton_plan::size;
 
 use crate::effect::environment::environment;
-use crate::effect::{AgentAction, Assignment, Effect, render};
+use crate::effect::orders::{AgentAction, Assignment, Effect};
+use crate::effect::render;
 use crate::log::AttemptKey;
-use crate::schedule::deadline::deadline_ms;
-use crate::state::size::MAX_BYTES_BEFORE_LIMITS;
-use crate::state::{Attempt, RunScope, State, scope};
+use crate::plans::size_limits::MAX_BYTES_BEFORE_LIMITS;
+use crate::run::schedule::deadline::deadline_ms;
+use crate::run::scope;
+use crate::run::scope::RunScope;
+use crate::run::step::Attempt;
+use crate::state::State;
 
 impl State {
     /// The effects that an agent has not been told yet. `was_told` gets the token, and whether the effect is a stop. A
@@ -55,8 +59,8 @@ impl State {
             return None;
         }
         let scope = RunScope { run, plans: &self.plans, index };
-        if state.question.as_ref().is_some_and(|asked| asked.token == token) {
-            return question_assignment(&scope).map(Effect::Assign);
+        if state.probing.as_ref().is_some_and(|asked| asked.token == token) {
+            return probe_assignment(&scope).map(Effect::Assign);
         }
         let attempt = attempt?;
         if self.reconciliation.withholds(run, attempt) {
@@ -92,24 +96,8 @@ impl State {
             timeout_ms: scope.timeout_ms(attempt),
             // From cluster version 2, agents journal that they ask to begin. Under version 1, a journal without the
             // attempt proves nothing.
-            begun: self.version.0 >= since::OLD_JOURNAL_DETECTION
-                && !work.idempotent
-                && attempt.begun.is_some(),
+            begun: self.rules().detects_old_journals() && !work.idempotent && attempt.begun.is_some(),
         }))
-    }
-
-    /// How long an agent may be without contact before it ends an attempt by itself. The run may isolate the region and
-    /// do the step elsewhere, and the old attempt would otherwise act when the network returns. The step's probe then
-    /// shows what the attempt had done.
-    fn longest_without_contact_ms(&self, scope: &RunScope<'_>) -> Option<u64> {
-        let RunScope { run, plans, index } = *scope;
-        let work = scope::work(run, plans, index);
-        if work.idempotent || work.probe.is_none() || self.version.0 < since::OWN_ISOLATIONS {
-            return None;
-        }
-        let loss = scope::version(run, plans, 0).plan.region_loss.0?;
-        let region = run.steps[index].region.as_ref()?;
-        scope::isolated_regions(run, plans).any(|isolated| isolated == *region).then_some(loss.after_ms)
     }
 }
 
@@ -141,11 +129,13 @@ impl RunScope<'_> {
 }
 
 /// The assignment that asks the probe about a step's attempt; `None` if no question is open.
-pub(crate) fn question_assignment(scope: &RunScope<'_>) -> Option<Assignment> {
+pub(crate) fn probe_assignment(scope: &RunScope<'_>) -> Option<Assignment> {
     let RunScope { run, plans, index } = *scope;
     let state = &run.steps[index];
     let work = scope::work(run, plans, index);
-    let (question, probe, attempt) = (state.question.as_ref()?, work.probe.as_ref()?, state.attempt()?);
+    let question = state.probing.as_ref()?;
+    let probe = work.probe.as_ref()?;
+    let attempt = state.attempt()?;
     let call = render::call(&probe.command, |template| template.render(scope)).ok()?;
     let step = scope::name(run, plans, index);
     Some(Assignment {

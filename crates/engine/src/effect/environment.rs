@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use crate::effect::secrets;
 use crate::log::Direction;
-use crate::state::scope::{mode, mode_word, name, needs, step};
-use crate::state::{Attempt, Run, RunScope};
-use crate::view::trace::{trace_id, trace_parent};
+use crate::run::scope::{RunScope, mode, mode_word, name, needs, step};
+use crate::run::state::Run;
+use crate::run::step::Attempt;
+use crate::run::view::trace::{trace_id, trace_parent};
 
 /// The `BATON_…` variables of a step, except those that only its agent knows.
 pub(crate) fn environment(scope: &RunScope<'_>, attempt: &Attempt) -> BTreeMap<String, String> {
     let RunScope { run, plans, index } = *scope;
-    let (name, state) = (name(run, plans, index), &run.steps[index]);
+    let name = name(run, plans, index);
+    let state = &run.steps[index];
     let mut variables = BTreeMap::from([
         ("BATON_RUN".to_owned(), run.id.clone()),
         ("BATON_REQUEST_ID".into(), request_id(run, &name, attempt.direction)),
@@ -41,7 +43,7 @@ pub(crate) fn environment(scope: &RunScope<'_>, attempt: &Attempt) -> BTreeMap<S
 /// The idempotency key of a step: the same for all of its attempts, and unique everywhere else.
 fn request_id(run: &Run, step: &str, direction: Direction) -> String {
     let undo = if direction == Direction::Undo { "/undo" } else { "" };
-    let salt = if run.salt.0.is_empty() { String::new() } else { format!("/{}", run.salt.0) };
+    let salt = if run.salt.is_empty() { String::new() } else { format!("/{}", run.salt) };
     format!("{}/{step}{undo}{salt}", run.id)
 }
 
@@ -84,6 +86,6 @@ pub(crate) fn find_output_conflict(scope: &RunScope<'_>) -> Option<String> {
     None
 }
 
-pub(super) fn variable(name: &str) -> String {
+pub(crate) fn variable(name: &str) -> String {
     name.to_ascii_uppercase().replace('-', "_")
 }

@@ -5,10 +5,14 @@ use std::collections::BTreeMap;
 use baton_plan::expression::{AnswerFacts, Expression, Facts, StepFacts};
 use baton_plan::plan::{Action, StepIndex};
 
-use crate::effect::Evaluation;
+use crate::effect::orders::Evaluation;
 use crate::log::{RunStatus, Subject};
-use crate::state::scope::{mode, mode_word, step, version};
-use crate::state::{Plans, Run, RunScope, State, Status, scope};
+use crate::plans::versions::Plans;
+use crate::run::scope;
+use crate::run::scope::{RunScope, mode, mode_word, step, version};
+use crate::run::state::Run;
+use crate::run::step::Status;
+use crate::state::State;
 
 impl State {
     /// All expressions that must be evaluated. Each has its own copy of the facts.
@@ -28,7 +32,8 @@ impl State {
 
     /// One of these expressions with its facts; `None` if it is no longer awaited.
     pub fn evaluation(&self, id: &str, index: StepIndex, subject: Subject) -> Option<Evaluation> {
-        let (run, plans) = (self.runs.get(id)?, &self.plans);
+        let run = self.runs.get(id)?;
+        let plans = &self.plans;
         let state = run.steps.get(index)?;
         let pending = match subject {
             Subject::Success(_) => pending_success(run, plans, index),
@@ -38,7 +43,8 @@ impl State {
             _ => None,
         };
         let (_, _, expression) = pending.filter(|(_, awaited, _)| *awaited == subject)?;
-        let (step, facts) = (scope::name(run, plans, index), facts(&RunScope { run, plans, index }, subject));
+        let step = scope::name(run, plans, index);
+        let facts = facts(&RunScope { run, plans, index }, subject);
         Some(Evaluation { run: id.to_owned(), step, subject, expression, facts })
     }
 }
@@ -54,26 +60,28 @@ fn pending_expressions<'a>(
     plans: &'a Plans,
 ) -> impl Iterator<Item = (StepIndex, Subject, Expression)> + 'a {
     let going = run.status == RunStatus::Running && !run.queued;
-    let ready = run.dirty_steps.without_value(&run.ready).filter(move |_| going);
-    let before = ready.filter_map(|index| pending_when_or_gate(run, plans, index));
+    let runnable = run.dirty_steps.without_value(&run.runnable).filter(move |_| going);
+    let before = runnable.filter_map(|index| pending_when_or_gate(run, plans, index));
     before.chain(run.dirty_steps.open(&run.open).filter_map(|index| pending_success(run, plans, index)))
 }
 
 /// The `success` of a step whose attempt has ended, if it has no value yet.
 fn pending_success(run: &Run, plans: &Plans, index: StepIndex) -> Option<(StepIndex, Subject, Expression)> {
     let state = &run.steps[index];
-    let (_, attempt) = (state.awaiting_success.as_ref()?, state.attempt()?);
+    let _ = state.awaiting_success.as_ref()?;
+    let attempt = state.attempt()?;
     let success = scope::work(run, plans, index).success.clone()?;
     Some((index, Subject::Success(attempt.token), success))
 }
 
-/// The `when` or the gate of a ready step, if it has no value yet. It decides whether, or how, the step begins.
+/// The `when` or the gate of a runnable step, if it has no value yet. It decides whether, or how, the step begins.
 fn pending_when_or_gate(
     run: &Run,
     plans: &Plans,
     index: StepIndex,
 ) -> Option<(StepIndex, Subject, Expression)> {
-    let (state, step) = (&run.steps[index], scope::step(run, plans, index));
+    let state = &run.steps[index];
+    let step = scope::step(run, plans, index);
     let when = match state.origin.item {
         None => step.when.as_ref(),
         Some(_) => step.for_each.as_ref().and_then(|each| each.when.0.as_ref()),
@@ -95,7 +103,8 @@ fn pending_when_or_gate(
 pub(crate) fn facts(scope: &RunScope<'_>, subject: Subject) -> Facts {
     let RunScope { run, plans, index } = *scope;
     let frame = run.steps[index].origin.frame;
-    let (plan, step) = (&version(run, plans, frame).plan, step(run, plans, index));
+    let plan = &version(run, plans, frame).plan;
+    let step = step(run, plans, index);
     let outside = subject == Subject::When;
     let kind = |name: &str| {
         let bound = step.with.iter().find(|binding| binding.name == name && !outside);
@@ -113,7 +122,7 @@ pub(crate) fn facts(scope: &RunScope<'_>, subject: Subject) -> Facts {
         (step.name.clone(), facts)
     });
     let text = |name: &str, value: &str| (name.to_owned(), value.to_owned());
-    let of_run = run.follows.0.iter().filter(|(name, _)| !name.starts_with("steps."));
+    let of_run = run.follows.iter().filter(|(name, _)| !name.starts_with("steps."));
     let known = of_run.map(|(name, value)| text(name, value));
     Facts {
         params: params.collect(),
@@ -123,7 +132,7 @@ pub(crate) fn facts(scope: &RunScope<'_>, subject: Subject) -> Facts {
             text("plan", &run.plan),
             text("operator", &run.operator),
             text("drill", if run.drill { "true" } else { "false" }),
-            text("silent", &Vec::from_iter(run.silent.0.iter().map(String::as_str)).join(",")),
+            text("silent", &Vec::from_iter(run.silent.iter().map(String::as_str)).join(",")),
         ]
         .into_iter()
         .chain(known)

@@ -8,7 +8,8 @@ use baton_plan::plan::Command;
 use baton_plan::reference::Template;
 
 use crate::effect::environment::variable;
-use crate::effect::{Call, render};
+use crate::effect::orders::Call;
+use crate::effect::render;
 
 /// One action for one agent, with references filled in.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

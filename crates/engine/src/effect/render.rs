@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use baton_plan::plan::{Action, Command};
 use baton_plan::reference::{Missing, Reference, Template};
-use baton_plan::since;
+use baton_plan::since::Rules;
 
 use crate::effect::environment::variable;
-use crate::effect::{AgentAction, Call};
-use crate::state::{RunScope, Status};
+use crate::effect::orders::{AgentAction, Call};
+use crate::run::scope::RunScope;
+use crate::run::step::Status;
 
 /// Runs its arguments as the user `$0`. That user cannot enter the agent's data directory, so it gets the files there as
 /// open descriptors.
@@ -94,9 +95,9 @@ fn argv<E>(
 }
 
 /// Explains why a reference has no value, with the result of the step that it names.
-pub(crate) fn why_missing(scope: &RunScope<'_>, missing: &Missing, cluster_version: u32) -> String {
+pub(crate) fn why_missing(scope: &RunScope<'_>, missing: &Missing, rules: Rules) -> String {
     let Reference::Output { step, key } = &missing.0 else { return missing.to_string() };
-    let Some(source) = scope.local(step).filter(|_| cluster_version >= since::OUTPUT_CHECKS) else {
+    let Some(source) = scope.local(step).filter(|_| rules.checks_outputs()) else {
         return missing.to_string();
     };
     let state = &scope.run.steps[source];

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::state::{RunScope, scope};
+use crate::run::scope;
+use crate::run::scope::RunScope;
 
 /// Their names, separated by spaces: all that the step names in any variant, its probes or its undo. A probe can rely
 /// on a variable that only the action names, and without it would wrongly say that nothing happened.

@@ -1,7 +1,10 @@
-//! FNV-1a over bytes in a fixed order, for timeline chains and request digests. It finds accidents, not forgery.
+//! The digests of timelines, the audit and requests. FNV-1a finds accidents, and SHA-256 also finds forgery.
 
 use std::fmt;
+use std::fmt::Write as _;
 use std::hash::{Hash, Hasher};
+
+use sha2::{Digest as _, Sha256};
 
 /// A 64-bit FNV-1a hash whose value does not depend on the machine.
 #[derive(Debug, Clone)]
@@ -58,12 +61,25 @@ impl fmt::Write for Fnv {
 }
 
 /// The next link of the chain: a hash of the previous link and a line of text. The text itself is not stored.
-pub(crate) fn link(before: u64, line: fmt::Arguments<'_>) -> u64 {
+pub(crate) fn fnv_link(before: u64, line: fmt::Arguments<'_>) -> u64 {
     let mut hasher = Fnv::default();
     hasher.write_u64(before);
     // Neither the hasher nor the formatting can fail.
     let _ = fmt::Write::write_fmt(&mut hasher, line);
     hasher.finish()
+}
+
+/// SHA-256 over the digest before and these fields. Each field is preceded by its length, so none can pass for another.
+pub fn link(before: &str, fields: &[&str]) -> String {
+    let mut hash = Sha256::new();
+    for field in [before].iter().chain(fields) {
+        hash.update((field.len() as u64).to_le_bytes());
+        hash.update(field.as_bytes());
+    }
+    hash.finalize().iter().fold(String::new(), |mut text, byte| {
+        let _ = write!(text, "{byte:02x}");
+        text
+    })
 }
 
 #[cfg(test)]
@@ -79,7 +95,7 @@ mod tests {
 
     #[test]
     fn a_link_depends_on_everything_before_it() {
-        let link = |before, line: &str| link(before, format_args!("{line}"));
+        let link = |before, line: &str| fnv_link(before, format_args!("{line}"));
         assert_ne!(link(link(0, "a"), "b"), link(link(0, "b"), "b"));
     }
 }

@@ -1,4 +1,4 @@
-//! The commands that the log can contain, and the cluster version that each needs.
+//! The commands that the log can contain.
 //!
 //! The order of the variants is the format on disk: only append.
 
@@ -6,29 +6,30 @@ mod agent;
 mod answer;
 mod observation;
 mod request;
-mod size;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::automation::{Kind, NotificationEvent};
+use baton_plan::automation::Kind;
 use baton_plan::plan::Plan;
-use baton_plan::stored::Since;
-use baton_plan::{Automation, StepTemplate, since, stored};
+use baton_plan::stored::{since_2, since_3};
+use baton_plan::{Automation, StepTemplate};
 use serde::{Deserialize, Serialize};
 
+use crate::access::state::AccessChange;
+use crate::data::state::CopyState;
+use crate::log::outcome::ProbeAnswer;
+use crate::log::stamp::Stamp;
+use crate::readiness::state::CheckResult;
+use crate::run::forecast::Forecast;
+
 pub use self::agent::{AgentInstance, AttemptKey, AttemptResult, Join};
+pub(crate) use self::answer::decided;
 pub use self::answer::{Answer, Reply};
 pub use self::observation::{ALERTMANAGER, ContactUpdate, Signal, SilentCoordinators};
 pub(crate) use self::request::SYSTEM_OPERATOR;
 pub use self::request::{
     AdminAction, AgentChange, AutomationChange, Choice, Decision, Mode, Request, Resolution,
 };
-use crate::log::outcome::ProbeAnswer;
-use crate::log::stamp::Stamp;
-use crate::state::access::AccessChange;
-use crate::state::datasets::CopyState;
-use crate::state::forecast::Forecast;
-use crate::state::readiness::CheckResult;
 
 /// One log entry: all commands that waited at the leader, with one stamp.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -85,9 +86,11 @@ pub enum Command {
         /// Wait for locks that another run holds, instead of being refused.
         queue: bool,
         /// Random text from the proposer, which makes the run's idempotency keys unique across clusters.
-        salt: Since<2, String>,
+        #[serde(with = "since_2")]
+        salt: String,
         /// Wall time before which it does not begin, Unix milliseconds; 0: at once.
-        not_before_wall_ms: Since<2, i64>,
+        #[serde(with = "since_2")]
+        not_before_wall_ms: i64,
     },
     /// A person decides about a run.
     Decide {
@@ -100,7 +103,8 @@ pub enum Command {
         /// The reason or the evidence.
         reason: String,
         /// The number of the step's question that the person has read.
-        question: Since<3, Option<u64>>,
+        #[serde(with = "since_3")]
+        question: Option<u64>,
     },
     /// Declare a region gone for good, by a person's decision: nothing that ran there can act any more (rule R5).
     DeclareLost {
@@ -270,9 +274,11 @@ pub enum Command {
         signal: Signal,
         /// When the alert began, or when it was over if it is resolved, by the sender's clock. An event without an end has
         /// none.
-        since_wall_ms: Since<3, Option<i64>>,
+        #[serde(with = "since_3")]
+        since_wall_ms: Option<i64>,
         /// Plans whose triggers and drills it does not concern, because the sender has no role for them.
-        spared_plans: Since<3, BTreeSet<String>>,
+        #[serde(with = "since_3")]
+        spared_plans: BTreeSet<String>,
     },
     /// Change who may do what.
     ChangeAccess {
@@ -369,52 +375,6 @@ pub enum Command {
         /// The outputs that it has written so far.
         outputs: BTreeMap<String, String>,
     },
-}
-
-impl Command {
-    /// The oldest cluster version that a member must know in order to read the command.
-    pub fn needs_version(&self) -> u32 {
-        match self {
-            Command::RaiseVersion { to } => *to,
-            Command::ChangeAccess {
-                change: AccessChange::Admit(_) | AccessChange::Assign(_) | AccessChange::Recognize { .. },
-                ..
-            } => since::ACCOUNTS,
-            Command::RegisterAutomation { automation, .. } if automation.awaited_return().is_some() => {
-                since::LASTING_CONDITIONS
-            }
-            Command::RegisterAutomation { automation, .. } if matches!(&**automation, Automation::Notification(one) if one.on.contains(&NotificationEvent::NotReady)) => {
-                since::READINESS
-            }
-            Command::RegisterAutomation { automation, .. } if automation.concerns_data() => since::DATASETS,
-            Command::ChangeAutomation { kind: Kind::Dataset, .. } | Command::RecordCopy { .. } => {
-                since::DATASETS
-            }
-            Command::RegisterAutomation { automation, .. }
-                if let Automation::Drill(drill) = &**automation =>
-            {
-                drill.needs_version()
-            }
-            Command::Descend { .. } | Command::RefuseAgent { .. } => since::JOURNAL_OWNERS,
-            Command::ObserveRegions { .. } => since::REGION_CONTACTS,
-            Command::RegisterAutomation { .. }
-            | Command::ChangeAutomation { .. }
-            | Command::SwitchAutomation { .. }
-            | Command::ReceiveSignal { .. } => since::AUTOMATIONS,
-            Command::ChangeAccess { .. } => since::ACCESS_CONTROL,
-            Command::Note { .. } => since::AUDIT,
-            Command::RecordForecast { .. } | Command::WarnOfMiss { .. } => since::FORECASTS,
-            Command::StopAgent { .. } => since::DOUBTED_SILENCE,
-            Command::NoteOutage { .. } | Command::ConfirmData { .. } => since::OUTAGES,
-            Command::ChangeAgent { .. } => since::DRAINING,
-            Command::SetRetention { .. } => since::RETENTION,
-            Command::RecordReadiness { .. } => since::READINESS,
-            Command::RegisterTemplate { template, .. } if template.ready.0.is_some() => since::READINESS,
-            Command::Ready { .. } => since::LASTING_STEPS,
-            Command::RegisterTemplate { template, .. } if template.work.is_fault() => since::LASTING_STEPS,
-            _ => stored::FIRST,
-        }
-    }
 }
 
 /// Why an epoch began.

@@ -2,18 +2,13 @@
 //!
 //! The order of the variants is the format on disk: only append.
 
-mod fields;
-mod text;
-
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::text::reason_suffix;
 use crate::log::chain;
 use crate::log::command::{Cause, Choice, Subject};
 use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
 use crate::log::run_status::RunStatus;
 use crate::log::stamp::{Moment, Stamp};
-use crate::state::audit;
 
 /// One entry of a run's timeline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,7 +32,7 @@ impl TimelineEntry {
         let numbers = [self.sequence.to_string(), index.to_string(), stamp.time_ms.to_string()];
         let [sequence, index, time_ms] = numbers.each_ref().map(String::as_str);
         match self.digest {
-            0 => audit::link(before, &[sequence, index, time_ms, &stamp.wall_ms.to_string(), event]),
+            0 => chain::link(before, &[sequence, index, time_ms, &stamp.wall_ms.to_string(), event]),
             link => format!("{link:016x}"),
         }
     }
@@ -46,7 +41,7 @@ impl TimelineEntry {
     pub fn link(before: u64, sequence: u64, at: &Moment, event: &Event) -> u64 {
         let Moment { index, stamp } = at;
         let Stamp { time_ms, wall_ms } = stamp;
-        chain::link(before, format_args!("{sequence} {index} {time_ms} {wall_ms} {event:?}"))
+        chain::fnv_link(before, format_args!("{sequence} {index} {time_ms} {wall_ms} {event:?}"))
     }
 }
 

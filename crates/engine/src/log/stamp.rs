@@ -15,10 +15,12 @@ pub struct Stamp {
 /// A wall time for people: `2026-12-22 01:00 UTC`.
 pub fn utc(wall_ms: i64) -> String {
     const DAY_MS: i64 = 24 * 3_600_000;
-    let (days, minutes) = (wall_ms.div_euclid(DAY_MS), wall_ms.rem_euclid(DAY_MS) / 60_000);
+    let days = wall_ms.div_euclid(DAY_MS);
+    let minutes = wall_ms.rem_euclid(DAY_MS) / 60_000;
     // Years that begin in March end with the leap day, so every 400 of them have the same days.
     let since_march = days + 719_468;
-    let (era, day) = (since_march.div_euclid(146_097), since_march.rem_euclid(146_097));
+    let era = since_march.div_euclid(146_097);
+    let day = since_march.rem_euclid(146_097);
     let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
     let day_of_year = day - (365 * year + year / 4 - year / 100);
     let month_from_march = (5 * day_of_year + 2) / 153;

@@ -9,7 +9,6 @@ use baton_engine::command::{
 use baton_engine::step::{Outcome, ProbeAnswer};
 use baton_engine::{Command, scope};
 use baton_plan::automation::Kind;
-use baton_plan::stored::Since;
 
 use super::{Script, number, pairs, place};
 
@@ -41,7 +40,7 @@ impl Script {
     }
 
     pub(super) fn decide(&mut self, run: &str, decision: Decision, reason: String) -> Command {
-        let (request, question) = (self.request(), Since(self.question.take()));
+        let (request, question) = (self.request(), self.question.take());
         Command::Decide { request, run: run.into(), decision, reason, question }
     }
 
@@ -67,9 +66,9 @@ impl Script {
         let mode = if words.contains(&"graceful") { Mode::Graceful } else { Mode::Ungraceful };
         let (drill, queue) = (words.contains(&"drill"), words.contains(&"queue"));
         let (request, plan) = (self.request(), words[1].into());
-        let salt = Since(format!("salt-{}", self.requests));
+        let salt = format!("salt-{}", self.requests);
         let later_ms = params.remove("later").map(|later| number(&later).cast_signed());
-        let not_before_wall_ms = Since(later_ms.map_or(0, |later_ms| self.state.stamp.wall_ms + later_ms));
+        let not_before_wall_ms = later_ms.map_or(0, |later_ms| self.state.stamp.wall_ms + later_ms);
         Command::StartRun { request, plan, version, params, mode, drill, queue, salt, not_before_wall_ms }
     }
 
@@ -131,7 +130,7 @@ impl Script {
         let index = scope::find(found, &self.state.plans, step).expect("a step of the run");
         let state = &found.steps[index];
         let (attempt, token) = match attempt {
-            "" => (state.attempts.len() as u32, state.question.as_ref().map_or(0, |question| question.token)),
+            "" => (state.attempts.len() as u32, state.probing.as_ref().map_or(0, |question| question.token)),
             attempt => {
                 let attempt = number(attempt) as u32;
                 (attempt, state.attempts.iter().find(|one| one.number == attempt).map_or(0, |one| one.token))
@@ -154,7 +153,7 @@ impl Script {
             // It exited with 0, and this is why an output of it is missing.
             "lacking" => {
                 (ending.outcome, ending.exit_code) = (Some(Outcome::Succeeded), Some(0));
-                (ending.reason, ending.lacks.0) = (rest.clone(), Some(rest));
+                (ending.reason, ending.lacks) = (rest.clone(), Some(rest));
             }
             "not-started" => ending.reason = rest,
             other => panic!("outcome {other}"),
@@ -178,11 +177,11 @@ impl Script {
 /// `coordinator=none` says that the region has only agents, and `coordinator=stopped` that somebody stopped its coordinator.
 pub(super) fn observed(words: &[&str]) -> BTreeMap<String, ContactUpdate> {
     let vanished = SilentCoordinators { stopped: 0, vanished: 1 };
-    let mut sight = ContactUpdate { coordinators: Since(vanished), ..ContactUpdate::default() };
+    let mut sight = ContactUpdate { coordinators: vanished, ..ContactUpdate::default() };
     for (observer, output) in pairs(&words[2..]) {
         match output.as_str() {
-            "none" => sight.coordinators.0.vanished = 0,
-            "stopped" => sight.coordinators.0 = SilentCoordinators { stopped: 1, vanished: 0 },
+            "none" => sight.coordinators.vanished = 0,
+            "stopped" => sight.coordinators = SilentCoordinators { stopped: 1, vanished: 0 },
             "heard" => drop(sight.heard_by.insert(observer)),
             unanswered_ms => drop(sight.unanswered_ms.insert(observer, number(unanswered_ms))),
         }

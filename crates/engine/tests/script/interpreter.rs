@@ -4,7 +4,7 @@ use baton_engine::Command;
 use baton_engine::command::{
     AgentChange, AutomationChange, Cause, Choice, Decision, Resolution, Signal, Subject,
 };
-use baton_plan::stored::{FormatVersion, Since};
+use baton_plan::stored::FormatVersion;
 
 use super::commands::observed;
 use super::{Script, number, pairs, place};
@@ -108,8 +108,8 @@ impl Script {
                 Command::ReceiveSignal {
                     request: self.request(),
                     signal: Signal { name, labels, source, resolved },
-                    since_wall_ms: Since(since),
-                    spared_plans: Since(spared),
+                    since_wall_ms: since,
+                    spared_plans: spared,
                 }
             }
             "trigger" => return self.trigger(words[1]),

@@ -12,7 +12,7 @@ use super::{Script, place};
 impl Script {
     /// What a trigger has done.
     pub(super) fn trigger(&self, name: &str) -> Vec<String> {
-        let one = &self.state.automations.0.by_name[&(Kind::Trigger, name.to_owned())];
+        let one = &self.state.automations.by_name[&(Kind::Trigger, name.to_owned())];
         one.firings.iter().map(|firing| format!("{}: {:?}", firing.cause, firing.result)).collect()
     }
 
@@ -27,7 +27,7 @@ impl Script {
         let (run, step) = place(at);
         let run = &self.state.runs[run];
         let index = scope::find(run, &self.state.plans, step.expect("RUN/STEP")).expect("a step");
-        let Some(doubt) = self.state.doubt(run, index, self.time_ms) else {
+        let Some(doubt) = self.state.prompt(run, index, self.time_ms) else {
             return vec!["(nobody is asked)".into()];
         };
         let choices = doubt.choices.into_iter().map(|one| format!("- {}: {}", one.command, one.effect));
@@ -39,7 +39,7 @@ impl Script {
             let AuditRecord { who, what, about, reason, .. } = record;
             format!("{who}: {what} {about}; {reason}").trim_end_matches("; ").to_owned()
         };
-        self.state.audit.0.records.iter().map(|record| told(record)).collect()
+        self.state.audit.records.iter().map(|record| told(record)).collect()
     }
 
     pub(super) fn effects(&self, agent: &str) -> Vec<String> {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use baton_engine::access::Administrator;
 use baton_identity::accept::Caller;
-use baton_plan::since;
 use tonic::body::Body;
 use tonic::codegen::http::header::CONTENT_TYPE;
 use tonic::codegen::http::{Request, Response};
@@ -43,7 +42,7 @@ impl AccessLayer {
         }
         let need = requirement_for(&path);
         let removed = self.cluster.removed_ids();
-        let reason = self.cluster.read(|state| refusal(&caller, need, &state.access.0, &removed));
+        let reason = self.cluster.read(|state| refusal(&caller, need, &state.access, &removed));
         if let Some(reason) = reason {
             let refused = self.refuse(&caller, &path, "", &reason);
             // Programs that know no gRPC get a text from the service.
@@ -73,13 +72,13 @@ impl AccessLayer {
     /// Records an administrator by certificate at the first call, because the cluster did not issue that certificate.
     fn recognize(&self, caller: &Caller) {
         let Caller::Proven(proven) = caller else { return };
-        if !is_administrator(proven) || self.cluster.version() < since::ACCOUNTS {
+        if !is_administrator(proven) || !self.cluster.rules().has_accounts() {
             return;
         }
         let (name, own) =
             (proven.name.to_string(), Administrator { made_s: proven.made_s, ends_s: proven.ends_s });
         let is_known = self.cluster.read(|state| {
-            let known = state.access.0.administrators.0.get(&name);
+            let known = state.access.administrators.get(&name);
             known.is_some_and(|known| known.ends_s >= own.ends_s)
         });
         if let Some(leader_term) = self.current.borrow().clone().filter(|_| !is_known) {

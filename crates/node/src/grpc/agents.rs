@@ -14,7 +14,7 @@ use baton_api as api;
 use baton_api::agents_server::Agents;
 use baton_api::from_agent;
 use baton_plan::params::is_region;
-use baton_plan::since;
+use baton_plan::since::Rules;
 use futures::Stream;
 use futures::future::BoxFuture;
 use tokio::sync::mpsc;
@@ -74,7 +74,7 @@ impl Agents for AgentsService {
         };
         let (outgoing, stream) = mpsc::channel(MAX_QUEUED);
         let version = self.cluster.version();
-        let cluster = (version >= since::JOURNAL_OWNERS).then(|| self.cluster.identity().cluster());
+        let cluster = (Rules::of(version).names_journal_owners()).then(|| self.cluster.identity().cluster());
         let welcome = api::Welcome {
             lease_ms: self.config.lease_ms,
             renew_ms: u64::try_from(leader_term.leases().first_pace().as_millis())

@@ -13,7 +13,6 @@ use baton_engine::effect::{AgentAction, Assignment, Call, Query, QueryAnswer, Un
 use baton_engine::step::{Outcome, ProbeAnswer};
 use baton_engine::{Command, Effect, Rejection};
 use baton_plan::native::Kind;
-use baton_plan::stored::Since;
 use tonic::Status;
 
 use crate::leader::propose::ProposeError;
@@ -130,9 +129,9 @@ pub(crate) fn report(instance: AgentInstance, report: api::Report) -> Result<Com
         api::Outcome::NotStarted => None,
         api::Outcome::Unspecified => return Err("it names no outcome"),
     };
-    let timed_out = Since(report.cause() == api::Cause::TimedOut);
+    let timed_out = report.cause() == api::Cause::TimedOut;
     let api::Report { exit_code, reason, outputs, stdout, stderr, lacks, footprint, .. } = report;
-    let footprint = Since(footprint.map(|wire| Box::new(footprint::from_wire(wire))));
+    let footprint = footprint.map(|wire| Box::new(footprint::from_wire(wire)));
     let ending = AttemptResult {
         outcome,
         exit_code,
@@ -140,7 +139,7 @@ pub(crate) fn report(instance: AgentInstance, report: api::Report) -> Result<Com
         outputs,
         stdout,
         stderr,
-        lacks: Since(lacks),
+        lacks: lacks,
         footprint,
         timed_out,
     };

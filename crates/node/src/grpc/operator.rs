@@ -114,17 +114,17 @@ impl OperatorService {
 
     /// The caller's verified name, and its roles for this plan or for all plans.
     fn proven_claims(&self, caller: &Caller, plan: Option<&str>) -> Option<Claims> {
-        self.cluster.read(|state| Claims::proven_by(caller, &state.access.0, plan))
+        self.cluster.read(|state| Claims::proven_by(caller, &state.access, plan))
     }
 
     /// The plan whose roles apply to starting runs of this plan and deciding about them.
     fn plan_behind(&self, plan: &str) -> Option<String> {
-        self.cluster.read(|state| state.automations.0.plan_behind(plan))
+        self.cluster.read(|state| state.automations.plan_behind(plan))
     }
 
     /// Refuses a caller without this role for the plan, or for all plans.
     fn require_role(&self, caller: &Caller, role: &'static str, plan: Option<&str>) -> Result<(), Status> {
-        self.cluster.read(|state| claims::require_role(caller, &state.access.0, role, plan))
+        self.cluster.read(|state| claims::require_role(caller, &state.access, role, plan))
     }
 
     /// Records an action in the audit. The action is already done, so a failure is only logged.

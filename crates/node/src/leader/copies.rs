@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use baton_engine::datasets::{CopyState, Measurement};
+use baton_engine::data::{CopyState, Measurement};
 use baton_engine::effect::{Purpose, Query, QueryAnswer, Unanswered};
 use baton_engine::{Command, Stamp, State};
 use baton_plan::dataset::LagProbe;

@@ -4,14 +4,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use baton_engine::leader::outage;
+use baton_engine::restore::outage;
 use baton_engine::{Command, State};
 use baton_plan::stored;
 use tokio::sync::watch;
 
 use super::propose::{ProposeError, Proposer, RETRY_INTERVAL};
+use super::readiness;
 use super::term::LeaderTerm;
-use super::{conditions, contacts, copies, forecasts, handover, objectives, preference, readiness};
+use super::{conditions, contacts, copies, forecasts, handover, objectives, preference};
 use crate::clock::wall_ms;
 use crate::config::Config;
 use crate::raft::{Cluster, Leadership, cluster_id};

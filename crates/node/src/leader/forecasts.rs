@@ -3,12 +3,10 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use baton_engine::automations::is_part;
 use baton_engine::forecast::Forecast;
 use baton_engine::run::{Run, Status};
 use baton_engine::{Command, State};
 use baton_forecast::{PastRun, can_forecast, forecast_run};
-use baton_plan::since;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
@@ -71,13 +69,13 @@ enum NextAction {
 
 /// The next run that began after run number `seen` and needs a forecast.
 fn next(state: &State, seen: &mut u64, now_ms: u64) -> NextAction {
-    if state.version.0 < since::FORECASTS {
+    if !state.rules().has_forecasts() {
         return NextAction::Nothing;
     }
     let wants = |run: &Run| {
         !run.status.has_ended()
-            && run.forecast.0.is_none()
-            && !is_part(&run.plan)
+            && run.forecast.is_none()
+            && !run.kind().is_internal()
             && run.counts_from_ms() + MAX_RUN_AGE_MS > now_ms
             && can_forecast(run)
     };

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use baton_engine::State;
-use baton_plan::since;
 use tokio::time::Instant;
 
 use crate::leader::term::LeaderTerm;
@@ -19,7 +18,7 @@ pub(super) async fn follow(LeaderTerm { cluster, clock, .. }: &LeaderTerm) {
     let mut last = None::<Instant>;
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        if cluster.version() < since::HANDOVER_FOR_CONTACT
+        if !cluster.rules().hands_over_for_contact()
             || last.is_some_and(|last| last.elapsed() < MIN_HANDOVER_INTERVAL)
         {
             continue;
@@ -44,7 +43,7 @@ pub(super) async fn follow(LeaderTerm { cluster, clock, .. }: &LeaderTerm) {
 fn is_awaited(state: &State, region: &str, now_ms: u64) -> bool {
     let active = state.active.iter().filter_map(|id| state.runs.get(id));
     active.flat_map(|run| &run.steps).any(|step| {
-        let waited_ms = step.absence.0.as_ref().map(|absence| now_ms.saturating_sub(absence.since_ms));
+        let waited_ms = step.absence.as_ref().map(|absence| now_ms.saturating_sub(absence.since_ms));
         step.region.as_deref() == Some(region) && waited_ms >= Some(MIN_WAIT_MS)
     })
 }

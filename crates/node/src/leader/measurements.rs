@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use baton_engine::datasets::CopyState;
+use baton_engine::data::CopyState;
 
 /// A dataset and the region of one of its copies.
 pub(super) type CopyId = (String, String);

@@ -6,7 +6,6 @@ use baton_engine::forecast::Objective;
 use baton_engine::run::Run;
 use baton_engine::{Command, State};
 use baton_forecast::{can_forecast, remaining};
-use baton_plan::since;
 
 use super::forecasts::{rest, run_low_priority};
 use crate::leader::term::LeaderTerm;
@@ -36,15 +35,13 @@ pub(super) async fn follow(LeaderTerm { cluster, proposer, clock, .. }: &LeaderT
 }
 
 fn undecided(state: &State) -> Vec<String> {
-    match state.version.0 {
-        ..since::FORECASTS => Vec::new(),
-        _ => state.runs.values().filter(|run| is_undecided(state, run)).map(|run| run.id.clone()).collect(),
-    }
+    let runs = state.runs.values().filter(|run| state.rules().has_forecasts() && is_undecided(state, run));
+    runs.map(|run| run.id.clone()).collect()
 }
 
 fn is_undecided(state: &State, run: &Run) -> bool {
     !run.status.has_ended()
-        && run.objective.0 == Objective::Open
+        && run.objective == Objective::Open
         && state.version_of(run).plan.recovery.rto_ms().is_some()
         && can_forecast(run)
 }

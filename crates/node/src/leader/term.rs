@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use baton_engine::Command;
 use baton_engine::access::{AccessChange, Administrator};
+use baton_engine::agents::leases::{LeaseConfig, Leases, Renewal, ReplacedLease};
 use baton_engine::command::{AdminAction, AgentChange, AgentInstance, Request};
-use baton_engine::leader::leases::{LeaseConfig, Leases, Renewal, ReplacedLease};
-use baton_plan::since;
 use baton_storage::log::random_id;
 use tokio::sync::watch;
 
@@ -85,7 +84,7 @@ impl LeaderTerm {
 
     /// Records an action or a refusal in the audit. It has already happened, so a failure is only logged.
     pub(crate) async fn audit(&self, operator: String, done: AdminAction) {
-        if self.cluster.version() < since::AUDIT {
+        if !self.cluster.rules().has_audit() {
             return;
         }
         let noted = done.clone();

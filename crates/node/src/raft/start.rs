@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use anyhow::Context;
-use baton_engine::leader::contact_table::ContactTable;
+use baton_engine::regions::contact_table::ContactTable;
 use baton_storage::advice::REPLACE;
 use baton_storage::peer_memory::PeerMemoryFile;
 use openraft::SnapshotPolicy;
@@ -18,7 +18,8 @@ use super::election::first_vote::FirstVote;
 use super::election::leader_watch::LeaderWatch;
 use super::election::peer_memory::{PeerMemory, PeerMemoryStore};
 use super::election::stale_data;
-use super::leadership::{self, end};
+use super::leadership;
+use super::leadership::end;
 use super::members::identity::MemberIdentity;
 use super::network::Network;
 use super::network::peers::Peers;

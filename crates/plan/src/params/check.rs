@@ -5,11 +5,11 @@ use std::cell::RefCell;
 use regex::{Regex, RegexBuilder};
 
 use super::{is_region, items};
-use crate::duration;
 use crate::fault::shortened;
 use crate::plan::{Param, ParamKind};
-use crate::since;
+use crate::since::Rules;
 use crate::stored::FIRST;
+use crate::{duration, since};
 
 /// The largest number of items in a list. Each item may become a step.
 pub(crate) const MAX_ITEMS: usize = 10_000;
@@ -26,7 +26,7 @@ const SECRET_SOURCE: &str = "(env|file):";
 
 /// The largest number of items in a list, in a cluster of this version.
 pub fn max_items(version: u32) -> usize {
-    if version < since::LONG_LISTS { MAX_ITEMS_BEFORE_LONG_LISTS } else { MAX_ITEMS }
+    if !Rules::of(version).allows_long_lists() { MAX_ITEMS_BEFORE_LONG_LISTS } else { MAX_ITEMS }
 }
 
 /// The oldest cluster version in which a list can have so many items.
@@ -44,7 +44,7 @@ impl Param {
         let is_secret_source = self.pattern.as_deref().is_some_and(|pattern| pattern.contains(SECRET_SOURCE));
         match self.kind {
             // The value is probably the secret itself, so the message must not repeat it.
-            ParamKind::String if is_secret_source && version >= since::HIDDEN_SECRET_VALUES => {
+            ParamKind::String if is_secret_source && Rules::of(version).hides_secret_values() => {
                 self.check_choice(value, pattern.as_ref()).map_err(|_| {
                     format!(
                         "parameter `{}` must say where the secret is, as `env:NAME` or `file:PATH`; do not give the secret itself",
@@ -106,7 +106,7 @@ impl ParamKind {
             Self::String => (fits_env_variable(value), "at most 64 KiB of text without NUL characters"),
             Self::Region => (is_region(value), "the name of a region: lower-case letters, digits and dashes"),
             Self::Integer => (value.parse::<i64>().is_ok(), "a whole number"),
-            Self::Boolean if version >= since::PARAMETER_SYNTAX => {
+            Self::Boolean if Rules::of(version).has_parameter_syntax() => {
                 (["true", "false"].iter().any(|word| value.eq_ignore_ascii_case(word)), "`true` or `false`")
             }
             Self::Boolean => (matches!(value, "true" | "false"), "`true` or `false`"),

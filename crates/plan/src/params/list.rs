@@ -2,7 +2,7 @@
 //! and Python. `['s1', 's2']`, `[s1, s2]` and `s1,s2` are the same list.
 
 use crate::fault::shortened;
-use crate::since;
+use crate::since::Rules;
 use crate::stored::NEWEST;
 
 /// The items of a list, by the rules of this cluster version.
@@ -10,7 +10,7 @@ use crate::stored::NEWEST;
 /// # Errors
 /// If the text begins like a list in brackets but is not a valid one.
 pub fn items(text: &str, version: u32) -> Result<Vec<String>, String> {
-    if version < since::PARAMETER_SYNTAX {
+    if !Rules::of(version).has_parameter_syntax() {
         return Ok(parse_as_first_release(text));
     }
     match text.trim().strip_prefix('[').map(parse_bracketed) {

@@ -82,8 +82,8 @@ pub(super) fn after_apply(world: &mut World, batch: &Batch) {
         world.hit(Mark::Shared);
     }
     let mut contacts =
-        world.applied_log.state.contacts.0.by_region.values().filter(|one| one.heard_by.is_empty());
-    if contacts.any(|one| one.doubt.0.as_ref().is_some_and(|doubt| doubt.reason.contains("stopped"))) {
+        world.applied_log.state.contacts.by_region.values().filter(|one| one.heard_by.is_empty());
+    if contacts.any(|one| one.caveat.as_ref().is_some_and(|doubt| doubt.reason.contains("stopped"))) {
         world.hit(Mark::Alone);
     }
     let runs: Vec<_> = world.applied_log.state.runs.values().cloned().collect();
@@ -120,7 +120,7 @@ fn acts_in_isolated_region(state: &State) -> bool {
             begun && step.region.as_ref() == Some(region)
         })
     };
-    let mut isolated = state.contacts.0.isolated.0.keys();
+    let mut isolated = state.contacts.isolated.keys();
     isolated.any(|(region, by)| state.active.iter().any(|id| id != by && acts(&state.runs[id], region)))
 }
 

@@ -2,7 +2,6 @@
 //! work.
 
 use baton_engine::run::Run;
-use baton_plan::since;
 
 use super::find_step;
 use crate::world::{Effect, World};
@@ -16,8 +15,7 @@ pub(super) fn check(world: &mut World, effect: &Effect) {
     };
     let mut real = state.active.iter().map(|id| &state.runs[id]).filter(|run| !run.drill);
     let beside = real.find(|run| has_begun(run) && shares(run)).map(|run| run.id.clone());
-    if let Some(run) = beside.filter(|_| state.version.0 >= since::WAITING_FOR_DRILLS && !effect.may_act_late)
-    {
+    if let Some(run) = beside.filter(|_| state.rules().waits_for_drills() && !effect.may_act_late) {
         world.record_violation("drills", format!("{effect:?} of a drill came while {run} was under way"));
     }
 }

@@ -76,7 +76,7 @@ pub(crate) fn after_apply(world: &mut World, index: usize, batch: &Batch) {
     if let Err(violation) = checked {
         world.record_violation("the engine's own", violation);
     }
-    if world.applied_log.state.lost.values().any(|lost| lost.isolated_by.0.is_some()) {
+    if world.applied_log.state.lost.values().any(|lost| lost.isolated_by.is_some()) {
         world.hit(Mark::G05);
     }
     timeline::check(world, index as u64);

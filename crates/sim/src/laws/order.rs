@@ -5,7 +5,6 @@ use baton_engine::event::Event;
 use baton_engine::run::Run;
 use baton_engine::scope;
 use baton_engine::step::Status;
-use baton_plan::since;
 
 use super::{find_step, is_going_forward, is_overridden};
 use crate::world::{Effect, World};
@@ -39,12 +38,13 @@ pub(super) fn check(world: &mut World, effect: &Effect) {
 
 /// Whether the run has left out a step that belongs to its present mode.
 fn is_left_out_by_earlier_mode(world: &World, run: &Run, index: usize) -> bool {
-    let (state, version) = (&run.steps[index], world.applied_log.state.version.0);
+    let state = &run.steps[index];
+    let rules = world.applied_log.state.rules();
     is_going_forward(run)
         && state.status == Status::Skipped
         && state.reason.as_deref() == Some("it is not done in this mode")
-        && version >= since::STEPS_FOLLOW_MODE
-        && scope::is_in_mode(run, &world.applied_log.state.plans, index, version)
+        && rules.follows_mode()
+        && scope::is_in_mode(run, &world.applied_log.state.plans, index, rules)
 }
 
 /// Whether the step isolates a region that fell silent only after the attempt with this token was granted. Until then, the run

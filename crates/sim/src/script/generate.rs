@@ -1,7 +1,7 @@
 //! Generates a script from a seed: the world, its plans, faults, and what people do. Each schedule uses a random
 //! selection of all faults, so that each fault is tested in many combinations.
 
-use baton_plan::since;
+use baton_plan::since::Rules;
 use baton_plan::stored::{FIRST, NEWEST};
 use fastrand::Rng;
 
@@ -52,9 +52,9 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
     }
     let mut copy_rng = chance.rng_for("copies");
     // Under the first cluster version, agents cannot tell that their journal is an older copy.
-    if copy_rng.u32(..6) == 0 && hurts_agents && cluster_version >= since::OLD_JOURNAL_DETECTION {
+    if copy_rng.u32(..6) == 0 && hurts_agents && Rules::of(cluster_version).detects_old_journals() {
         entries.extend(faults::old_disk_faults(&mut copy_rng, &world));
-    } else if copy_rng.u32(..10) == 0 && hurts_agents && cluster_version >= since::OUTAGES {
+    } else if copy_rng.u32(..10) == 0 && hurts_agents && Rules::of(cluster_version).records_outages() {
         entries.extend(faults::old_cluster_faults(&mut copy_rng));
     }
     let mut list_rng = chance.rng_for("lists");
@@ -65,21 +65,24 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
     if native_rng.u32(..4) == 0 {
         plans::make_native(&mut native_rng, &mut plans);
     }
-    if seed >= FIRST_SEED_WITH_LASTS && cluster_version >= since::LASTING_STEPS {
+    if seed >= FIRST_SEED_WITH_LASTS && Rules::of(cluster_version).has_lasting_steps() {
         plans::make_lasting(&mut chance.rng_for("lasts"), &mut plans);
     }
     let mut isolation_rng = chance.rng_for("isolation");
-    if isolation_rng.u32(..5) == 0 && regions.len() > 1 && cluster_version >= since::PLACEMENT && hurts_agents
+    if isolation_rng.u32(..5) == 0
+        && regions.len() > 1
+        && Rules::of(cluster_version).has_placement()
+        && hurts_agents
     {
         let sides = pick_failover_regions(&mut isolation_rng, &regions);
-        let has_own_isolations = cluster_version >= since::OWN_ISOLATIONS;
+        let has_own_isolations = Rules::of(cluster_version).scopes_isolations();
         plans::add_isolation(&mut isolation_rng, &mut plans, sides, has_own_isolations);
         entries.extend(faults::silence_faults(&mut isolation_rng, &world, &regions));
     }
     let mut restart_rng = chance.rng_for("restarts");
     if !plans.iter().any(PlanSketch::can_isolate)
         && restart_rng.u32(..12) == 0
-        && cluster_version >= since::DOUBTED_SILENCE
+        && Rules::of(cluster_version).doubts_silence()
         && hurts_agents
         && world.members <= world.agents.len()
     {
@@ -97,7 +100,7 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
     if !plans.iter().any(PlanSketch::can_isolate)
         && team_rng.u32(..12) == 0
         && regions.len() > 1
-        && cluster_version >= since::OWN_ISOLATIONS
+        && Rules::of(cluster_version).scopes_isolations()
         && hurts_agents
     {
         let (from, to) = pick_failover_regions(&mut team_rng, &regions);
@@ -110,13 +113,13 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         entries = faults::two_team_faults(&mut team_rng, &world, &own, from);
     }
     let mut mode_rng = chance.rng_for("modes");
-    if mode_rng.u32(..12) == 0 && cluster_version >= since::STEPS_FOLLOW_MODE {
+    if mode_rng.u32(..12) == 0 && Rules::of(cluster_version).follows_mode() {
         plans::add_mode_dependent_steps(&mut mode_rng, &mut plans, &regions[0]);
         let own = plans::last_top_level(&mut plans).map(|plan| plan.name.clone()).unwrap_or_default();
         entries.extend(operators::escalation(&mut mode_rng, &own));
     }
     let mut alert_rng = chance.rng_for("alerts");
-    if alert_rng.u32(..8) == 0 && cluster_version >= since::LASTING_CONDITIONS {
+    if alert_rng.u32(..8) == 0 && Rules::of(cluster_version).has_lasting_conditions() {
         let (plan, signals) = alerts::generate(&mut alert_rng, &world, &regions);
         plans.push(plan);
         entries.extend(signals);
@@ -124,7 +127,7 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
     let mut finally_rng = chance.rng_for("finally");
     if seed >= FIRST_SEED_WITH_FINALLY
         && finally_rng.u32(..6) == 0
-        && cluster_version >= since::RECONCILED_FINALLY
+        && Rules::of(cluster_version).reconciles_finally()
         && hurts_agents
     {
         let plan = plans::plan_with_finally(&mut finally_rng, &regions[0]);

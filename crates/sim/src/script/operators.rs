@@ -1,6 +1,6 @@
 //! Chooses what people do. They start runs, and then make a random selection of decisions.
 
-use baton_plan::since;
+use baton_plan::since::Rules;
 use fastrand::Rng;
 
 use super::{Entry, How, Op, PlanSketch, ScriptAction, Setting};
@@ -48,7 +48,7 @@ pub(super) fn generate(
 /// People reopen failed runs. This uses its own generator, so that the scripts of old seeds stay the same.
 fn reopenings(world: &Setting) -> Vec<Entry> {
     let mut rng = Rng::with_seed(!world.seed);
-    if world.cluster_version < since::REOPENING || rng.bool() {
+    if !Rules::of(world.cluster_version).reopens_runs() || rng.bool() {
         return Vec::new();
     }
     (0..3).map(|_| Entry::operator(late_ms(&mut rng, world), Op::Reopen { pick: rng.u64(..1000) })).collect()
@@ -57,7 +57,7 @@ fn reopenings(world: &Setting) -> Vec<Entry> {
 /// People repeat the branches of failed steps. This also uses its own generator.
 fn repetitions(world: &Setting) -> Vec<Entry> {
     let mut rng = Rng::with_seed(world.seed ^ 0x7265_7065_6174);
-    if world.cluster_version < since::REOPENING || rng.u32(..3) > 0 {
+    if !Rules::of(world.cluster_version).reopens_runs() || rng.u32(..3) > 0 {
         return Vec::new();
     }
     (0..4).map(|_| Entry::operator(late_ms(&mut rng, world), Op::Repeat { pick: rng.u64(..1000) })).collect()

@@ -7,7 +7,6 @@ use baton_agent::journal::{Fact, Facts, Open, Owner};
 use baton_agent::lease::Renewals;
 use baton_agent::ledger::{Decision, Event, Ledger};
 use baton_engine::command::{AgentInstance, Join};
-use baton_plan::since;
 
 use super::session::{Down, Up};
 use super::{LEASE_MS, Order, RENEW_MS, ScheduledEvent, Site, World};
@@ -253,7 +252,7 @@ impl World {
         process.highest_term = term;
         process.asked.clear();
         process.stream = Some(Stream { id, member, renewals: Renewals::new(LEASE_MS, now_ns) });
-        if self.applied_log.state.version.0 >= since::JOURNAL_OWNERS {
+        if self.applied_log.state.rules().names_journal_owners() {
             let owner = Owner { cluster: "the cluster".into(), agent: self.places[place].name.clone() };
             self.apply_event(place, Event::Belongs(owner));
         }

@@ -6,7 +6,6 @@ use baton_engine::step::{Direction, Status};
 use baton_engine::{Command, Rejection, Reply, scope};
 use baton_plan::plan::Plan;
 use baton_plan::problem;
-use baton_plan::stored::Since;
 
 use super::proposal::{Caller, ProposalResult};
 use super::{Order, ScheduledEvent, World};
@@ -170,7 +169,7 @@ impl World {
                 mode: if *ungraceful { Mode::Ungraceful } else { Mode::Graceful },
                 drill: *drill,
                 queue: *queue,
-                salt: Since("salt".into()),
+                salt: "salt".into(),
                 not_before_wall_ms: Default::default(),
             },
             Op::Register { plan } => return self.register_again(plan),
@@ -185,7 +184,7 @@ impl World {
             }
             other => {
                 let Some((run, decision)) = self.pick_decision(other) else { return };
-                Command::Decide { request, run, decision, reason, question: Since(None) }
+                Command::Decide { request, run, decision, reason, question: None }
             }
         };
         self.submit_command(command);
@@ -219,7 +218,7 @@ impl World {
         let labels = [("alertname", "Down".to_owned()), ("alert", name), ("service", service)];
         let labels = labels.map(|(label, value)| (label.to_owned(), value)).into();
         let signal = Signal { name: "Down".into(), labels, source: ALERTMANAGER.into(), resolved };
-        let (request, since_wall_ms) = (self.new_request("prometheus"), Since(Some(since_ms as i64)));
+        let (request, since_wall_ms) = (self.new_request("prometheus"), Some(since_ms as i64));
         let spared_plans = Default::default();
         self.submit_command(Command::ReceiveSignal { request, signal, since_wall_ms, spared_plans });
     }

@@ -1,11 +1,11 @@
 //! Streams between agents and the leader. The leader's rules are in `baton_engine::leader`.
 
 use baton_agent::attempt::{Assignment, Key, Report};
+use baton_engine::agents::leases::{Renewal, ReplacedLease};
+use baton_engine::agents::session::{Dispatcher, join_command, stop_abandoned};
 use baton_engine::command::{AttemptKey, Join};
-use baton_engine::leader::leases::{Renewal, ReplacedLease};
-use baton_engine::leader::session::{Dispatcher, join_command, stop_abandoned};
 use baton_engine::{Command, Effect, Rejection};
-use baton_plan::since;
+use baton_plan::since::Rules;
 
 use super::convert::{assignment_down, key_down, key_up, recount_up, report_up};
 use super::proposal::{Caller, ProposalResult};
@@ -269,7 +269,7 @@ impl World {
             Up::Goodbye => {
                 let instance = self.session(member, id).map(|session| session.join.instance.clone());
                 self.close_session(member, id);
-                let notes = self.script.world.cluster_version >= since::DOUBTED_SILENCE
+                let notes = Rules::of(self.script.world.cluster_version).doubts_silence()
                     && !self.is_sabotaged(Sabotage::ForgetGoodbyes);
                 if let Some(instance) = instance.filter(|_| notes) {
                     self.propose(member, Command::StopAgent { instance }, Caller::Nobody);

@@ -116,7 +116,7 @@ impl World {
 
     /// Tells the cluster whether its data was restored from a copy, if it asks.
     fn confirm_data(&mut self) {
-        if self.applied_log.state.reconciliation.unconfirmed.0.is_some() {
+        if self.applied_log.state.reconciliation.unconfirmed.is_some() {
             let (request, restored) =
                 (self.new_request("cy"), self.law_state.effects_before_restore.is_some());
             self.submit_command(Command::ConfirmData { request, restored, reason: "as it was".into() });

@@ -94,7 +94,7 @@ impl Target {
 
 /// For a run of `finally`: the id of the run that it follows.
 fn followed_run<'a>(state: &'a State, id: &str) -> Option<&'a String> {
-    state.runs.get(id)?.follows.0.get("id")
+    state.runs.get(id)?.follows.get("id")
 }
 
 /// Whether the assignment has a keyword that tells the target how to behave. A native action has it in its SQL.

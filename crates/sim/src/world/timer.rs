@@ -1,7 +1,7 @@
 //! The timers of a member.
 
 use baton_engine::Command;
-use baton_engine::state::contacts::ASKED_EVERY_MS;
+use baton_engine::regions::ASKED_EVERY_MS;
 
 use super::proposal::Caller;
 use super::{ScheduledEvent, World};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_plan::stored::Since;
+use baton_plan::stored::{since_2, since_3};
 use serde::{Deserialize, Serialize};
 
 use crate::log::footprint::Footprint;
@@ -65,9 +65,9 @@ pub struct AttemptResult {
     /// The end of its standard error, limited in length.
     pub stderr: String,
     /// Why some outputs that the step wrote are missing from `outputs`; `None` if all are there.
-    pub lacks: Since<2, Option<String>>,
+    #[serde(with = "since_2")]
+    pub lacks: Option<String>,
     /// What its processes used and waited for.
-    pub footprint: Since<3, Option<Box<Footprint>>>,
-    /// Whether it reached its timeout, or one of its native action.
-    pub timed_out: Since<4, bool>,
+    #[serde(with = "since_3")]
+    pub footprint: Option<Box<Footprint>>,
 }

@@ -43,3 +43,8 @@ pub enum Answer {
         name: String,
     },
 }
+
+/// The reply to a decision about a run.
+pub(crate) fn decided(run: &str) -> Reply {
+    Ok(Answer::Decided { run: run.to_owned() })
+}

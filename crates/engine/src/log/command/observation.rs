@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::stored::Since;
+use baton_plan::stored::since_3;
 use serde::{Deserialize, Serialize};
 
 /// The source of signals that Prometheus Alertmanager has sent.
@@ -31,7 +31,8 @@ pub struct ContactUpdate {
     /// Other regions whose coordinators get no answer from there, each with how long it has asked, milliseconds.
     pub unanswered_ms: BTreeMap<String, u64>,
     /// The coordinators there that fell silent with it.
-    pub coordinators: Since<3, SilentCoordinators>,
+    #[serde(with = "since_3")]
+    pub coordinators: SilentCoordinators,
 }
 
 /// How many coordinators of a region fell silent.

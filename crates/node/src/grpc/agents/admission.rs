@@ -6,7 +6,6 @@ use baton_api as api;
 use baton_engine::{Command, State, epoch};
 use baton_identity::accept::Caller;
 use baton_identity::name::Name;
-use baton_plan::since;
 
 use crate::raft::cluster_id::parse_restored;
 
@@ -30,9 +29,9 @@ pub(super) fn journal_mismatch(hello: &api::Hello, own: &str, state: &State) -> 
     let elsewhere = "start it with the addresses of its own cluster, which waits for its reports, or with an empty \
                      --data-dir to make it an agent of this one";
     let newest = hello.held.iter().map(|key| key.token).max().unwrap_or(0).max(hello.newest_token);
-    if !cluster.is_empty() && cluster != own && !state.ancestors.0.contains(cluster) {
+    if !cluster.is_empty() && cluster != own && !state.ancestors.contains(cluster) {
         let mismatch = format!("its journal belongs to the cluster {cluster}, and this is {own}");
-        let related = parse_restored(cluster).filter(|(origin, _)| state.ancestors.0.contains(*origin));
+        let related = parse_restored(cluster).filter(|(origin, _)| state.ancestors.contains(*origin));
         let Some((_, their_epoch)) = related else { return Some(format!("{mismatch}: {elsewhere}")) };
         // An agent's work under an earlier restore falls in this cluster's lost time, and is reconciled. It never goes
         // back, because a cluster asks only once what a journal holds.
@@ -76,11 +75,11 @@ fn journal_agent(hello: &api::Hello, state: &State) -> Option<String> {
 
 /// The command that records why an agent was refused, for people who wait for it; `None` if that is recorded already.
 pub(super) fn refusal_command(agent: &str, region: &str, reason: &str, state: &State) -> Option<Command> {
-    let known = state.agents.turned_away.0.get(agent);
+    let known = state.agents.turned_away.get(agent);
     let is_known = known.is_some_and(|away| away.region == region && away.reason == reason);
     let is_live = state.agents.by_name.get(agent).is_some_and(|known| known.live);
     let (agent, region, reason) = (agent.to_owned(), region.to_owned(), reason.to_owned());
-    let is_news = state.version.0 >= since::JOURNAL_OWNERS && !is_known && !is_live;
+    let is_news = state.rules().names_journal_owners() && !is_known && !is_live;
     is_news.then_some(Command::RefuseAgent { agent, region, reason })
 }
 
@@ -113,14 +112,14 @@ mod tests {
             text.starts_with("its journal belongs to the cluster c1, and this is c2: start it"),
             "{text}"
         );
-        state.ancestors.0.insert("c1".into());
+        state.ancestors.insert("c1".into());
         assert_eq!(refusal(&other, &state), "");
     }
 
     #[test]
     fn a_journal_moves_only_to_a_later_restore_of_the_same_origin() {
         let mut state = State::default();
-        state.ancestors.0.insert("c1".into());
+        state.ancestors.insert("c1".into());
         let refusal = |cluster: &str, newest_token: u64| {
             let hello = api::Hello { newest_token, ..of(hello("w1", "1"), cluster, "w1") };
             journal_mismatch(&hello, "c1.20.b", &state).unwrap_or_default()

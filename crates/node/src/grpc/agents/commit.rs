@@ -5,8 +5,8 @@ use std::sync::Arc;
 use baton_api as api;
 use baton_api::to_agent;
 use baton_engine::{Command, Rejection};
-use baton_plan::since;
-use baton_storage::sabotage::{self, Bug};
+use baton_storage::sabotage;
+use baton_storage::sabotage::Bug;
 
 use super::session::{Session, send};
 use crate::grpc::convert;
@@ -55,8 +55,8 @@ impl Session {
         shorten_report(&mut report);
         // In cluster version 1, an attempt that lacks outputs counts as succeeded. The version only rises, so the entry
         // can hold the field.
-        report.lacks = report.lacks.filter(|_| self.term.cluster.version() >= since::OUTPUT_CHECKS);
-        if self.term.cluster.version() < since::TYPED_CAUSES {
+        report.lacks = report.lacks.filter(|_| self.term.cluster.rules().checks_outputs());
+        if !self.term.cluster.rules().types_causes() {
             report.set_cause(api::Cause::Other);
         } else if report.cause() == api::Cause::Unspecified {
             report.set_cause(convert::legacy::cause(&report));

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use baton_api as api;
 use baton_api::{from_agent, to_agent};
 use baton_engine::State;
-use baton_engine::leader::session::{Dispatcher, join_command, stop_abandoned};
+use baton_engine::agents::session::{Dispatcher, join_command, stop_abandoned};
 use baton_identity::accept::Caller;
-use baton_storage::sabotage::{self, Bug};
+use baton_storage::sabotage;
+use baton_storage::sabotage::Bug;
 use tonic::Streaming;
 
 use super::session::{Outgoing, Session, send};
@@ -96,7 +97,7 @@ impl Session {
         }
         let agent = &session.instance.agent;
         // A drain applies to the process that was running then. A new one takes steps again.
-        let is_drained = |state: &State| state.agents.by_name.get(agent).is_some_and(|known| known.drained.0);
+        let is_drained = |state: &State| state.agents.by_name.get(agent).is_some_and(|known| known.drained);
         if starts && session.term.cluster.read(is_drained) {
             session.term.end_drain(agent).await.ok()?;
         }

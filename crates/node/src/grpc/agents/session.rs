@@ -7,12 +7,12 @@ use baton_api as api;
 use baton_api::from_agent::Message;
 use baton_api::to_agent;
 use baton_engine::Command;
+use baton_engine::agents::leases::Renewal;
+use baton_engine::agents::session::Dispatcher;
 use baton_engine::command::AgentInstance;
-use baton_engine::leader::leases::Renewal;
-use baton_engine::leader::session::Dispatcher;
 use baton_identity::accept::Caller;
-use baton_plan::since;
-use baton_storage::sabotage::{self, Bug};
+use baton_storage::sabotage;
+use baton_storage::sabotage::Bug;
 use tokio::sync::{mpsc, watch};
 use tonic::{Status, Streaming};
 use tracing::{Instrument as _, debug_span};
@@ -135,7 +135,7 @@ impl Session {
 
     /// Writes into the log that the agent is being stopped. If this fails, the agent tells the next leader.
     pub(super) async fn record_stop(&mut self) -> Result<(), SessionClosed> {
-        if self.term.cluster.version() >= since::DOUBTED_SILENCE && !self.leaving {
+        if self.term.cluster.rules().doubts_silence() && !self.leaving {
             let stop = Command::StopAgent { instance: self.instance.clone() };
             self.term.proposer.propose(stop).await.map_err(|_| SessionClosed)?;
             self.leaving = true;
@@ -164,7 +164,7 @@ impl Session {
     fn is_revoked(&self) -> bool {
         let Caller::Proven(proven) = &self.caller else { return false };
         self.term.cluster.read(|state| {
-            let access = &state.access.0;
+            let access = &state.access;
             !access.revoked.is_empty() && !access.is_valid(&proven.name.to_string(), proven.made_s)
         })
     }

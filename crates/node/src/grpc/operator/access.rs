@@ -14,7 +14,6 @@ use baton_identity::credentials::Credentials;
 use baton_identity::invitation::digest_of;
 use baton_identity::name::{Name, VerifiedIdentity, group, is_word};
 use baton_identity::oidc::token::Person;
-use baton_plan::since;
 use time::Duration;
 use tonic::{Code, Status};
 
@@ -53,7 +52,7 @@ impl OperatorService {
         caller: &Caller,
     ) -> Handled<api::AccessView> {
         let revision = self.revision(request.stale).await?;
-        let mut answer = self.cluster.read(|state| view(&state.access.0, revision));
+        let mut answer = self.cluster.read(|state| view(&state.access, revision));
         if let Caller::Proven(proven) = caller
             && self.require_role(caller, "admin", None).is_err()
         {
@@ -69,7 +68,7 @@ impl OperatorService {
         let limit = if request.limit == 0 { DEFAULT_PAGE_SIZE } else { request.limit as usize };
         let revision = self.revision(request.stale).await?;
         let records = self.cluster.read(|state| {
-            let records = state.audit.0.records.iter().filter(|record| record.sequence > request.after);
+            let records = state.audit.records.iter().filter(|record| record.sequence > request.after);
             records.take(limit).map(|record| audit_view(record)).collect()
         });
         Ok(api::AuditView { records, revision })
@@ -113,11 +112,11 @@ impl OperatorService {
     /// work without a leader.
     async fn admit_person(&self, person: &Person, certificate: &str) -> Result<String, Status> {
         let Person { id, name, .. } = person;
-        let known = self.cluster.read(|state| state.access.0.accounts.0.get(id).cloned());
+        let known = self.cluster.read(|state| state.access.accounts.get(id).cloned());
         if let Some(known) = known {
             return Ok(known);
         }
-        if self.cluster.version() < since::ACCOUNTS {
+        if !self.cluster.rules().has_accounts() {
             return Ok(name.clone());
         }
         let by = without_roles(format!("login/{}", digest_of(certificate)), name.clone());
@@ -171,7 +170,7 @@ impl OperatorService {
         let name = &proven.name;
         let problem = if !matches!(name, Name::Agent { .. }) {
             "has expired"
-        } else if !self.cluster.read(|state| state.access.0.is_valid(&name.to_string(), proven.made_s)) {
+        } else if !self.cluster.read(|state| state.access.is_valid(&name.to_string(), proven.made_s)) {
             "was revoked"
         } else {
             return Ok(proven);
@@ -190,7 +189,7 @@ impl OperatorService {
     }
 
     fn provider(&self) -> Result<IdentityProvider, Status> {
-        let provider = self.cluster.read(|state| state.access.0.provider.clone());
+        let provider = self.cluster.read(|state| state.access.provider.clone());
         provider.ok_or_else(|| {
             Status::aborted("this cluster has no identity provider; ask an administrator for an invitation")
         })

@@ -157,7 +157,7 @@ impl OperatorService {
         name: &str,
     ) -> Result<(), Status> {
         let place = (kind, name.to_owned());
-        let known = self.cluster.read(|state| state.automations.0.by_name.get(&place).cloned());
+        let known = self.cluster.read(|state| state.automations.by_name.get(&place).cloned());
         known.map_or(Ok(()), |known| self.require_author(caller, &known.automation))
     }
 
@@ -196,7 +196,7 @@ impl OperatorService {
             }
         }
         if let Some(status) =
-            refused.filter(|_| spared_plans.len() == all || self.cluster.version() < since::SPARED_PLANS)
+            refused.filter(|_| spared_plans.len() == all || !self.cluster.rules().spares_plans())
         {
             return Err(status);
         }
@@ -204,8 +204,8 @@ impl OperatorService {
         let request_id = if request_id.len() > MAX_NAME_BYTES { digest_of(&request_id) } else { request_id };
         let request = without_roles(request_id, source.clone());
         let signal = Signal { name, labels, source, resolved };
-        let since_wall_ms = Since(since_ms.filter(|_| self.cluster.version() >= since::LASTING_CONDITIONS));
-        let spared_plans = Since(spared_plans);
+        let since_wall_ms = since_ms.filter(|_| self.cluster.rules().has_lasting_conditions());
+        let spared_plans = spared_plans;
         let revision =
             self.commit(Command::ReceiveSignal { request, signal, since_wall_ms, spared_plans }).await?;
         let effects = self.cluster.read(|state| view::effects(state, revision));
@@ -215,8 +215,8 @@ impl OperatorService {
     /// Labels the signal of a sender who may start only some plans with these plans. The label still limits the signal after a
     /// follower has forwarded it, and it keeps one team from repeating or resolving another team's alert.
     pub(crate) fn scope_signal(&self, signal: &mut SendSignalRequest, caller: &Caller) {
-        let scope = self.cluster.read(|state| claims::operated_plans(caller, &state.access.0));
-        if let Some(scope) = scope.filter(|_| self.cluster.version() >= since::SPARED_PLANS) {
+        let scope = self.cluster.read(|state| claims::operated_plans(caller, &state.access));
+        if let Some(scope) = scope.filter(|_| self.cluster.rules().spares_plans()) {
             let checksum = Checksum::default().text(&scope).finish();
             signal.request_id = format!("{}/{checksum:x}", signal.request_id);
             signal.labels.insert(SCOPE_LABEL.to_owned(), scope);
@@ -234,7 +234,7 @@ impl OperatorService {
         let revision = self.revision(false).await?;
         Ok(self.cluster.read(|state| {
             let since_wall_ms = state.stamp.wall_ms.saturating_sub(since_ms);
-            let signals = state.automations.0.signals.iter().map(|received| received.at.stamp.wall_ms);
+            let signals = state.automations.signals.iter().map(|received| received.at.stamp.wall_ms);
             TestTriggerResponse {
                 firings: state.would_fire(&trigger, since_wall_ms).iter().map(view::firing).collect(),
                 signals: signals.clone().filter(|at_ms| *at_ms >= since_wall_ms).count() as u64,

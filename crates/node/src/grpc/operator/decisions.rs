@@ -61,8 +61,7 @@ impl OperatorService {
             self.require_version(since::NUMBERED_QUESTIONS, refusal)?;
         }
         let request = By { id: request_id, operator, roles };
-        let command =
-            Command::Decide { request, run: run.clone(), decision, reason, question: Since(question) };
+        let command = Command::Decide { request, run: run.clone(), decision, reason, question };
         let machine = self.cluster.machine();
         let revision = match self.commit(command).await {
             // The engine cannot tell a deleted run from one that never existed.

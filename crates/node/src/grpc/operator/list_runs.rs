@@ -5,7 +5,7 @@ use std::io;
 
 use baton_api as api;
 use baton_engine::State;
-use baton_engine::automations::is_unlisted;
+use baton_engine::plans::PlanKind;
 use baton_engine::run::{Run, Status as RunStatus};
 use tonic::Status;
 
@@ -51,7 +51,7 @@ pub(super) fn list(
     let limit = if request.limit == 0 { DEFAULT_PAGE_SIZE } else { request.limit as usize };
     // Notifications are runs too. They are listed only if the filter names them.
     let of_plan = |plan: &str| match request.plan.as_str() {
-        "" => !is_unlisted(plan),
+        "" => !PlanKind::of(plan).is_unlisted(),
         wanted => plan == wanted,
     };
     let in_status = |status: RunStatus| {

@@ -38,7 +38,7 @@ impl OperatorService {
         let mut status = self.cluster.status().await;
         let question = self.cluster.read(|state| {
             status.agents = view::agents(state);
-            status.runs_kept_days = state.retention.0.keep_ms.and_then(|ms| u32::try_from(ms / DAY_MS).ok());
+            status.runs_kept_days = state.retention.keep_ms.and_then(|ms| u32::try_from(ms / DAY_MS).ok());
             state.reconciliation.question()
         });
         status.warnings.extend(question);
@@ -130,7 +130,7 @@ impl OperatorService {
     ) -> Handled<ConfirmDataResponse> {
         let ConfirmDataRequest { request_id, restored, reason, operator, roles } = request;
         self.require_leader()?;
-        if self.cluster.version() < since::OUTAGES {
+        if !self.cluster.rules().records_outages() {
             return Err(Status::failed_precondition(
                 "this needs cluster version 3; run `baton cluster upgrade finalize`",
             ));

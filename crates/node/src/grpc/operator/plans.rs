@@ -5,7 +5,7 @@ use baton_api::{
     ListPlansResponse, ListTemplatesRequest, ListTemplatesResponse, RegisterPlanRequest,
     RegisterPlanResponse,
 };
-use baton_engine::automations::{DRILL_PREFIX, is_part};
+use baton_engine::plans::PlanKind;
 use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
 use baton_plan::CheckedDocument;
@@ -75,9 +75,8 @@ impl OperatorService {
     pub(super) async fn handle_list_plans(&self, request: ListPlansRequest) -> Handled<ListPlansResponse> {
         let revision = self.revision(request.stale).await?;
         self.cluster.read(|state| {
-            let plans =
-                state.plans.iter().filter(|(name, _)| !is_part(name) && !name.starts_with(DRILL_PREFIX));
-            let readiness = &state.readiness.0;
+            let plans = state.plans.iter().filter(|(name, _)| PlanKind::of(name) == PlanKind::Registered);
+            let readiness = &state.readiness;
             let newest = plans.filter_map(|(name, history)| {
                 Some(view::plan(history, history.version(None)?, readiness.plans.get(name)))
             });
@@ -103,7 +102,7 @@ impl OperatorService {
             let checked = serde_json::to_string(&found.plan).map_err(|error| {
                 Status::internal(format!("plan `{name}` cannot be written as JSON: {error}"))
             })?;
-            let plan = Some(view::plan(history, found, state.readiness.0.plans.get(&name)));
+            let plan = Some(view::plan(history, found, state.readiness.plans.get(&name)));
             Ok(GetPlanResponse { plan, source: found.source.clone(), revision, checked })
  })
     }

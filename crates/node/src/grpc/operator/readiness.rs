@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_api::{self as api, GetReadinessRequest};
 use baton_engine::State;
-use baton_engine::automations::{DRILL_PREFIX, is_part};
-use baton_engine::effect::readiness::{Scenario, Survey};
-use baton_engine::readiness::CheckResult;
+use baton_engine::plans::PlanKind;
+use baton_engine::readiness::{CheckResult, Scenario, Survey};
 use baton_identity::accept::Caller;
 use baton_plan::params::is_region;
 use baton_plan::ready::NO_REGION;
@@ -75,16 +74,14 @@ fn select_plans(state: &State, request: &GetReadinessRequest) -> Result<Vec<Surv
         let if_lost = (!if_lost.is_empty()).then(|| if_lost.clone());
         state.begin_survey(&Scenario { plan: plan.clone(), params, if_lost }).map_err(convert::rejected)
     };
-    if is_part(plan) {
+    if PlanKind::of(plan).is_internal() {
         return Err(no_plan(plan));
     }
     if !plan.is_empty() {
         return Ok(vec![begin(plan, params.clone())?]);
     }
     let mut surveys = Vec::new();
-    for (name, history) in
-        state.plans.iter().filter(|(name, _)| !is_part(name) && !name.starts_with(DRILL_PREFIX))
-    {
+    for (name, history) in state.plans.iter().filter(|(name, _)| PlanKind::of(name) == PlanKind::Registered) {
         if let Some(version) = history.version(None).filter(|version| version.plan.wants_readiness()) {
             let mut own = params.clone();
             own.retain(|name, _| version.plan.params.iter().any(|param| param.name == *name));

@@ -10,16 +10,13 @@ use baton_api::{
     self as api, AnsweringRegions, GetEventsRequest, GetEventsResponse, GetRunRequest, ListRunsRequest,
     ListRunsResponse, StartRunRequest, StartRunResponse,
 };
-use baton_engine::automations::{DRILL_PREFIX, is_part};
 use baton_engine::command::{Mode, Request as By};
 use baton_engine::run::Run;
 use baton_engine::stamp::utc;
-use baton_engine::state::size::check_start;
 use baton_engine::{Answer, Batch, Command, State};
 use baton_identity::accept::Caller;
 use baton_plan::params::is_region;
 use baton_plan::plan::{Action, ParamKind, Setting};
-use baton_plan::stored::Since;
 use baton_plan::{since, size};
 use baton_storage::log::random_id;
 use tokio::sync::mpsc;
@@ -33,7 +30,8 @@ use super::{Handled, OperatorService, format_regions, known_regions, unexpected}
 use crate::blocking::{in_place, run_blocking_io};
 use crate::budget::count_within;
 use crate::grpc::{convert, view};
-use crate::leader::term::{self, LeaderTerm};
+use crate::leader::term;
+use crate::leader::term::LeaderTerm;
 use crate::raft::{Machine, Watch, WatchKey};
 use crate::tasks::spawn;
 
@@ -89,7 +87,7 @@ impl OperatorService {
         let times = self
             .cluster
             .machine()
-            .read_run(run, |_, run| (run.started.stamp.wall_ms, run.not_before_wall_ms.0));
+            .read_run(run, |_, run| (run.started.stamp.wall_ms, run.not_before_wall_ms));
         let Ok(Some((started_ms, delayed_ms))) = times else { return Ok(None) };
         let due_ms = delayed_ms.max(started_ms);
         if asked_ms.max(started_ms) == due_ms {
@@ -155,8 +153,8 @@ impl OperatorService {
             params: request.params,
             drill: request.drill,
             queue: request.queue,
-            salt: Since(random_id().map_err(|error| Status::internal(error.to_string()))?),
-            not_before_wall_ms: Since(request.not_before_ms),
+            salt: random_id().map_err(|error| Status::internal(error.to_string()))?,
+            not_before_wall_ms: request.not_before_ms,
         })
     }
 
@@ -218,7 +216,7 @@ impl OperatorService {
                 return Vec::new();
             }
             // The plan of a registered drill only has its checks, and the drilled plan as a child.
-            let is_own = !is_part(&run.plan) && !run.plan.starts_with(DRILL_PREFIX);
+            let is_own = !run.kind().is_internal() && run.kind() != PlanKind::Drill;
             let own = is_own.then(|| state.version_of(run));
             let children =
                 run.pins.iter().filter_map(|(name, version)| state.plans.get(name)?.version(Some(*version)));

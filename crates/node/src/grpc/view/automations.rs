@@ -18,18 +18,18 @@ pub(crate) fn automations(
     name: Option<&str>,
     revision: u64,
 ) -> api::ListAutomationsResponse {
-    let all = state.automations.0.by_name.iter().filter(|((of, _), _)| *of == kind);
+    let all = state.automations.by_name.iter().filter(|((of, _), _)| *of == kind);
     let wanted = all.filter(|((_, found), _)| name.is_none_or(|name| name == found));
     api::ListAutomationsResponse {
         automations: wanted.map(|(_, one)| automation(state, one)).collect(),
-        off: state.automations.0.off.as_ref().map(disabled_by),
+        off: state.automations.off.as_ref().map(disabled_by),
         revision,
     }
 }
 
 /// What each trigger did at this entry of the log.
 pub(crate) fn effects(state: &State, revision: u64) -> Vec<api::SignalEffect> {
-    let triggers = state.automations.0.by_name.iter();
+    let triggers = state.automations.by_name.iter();
     let effect = |((_, name), one): (&(Kind, String), &std::sync::Arc<Registered>)| {
         let firing = one.firings.iter().rfind(|firing| firing.at.index == revision)?;
         Some(api::SignalEffect { trigger: name.clone(), firing: Some(self::firing(firing)) })

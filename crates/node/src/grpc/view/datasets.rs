@@ -2,8 +2,7 @@
 
 use baton_api as api;
 use baton_engine::State;
-use baton_engine::datasets::Promotion;
-use baton_engine::view::data::CopyRef;
+use baton_engine::data::{CopyRef, Promotion};
 
 pub(super) fn dataset(state: &State, name: &str, now_wall_ms: i64) -> Option<api::DatasetView> {
     let (dataset, known) = state.dataset(name)?;

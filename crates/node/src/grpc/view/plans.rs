@@ -2,7 +2,7 @@
 
 use baton_api as api;
 use baton_engine::plans::{PlanHistory, PlanVersion};
-use baton_engine::state::readiness::{PlanSuccesses, Success};
+use baton_engine::readiness::{PlanSuccesses, Success};
 
 use crate::grpc::catalogue::CatalogueEntry;
 

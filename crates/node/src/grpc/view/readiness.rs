@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 
 use baton_api as api;
 use baton_engine::State;
-use baton_engine::datasets::CopyProblem;
-use baton_engine::effect::readiness::Survey;
-use baton_engine::readiness::{CheckResult, Problem};
+use baton_engine::data::{CopyProblem, DataLoss, DataRisk};
+use baton_engine::readiness::{CheckResult, Problem, Survey};
 use baton_engine::retention::DAY_MS;
-use baton_engine::view::data::{DataLoss, DataRisk};
 
 const MAX_BACKUP_AGE_DAYS: u64 = 1;
 const MAX_SUCCESS_AGE_DAYS: u64 = 90;
@@ -59,7 +57,7 @@ fn recorded(state: &State, survey: &Survey, checked_wall_ms: Option<i64>) -> Che
     let pause = state.run_that_pauses_check_of(&scenario.plan).map(|run| {
         Problem::new(format!("no check is made while run {run} is active"), format!("baton run show {run}"))
     });
-    let known = state.readiness.0.results.0.get(&scenario.plan).filter(|known| {
+    let known = state.readiness.results.get(&scenario.plan).filter(|known| {
         known.version == survey.version.version
             && known.if_lost == survey.if_lost
             && scenario.params.is_empty()
@@ -82,7 +80,7 @@ fn days_beyond(wall_ms: i64, now_wall_ms: i64, max_days: u64) -> Option<u64> {
 
 fn age_warnings(state: &State, survey: &Survey, now_wall_ms: i64) -> impl Iterator<Item = Problem> {
     let name = &survey.scenario.plan;
-    let success = match state.readiness.0.plans.get(name).and_then(|successes| successes.last()) {
+    let success = match state.readiness.plans.get(name).and_then(|successes| successes.last()) {
         None => Some("it has never succeeded, not even as a drill".to_owned()),
         Some(last) => days_beyond(last.wall_ms, now_wall_ms, MAX_SUCCESS_AGE_DAYS)
             .map(|days| format!("it last succeeded {days} days ago")),
@@ -94,7 +92,7 @@ fn age_warnings(state: &State, survey: &Survey, now_wall_ms: i64) -> impl Iterat
 }
 
 fn backup_warning(state: &State, now_wall_ms: i64) -> Option<Problem> {
-    let what = match state.readiness.0.backup_wall_ms {
+    let what = match state.readiness.backup_wall_ms {
         0 => "the cluster has never been backed up".to_owned(),
         wall_ms => match days_beyond(wall_ms, now_wall_ms, MAX_BACKUP_AGE_DAYS)? {
             1 => "the last backup of the cluster is more than a day old".to_owned(),

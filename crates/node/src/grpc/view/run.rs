@@ -32,7 +32,7 @@ pub(crate) fn archived_summary(summary: Summary) -> api::RunSummary {
         plan_version: summary.version,
         steps: summary.steps,
         steps_done: summary.done,
-        drill: summary.drill.0,
+        drill: summary.drill,
         ..Default::default()
     }
 }
@@ -104,13 +104,13 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
         drill: run.drill,
         exceptions: run.exceptions,
         alarms: alarms(run),
-        promotions: run.promotions.0.iter().map(datasets::promotion).collect(),
+        promotions: run.promotions.iter().map(datasets::promotion).collect(),
         missed_fault: state
             .missed_fault(run)
             .map(|missed| api::MissedFaultView { stopped: missed.is_stopped, reason: missed.reason }),
         params: run.frames[0].params.clone(),
         elapsed_ms: run.elapsed_ms(now_ms),
-        rto_ms: version.plan.recovery.rto_ms().filter(|_| run.objective.0 != Objective::Exempt).unwrap_or(0),
+        rto_ms: version.plan.recovery.rto_ms().filter(|_| run.objective != Objective::Exempt).unwrap_or(0),
         rpo_ms: version.plan.rpo_ms.unwrap_or(0),
         critical_path: critical.iter().map(|index| steps[*index].name.clone()).collect(),
         takeovers: run.takeovers,
@@ -125,7 +125,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
         children: run.pins.clone(),
         recovery: Some(recovery(&version.plan, run, now_ms)),
         trace: trace_id(run).unwrap_or_default(),
-        forecast: run.forecast.0.as_deref().map(forecast),
+        forecast: run.forecast.as_deref().map(forecast),
         remaining: None,
     }
 }
@@ -133,8 +133,8 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
 /// The start of the expected recovery ends the step `expect`, and cancels the drill in the same log entry.
 fn is_for_expected_recovery(run: &Run, cancel: &TimelineEntry) -> bool {
     let mut entries = run.timeline.iter().filter(|entry| entry.at.index == cancel.at.index);
-    run.makes_way.0.is_some()
-        && run.drill_checks.0.is_some()
+    run.makes_way.is_some()
+        && run.drill_checks.is_some()
         && entries.any(
             |entry| matches!(&entry.event, Event::StepSucceeded { step, .. } if step == Drill::EXPECT_STEP),
         )
@@ -157,7 +157,7 @@ fn recovery(plan: &Plan, run: &Run, now_ms: u64) -> api::RecoveryView {
     let stop = plan.recovery.stop().map(|stop| plan.steps[stop].name.clone());
     api::RecoveryView {
         elapsed_ms: recovery.elapsed_ms,
-        since_outage_ms: run.outage_began_wall_ms.0.map(|began_ms| {
+        since_outage_ms: run.outage_began_wall_ms.map(|began_ms| {
             recovery.elapsed_ms + u64::try_from(run.started.stamp.wall_ms - began_ms).unwrap_or(0)
         }),
         over: recovery.is_over,

@@ -73,10 +73,10 @@ pub(crate) fn regions(state: &State, members: &[(u64, String)], leader: Option<u
 
 /// Adds whether the region is heard, and by whom.
 fn with_contact(state: &State, region: api::RegionView) -> api::RegionView {
-    let contact = state.contacts.0.by_region.get(&region.name).cloned().unwrap_or_default();
+    let contact = state.contacts.by_region.get(&region.name).cloned().unwrap_or_default();
     let since_ms = contact.silent_since(1).filter(|_| region.agents_live == 0);
-    let for_all = state.lost.get(&region.name).is_some_and(|lost| lost.isolated_by.0.is_some());
-    let for_a_run = state.contacts.0.isolated.0.keys().any(|(isolated, _)| *isolated == region.name);
+    let for_all = state.lost.get(&region.name).is_some_and(|lost| lost.isolated_by.is_some());
+    let for_a_run = state.contacts.isolated.keys().any(|(isolated, _)| *isolated == region.name);
     let status = match (region.lost, since_ms) {
         (true, _) if for_all => "isolated",
         (true, _) => "lost",
@@ -140,7 +140,7 @@ fn blocking_locks<'a>(
     names: &'a [String],
     owner: &'a Owner,
 ) -> impl Iterator<Item = (&'a str, &'a Lock)> {
-    names.chunks(1).filter_map(move |name| state.locks.blocker(state.version.0, name, |one| one == owner))
+    names.chunks(1).filter_map(move |name| state.locks.blocker(state.rules(), name, |one| one == owner))
 }
 
 /// The locks that the run, or one of its steps, waits for because another owner holds them.
@@ -152,7 +152,7 @@ fn awaited_by(state: &State, run: &Run) -> Vec<String> {
     if run.queued {
         return foreign(&run.locks, None);
     }
-    let ready = run.ready.iter().map(|(_, index)| *index).chain(run.undoing.iter().copied());
+    let ready = run.runnable.iter().map(|(_, index)| *index).chain(run.undoing.iter().copied());
     ready.flat_map(|index| foreign(&awaited(state, run, index), Some(index))).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use baton_api as api;
-use baton_engine::choices::Doubt;
+use baton_engine::choices::Prompt;
 use baton_engine::locks::Owner;
 use baton_engine::regions::region;
 use baton_engine::run::Run;
@@ -78,9 +78,9 @@ pub(super) fn step(
     let (plans, seen) = (&state.plans, &run.steps[index]);
     let described = scope::step(run, plans, index);
     let literal = || described.region.as_ref().map(ToString::to_string);
-    let doubt = state.doubt(run, index, now_ms);
+    let doubt = state.prompt(run, index, now_ms);
     let (began, ended) = seen.times();
-    let usual = run.forecast.0.as_ref().and_then(|forecast| forecast.usual(&scope::name(run, plans, index)));
+    let usual = run.forecast.as_ref().and_then(|forecast| forecast.usual(&scope::name(run, plans, index)));
     let reason = state.reason(run, index).or_else(|| overdue_hint(state, run, index, now_ms));
     let not_before_ms = if seen.status.is_settled() { 0 } else { seen.not_before_ms };
     api::StepView {
@@ -214,7 +214,7 @@ pub(crate) fn approval(state: &State, run: &Run, index: StepIndex, now_ms: u64) 
     })
 }
 
-fn doubt_view(doubt: Doubt) -> api::DoubtView {
+fn doubt_view(doubt: Prompt) -> api::DoubtView {
     let choices = doubt.choices.into_iter().map(|choice| api::ChoiceView {
         decision: choice.decision.as_ref().and_then(decision_name).unwrap_or_default().into(),
         command: choice.command,
@@ -241,8 +241,8 @@ fn attempt(attempt: &Attempt, now_ms: u64) -> api::AttemptView {
         stderr: attempt.stderr.clone(),
         reason: attempt.reason.clone().unwrap_or_default(),
         begun: attempt.begun.is_some(),
-        footprint: attempt.footprint.0.as_deref().map(footprint::to_wire),
+        footprint: attempt.footprint.as_deref().map(footprint::to_wire),
         elapsed_ms: ended_ms.saturating_sub(started.stamp.time_ms),
-        ready_ms: attempt.ready_ms.0.map(|ready_ms| ready_ms.saturating_sub(started.stamp.time_ms)),
+        ready_ms: attempt.ready_ms.map(|ready_ms| ready_ms.saturating_sub(started.stamp.time_ms)),
     }
 }

@@ -7,21 +7,20 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use baton_engine::{Command, State};
 use baton_engine::automations::is_part;
 use baton_engine::effect::readiness::{Scenario, Survey};
 use baton_engine::readiness::CheckResult;
-use baton_engine::{Command, State};
-use baton_plan::since;
 use tokio::time::{Instant, sleep};
 
+use crate::clock::wall_ms;
+use crate::locks::lock;
+use crate::raft::Cluster;
 use self::answers::Answers;
 use self::outlooks::ForecastCache;
 use super::forecasts::run_low_priority;
 use super::schedule::{LastCheck, RegularCheck, Schedule};
 use super::term::LeaderTerm;
-use crate::clock::wall_ms;
-use crate::locks::lock;
-use crate::raft::Cluster;
 
 /// How many plans are checked together.
 pub(crate) const MAX_PLANS: usize = 8;
@@ -82,7 +81,7 @@ pub(super) async fn follow(term: &LeaderTerm) {
 
 /// The plans of the next round, as [`Schedule::poll`] returns them.
 fn due_plans(state: &State, term: &LeaderTerm, began_ms: u64) -> Vec<(String, u64)> {
-    if state.version.0 < since::READINESS || state.run_that_pauses_checks().is_some() {
+    if !state.rules().checks_readiness() || state.run_that_pauses_checks().is_some() {
         return Vec::new();
     }
     let checks = state.plans.iter().filter(|(name, _)| !is_part(name)).filter_map(|(name, history)| {
@@ -156,11 +155,11 @@ async fn wait_for_run(cluster: &Cluster) {
 /// Writes the result of a regular check to the log if it has changed. Returns whether the log has it.
 async fn record(term: &LeaderTerm, survey: &Survey, result: &CheckResult) -> bool {
     let plan = &survey.scenario.plan;
-    if term.cluster.version() < since::READINESS || survey.version.plan.ready_interval_ms().is_none() {
+    if !term.cluster.rules().checks_readiness() || survey.version.plan.ready_interval_ms().is_none() {
         return false;
     }
     let is_known =
-        |state: &State| state.readiness.0.results.0.get(plan).is_some_and(|known| known.is_same(result));
+        |state: &State| state.readiness.results.get(plan).is_some_and(|known| known.is_same(result));
     if term.cluster.read(is_known) {
         return true;
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
-use baton_engine::effect::readiness::{Outlook, Survey};
+use baton_engine::readiness::{Outlook, Survey};
 use baton_engine::run::Status;
 use baton_forecast::{PastRun, forecast_survey, past_run};
 
@@ -33,7 +33,7 @@ impl ForecastCache {
     /// May read the archive and compute for long.
     pub(super) fn get(&self, machine: &Machine, survey: &Survey) -> Option<Outlook> {
         let plan = &survey.scenario.plan;
-        let last_success = machine.read(|state| state.readiness.0.plans.get(plan)?.last());
+        let last_success = machine.read(|state| state.readiness.plans.get(plan)?.last());
         let plans = [&survey.version].into_iter().chain(survey.children.values());
         let inputs = Inputs {
             versions: plans.map(|one| one.version).collect(),

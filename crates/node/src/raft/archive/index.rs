@@ -143,7 +143,7 @@ mod tests {
             ended: None,
             steps: 1,
             done: 1,
-            drill: Since(false),
+            drill: false,
         }
     }
 

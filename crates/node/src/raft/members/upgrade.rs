@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_api::{Identity, MemberRelease};
-use baton_plan::{since, stored};
+use baton_plan::since::Rules;
+use baton_plan::stored;
 
 use crate::blocking::run_blocking_io;
 use crate::raft::cluster::Cluster;
@@ -27,7 +28,7 @@ impl Cluster {
         let inner = Arc::downgrade(&self.0);
         spawn(async move {
             while let Some(cluster) = inner.upgrade().map(Cluster) {
-                if cluster.version() >= since::LOG_JOURNAL {
+                if cluster.rules().has_log_journal() {
                     let log = Arc::clone(&cluster.0.log);
                     if let Err(error) = run_blocking_io(move || log.keep_journal()).await {
                         tracing::error!(%error, "the log cannot keep a journal");
@@ -43,6 +44,11 @@ impl Cluster {
     /// The current cluster version.
     pub(crate) fn version(&self) -> u32 {
         self.read(|state| state.version.0)
+    }
+
+    /// The changes that apply in the cluster version.
+    pub(crate) fn rules(&self) -> Rules {
+        Rules::of(self.version())
     }
 }
 

@@ -4,7 +4,6 @@ use baton_engine::run::Status;
 use baton_engine::stamp::Moment;
 use baton_engine::{Command, Stamp};
 use baton_plan::plan::RecoveryTime;
-use baton_plan::stored::Since;
 use baton_storage::codec;
 
 use super::*;
@@ -127,11 +126,11 @@ fn archives() {
         ended: Some(at(6)),
         steps: 9,
         done: 9,
-        drill: Since(false),
+        drill: false,
     };
     let body = [&[3], &b"p-1"[..], &[4, 1, b'p', 2, 4, 0, 5, 7, 16, 1, 6, 7, 16, 9, 9]].concat();
     golden(&ArchivedLine(summary.clone(), FormatVersion(1)), 0xCE, &body);
-    let drill = ArchivedLine(Summary { drill: Since(true), ..summary }, FormatVersion(2));
+    let drill = ArchivedLine(Summary { drill: true, ..summary }, FormatVersion(2));
     let bytes = codec::encode(&drill);
     assert_eq!((&bytes[..3], bytes.last()), (&[0xCE, 2, 0][..], Some(&1)));
     assert_eq!(codec::decode::<ArchivedLine>(&bytes).unwrap(), drill);
@@ -201,7 +200,7 @@ fn fields_of_a_newer_version_are_not_proposed() {
         mode: Mode::Graceful,
         drill: false,
         queue: false,
-        salt: stored::Since(salt.into()),
+        salt: salt.into(),
         not_before_wall_ms: Default::default(),
     };
     let proposed = |written| {

@@ -151,8 +151,8 @@ impl Machine {
         let watched = lock(&self.watched);
         if !watched.is_empty() {
             self.read(|state| {
-                let runs = state.touched.0.iter().cloned().map(WatchKey::Run);
-                let agents = state.agents.touched.0.iter().cloned().map(WatchKey::Agent);
+                let runs = state.touched.iter().cloned().map(WatchKey::Run);
+                let agents = state.agents.touched.iter().cloned().map(WatchKey::Agent);
                 let told = runs.chain(agents).filter_map(|what| watched.get(&what));
                 told.for_each(|sender| _ = sender.send_replace(index));
             });
@@ -380,7 +380,7 @@ impl RaftSnapshotBuilder<Types> for Builder {
     async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot> {
         let state = std::mem::take(&mut self.state);
         let (meta, archived) = (self.meta.clone(), self.archived);
-        let deleted_until_ms = state.retention.0.deleted_until_ms;
+        let deleted_until_ms = state.retention.deleted_until_ms;
         let (snapshots, machine) = (self.snapshots.clone(), Arc::clone(&self.machine));
         run_blocking_io(move || {
             machine.archive.files().sync()?;

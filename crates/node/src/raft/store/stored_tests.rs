@@ -11,16 +11,16 @@ use baton_engine::command::{
     AdminAction, AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice,
     ContactUpdate, Decision, Join, Mode, Request, Resolution, Signal, SilentCoordinators, Subject,
 };
-use baton_engine::datasets::{CopyState, Measurement};
+use baton_engine::data::{CopyState, Measurement};
 use baton_engine::event::{Event, TimelineEntry as Line};
 use baton_engine::forecast::{DurationRange, Forecast};
 use baton_engine::log::footprint::Footprint;
 use baton_engine::readiness::{CheckResult, ChildWithData, Problem};
 use baton_engine::run::Status;
-use baton_engine::scope;
 use baton_engine::step::{Direction, Outcome, ProbeAnswer};
-use baton_engine::{Command, Reply, Stamp};
+use baton_engine::{Command, Reply, Stamp, scope};
 use baton_plan::automation::Kind;
+use baton_plan::since::Rules;
 use baton_plan::stored::{NEWEST, Since};
 use baton_plan::{CheckedDocument, builtin, check_automation, check_document};
 
@@ -154,7 +154,7 @@ impl Writer {
     fn signal(&mut self, source: &str, label: &str, value: &str, since_wall_ms: Option<i64>) -> Reply {
         let labels = BTreeMap::from([(label.to_owned(), value.to_owned())]);
         let signal = Signal { name: "down".into(), labels, source: source.into(), resolved: false };
-        let (since_wall_ms, spared_plans) = (Since(since_wall_ms), Since::default());
+        let spared_plans = Default::default();
         self.apply(Command::ReceiveSignal { request: self.request(), signal, since_wall_ms, spared_plans })
     }
 
@@ -179,7 +179,7 @@ impl Writer {
             mode: Mode::Graceful,
             drill,
             queue,
-            salt: Since(format!("salt-{}", self.log.len())),
+            salt: format!("salt-{}", self.log.len()),
             not_before_wall_ms: Default::default(),
         };
         self.apply(start).expect("the run starts");
@@ -212,7 +212,7 @@ impl Writer {
                 cpus: 2,
                 memory_limit_kib: 1 << 20,
                 timeout_ms: 60_000,
-            }))),
+            })),
         };
         let (instance, key) = (instance(agent, "1"), self.key("site-1", step));
         self.apply(Command::Report { instance, key, ending }).expect("the report is recorded");
@@ -266,7 +266,7 @@ fn write_log(version: u32) -> Writer {
     let agent = writer.state.runs["site-1"].steps[4].attempts[0].instance.agent.clone();
     writer.apply(Command::Begin { instance: instance(&agent, "1"), key }).expect("the attempt begins");
     writer.apply(Command::ExpireAgent { instance: instance(&agent, "1") }).expect("the lease expires");
-    let question = writer.state.runs["site-1"].steps[4].question.clone().expect("the probe is asked");
+    let question = writer.state.runs["site-1"].steps[4].probing.clone().expect("the probe is asked");
     let key = AttemptKey { token: question.token, ..writer.key("site-1", "promote") };
     let (answer, reason) = (ProbeAnswer::DidNotHappen, "it is a replica".to_owned());
     let answer = Command::AnswerProbe { instance: question.instance, key, answer, reason };
@@ -297,7 +297,7 @@ fn write_log(version: u32) -> Writer {
         let unanswered_ms = BTreeMap::from([("south".to_owned(), 1500)]);
         let newer = u32::from(version >= 3);
         let coordinators = SilentCoordinators { stopped: newer, vanished: 2 * newer };
-        let update = ContactUpdate { heard_by, unanswered_ms, coordinators: Since(coordinators) };
+        let update = ContactUpdate { heard_by, unanswered_ms, coordinators };
         let seen = BTreeMap::from([("north".to_owned(), update)]);
         writer.apply(Command::ObserveRegions { seen }).expect("coordinators hear a region");
         for (kind, source) in AUTOMATIONS {
@@ -351,7 +351,7 @@ fn write_log(version: u32) -> Writer {
         let measurement =
             Measurement { wall_ms: 5, outputs, home_error: Some("e".into()), home_heard_wall_ms: Some(4) };
         state.add(&measurement, baton_plan::dataset::CopyMethod::Keys, None);
-        let generation = writer.state.automations.0.datasets.0["orders"].generation;
+        let generation = writer.state.automations.datasets["orders"].generation;
         let record = Command::RecordCopy { data: "orders".into(), copy: "west".into(), generation, state };
         writer.apply(record).expect("it is kept");
         writer
@@ -521,7 +521,7 @@ fn every_event(version: u32) -> Vec<Event> {
 fn write_run(state: &State, version: u32) -> ArchivedRun {
     let mut run = state.runs["site-2"].clone();
     let (at, ended) = (run.started, Arc::make_mut(&mut run));
-    every_event(version).into_iter().for_each(|event| ended.record(at, event, version));
+    every_event(version).into_iter().for_each(|event| ended.record(at, event, Rules::of(version)));
     (ended.status, ended.ended) = (Status::Undone, Some(at));
     ArchivedRun(run, FormatVersion(version))
 }

@@ -1,0 +1,113 @@
+//! Checks and stores triggers, notifications, drills and datasets.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use baton_plan::automation::{Kind, When};
+use baton_plan::{Automation, Plan};
+
+use crate::automations::state::Registered;
+use crate::log::{Answer, Moment, Rejection, Reply, Request};
+use crate::plans::kind::PlanKind;
+use crate::plans::versions::PlanVersion;
+use crate::state::State;
+
+/// The number of automations is limited, because many commands check each of them.
+const MAX_AUTOMATIONS: usize = 1000;
+
+impl State {
+    /// Keeps a checked trigger or notification, in place of an earlier one of its name.
+    pub(crate) fn register_automation(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        automation: &Automation,
+        source: &str,
+    ) -> Reply {
+        let name = automation.about().name.clone();
+        let place = (automation.kind(), name.clone());
+        let known = self.automations.by_name.get(&place).cloned();
+        if known.is_none() && self.automations.by_name.len() >= MAX_AUTOMATIONS {
+            return Err(Rejection::Refused(format!(
+                "there are {MAX_AUTOMATIONS} triggers, notifications and drills, which is the most; delete one that is not needed"
+            )));
+        }
+        // The plan that carries it out gets a name that no other plan can have.
+        let internal_plan = match automation {
+            Automation::Trigger(trigger) => {
+                self.check_trigger(trigger)?;
+                self.end_watch(at, &name);
+                match &trigger.when {
+                    When::Probe { plan, .. } => Some((PlanKind::Watch, Plan::clone(plan))),
+                    _ => None,
+                }
+            }
+            Automation::Notification(notification) => {
+                Some((PlanKind::Notification, Plan::clone(&notification.plan)))
+            }
+            Automation::Dataset(dataset) => {
+                self.register_dataset(at, dataset);
+                None
+            }
+            Automation::Drill(drill) => {
+                self.check_drill(drill)?;
+                Some((PlanKind::Drill, Plan::clone(&drill.plan)))
+            }
+        };
+        if let Some((kind, plan)) = internal_plan {
+            // A plan under a free name is never refused.
+            let _ = self.register_plan(at, request, &Plan { name: kind.plan(&name), ..plan }, source);
+        }
+        let unchanged =
+            known.as_ref().is_some_and(|known| known.source == source && known.automation == *automation);
+        if !unchanged {
+            let known = known.map(|known| (known.has_fired, known.firings.clone(), known.disabled.clone()));
+            // A region that returned before the trigger was registered does not fire it.
+            let awaited = automation.awaited_return();
+            let is_over = awaited.is_some_and(|region| self.contacts.returned.contains_key(region));
+            let (has_fired, firings, disabled) = known.unwrap_or((is_over, VecDeque::new(), None));
+            let automation = automation.clone();
+            let source = source.to_owned();
+            let operator = request.operator.clone();
+            let due_wall_ms = match &automation {
+                Automation::Drill(drill) => drill.next_start_ms(at.stamp.wall_ms).unwrap_or(0),
+                _ => 0,
+            };
+            let salt = request.id.clone();
+            let one = Registered {
+                automation,
+                source,
+                operator,
+                at,
+                disabled,
+                has_fired,
+                due_wall_ms,
+                firings,
+                salt,
+                held_reports: Default::default(),
+                heard_again_ms: Default::default(),
+            };
+            self.automations.by_name.insert(place, Arc::new(one));
+        }
+        if self.rules().has_lasting_conditions() && automation.kind() == Kind::Trigger {
+            self.ask_if_condition_holds(at, &name);
+        }
+        self.review_automations(at);
+        Ok(Answer::Registered { name, version: 1, unchanged })
+    }
+
+    /// The newest version of the plan that a trigger or a drill names.
+    pub(crate) fn require_plan(&self, plan: &str) -> Result<&Arc<PlanVersion>, Rejection> {
+        let why = || format!("there is no plan `{plan}`; register it first, with `baton plan register FILE`");
+        self.newest_version(plan).ok_or_else(|| Rejection::NotFound(why()))
+    }
+
+    /// Finds an automation by kind and name.
+    pub(crate) fn registered(&self, kind: Kind, name: &str) -> Result<&Arc<Registered>, Rejection> {
+        let word = kind.word();
+        let command = kind.command();
+        self.automations.get(kind, name).ok_or_else(|| {
+            Rejection::NotFound(format!("there is no {word} `{name}`; `baton {command} list` shows them"))
+        })
+    }
+}

@@ -1,0 +1,6 @@
+//! The leader's term, the cluster version, and the receipts of requests.
+
+pub(crate) mod once;
+pub mod requests;
+pub(crate) mod term;
+pub(crate) mod version;

@@ -1,0 +1,27 @@
+//! Raises the cluster version.
+
+use baton_plan::stored::{FormatVersion, NEWEST};
+
+use crate::log::{Answer, Moment, Rejection, Reply};
+use crate::state::State;
+
+impl State {
+    /// Raises the cluster version. It applies from the next command on.
+    pub(crate) fn raise_version(&mut self, at: Moment, to: u32) -> Reply {
+        let before = self.rules();
+        let now = before.version();
+        if to > now + 1 || to > NEWEST {
+            return Err(Rejection::Refused(format!(
+                "cluster version {to} does not follow version {now}; versions are finalized one after the other"
+            )));
+        }
+        self.version = FormatVersion(now.max(to));
+        if !before.has_lasting_conditions() && self.rules().has_lasting_conditions() {
+            self.adopt_alerts();
+        }
+        if !before.reconciles_finally() && self.rules().reconciles_finally() {
+            self.reconciliation.finally_named_from = Some(at.index);
+        }
+        Ok(Answer::Done)
+    }
+}

@@ -1,0 +1,354 @@
+//! What the copies of datasets would lose now, and what is wrong with them.
+
+use std::collections::BTreeMap;
+
+use baton_plan::Automation;
+use baton_plan::automation::Kind;
+use baton_plan::dataset::{CopyMethod, DataCopy, Dataset};
+use baton_plan::duration::format;
+use baton_plan::expression::CopyFacts;
+use baton_plan::plan::Plan;
+
+use crate::data::state::{
+    Basis, CopyProblem, CopyState, DatasetState, HOUR_MS, LAST_WRITE_MS, Sample, elapsed_ms,
+};
+use crate::plans::kind::PlanKind;
+use crate::state::State;
+
+/// How often an unchanged value is written to the log.
+const RECORD_INTERVAL_MS: u64 = 60_000;
+/// How much later than expected a value may arrive before it counts as old.
+const GRACE_MS: u64 = 30_000;
+
+/// One copy of a registered dataset.
+#[derive(Debug, Clone, Copy)]
+pub struct CopyRef<'a> {
+    /// The dataset's file.
+    pub dataset: &'a Dataset,
+    /// Its home and measurements.
+    pub state: &'a DatasetState,
+    /// The copy's region.
+    pub region: &'a str,
+    /// The copy's entry in the file.
+    pub copy: &'a DataCopy,
+    /// When the coordinators last heard the home's region, if it is silent.
+    pub home_lost_wall_ms: Option<i64>,
+}
+
+/// What is known of a copy at one moment.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct CopyStatus {
+    /// When it was measured.
+    pub measured_wall_ms: Option<i64>,
+    /// How long ago that was.
+    pub age_ms: Option<u64>,
+    /// Whether newer measurements have failed or are missing.
+    pub is_old: bool,
+    /// The last known lag, however old it is.
+    pub behind_ms: Option<u64>,
+    /// The largest lag of the last 24 hours.
+    pub worst_ms: Option<u64>,
+    /// How much a promotion would lose at most; `None` if that is unknown.
+    pub loss_ms: Option<u64>,
+    /// Whether the copy is synchronous; `None` if that was not measured.
+    pub sync: Option<bool>,
+    /// Whether it meets the conditions for a takeover, whatever it would lose.
+    pub is_ready: bool,
+    /// What is wrong with it.
+    pub problems: Vec<CopyProblem>,
+}
+
+/// What a plan would lose of one dataset.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DataLoss {
+    /// The dataset.
+    pub data: String,
+    /// The region of the copy that the plan promotes.
+    pub copy: String,
+    /// How much would be lost; `None` if that is unknown.
+    pub ms: Option<u64>,
+    /// How much may be lost.
+    pub objective_ms: Option<u64>,
+}
+
+/// What a plan would lose, and what is wrong with the copies that it promotes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DataRisk {
+    /// One entry for each dataset that would move.
+    pub losses: Vec<DataLoss>,
+    /// The problems.
+    pub problems: Vec<CopyProblem>,
+}
+
+impl State {
+    /// The file and the state of a dataset.
+    pub fn dataset(&self, name: &str) -> Option<(&Dataset, &DatasetState)> {
+        let state = self.automations.datasets.get(name)?;
+        match &self.automations.get(Kind::Dataset, name)?.automation {
+            Automation::Dataset(dataset) => Some((dataset, state)),
+            _ => None,
+        }
+    }
+
+    /// The copies of a dataset outside of its current home.
+    pub fn copies(&self, name: &str) -> Vec<CopyRef<'_>> {
+        let Some((dataset, state)) = self.dataset(name) else { return Vec::new() };
+        let home_lost_wall_ms = self.lost_since_wall_ms(&state.home);
+        let copies = dataset.copies.iter().filter(|(region, _)| **region != state.home);
+        copies.map(|(region, copy)| CopyRef { dataset, state, region, copy, home_lost_wall_ms }).collect()
+    }
+
+    /// The copies of all datasets.
+    pub fn all_copies(&self) -> impl Iterator<Item = CopyRef<'_>> {
+        self.automations.datasets.keys().flat_map(|name| self.copies(name))
+    }
+
+    /// One copy of a dataset.
+    pub fn copy(&self, name: &str, region: &str) -> Option<CopyRef<'_>> {
+        self.copies(name).into_iter().find(|copy| copy.region == region)
+    }
+
+    /// The plans whose newest version recovers a dataset.
+    pub fn plans_recovering(&self, name: &str) -> Vec<String> {
+        let newest = self.plans.iter().filter_map(|(plan, history)| Some((plan, history.version(None)?)));
+        let recovering =
+            newest.filter(|(_, version)| version.plan.data.0.iter().any(|data| data.name == name));
+        recovering.map(|(plan, _)| plan.clone()).filter(|plan| !PlanKind::of(plan).is_internal()).collect()
+    }
+
+    /// When a region was last heard, if it is silent or was declared lost.
+    pub fn lost_since_wall_ms(&self, region: &str) -> Option<i64> {
+        let silent_ms = self.contacts.by_region.get(region).and_then(|contact| contact.last_answer_wall_ms);
+        silent_ms.or_else(|| Some(self.lost.get(region)?.at.stamp.wall_ms))
+    }
+
+    /// What a run of a plan with these parameters would lose if it started now, after the loss of the region `if_lost`.
+    pub fn data_risk(
+        &self,
+        plan: &Plan,
+        params: &BTreeMap<String, String>,
+        if_lost: Option<&str>,
+        now_wall_ms: i64,
+    ) -> DataRisk {
+        let mut risk = DataRisk::default();
+        for data in &plan.data.0 {
+            let name = &data.name;
+            let Some((dataset, state)) = self.dataset(name) else {
+                let what = format!("dataset {name} is not registered");
+                risk.problems.push(CopyProblem { what, next: "baton data register FILE".into() });
+                continue;
+            };
+            let next = format!("baton data show {name}");
+            let Some(region) = dataset.target(&state.home, plan, data.step, params) else {
+                let what = format!("{name} has no copy in a region in which the plan acts");
+                risk.problems.push(CopyProblem { what, next });
+                continue;
+            };
+            let Some(copy) = self.copy(name, &region) else { continue };
+            let status = copy.status(now_wall_ms);
+            let objective_ms = dataset.objective_ms(plan);
+            let is_lost_too = if_lost == Some(region.as_str());
+            let missed = objective_ms.filter(|objective_ms| status.loss_ms > Some(*objective_ms));
+            if is_lost_too {
+                let what = format!("the copy of {name} in {region} would be lost with its region");
+                risk.problems.push(CopyProblem { what, next });
+            } else if let Some(ms) = missed.filter(|_| status.problems.is_empty()) {
+                let what = format!("the copy of {name} in {region} would lose more than {}", format(ms));
+                risk.problems.push(CopyProblem { what, next });
+            }
+            risk.problems.extend(status.problems);
+            let ms = status.loss_ms.filter(|_| !is_lost_too);
+            risk.losses.push(DataLoss { data: name.clone(), copy: region, ms, objective_ms });
+        }
+        risk
+    }
+}
+
+impl CopyRef<'_> {
+    /// The pause between two measurements, in milliseconds.
+    pub fn interval_ms(&self) -> u64 {
+        self.dataset.interval_ms(self.copy)
+    }
+
+    /// The measurements in the log.
+    pub fn recorded(&self) -> Option<&CopyState> {
+        self.state.copies.get(self.region)
+    }
+
+    /// What the log says about the copy.
+    pub fn status(&self, now_wall_ms: i64) -> CopyStatus {
+        self.status_of(self.recorded().unwrap_or(&CopyState::default()), now_wall_ms)
+    }
+
+    /// Whether newer measurements belong in the log: once a minute, and whenever they change what people are told.
+    pub fn needs_record(&self, newer: &CopyState, now_wall_ms: i64) -> bool {
+        let old = self.status(now_wall_ms);
+        let new = self.status_of(newer, now_wall_ms);
+        let differs = |old_ms: Option<u64>, new_ms: Option<u64>| match (old_ms, new_ms) {
+            (Some(old_ms), Some(new_ms)) => {
+                old_ms.abs_diff(new_ms) > (self.interval_ms() / 2).max(old_ms / 10)
+            }
+            _ => old_ms != new_ms,
+        };
+        let is_due = old.age_ms >= Some(RECORD_INTERVAL_MS) && new.measured_wall_ms != old.measured_wall_ms;
+        is_due
+            || differs(old.behind_ms, new.behind_ms)
+            || differs(old.loss_ms, new.loss_ms)
+            || (old.sync, old.is_old, &old.problems) != (new.sync, new.is_old, &new.problems)
+    }
+
+    /// What these measurements say about the copy.
+    pub fn status_of(&self, known: &CopyState, now_wall_ms: i64) -> CopyStatus {
+        let home_lost_wall_ms = known.home_lost_wall_ms(self.home_lost_wall_ms);
+        CopyRef { home_lost_wall_ms, ..*self }.assess(known, now_wall_ms)
+    }
+
+    fn assess(&self, known: &CopyState, now_wall_ms: i64) -> CopyStatus {
+        let mut status = match known.sample(self.home_lost_wall_ms) {
+            Some(sample) => self.estimate(known, sample, now_wall_ms),
+            None => CopyStatus::default(),
+        };
+        let today = known.worst_ms.range(now_wall_ms / HOUR_MS - 23..);
+        status.worst_ms = today.map(|(_, ms)| *ms).max().max(status.behind_ms.filter(|_| !status.is_old));
+        status.problems = self.obstacles(known, &status, now_wall_ms);
+        status.is_ready = status.problems.is_empty();
+        let lag_problems = self.lag_problems(known, &status);
+        status.problems.extend(lag_problems);
+        status
+    }
+
+    fn max_age_ms(&self) -> u64 {
+        RECORD_INTERVAL_MS + 2 * self.interval_ms() + GRACE_MS
+    }
+
+    /// When the home took its last write, if it is gone. A database can outlive Baton's processes in its region.
+    fn last_write_wall_ms(&self, known: &CopyState, sample: Sample) -> Option<i64> {
+        let silent_ms = self.home_lost_wall_ms?.saturating_add(LAST_WRITE_MS);
+        let received_ms = sample.wall_ms.saturating_sub_unsigned(sample.loss_ms);
+        let alive_ms = match sample.basis {
+            Basis::Unstated => None,
+            Basis::Home | Basis::Age => known.confirmed_wall_ms.max(Some(received_ms)),
+        };
+        let outlived_ms = alive_ms.filter(|alive_ms| *alive_ms > silent_ms);
+        Some(outlived_ms.map_or(silent_ms, |alive_ms| alive_ms.saturating_add_unsigned(self.interval_ms())))
+    }
+
+    fn estimate(&self, known: &CopyState, sample: Sample, now_wall_ms: i64) -> CopyStatus {
+        let last_write_ms = self.last_write_wall_ms(known, sample);
+        let until_ms = last_write_ms.map_or(now_wall_ms, |last_ms| last_ms.min(now_wall_ms));
+        // An age grows until the home stops writing, and no further.
+        let at_end = |lag_ms: u64| {
+            let aged_ms = elapsed_ms(sample.wall_ms.saturating_sub_unsigned(lag_ms), until_ms);
+            match sample.basis {
+                Basis::Age if self.copy.by.is_periodic() => aged_ms,
+                Basis::Age => lag_ms.min(aged_ms),
+                Basis::Unstated | Basis::Home => lag_ms,
+            }
+        };
+        let is_current = |wall_ms: i64| elapsed_ms(wall_ms, until_ms) <= self.max_age_ms();
+        let failed_early = |(since_ms, _): &(i64, String)| {
+            self.home_lost_wall_ms.is_none_or(|lost_ms| {
+                *since_ms < lost_ms || sample.basis == Basis::Home && sample.wall_ms > lost_ms
+            })
+        };
+        let is_known = is_current(sample.wall_ms) && !known.failure.as_ref().is_some_and(failed_early);
+        let sync = known.sync.filter(|(wall_ms, _)| is_known && is_current(*wall_ms)).map(|(_, sync)| sync);
+        let age_ms = elapsed_ms(sample.wall_ms, now_wall_ms);
+        CopyStatus {
+            measured_wall_ms: Some(sample.wall_ms),
+            age_ms: Some(age_ms),
+            is_old: known.failure.is_some() || age_ms > self.max_age_ms(),
+            behind_ms: Some(at_end(sample.behind_ms)),
+            loss_ms: is_known.then(|| if sync == Some(true) { 0 } else { at_end(sample.loss_ms) }),
+            sync,
+            ..CopyStatus::default()
+        }
+    }
+
+    fn problem(&self, predicate: &str) -> CopyProblem {
+        let name = &self.dataset.about.name;
+        let what = format!("the copy of {name} in {} {predicate}", self.region);
+        CopyProblem { what, next: format!("baton data show {name}") }
+    }
+
+    /// Why the copy could not take over, whatever its lag is.
+    fn obstacles(&self, known: &CopyState, status: &CopyStatus, now_wall_ms: i64) -> Vec<CopyProblem> {
+        let mut problems = Vec::new();
+        if let Some(CopyProblem { what, next }) = &known.problem {
+            let problem = self.problem(&format!("cannot take over: {what}"));
+            let next = if next.is_empty() { problem.next } else { next.clone() };
+            problems.push(CopyProblem { next, what: problem.what });
+        }
+        let unmeasured = match &known.failure {
+            Some((_, reason)) if known.problem.as_ref().is_some_and(|problem| problem.what == *reason) => {
+                None
+            }
+            Some((_, reason)) => Some(format!("cannot be measured: {reason}")),
+            None if self.copy.behind.is_none() => {
+                Some("is not measured: its entry has no `behind`".to_owned())
+            }
+            None if status.behind_ms.is_none() => Some("has not been measured yet".to_owned()),
+            None => status.loss_ms.is_none().then(|| "has no recent measurement".to_owned()),
+        };
+        problems.extend(unmeasured.map(|predicate| self.problem(&predicate)));
+        if let (CopyMethod::Keys, Some(every_ms), Some(_)) =
+            (self.copy.by, self.copy.every_ms, status.loss_ms)
+        {
+            let until_ms = self.home_lost_wall_ms.or(status.measured_wall_ms).unwrap_or(now_wall_ms);
+            if known.compared_wall_ms.is_none_or(|wall_ms| elapsed_ms(wall_ms, until_ms) > every_ms) {
+                let stale =
+                    format!("may have deleted rows: no comparison is newer than {}", format(every_ms));
+                problems.push(self.problem(&stale));
+            }
+        }
+        let made_ms =
+            known.samples.last().map(|sample| sample.wall_ms.saturating_sub_unsigned(sample.loss_ms));
+        let moved_ms = self.state.moved_by.as_ref().map(|(_, wall_ms)| *wall_ms);
+        if self.copy.by.is_periodic() && made_ms.is_some() && made_ms < moved_ms {
+            problems.push(self.problem(&format!("was made before the home moved to {}", self.state.home)));
+        }
+        problems
+    }
+
+    /// In which ways the copy is further behind than its entry allows.
+    fn lag_problems(&self, known: &CopyState, status: &CopyStatus) -> Vec<CopyProblem> {
+        let (Some(behind_ms), Some(loss_ms)) = (status.behind_ms, status.loss_ms) else { return Vec::new() };
+        let mut predicates = Vec::new();
+        // `plan check` reports a schedule that can never meet the objective. A lasting alarm would hide a missed copy.
+        let rpo_ms = self.dataset.rpo_ms.filter(|ms| !self.copy.by.is_periodic() || self.copy.can_meet(*ms));
+        if let Some(every_ms) = self.copy.every_ms.filter(|every_ms| behind_ms > 2 * every_ms) {
+            predicates.push(format!("is behind by more than twice its interval of {}", format(every_ms)));
+        } else if let Some(rpo_ms) = rpo_ms.filter(|rpo_ms| loss_ms > *rpo_ms) {
+            predicates.push(format!("is behind by more than the objective of {}", format(rpo_ms)));
+        } else if rpo_ms
+            .is_some_and(|rpo_ms| behind_ms - loss_ms.min(behind_ms) > rpo_ms.max(self.interval_ms()))
+            && known.home_error.is_none()
+        {
+            predicates.push("has received writes that it has not applied in time".to_owned());
+        }
+        if self.copy.sync && status.sync == Some(false) {
+            predicates.push("is not synchronous".to_owned());
+        } else if self.copy.sync && status.sync.is_none() && (loss_ms > 0 || known.home_error.is_some()) {
+            predicates.push("is not known to be synchronous".to_owned());
+        }
+        let matters = !predicates.is_empty() || loss_ms > self.max_age_ms();
+        if let Some(error) = known.home_error.as_ref().filter(|_| matters && self.home_lost_wall_ms.is_none())
+        {
+            predicates.push(format!("cannot be compared with its home: {error}"));
+        }
+        predicates.iter().map(|predicate| self.problem(predicate)).collect()
+    }
+}
+
+impl CopyStatus {
+    /// The values for conditions.
+    pub fn facts(&self) -> CopyFacts {
+        CopyFacts {
+            behind_ms: self.loss_ms.and(self.behind_ms),
+            loss_ms: self.loss_ms,
+            age_ms: self.age_ms,
+            sync: self.sync == Some(true),
+            ready: self.is_ready,
+        }
+    }
+}

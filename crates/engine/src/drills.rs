@@ -1,0 +1,11 @@
+//! Drills: schedules, checks, faults, and giving way to real runs.
+
+pub(crate) mod alerts;
+pub(crate) mod checks;
+pub(crate) mod faults;
+pub(crate) mod give_way;
+pub(crate) mod missed_fault;
+pub(crate) mod prepare;
+pub(crate) mod real_runs;
+pub(crate) mod schedule;
+pub(crate) mod state;

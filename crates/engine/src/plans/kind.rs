@@ -1,0 +1,58 @@
+//! The kinds of plans. Baton makes plans from parts of other files, and stores each as `KIND:NAME`. The name of a registered
+//! plan has no colon.
+
+/// Where a plan comes from, and so what its runs are for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PlanKind {
+    /// Somebody registered it.
+    Registered,
+    /// It carries out a registered drill.
+    Drill,
+    /// It holds the `finally` steps of a plan.
+    Finally,
+    /// It asks the probe of a trigger.
+    Watch,
+    /// It sends a notification.
+    Notification,
+}
+
+const PREFIXES: [(PlanKind, &str); 4] = [
+    (PlanKind::Drill, "drill:"),
+    (PlanKind::Finally, "finally:"),
+    (PlanKind::Watch, "watch:"),
+    (PlanKind::Notification, "notification:"),
+];
+
+impl PlanKind {
+    /// The kind of a plan.
+    pub fn of(plan: &str) -> PlanKind {
+        PREFIXES
+            .iter()
+            .find(|(_, prefix)| plan.starts_with(prefix))
+            .map_or(PlanKind::Registered, |(kind, _)| *kind)
+    }
+
+    /// The name of the plan of this kind that is made from the file of this name.
+    pub(crate) fn plan(self, file: &str) -> String {
+        format!("{}{file}", self.prefix())
+    }
+
+    /// The name of the file that a plan is made from, if the plan is of this kind.
+    pub(crate) fn file(self, plan: &str) -> Option<&str> {
+        plan.strip_prefix(self.prefix())
+    }
+
+    /// Whether its runs are listed only when the plan is named.
+    pub fn is_unlisted(self) -> bool {
+        matches!(self, PlanKind::Watch | PlanKind::Notification)
+    }
+
+    /// Whether only Baton starts its runs.
+    pub fn is_internal(self) -> bool {
+        self.is_unlisted() || self == PlanKind::Finally
+    }
+
+    fn prefix(self) -> &'static str {
+        PREFIXES.iter().find(|(kind, _)| *kind == self).map_or("", |(_, prefix)| prefix)
+    }
+}

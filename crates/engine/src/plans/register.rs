@@ -1,0 +1,65 @@
+//! Stores a new version of a plan.
+
+use std::sync::Arc;
+
+use baton_plan::StepTemplate;
+use baton_plan::plan::Plan;
+
+use crate::log::{Answer, Moment, Reply, Request};
+use crate::plans::kind::PlanKind;
+use crate::plans::versions::{PlanVersion, TemplateVersion};
+use crate::state::State;
+
+impl State {
+    /// Keeps a checked plan as a new version, unless it is the same as the newest.
+    pub(crate) fn register_plan(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        plan: &Plan,
+        source: &str,
+    ) -> Reply {
+        let history = self.plans.entry(plan.name.clone()).or_default();
+        let newest = history.versions.last();
+        let unchanged = newest.is_some_and(|newest| newest.source == source && newest.plan == *plan);
+        if !unchanged {
+            let version = history.versions.len() as u32 + 1;
+            let kept =
+                PlanVersion::new(version, plan.clone(), source.to_owned(), at, request.operator.clone());
+            history.versions.push(Arc::new(kept));
+        }
+        let version = history.versions.len() as u32;
+        self.delete_old_versions(&plan.name);
+        if let Some(finally) = plan.finally.0.as_deref().filter(|_| !unchanged) {
+            let name = PlanKind::Finally.plan(&plan.name);
+            let _ = self.register_plan(at, request, &Plan { name, ..finally.clone() }, source);
+        }
+        Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
+    }
+}
+
+impl State {
+    /// Keeps a checked step template as a new version, unless it is the same as the newest. Plans keep the version that
+    /// they were checked with.
+    pub(crate) fn register_template(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        template: &StepTemplate,
+        source: &str,
+    ) -> Reply {
+        let versions = self.templates.entry(template.name.clone()).or_default();
+        let unchanged = versions.last().is_some_and(|newest| newest.source == source);
+        if !unchanged {
+            versions.push(Arc::new(TemplateVersion {
+                version: versions.len() as u32 + 1,
+                template: template.clone(),
+                source: source.to_owned(),
+                registered: at,
+                operator: request.operator.clone(),
+            }));
+        }
+        let version = versions.len() as u32;
+        Ok(Answer::Registered { name: template.name.clone(), version, unchanged })
+    }
+}

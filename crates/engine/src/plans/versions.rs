@@ -1,0 +1,153 @@
+//! Registered plans and step templates, with all of their versions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use baton_plan::StepTemplate;
+use baton_plan::graph::Graph;
+use baton_plan::plan::{Plan, StepIndex};
+use baton_plan::stored::since_3;
+use serde::{Deserialize, Serialize};
+
+use crate::log::Moment;
+
+/// One version of a plan, with its graph.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(from = "Stored", into = "Stored")]
+pub struct PlanVersion {
+    /// Counted from 1.
+    pub version: u32,
+    /// The checked plan.
+    pub plan: Plan,
+    /// The text as written.
+    pub source: String,
+    /// When it was registered.
+    pub registered: Moment,
+    /// Who registered it.
+    pub operator: String,
+    /// The dependency graph, derived from the plan.
+    pub graph: Graph,
+    by_name: BTreeMap<String, StepIndex>,
+    /// Steps that isolate a region.
+    pub(crate) isolating: Vec<StepIndex>,
+}
+
+/// The stored part; the rest is derived.
+#[derive(Clone, Serialize, Deserialize)]
+struct Stored {
+    version: u32,
+    plan: Plan,
+    source: String,
+    registered: Moment,
+    operator: String,
+}
+
+impl PlanVersion {
+    /// Creates a version and derives its graph.
+    pub fn new(version: u32, plan: Plan, source: String, registered: Moment, operator: String) -> Self {
+        let graph = Graph::of(&plan);
+        let names = plan.steps.iter().enumerate();
+        let by_name = names.map(|(index, step)| (step.name.clone(), index)).collect();
+        let isolating = (0..plan.steps.len()).filter(|index| plan.steps[*index].isolates.0.is_some());
+        let isolating = isolating.collect();
+        PlanVersion { version, plan, source, registered, operator, graph, by_name, isolating }
+    }
+
+    /// The same version without what only its runs need.
+    fn without_content(&self) -> PlanVersion {
+        let mut plan = self.plan.clone();
+        plan.steps.clear();
+        plan.params.clear();
+        (plan.finally.0, plan.description) = (None, None);
+        plan.outputs.0.clear();
+        plan.rules.0.clear();
+        plan.profiles.0.clear();
+        PlanVersion::new(self.version, plan, String::new(), self.registered, self.operator.clone())
+    }
+
+    /// Whether its content was deleted, because no run of it is kept.
+    pub fn is_deleted(&self) -> bool {
+        self.source.is_empty() && self.plan.steps.is_empty()
+    }
+
+    /// Finds a step by its name.
+    pub fn step(&self, name: &str) -> Option<StepIndex> {
+        self.by_name.get(name).copied()
+    }
+}
+
+impl PartialEq for PlanVersion {
+    fn eq(&self, other: &Self) -> bool {
+        self.version == other.version && self.source == other.source && self.plan == other.plan
+    }
+}
+
+impl From<Stored> for PlanVersion {
+    fn from(stored: Stored) -> Self {
+        let Stored { version, plan, source, registered, operator } = stored;
+        PlanVersion::new(version, plan, source, registered, operator)
+    }
+}
+
+impl From<PlanVersion> for Stored {
+    fn from(kept: PlanVersion) -> Self {
+        let PlanVersion { version, plan, source, registered, operator, .. } = kept;
+        Stored { version, plan, source, registered, operator }
+    }
+}
+
+/// All plans by name.
+pub type Plans = BTreeMap<String, PlanHistory>;
+
+/// One version of a step template.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TemplateVersion {
+    /// Counted from 1.
+    pub version: u32,
+    /// The checked template.
+    pub template: StepTemplate,
+    /// The text as written.
+    pub source: String,
+    /// When it was registered.
+    pub registered: Moment,
+    /// Who registered it.
+    pub operator: String,
+}
+
+/// All versions of one plan.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct PlanHistory {
+    /// Oldest first; version n is at index n - 1.
+    pub versions: Vec<Arc<PlanVersion>>,
+    /// How many of its runs have got a number. From cluster version 3 on, runs of `finally` get none.
+    pub runs: u64,
+    /// By version: the cluster time at which the last run ended that had used it.
+    #[serde(with = "since_3")]
+    pub used_ms: BTreeMap<u32, u64>,
+}
+
+/// The assumed longest run. A version without a recorded last use counts as used for this long after it was replaced.
+const MAX_RUN_MS: u64 = 90 * 24 * 3_600_000;
+
+impl PlanHistory {
+    /// The given version, or the newest.
+    pub fn version(&self, version: Option<u32>) -> Option<&Arc<PlanVersion>> {
+        match version {
+            None => self.versions.last(),
+            Some(number) => self.versions.get((number as usize).checked_sub(1)?),
+        }
+    }
+
+    /// Deletes the content of versions whose last run ended before this cluster time. The newest one stays.
+    pub(crate) fn delete_old(&mut self, until_ms: u64, is_in_use: impl Fn(u32) -> bool) {
+        let later: Vec<_> = self.versions.iter().skip(1).map(|next| next.registered.stamp.time_ms).collect();
+        for (version, replaced_ms) in self.versions.iter_mut().zip(later) {
+            let used_ms = self.used_ms.get(&version.version).copied();
+            let used_ms = used_ms.unwrap_or(replaced_ms.saturating_add(MAX_RUN_MS));
+            if used_ms.max(replaced_ms) < until_ms && !version.is_deleted() && !is_in_use(version.version) {
+                *version = Arc::new(version.without_content());
+                self.used_ms.remove(&version.version);
+            }
+        }
+    }
+}

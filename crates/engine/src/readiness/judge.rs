@@ -1,0 +1,133 @@
+//! Turns a survey, the answers of agents and a forecast into a result.
+
+use baton_plan::duration;
+use baton_plan::shell::quoted;
+
+use crate::effect::query::{Query, QueryAnswer, Unanswered};
+use crate::readiness::scenario::{StepCheck, Survey};
+use crate::readiness::state::{CheckResult, Problem};
+use crate::run::forecast::DurationRange;
+
+/// Results are replicated, so their size is limited.
+const MAX_PROBLEMS: usize = 50;
+
+/// The forecast of a recovery that succeeds in the simulation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Outlook {
+    /// How long it takes.
+    pub takes: DurationRange,
+    /// The median time without the waits for people, which are mostly guessed.
+    pub work_ms: u64,
+}
+
+impl Survey {
+    /// The result of the check. `answer` returns what an agent has answered to one of [`Survey::queries`].
+    pub fn judge(
+        &self,
+        answer: impl Fn(&str, &Query) -> Result<QueryAnswer, Unanswered>,
+        outlook: Option<Outlook>,
+        wall_ms: i64,
+    ) -> CheckResult {
+        let mut problems = self.problems.clone();
+        let mut warnings = self.warnings.clone();
+        let mut unchecked = self.unchecked.clone();
+        if outlook.is_some() { &mut warnings } else { &mut problems }.extend(self.stranded.iter().cloned());
+        for check in &self.checks {
+            let (failed, unanswered) = self.judge_step(check, &answer);
+            if check.optional { &mut warnings } else { &mut problems }.extend(failed);
+            for problem in unanswered.into_iter().filter(|_| !check.optional) {
+                if !unchecked.iter().any(|known| known.agent == problem.agent) {
+                    unchecked.push(problem);
+                }
+            }
+        }
+        // A recovery that cannot work has no duration.
+        let outlook = outlook.filter(|_| problems.is_empty());
+        if let (Some(outlook), Some(objective_ms)) = (outlook, self.version.plan.recovery.rto_ms()) {
+            let objective = duration::format(objective_ms);
+            let next = self.simulate_command();
+            if outlook.work_ms > objective_ms {
+                let what = format!("it would take longer than its objective of {objective}");
+                problems.push(Problem::new(what, next));
+            } else if outlook.takes.p90_ms > objective_ms {
+                let what = format!("it may take longer than its objective of {objective}");
+                warnings.push(Problem::new(what, next));
+            }
+        }
+        let ready = if problems.is_empty() { unchecked.is_empty().then_some(true) } else { Some(false) };
+        problems.extend(unchecked);
+        CheckResult {
+            version: self.version.version,
+            if_lost: self.if_lost.clone(),
+            ready,
+            takes: outlook.map(|outlook| outlook.takes),
+            problems: self.truncate(problems),
+            warnings: self.truncate(warnings),
+            children_with_data: self.children_with_data.clone(),
+            wall_ms,
+        }
+    }
+
+    /// The first failure on each agent, and the agents without an answer.
+    fn judge_step(
+        &self,
+        check: &StepCheck,
+        answer: impl Fn(&str, &Query) -> Result<QueryAnswer, Unanswered>,
+    ) -> (Vec<Problem>, Vec<Problem>) {
+        let mut failed = Vec::new();
+        let mut unanswered = Vec::new();
+        for agent in check.agents.iter() {
+            let problem = |what: String, next: String| Problem {
+                step: Some(check.step.clone()),
+                region: Some(check.region.clone()),
+                agent: Some(agent.clone()),
+                what,
+                next,
+            };
+            let answers: Vec<_> = check.queries.iter().map(|query| answer(agent, query)).collect();
+            if let Some(failure) = answers.iter().flatten().find(|answer| !answer.succeeded) {
+                let what = match failure.message.as_str() {
+                    bare if bare.starts_with("exited with") || bare.starts_with("timed out") => {
+                        format!("its check {bare} on {agent}")
+                    }
+                    missing if missing.ends_with("is not installed") => format!("{missing} on {agent}"),
+                    message => format!("{message} (on {agent})"),
+                };
+                failed.push(problem(what, self.scenario.command()));
+            } else if let Some(Err(cause)) = answers.iter().find(|answer| answer.is_err()) {
+                let next = match cause {
+                    Unanswered::OldAgent | Unanswered::NotConnected => "baton agent list".to_owned(),
+                    Unanswered::Busy(_) | Unanswered::Silent => self.scenario.command(),
+                };
+                unanswered.push(problem(format!("agent {agent} {cause}"), next));
+            }
+        }
+        // If another agent has passed, the plan works as soon as the step cannot go to this one.
+        if failed.len() + unanswered.len() < check.agents.len() {
+            for Problem { agent, next, .. } in &mut failed {
+                let agent = quoted(agent.as_deref().unwrap_or_default());
+                *next = format!("baton agent drain {agent} --reason readiness");
+            }
+        }
+        (failed, unanswered)
+    }
+
+    fn simulate_command(&self) -> String {
+        let lost = self.if_lost.iter().filter(|region| self.slots.contains_key(*region));
+        let lost: String = lost.map(|region| format!(" --what-if region.{region}=lost")).collect();
+        format!("baton plan simulate {}{}{lost}", self.scenario.plan, self.flags)
+    }
+
+    /// The command that practises the plan with the same parameters.
+    pub fn drill_command(&self) -> String {
+        format!("baton drill run {}{}", self.scenario.plan, self.flags)
+    }
+
+    fn truncate(&self, mut problems: Vec<Problem>) -> Vec<Problem> {
+        if problems.len() > MAX_PROBLEMS {
+            let more = problems.drain(MAX_PROBLEMS - 1..).count();
+            problems.push(Problem::new(format!("and {more} more"), self.scenario.command()));
+        }
+        problems
+    }
+}

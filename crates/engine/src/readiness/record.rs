@@ -1,0 +1,66 @@
+//! Records what is known about the readiness of plans: the results of checks, and the outcomes of runs.
+
+use baton_plan::automation::NotificationEvent;
+use baton_plan::plan::Plan;
+
+use crate::log::{Answer, Moment, Rejection, Reply, RunStatus};
+use crate::plans::kind::PlanKind;
+use crate::readiness::state::{CheckResult, Problem, Success};
+use crate::run::forecast::Objective;
+use crate::run::state::Run;
+use crate::state::State;
+use crate::triggers::notify::NotificationMessage;
+
+impl State {
+    pub(crate) fn record_readiness(&mut self, at: Moment, plan: &str, result: &CheckResult) -> Reply {
+        let newest = self.newest_version(plan);
+        if newest.is_none_or(|newest| newest.version != result.version) {
+            return Err(Rejection::Refused(format!("plan `{plan}` has changed since it was checked")));
+        }
+        let before = self.readiness.results.insert(plan.to_owned(), result.clone());
+        let known = before.filter(|before| before.ready == Some(false)).map(|before| before.problems);
+        let is_known = |problem: &Problem| {
+            known.iter().flatten().any(|known| (&known.step, &known.agent) == (&problem.step, &problem.agent))
+        };
+        let new = result.problems.iter().find(|problem| !is_known(problem));
+        if let (Some(false), Some(problem)) = (result.ready, new) {
+            let message = NotificationMessage {
+                plan: plan.to_owned(),
+                step: problem.step.clone().unwrap_or_default(),
+                region: problem.region.clone().unwrap_or_default(),
+                reason: problem.what.clone(),
+                next: problem.next.clone(),
+                ..NotificationMessage::of(NotificationEvent::NotReady, &format!("{plan}/{}", at.index))
+            };
+            self.notify(at, &message);
+        }
+        Ok(Answer::Done)
+    }
+
+    /// Remembers when a plan was last practised, and whether it met its objective.
+    pub(crate) fn note_outcome(&mut self, run: &Run, plan: &Plan, at: Moment) {
+        if run.objective == Objective::Missed {
+            self.readiness.plans.entry(run.plan.clone()).or_default().missed += 1;
+        }
+        if run.status != RunStatus::Succeeded || run.kind().is_internal() {
+            return;
+        }
+        if self.rules().has_lasting_steps() && self.missed_fault(run).is_some() {
+            return;
+        }
+        let recovery_ms = run.recovery(plan, at.stamp.time_ms).elapsed_ms;
+        let success = Some(Success { wall_ms: at.stamp.wall_ms, recovery_ms });
+        let practice = self.readiness.plans.entry(run.plan.clone()).or_default();
+        if run.drill {
+            practice.drill = success
+        } else {
+            practice.run = success
+        }
+        if self.rules().checks_readiness()
+            && run.kind() == PlanKind::Drill
+            && let Some(drilled) = self.automations.plan_behind(&run.plan)
+        {
+            self.readiness.plans.entry(drilled).or_default().drill = success;
+        }
+    }
+}

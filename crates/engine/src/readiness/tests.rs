@@ -1,0 +1,263 @@
+//! Tests of surveys and their results.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use baton_plan::stored::NEWEST;
+
+use crate::effect::orders::Call;
+use crate::effect::query::{Purpose, Query, QueryAnswer, Unanswered};
+use crate::log::{AgentInstance, Batch, Command, Join, Request, Stamp};
+use crate::readiness::judge::Outlook;
+use crate::readiness::scenario::{Scenario, Survey};
+use crate::readiness::state::CheckResult;
+use crate::run::forecast::DurationRange;
+use crate::state::State;
+
+struct Cluster {
+    state: State,
+    index: u64,
+}
+
+impl Cluster {
+    /// With the agents east-1, west-1 and west-2.
+    fn new(version: u32) -> Cluster {
+        let mut cluster = Cluster { state: State::new(version), index: 0 };
+        cluster.apply(Command::BeginTerm { node: 1 });
+        for (name, region) in [("east-1", "east"), ("west-1", "west"), ("west-2", "west")] {
+            let instance = AgentInstance { agent: name.into(), incarnation: "1".into() };
+            let region = region.into();
+            let host = name.into();
+            let boot = "1".into();
+            let labels = BTreeMap::new();
+            cluster.apply(Command::JoinAgent(Join { instance, region, host, boot, slots: 4, labels }));
+        }
+        cluster
+    }
+
+    fn apply(&mut self, command: Command) {
+        self.index += 1;
+        let batch = Batch { stamp: Stamp::default(), term: 1, commands: vec![command] };
+        self.state.apply(self.index, &batch).remove(0).unwrap();
+    }
+
+    fn request(&self) -> Request {
+        Request::new(&self.index.to_string(), "ana")
+    }
+
+    fn register(&mut self, name: &str, spec: &str) {
+        let source = format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: {name}}}\nspec:{spec}");
+        let plan = Box::new(baton_plan::check(&source).unwrap().plan);
+        self.apply(Command::RegisterPlan { request: self.request(), plan, source });
+    }
+
+    fn register_automation(&mut self, source: &str) {
+        let automation = Box::new(baton_plan::check_automation(source, baton_plan::builtin()).unwrap());
+        let request = self.request();
+        let source = source.into();
+        self.apply(Command::RegisterAutomation { request, automation, source });
+    }
+
+    /// Registers a failover from east to west with these steps.
+    fn survey(&mut self, steps: &str) -> Survey {
+        let head = "
+  objectives: {rto: 1m}
+  params: {from: {type: region, default: east}, to: {type: region, default: west}}
+  resources: {io: 4}
+  steps:";
+        self.register("shop", &format!("{head}{steps}"));
+        self.state.survey(&Scenario::regular("shop")).unwrap()
+    }
+}
+
+fn pass(_: &str, _: &Query) -> Result<QueryAnswer, Unanswered> {
+    Ok(QueryAnswer { succeeded: true, ..QueryAnswer::default() })
+}
+
+fn outlook(ms: u64) -> Option<Outlook> {
+    Some(Outlook { takes: DurationRange { p50_ms: ms, p90_ms: ms }, work_ms: ms })
+}
+
+fn problems(result: &CheckResult) -> Vec<String> {
+    let problems = result.problems.iter();
+    problems
+        .map(|one| format!("{}: {}; {}", one.step.as_deref().unwrap_or("-"), one.what, one.next))
+        .collect()
+}
+
+/// The distinct queries of an agent, without the script of the built-in check.
+fn queries(survey: &Survey, agent: &str) -> Vec<String> {
+    let own: BTreeSet<_> = survey.queries().filter(|(to, _)| *to == agent).map(|(_, query)| query).collect();
+    let describe = |query: &Query| match &query.call {
+        Call::Process { argv, secrets } => {
+            let start = argv.iter().position(|argument| argument == "baton-ready").unwrap_or(0);
+            let words = argv[start..].iter().chain(secrets.values()).filter(|word| !word.is_empty());
+            words.cloned().collect::<Vec<_>>().join(" ")
+        }
+        Call::Native { asked, .. } => format!("{} {asked}", query.purpose.name()),
+    };
+    BTreeSet::from_iter(own.into_iter().map(describe)).into_iter().collect()
+}
+
+const PROMOTE: &str = "
+    - {name: promote, region: west, idempotent: true, command: [psql, -c, promote]}";
+
+#[test]
+fn equal_checks_are_one_query_and_values_of_a_run_are_left_out() {
+    let survey = Cluster::new(NEWEST).survey(
+        r#"
+    - {name: a, region: west, idempotent: true, command: [psql, one], ready: {command: [./can, "${params.to}"]}}
+    - {name: b, region: west, idempotent: true, forEach: [x, y], command: [psql, "${item}"]}
+    - {name: c, region: west, idempotent: true, needs: [a], command: ["${steps.a.outputs.tool}"],
+       ready: {command: [./can, "${steps.a.outputs.tool}"]}}
+    - {name: d, region: west, idempotent: true, needs: [a],
+       http: {url: "http://lb.test/${steps.a.outputs.id}", headers: {x-key: {secret: "env:KEY"}}}}
+    - {name: e, region: west, idempotent: true, needs: [a], http: {url: "http://${steps.a.outputs.host}/"}}
+    - {name: f, region: west, wait: {until: {http: {url: "http://later.test/"}}}}
+    - {name: g, region: west, idempotent: true, command: [skipped], when: 'params.to == "north"'}
+    - {name: h, region: west, idempotent: true, command: [skipped], modes: [graceful]}
+    - {name: i, region: west, idempotent: true, command: [skipped], ready: off}"#,
+    );
+    let expected =
+        ["./can west", "baton-ready env:KEY", "baton-ready psql", r#"connect {"url":"http://lb.test"}"#];
+    assert_eq!(queries(&survey, "west-1"), expected);
+    assert_eq!(queries(&survey, "west-2"), expected);
+    assert!(queries(&survey, "east-1").is_empty());
+    assert_eq!(survey.judge(pass, outlook(1000), 1).ready, Some(true));
+}
+
+#[test]
+fn a_template_adds_its_check_and_never_sends_its_statement() {
+    let survey = Cluster::new(NEWEST)
+        .survey("\n    - {name: promote, region: west, uses: postgres-promote, with: {host: db.test}}");
+    let purposes: Vec<_> = survey.queries().map(|(_, query)| query.purpose).take(2).collect();
+    assert_eq!(purposes, [Purpose::Connect, Purpose::Ask]);
+    assert!(queries(&survey, "west-1").iter().all(|query| !query.contains("SELECT pg_promote")));
+}
+
+#[test]
+fn a_server_that_an_earlier_step_starts_need_not_answer() {
+    let survey = Cluster::new(NEWEST).survey(
+        "
+    - {name: start, region: west, uses: postgres-start-standby, with: {data: /db, bin: /pg}}
+    - {name: pause, needs: [start], wait: 1s}
+    - {name: promote, needs: [pause], region: west, uses: postgres-promote, with: {host: db.test, password: 'env:KEY'}}",
+    );
+    assert!(survey.queries().all(|(_, query)| matches!(query.call, Call::Process { .. })));
+    assert!(queries(&survey, "west-1").contains(&"baton-ready env:KEY".to_owned()));
+}
+
+#[test]
+fn one_agent_that_fails_is_in_the_way() {
+    let survey = Cluster::new(NEWEST).survey(PROMOTE);
+    let missing = QueryAnswer { message: "psql is not installed".into(), ..QueryAnswer::default() };
+    let answer =
+        |agent: &str, query: &Query| if agent == "west-2" { Ok(missing.clone()) } else { pass(agent, query) };
+    let result = survey.judge(answer, outlook(1000), 1);
+    assert_eq!((result.ready, result.takes, result.if_lost.as_deref()), (Some(false), None, Some("east")));
+    let expected = "promote: psql is not installed on west-2; baton agent drain west-2 --reason readiness";
+    assert_eq!(problems(&result), [expected]);
+}
+
+#[test]
+fn what_cannot_be_checked_is_unknown() {
+    let survey = Cluster::new(NEWEST).survey(PROMOTE);
+    let result = survey.judge(|_, _| Err(Unanswered::OldAgent), outlook(1000), 1);
+    assert_eq!((result.ready, result.problems.len()), (None, 2));
+
+    let survey = Cluster::new(2).survey(PROMOTE);
+    let result = survey.judge(pass, None, 1);
+    assert_eq!((result.ready, survey.queries().count()), (None, 0));
+    assert_eq!(result.problems[0].next, "baton cluster upgrade finalize");
+}
+
+#[test]
+fn a_step_of_the_lost_region_moves_or_is_stranded() {
+    let survey = Cluster::new(NEWEST).survey(
+        "
+    - {name: moves, region: east, idempotent: true, command: [fence]}
+    - {name: stays, region: east, elsewhere: false, idempotent: true, command: [flush]}
+    - {name: extra, region: east, optional: true, idempotent: true, command: [flush]}",
+    );
+    assert_eq!(queries(&survey, "west-1"), ["baton-ready fence"]);
+    let expected = "stays: it can only run in east, which would be lost; baton plan show shop";
+    assert_eq!(problems(&survey.judge(pass, None, 1)), [expected]);
+    assert_eq!(survey.judge(pass, outlook(1000), 1).ready, Some(true), "the simulation has done without it");
+}
+
+#[test]
+fn agents_capacity_child_plans_and_the_objective_count() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.survey(PROMOTE);
+    let resource = "io".to_owned();
+    let reason = String::new();
+    cluster.apply(Command::SetCapacity { request: cluster.request(), resource, capacity: Some(1), reason });
+    cluster.register(
+        "part",
+        "\n  params: {to: {type: region}}\n  steps: [{name: go, region: '${params.to}', noop: {}}]",
+    );
+    let survey = cluster.survey(
+        "
+    - {name: restore, region: west, draws: {io: 2}, noop: {}}
+    - {name: db, region: west, agents: {role: db}, noop: {}}
+    - {name: move, plan: {name: part, params: {to: north}}}",
+    );
+    let expected = [
+        "restore: it draws 2 of `io`, whose capacity was set to 1; baton resource set io default --reason readiness",
+        "db: no agent that has role=db is available in west; baton agent list",
+        "move/go: no agent is available in north; baton agent list",
+    ];
+    assert_eq!(problems(&survey.judge(pass, None, 1)), expected);
+    let slow = cluster.survey(PROMOTE).judge(pass, outlook(61_000), 1);
+    let expected = "-: it would take longer than its objective of 1m; baton plan simulate shop";
+    assert_eq!(problems(&slow), [expected]);
+}
+
+#[test]
+fn the_data_of_a_child_plan_counts() {
+    let mut cluster = Cluster::new(NEWEST);
+    let source = "{apiVersion: baton/v1, kind: Dataset, metadata: {name: orders},
+        spec: {home: east, copies: {west: {by: log, behind: {command: [lag]}}}}}";
+    cluster.register_automation(source);
+    cluster.register("part", "\n  data: [orders]\n  steps: [{name: go, region: west, noop: {}}]");
+    let part = cluster.state.survey(&Scenario::regular("part")).unwrap();
+    assert_eq!(part.if_lost.as_deref(), Some("east"));
+
+    let mut survey = cluster.survey("\n    - {name: move, plan: part}");
+    survey.check_data(&cluster.state, 1);
+    let result = survey.judge(pass, None, 1);
+    let expected = "-: the copy of orders in west has not been measured yet; baton data show orders";
+    assert_eq!(problems(&result), [expected]);
+    let losses = survey.data_risk(&cluster.state, &result.children_with_data, 1).losses;
+    assert_eq!((losses[0].copy.as_str(), losses[0].ms), ("west", None));
+}
+
+#[test]
+fn only_a_new_problem_notifies() {
+    let mut cluster = Cluster::new(NEWEST);
+    let source = "{apiVersion: baton/v1, kind: Notification, metadata: {name: page}, spec: {on: [not_ready], command: [page]}}";
+    cluster.register_automation(source);
+    let survey = cluster.survey(PROMOTE);
+    let fail = |message: &str| {
+        survey.judge(|_, _| Ok(QueryAnswer { message: message.into(), ..QueryAnswer::default() }), None, 1)
+    };
+    assert!(fail("refused at 10:00").is_same(&fail("refused at 10:30")));
+    assert!(!fail("refused").is_same(&fail("timeout")));
+    let good = survey.judge(pass, None, 1);
+    for (result, notifications) in
+        [(good.clone(), 0), (fail("refused"), 1), (fail("timeout"), 1), (good, 1), (fail("refused"), 2)]
+    {
+        cluster.apply(Command::RecordReadiness { plan: "shop".into(), result: Box::new(result) });
+        assert_eq!(cluster.state.runs.len(), notifications);
+    }
+    assert_eq!(cluster.state.run_that_pauses_checks(), None, "a notification is no recovery");
+}
+
+#[test]
+fn a_restarting_agent_makes_the_result_unknown() {
+    let mut cluster = Cluster::new(NEWEST);
+    for agent in ["west-1", "west-2"] {
+        let instance = AgentInstance { agent: agent.into(), incarnation: "1".into() };
+        cluster.apply(Command::StopAgent { instance });
+    }
+    assert_eq!(cluster.survey(PROMOTE).judge(pass, outlook(1000), 1).ready, None);
+}

@@ -1,0 +1,114 @@
+//! Records which regions the coordinators reach, and begins and ends the isolation of regions.
+
+use std::collections::BTreeMap;
+
+use crate::log::{Answer, ContactUpdate, Event, Moment, Reply, SYSTEM_OPERATOR};
+use crate::regions::caveat;
+use crate::regions::state::{Isolation, Lost};
+use crate::run::schedule::wake::WakeScope;
+use crate::run::state::Run;
+use crate::state::State;
+
+impl State {
+    /// Records changes in which regions answer the coordinators. A silence counts from the first unanswered poll, but
+    /// not from before the leader's term, because nobody could have acted on it then.
+    pub(crate) fn observe_regions(&mut self, at: Moment, seen: &BTreeMap<String, ContactUpdate>) -> Reply {
+        let mut heard_again = Vec::new();
+        for (region, update) in seen {
+            let since_ms = self.contacts.led_since_ms;
+            let contact = self.contacts.by_region.entry(region.clone()).or_default();
+            if contact.heard_by.is_empty() && !update.heard_by.is_empty() {
+                heard_again.push(region.clone());
+            }
+            contact.observe(at, since_ms, update);
+        }
+        for region in heard_again {
+            self.mark_region_alive(at, &region);
+        }
+        seen.keys().for_each(|region| self.judge_silence(region));
+        let watches =
+            |run: &Run| run.yields_to_real_run.is_some() || self.version_of(run).plan.region_loss.0.is_some();
+        for id in self.active_ids(watches) {
+            self.transition_and_wake(at, &id, |_| ());
+        }
+        self.review_automations(at);
+        Ok(Answer::Done)
+    }
+
+    /// Decides whether a silent region might not be lost. That matters once no agent there is live.
+    pub(crate) fn judge_silence(&mut self, region: &str) {
+        if !self.rules().doubts_silence() || self.agents.has_live_in(region) {
+            return;
+        }
+        if !self.answers(region)
+            && let Some(known) = self.contacts.returned.get_mut(region)
+        {
+            known.since_ms = None;
+        }
+        if let Some(contact) = self.contacts.by_region.get_mut(region) {
+            let agents = self.agents.in_region(region);
+            // A person's declaration, or a confirmed isolation, leaves no doubt.
+            let is_lost = self.lost.contains_key(region);
+            contact.machines = caveat::count_machines(agents.clone(), contact.coordinators);
+            let caveat = caveat::judge(agents, contact.coordinators);
+            contact.caveat = caveat.filter(|_| !is_lost);
+        }
+    }
+
+    /// Something in the region is alive, so its isolation is over. A person's declaration that it is lost stays.
+    pub(crate) fn mark_region_alive(&mut self, at: Moment, region: &str) {
+        self.contacts.isolating.remove(region);
+        if let Some(known) = self.contacts.returned.get_mut(region) {
+            known.since_ms.get_or_insert(at.stamp.time_ms);
+        }
+        let isolated = self.contacts.isolated.keys().filter(|(other, _)| other == region);
+        for (region, run) in isolated.cloned().collect::<Vec<_>>() {
+            self.contacts.isolated.remove(&(region.clone(), run.clone()));
+            self.contacts.note_return(at, &region, Some(&run));
+            if self.active.contains(&run) {
+                let event = Event::RegionReturned { region };
+                self.transition(at, &run, |transition| transition.record_new_region(event));
+            }
+        }
+        let isolated_by = self.lost.get(region).and_then(|lost| lost.isolated_by.clone());
+        let Some(Isolation { run, .. }) = isolated_by else { return };
+        self.lost.remove(region);
+        if self.rules().scopes_isolations() {
+            self.contacts.note_return(at, region, Some(&run));
+        }
+        let event = Event::RegionReturned { region: region.to_owned() };
+        self.transition_all(at, |transition| transition.record_new_region(event.clone()));
+        self.wake_waiting_runs(at, WakeScope::Anything);
+    }
+
+    /// Makes unattended runs check again whether they may isolate a region.
+    pub(crate) fn review_isolations(&mut self, at: Moment) {
+        if !self.rules().scopes_isolations() {
+            return;
+        }
+        for id in self.active_ids(|run| run.unattended) {
+            self.transition_and_wake(at, &id, |_| ());
+        }
+    }
+
+    /// Tells runs of the regions that the last command has proven to be isolated.
+    pub(crate) fn spread_isolations(&mut self, at: Moment) {
+        while let Some((isolation, stops_machines)) = self.contacts.confirmed.pop() {
+            let region = isolation.region.clone();
+            let run = isolation.run.clone();
+            if self.lost.contains_key(&region) {
+                continue;
+            }
+            self.forget_return(&region);
+            let reason = format!("step {} of {} isolated it", isolation.step, isolation.run);
+            let lost = Lost { operator: SYSTEM_OPERATOR.into(), reason, at, isolated_by: Some(isolation) };
+            if stops_machines {
+                self.lost.insert(region.clone(), lost);
+                self.apply_region_loss(at, &region);
+            } else {
+                self.contacts.isolated.insert((region.clone(), run.clone()), lost);
+                self.transition(at, &run, |transition| transition.handle_region_lost(&region));
+            }
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Whether a region answers, is silent, or can act no more on what a run touches.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use baton_plan::plan::{ParamKind, RegionLoss, StepIndex};
+use baton_plan::reference::RunField;
+use baton_plan::size::MAX_NAME_BYTES;
+
+use crate::log::Mode;
+use crate::log::stamp::utc;
+use crate::plans::versions::Plans;
+use crate::regions::isolating;
+use crate::regions::state::{Contacts, Lost, LostRegions};
+use crate::run::scope;
+use crate::run::scope::{OuterScope, RunScope};
+use crate::run::state::Run;
+use crate::state::State;
+
+/// What a run may assume about a region.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Standing {
+    /// A coordinator hears it, or an agent there is live.
+    Answers,
+    /// Nobody hears it, but it may still act.
+    Silent,
+    /// A step has proven that it cannot act on what the run touches. It takes part again once it answers.
+    Isolated,
+    /// A person said that it is gone. Only a person can take that back.
+    DeclaredLost,
+}
+
+/// The regions in which nothing can act any more on what a run touches.
+pub(crate) fn lost_for<'a>(lost: &'a LostRegions, contacts: &Contacts, run: &Run) -> Cow<'a, LostRegions> {
+    let followed = run.follows.get(RunField::Id.name());
+    let is_own = |of: &String| *of == run.id || Some(of) == followed;
+    let isolated = contacts.isolated.iter().filter(|((_, of), _)| is_own(of));
+    let own: Vec<_> = isolated.filter(|((region, _), _)| !lost.contains_key(region)).collect();
+    if own.is_empty() {
+        return Cow::Borrowed(lost);
+    }
+    let own = own.into_iter().map(|((region, _), isolation)| (region.clone(), isolation.clone()));
+    Cow::Owned(lost.clone().into_iter().chain(own).collect())
+}
+
+/// The region of a step: the one it was granted in, or else the plan's, if all its references can be filled in. A
+/// text that is far too long for a name is not complete.
+pub fn region(run: &Run, plans: &Plans, index: StepIndex) -> Option<String> {
+    let planned = || {
+        let scope = RunScope { run, plans, index };
+        scope::step(run, plans, index).region.as_ref()?.render_start(&OuterScope(&scope), MAX_NAME_BYTES).ok()
+    };
+    run.steps[index].region.clone().or_else(planned)
+}
+
+impl State {
+    /// The regions in which nothing can act any more on what a run touches.
+    pub(crate) fn lost_for(&self, run: &Run) -> Cow<'_, LostRegions> {
+        lost_for(&self.lost, &self.contacts, run)
+    }
+
+    /// What a run may assume about a region.
+    pub(crate) fn standing(&self, region: &str, run: &Run) -> Standing {
+        match self.lost_for(run).get(region) {
+            Some(Lost { isolated_by: Some(_), .. }) => Standing::Isolated,
+            Some(_) => Standing::DeclaredLost,
+            None if self.answers(region) => Standing::Answers,
+            None => Standing::Silent,
+        }
+    }
+
+    /// The regions of all agents that ever joined.
+    pub fn served(&self) -> impl Iterator<Item = &str> {
+        self.agents.by_name.values().map(|agent| agent.join.region.as_str())
+    }
+
+    /// The regions that a run needs, as far as they are known. Region parameters count: child plans may use them.
+    pub fn asked_for(&self, run: &Run) -> BTreeSet<String> {
+        let version = self.version_of(run);
+        let params = version.plan.params.iter().filter(|param| param.kind == ParamKind::Region);
+        let given = params.filter_map(|param| run.frames[0].params.get(&param.name).cloned());
+        let steps = (0..run.steps.len()).filter_map(|index| region(run, &self.plans, index));
+        given.chain(steps).collect()
+    }
+
+    /// How long an agent may be without contact before it ends an attempt by itself. The run may isolate the region and
+    /// do the step elsewhere, and the old attempt would otherwise act when the network returns. The step's probe then
+    /// shows what the attempt had done.
+    pub(crate) fn longest_without_contact_ms(&self, scope: &RunScope<'_>) -> Option<u64> {
+        let RunScope { run, plans, index } = *scope;
+        let work = scope::work(run, plans, index);
+        if work.idempotent || work.probe.is_none() || !self.rules().scopes_isolations() {
+            return None;
+        }
+        let loss = scope::version(run, plans, 0).plan.region_loss.0?;
+        let region = run.steps[index].region.as_ref()?;
+        isolating::isolated_regions(run, plans).any(|isolated| isolated == *region).then_some(loss.after_ms)
+    }
+
+    /// Why Baton does not isolate a silent region yet, and when it will ask.
+    pub(crate) fn isolation_delay_reason(&self, run: &Run) -> Option<String> {
+        if run.status.has_ended() || run.drill {
+            return None;
+        }
+        let now = self.stamp;
+        let caveats = self.contacts.by_region.iter().filter(|(region, _)| !self.answers(region));
+        let witnesses = self.version_of(run).plan.region_loss.0.and_then(|loss| loss.witnesses.0);
+        let caveats = caveats.filter_map(|(region, contact)| Some((region, contact.caveat_for(witnesses)?)));
+        let mut caveats = caveats.filter(|(_, caveat)| caveat.until_ms > now.time_ms).peekable();
+        caveats.peek()?;
+        let regions: Vec<_> = isolating::isolated_regions(run, &self.plans).collect();
+        let (region, caveat) = caveats.find(|(region, _)| regions.contains(region))?;
+        let asks = utc(now.wall_ms.saturating_add_unsigned(caveat.until_ms - now.time_ms));
+        Some(format!("region {region} is silent, but {}: Baton waits, and asks at {asks}", caveat.reason))
+    }
+
+    /// The cluster time from which a region counts as silent. One with a live agent never does.
+    pub(crate) fn silent_from(&self, region: &str, loss: RegionLoss) -> Option<u64> {
+        let from_ms = self.contacts.silent_from(region, loss)?;
+        (!self.agents.has_live_in(region)).then_some(from_ms)
+    }
+
+    /// The regions that an ungraceful run isolates and that answer now. A person who starts such a run usually means another
+    /// mode, or another region.
+    pub fn answering(&self, run: &Run) -> BTreeSet<String> {
+        if run.drill || run.mode == Mode::Graceful {
+            return BTreeSet::new();
+        }
+        let steps = isolating::isolating_steps(run, &self.plans).into_iter();
+        let steps = steps.filter(|index| scope::is_in_mode(run, &self.plans, *index, self.rules()));
+        let regions = steps.filter_map(|index| isolating::isolates(run, &self.plans, index));
+        regions.filter(|region| self.answers(region)).collect()
+    }
+
+    /// Whether all live agents of the region are on one machine.
+    pub fn is_on_single_machine(&self, region: &str) -> bool {
+        let there = self.agents.in_region(region).filter(|agent| agent.live);
+        there.map(|agent| &agent.join.boot).collect::<BTreeSet<_>>().len() == 1
+    }
+
+    /// Whether somebody in the region is heard.
+    pub(crate) fn answers(&self, region: &str) -> bool {
+        let contact = self.contacts.by_region.get(region);
+        contact.is_some_and(|contact| !contact.heard_by.is_empty()) || self.agents.has_live_in(region)
+    }
+}

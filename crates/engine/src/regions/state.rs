@@ -1,0 +1,203 @@
+//! Which regions the coordinators hear. It is replicated, so that every leader continues the count.
+//!
+//! Stored in the snapshot since cluster version 2: append only.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use baton_plan::plan::RegionLoss;
+use baton_plan::stored::{since_2, since_3};
+use serde::{Deserialize, Serialize};
+
+use crate::log::{ContactUpdate, Moment, SilentCoordinators};
+use crate::regions::caveat::Caveat;
+
+/// How often coordinators ask each other whether they are there. A region may have been alive for this long after its last answer.
+pub const ASKED_EVERY_MS: u64 = 500;
+
+/// What coordinators say about one region.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Contact {
+    /// Other regions whose coordinators hear it.
+    pub heard_by: BTreeSet<String>,
+    /// Other regions whose coordinators have asked it without an answer, each since which cluster time.
+    pub unanswered: BTreeMap<String, u64>,
+    /// Nobody has heard it for long enough that people were notified.
+    pub is_silent: bool,
+    /// While nobody hears it: when it answered anybody last, by the wall clock. Unlike a silence, which starts again with
+    /// each leader, this tells when the region was lost.
+    pub last_answer_wall_ms: Option<i64>,
+    /// The coordinators there that fell silent with it.
+    #[serde(with = "since_3")]
+    pub coordinators: SilentCoordinators,
+    /// Why the region might not be lost although it is silent.
+    #[serde(with = "since_3")]
+    pub caveat: Option<Caveat>,
+    /// How many machines fell silent there.
+    #[serde(with = "since_3")]
+    pub machines: u32,
+}
+
+impl Contact {
+    /// Notes who hears the region now, and for how long it has not answered the others.
+    pub(crate) fn observe(&mut self, at: Moment, led_since_ms: u64, update: &ContactUpdate) {
+        self.heard_by.clone_from(&update.heard_by);
+        self.coordinators = update.coordinators;
+        let known = std::mem::take(&mut self.unanswered);
+        let unanswered = update.unanswered_ms.iter().map(|(observer, unanswered_ms)| {
+            let new_ms = at.stamp.time_ms.saturating_sub(*unanswered_ms).max(led_since_ms);
+            (observer.clone(), known.get(observer).copied().unwrap_or(new_ms))
+        });
+        self.unanswered = unanswered.collect();
+        let shortest_ms = update.unanswered_ms.values().min().copied();
+        let last_answer = shortest_ms.and_then(|ms| at.stamp.wall_ms.checked_sub_unsigned(ms));
+        self.last_answer_wall_ms =
+            if self.heard_by.is_empty() { self.last_answer_wall_ms.or(last_answer) } else { None };
+    }
+
+    /// The cluster time from which it counts as silent, if nobody hears it until then.
+    pub fn silent_from(&self, region_loss: RegionLoss) -> Option<u64> {
+        let since_ms = self.silent_since(region_loss.agree)?;
+        let caveat_until_ms = self.caveat_for(region_loss.witnesses.0).map_or(0, |caveat| caveat.until_ms);
+        Some(since_ms.saturating_add(region_loss.after_ms).max(caveat_until_ms))
+    }
+
+    /// Why the region might not be lost. `witnesses` is how many machines must have fallen silent.
+    pub(crate) fn caveat_for(&self, witnesses: Option<u32>) -> Option<Caveat> {
+        let (Some(witnesses), machines) = (witnesses, self.machines) else { return self.caveat.clone() };
+        match &self.caveat {
+            Some(caveat) if !caveat.is_about_number => Some(caveat.clone()),
+            _ if machines >= witnesses => None,
+            _ => {
+                let reason = format!("{machines} of {witnesses} machines there are known to be silent");
+                Some(Caveat { reason, until_ms: 0, is_about_number: true })
+            }
+        }
+    }
+
+    /// Since when coordinators in `agree` other regions have had no answer, while nobody hears it.
+    pub fn silent_since(&self, agree: u32) -> Option<u64> {
+        if !self.heard_by.is_empty() {
+            return None;
+        }
+        let mut since: Vec<_> = self.unanswered.values().copied().collect();
+        since.sort_unstable();
+        since.get((agree.max(1) - 1) as usize).copied()
+    }
+}
+
+/// A region in which nothing can act any more: a person declared it lost, or a step isolated it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lost {
+    /// Who declared it.
+    pub operator: String,
+    /// Why.
+    pub reason: String,
+    /// When.
+    pub at: Moment,
+    /// The step that isolated it; `None` if a person declared it lost.
+    #[serde(with = "since_2")]
+    pub isolated_by: Option<Isolation>,
+}
+
+/// A region that a step has proven to be off.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Isolation {
+    /// The region.
+    pub region: String,
+    /// The run whose step isolated it.
+    pub run: String,
+    /// The step.
+    pub step: String,
+}
+
+/// The return of a region.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Return {
+    /// The cluster time since when it has been heard; `None` while it is silent.
+    pub since_ms: Option<u64>,
+    /// The runs that had isolated it.
+    pub runs: BTreeSet<String>,
+}
+
+/// What is known of all regions.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Contacts {
+    /// By region.
+    pub by_region: BTreeMap<String, Contact>,
+    /// When the present leader began. Time without a leader is no silence.
+    pub led_since_ms: u64,
+    /// By region: the log entry in which an agent there joined last. What a probe said before is no proof any more.
+    pub joined: BTreeMap<String, u64>,
+    /// By region and run: regions in which nothing can act any more on what the run touches, until an agent there connects.
+    #[serde(with = "since_3")]
+    pub isolated: BTreeMap<(String, String), Lost>,
+    /// Silent regions that a step was allowed to isolate, whatever came of it, until something there is heard again.
+    #[serde(with = "since_3")]
+    pub isolating: BTreeSet<String>,
+    /// Regions that were isolated or declared lost, and are not any more, until that happens to them again.
+    #[serde(with = "since_3")]
+    pub returned: BTreeMap<String, Return>,
+    /// Isolations that the command under way has confirmed, and whether all machines of the region are off. No run has heard
+    /// of them yet.
+    #[serde(skip)]
+    pub(crate) confirmed: Vec<(Isolation, bool)>,
+}
+
+impl Contacts {
+    /// Leaves out the time in which nobody led: until a leader is there, nobody can act on a silence.
+    pub(crate) fn exclude_leaderless_time(&mut self, from_ms: u64, until_ms: u64) {
+        self.led_since_ms = until_ms;
+        let gap_ms = until_ms.saturating_sub(from_ms);
+        for since_ms in self.by_region.values_mut().flat_map(|contact| contact.unanswered.values_mut()) {
+            *since_ms = since_ms.saturating_add(gap_ms).min(until_ms);
+        }
+    }
+
+    /// Notes that a region takes part again, which this run had isolated.
+    pub(crate) fn note_return(&mut self, at: Moment, region: &str, run: Option<&str>) {
+        let known = self.returned.entry(region.to_owned()).or_default();
+        known.since_ms = Some(at.stamp.time_ms);
+        known.runs.extend(run.map(str::to_owned));
+    }
+
+    /// Why a silent region might not be lost.
+    pub(crate) fn caveat(&self, region: &str, witnesses: Option<u32>) -> Option<Caveat> {
+        self.by_region.get(region)?.caveat_for(witnesses)
+    }
+
+    /// The cluster time from which a region counts as silent.
+    pub fn silent_from(&self, region: &str, region_loss: RegionLoss) -> Option<u64> {
+        self.by_region.get(region)?.silent_from(region_loss)
+    }
+}
+
+/// Lost regions by name.
+pub type LostRegions = BTreeMap<String, Lost>;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use baton_plan::stored::Since;
+
+    fn contact(unanswered: &[(&str, u64)], heard_by: &[&str]) -> Contact {
+        Contact {
+            heard_by: heard_by.iter().map(ToString::to_string).collect(),
+            unanswered: unanswered.iter().map(|(region, ms)| ((*region).to_owned(), *ms)).collect(),
+            ..Contact::default()
+        }
+    }
+
+    #[test]
+    fn a_region_is_silent_once_enough_others_have_had_no_answer_for_long_enough() {
+        let loss = RegionLoss { after_ms: 10, agree: 2, witnesses: Since(None) };
+        assert_eq!(contact(&[("north", 5)], &[]).silent_from(loss), None);
+        assert_eq!(contact(&[("north", 5), ("west", 7)], &[]).silent_from(loss), Some(17));
+        assert_eq!(contact(&[("north", 5), ("west", 7), ("south", 1)], &[]).silent_from(loss), Some(15));
+    }
+
+    #[test]
+    fn one_region_that_hears_it_outweighs_all_others() {
+        let loss = RegionLoss { after_ms: 0, agree: 1, witnesses: Since(None) };
+        assert_eq!(contact(&[("north", 5), ("west", 7)], &["south"]).silent_from(loss), None);
+    }
+}

@@ -1,0 +1,170 @@
+//! Reconciliation after a restore: what agents must still report, and what they have reported. The *lost time* is the
+//! time between the backup and the restore. Agents may have carried out steps in it that the state does not know.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use baton_plan::stored::since_3;
+use serde::{Deserialize, Serialize};
+
+use crate::log::stamp::utc;
+use crate::log::{AgentInstance, AttemptResult};
+use crate::plans::kind::PlanKind;
+use crate::restore::epoch::base;
+use crate::run::state::Run;
+use crate::run::step::{Attempt, StepState};
+
+/// The beginning of the reason of a step that waits for journals.
+const JOURNAL_WAIT_REASON: &str =
+    "it waits for the journals of agents that may have done it in the time that was lost";
+
+/// The reason of a step that waits for a person to confirm the data.
+const CONFIRMATION_WAIT_REASON: &str = "it waits for a person: was any machine restored from an older copy? `baton cluster confirm-data \
+                           current` if not, else `baton cluster confirm-data restored`";
+
+/// The reason of an attempt that another run of `finally` made. It had another `BATON_RUN` and `BATON_REQUEST_ID`.
+pub(crate) const OTHER_IDS_REASON: &str =
+    "it was made in the lost time, under the ids of another run of `finally`";
+
+/// What agents must report since the newest epoch began, and what they have reported.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reconciliation {
+    /// The current epoch; 0 if there was no restore or forced new cluster.
+    pub epoch: u64,
+    /// The last token that the state knew when the lost time began.
+    pub before: u64,
+    /// The number of the last run that the state knew then.
+    pub runs: u64,
+    /// Agents known then that have not reported what their journals hold, with the ids of those journals.
+    pub unreported: BTreeMap<String, String>,
+    /// Journals that have been reported in this epoch.
+    pub reported: BTreeSet<AgentInstance>,
+    /// Regions with an agent whose actions in the lost time will never be known, and that agent.
+    pub blank: BTreeMap<String, AgentInstance>,
+    /// The newest attempt of the lost time at each step, by run and step. A run of `finally` may not have begun again yet.
+    /// If its id does not tell which run it followed, `finally_key` stands in its place.
+    pub evidence: BTreeMap<(String, String), Evidence>,
+    /// All machines may have been put back to an older copy, and nobody has said yet whether they were.
+    #[serde(with = "since_3")]
+    pub unconfirmed: Option<Unconfirmed>,
+    /// The log index from which runs of `finally` are named after the run that they follow. It is forgotten with an
+    /// epoch whose lost time came after it.
+    #[serde(with = "since_3")]
+    pub finally_named_from: Option<u64>,
+}
+
+/// What the state knew when all coordinators started together.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unconfirmed {
+    /// The number of the last run.
+    pub runs: u64,
+    /// The last token.
+    pub tokens: u64,
+    /// When the log's newest entry was written, by the wall clock.
+    pub since_wall_ms: i64,
+}
+
+/// An attempt of the lost time, as an agent reported it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Evidence {
+    /// The attempt's token.
+    pub token: u64,
+    /// The agent that made it.
+    pub instance: AgentInstance,
+    /// The host on which it was made.
+    pub host: String,
+    /// The agent's journal still holds the attempt: it is under way, or its report will follow.
+    pub held: bool,
+    /// Its report, if that came before the step was looked at.
+    pub ending: Option<AttemptResult>,
+}
+
+impl Reconciliation {
+    /// Whether this agent must report what its journal holds before it may take part.
+    pub fn wants(&self, instance: &AgentInstance) -> bool {
+        self.epoch > 0 && !self.reported.contains(instance)
+    }
+
+    /// Whether the token may be from the lost time, because it is newer than all that the state knew.
+    pub fn may_be_lost(&self, token: u64) -> bool {
+        self.epoch > 0 && token > self.before && token <= base(self.epoch)
+    }
+
+    pub(crate) fn predates_epoch(&self, run: &Run) -> bool {
+        self.epoch > 0 && origin(run) <= self.runs
+    }
+
+    /// Whether reconciliation does not concern this run.
+    pub(crate) fn is_irrelevant_to(&self, run: &Run) -> bool {
+        !self.predates_epoch(run) && self.unreported.is_empty() && !self.is_unconfirmed(run)
+    }
+
+    /// Whether an attempt from before the restore must wait until all journals are heard. A later attempt at the same
+    /// step may have followed it in the lost time.
+    pub(crate) fn withholds(&self, run: &Run, attempt: &Attempt) -> bool {
+        let is_unconfirmed = self.is_unconfirmed(run)
+            && self.unconfirmed.as_ref().is_some_and(|unconfirmed| attempt.token <= unconfirmed.tokens);
+        is_unconfirmed && !attempt.idempotent || self.misses_journals(run, attempt)
+    }
+
+    /// Whether the run was under way when all machines may have been put back.
+    pub(crate) fn is_unconfirmed(&self, run: &Run) -> bool {
+        self.unconfirmed.as_ref().is_some_and(|unconfirmed| origin(run) <= unconfirmed.runs)
+    }
+
+    /// What people must say about the data, if anything.
+    pub fn question(&self) -> Option<String> {
+        let unconfirmed = self.unconfirmed.as_ref()?;
+        Some(format!(
+            "all coordinators were down after {}. If any machine was restored from a backup or snapshot, coordinators and agents \
+             alike, say so with `baton cluster confirm-data restored`, else `baton cluster confirm-data current`",
+            utc(unconfirmed.since_wall_ms)
+        ))
+    }
+
+    fn misses_journals(&self, run: &Run, attempt: &Attempt) -> bool {
+        self.predates_epoch(run)
+            && !self.unreported.is_empty()
+            && !attempt.idempotent
+            && attempt.token <= base(self.epoch)
+    }
+
+    /// For people: the agents that have not reported, and what to do if they never do.
+    pub(crate) fn text(&self) -> String {
+        if self.unconfirmed.is_some() {
+            return CONFIRMATION_WAIT_REASON.to_owned();
+        }
+        let names: Vec<_> = self.unreported.keys().map(String::as_str).collect();
+        format!(
+            "{JOURNAL_WAIT_REASON}: {}; if one is gone for good, declare its region lost",
+            names.join(", ")
+        )
+    }
+}
+
+/// The number of the run with which this one began. The steps of `finally` are as old as the run that they follow.
+fn origin(run: &Run) -> u64 {
+    run.follows_number.unwrap_or(run.number)
+}
+
+/// The id of the run that a run of `finally` follows, from its own id. `None` for any other run. An id that cluster
+/// version 2 gave may name another run.
+pub(crate) fn followed_id(id: &str) -> Option<&str> {
+    PlanKind::Finally.file(&id)?.split('.').next()
+}
+
+/// What the ids of all runs of one plan's `finally` have in common. `None` for any other run.
+pub(crate) fn finally_key(id: &str) -> Option<&str> {
+    let key = id.trim_end_matches(|letter: char| letter.is_ascii_digit() || "-.".contains(letter));
+    (PlanKind::of(key) == PlanKind::Finally).then_some(key)
+}
+
+/// Whether the step's reason says that it waits for journals, or for a person to confirm the data.
+pub(crate) fn is_withheld(state: &StepState) -> bool {
+    waits_for_confirmation(state)
+        || state.reason.as_deref().is_some_and(|reason| reason.starts_with(JOURNAL_WAIT_REASON))
+}
+
+/// Whether the step's reason says that it waits for a person to confirm the data.
+pub(crate) fn waits_for_confirmation(state: &StepState) -> bool {
+    state.reason.as_deref() == Some(CONFIRMATION_WAIT_REASON)
+}

@@ -1,0 +1,140 @@
+//! Applies `baton run retry` to one step: attempts it again, or asks its probe again.
+
+use baton_plan::plan::StepIndex;
+
+use crate::log::{Choice, Direction, Rejection};
+use crate::run::decide::decision::StepDecision;
+use crate::run::schedule::doubt::must_probe_first;
+use crate::run::schedule::transition::Transition;
+use crate::run::state::Heading;
+use crate::run::step::Status;
+
+impl Transition<'_> {
+    /// Attempts a failed step again, or ends the pause before its next attempt. In a group, repeats the failed members.
+    pub(crate) fn decide_retry(
+        &mut self,
+        index: StepIndex,
+        decision: &StepDecision<'_>,
+    ) -> Result<(), Rejection> {
+        let state = &self.run.steps[index];
+        if decision.choice == Choice::Ask && state.status != Status::InDoubt {
+            return Err(decision.refused(&format!("it is {}", state.status.word())));
+        }
+        match (state.status, state.direction) {
+            (Status::Failed, Direction::Do) => self.retry_failed(index, decision),
+            (Status::UndoFailed, _) => {
+                self.require_open_undo(index, decision)?;
+                self.attempt_or_ask(index, decision)
+            }
+            (Status::Waiting | Status::Undoing, _) if state.not_before_ms > self.now_ms() => {
+                self.record_decision(index, decision);
+                self.state(index).not_before_ms = 0;
+                Ok(())
+            }
+            (Status::AwaitingApproval, _) if self.run.steps[index].gate == Some(false) => {
+                self.record_decision(index, decision);
+                self.start_over(index);
+                Ok(())
+            }
+            (Status::InDoubt, _) if state.lacks_outputs() => Err(decision.missing_outputs_refusal()),
+            (Status::InDoubt, _) if self.work(index).probe.is_some() => {
+                self.check_probe_agent(index, decision)?;
+                // A step in doubt is not repeated, only its probe, so the decision is recorded as `Ask`.
+                self.record_decision(index, &StepDecision { choice: Choice::Ask, ..*decision });
+                self.drop_probing(index);
+                Ok(())
+            }
+            (Status::InDoubt, _) => Err(decision.in_doubt_refusal()),
+            (status, _) => Err(decision.refused(&format!("it is {}", status.word()))),
+        }
+    }
+
+    fn retry_failed(&mut self, index: StepIndex, decision: &StepDecision<'_>) -> Result<(), Rejection> {
+        self.check_decidable(index, decision)?;
+        self.check_not_undone(index, decision)?;
+        if self.is_group(index) && !self.run.steps[index].members.is_empty() {
+            self.record_decision(index, decision);
+            self.reopen_group(index);
+            return Ok(());
+        }
+        self.attempt_or_ask(index, decision)
+    }
+
+    /// Attempts a failed step, or its undo, again. If it has a probe that can tell whether it took effect after all,
+    /// the probe is asked first, when it is the step's turn. After `resolve --as retry`, which says that it had no effect,
+    /// it is asked only if somebody can ask it now.
+    fn attempt_or_ask(&mut self, index: StepIndex, decision: &StepDecision<'_>) -> Result<(), Rejection> {
+        if decision.choice != Choice::Retry {
+            if !self.can_contradict(index) {
+                self.mark_without_effect(index);
+            }
+        } else if must_probe_first(self.work(index), &self.run.steps[index]) {
+            self.check_probe_agent(index, decision)?;
+        }
+        self.record_decision(index, decision);
+        self.attempt_again(index, decision.recorded_reason());
+        Ok(())
+    }
+
+    /// Refuses the decision if no live agent can ask the step's probe.
+    fn check_probe_agent(&self, index: StepIndex, decision: &StepDecision<'_>) -> Result<(), Rejection> {
+        let region = self.run.steps[index].region.as_deref().unwrap_or_default();
+        if self.available().agent_for_step(index, region, 0).is_some() {
+            return Ok(());
+        }
+        let nobody = self.available().no_agent_for_step(index, region).text();
+        Err(decision.refused(&format!("nobody can ask its probe: {nobody}")))
+    }
+
+    /// Refuses the decision if it could not change anything for the run.
+    pub(crate) fn check_decidable(
+        &self,
+        index: StepIndex,
+        decision: &StepDecision<'_>,
+    ) -> Result<(), Rejection> {
+        self.check_still_needed(index, decision)?;
+        decision.refuse_if(!self.is_going_forward(index), "what it belongs to is on its way to another end")
+    }
+
+    /// Refuses the decision if the run went on without the step.
+    pub(crate) fn check_still_needed(
+        &self,
+        index: StepIndex,
+        decision: &StepDecision<'_>,
+    ) -> Result<(), Rejection> {
+        let is_done = self.run.chain(index).any(|index| self.run.steps[index].done);
+        decision.refuse_if(is_done, "the run went on without it")
+    }
+
+    /// Refuses the decision if what was done for the step has been undone.
+    pub(crate) fn check_not_undone(
+        &self,
+        index: StepIndex,
+        decision: &StepDecision<'_>,
+    ) -> Result<(), Rejection> {
+        let is_undone = self.run.steps[index].unwind || self.branch_was_undone(index);
+        decision.refuse_if(is_undone, "what was done for it is undone; start the run again")
+    }
+
+    /// Whether a step that this one needs is being undone, or has been.
+    pub(crate) fn depends_on_undone(&self, index: StepIndex) -> bool {
+        self.needs(index).any(|need| self.direction(need) == Direction::Undo)
+    }
+
+    /// Refuses the decision if the failed undo has already been skipped.
+    pub(crate) fn require_open_undo(
+        &self,
+        index: StepIndex,
+        decision: &StepDecision<'_>,
+    ) -> Result<(), Rejection> {
+        decision.refuse_if(!self.run.undoing.contains(&index), "its undo was left out already")
+    }
+
+    /// Whether the step's plan, a step that it needs, or one of its members was undone.
+    fn branch_was_undone(&self, index: StepIndex) -> bool {
+        let undone = |index: StepIndex| self.run.steps[index].status == Status::Undone;
+        let unwound =
+            self.frame_of(index).is_some_and(|frame| self.run.frames[frame].heading == Heading::Unwinding);
+        unwound || self.needs(index).chain(self.run.steps[index].members.clone()).any(undone)
+    }
+}

@@ -1,0 +1,228 @@
+//! Decides what follows an attempt whose outcome is unknown, or that may not simply be repeated.
+//!
+//! [`decide`] is a pure function of what is known, and the other functions carry out its verdict. It covers lost
+//! agents, timeouts, killed processes, and failures before a retry.
+
+use baton_plan::plan::{StepIndex, Work};
+
+use crate::log::{Direction, Event, Outcome, ProbeAnswer, Resolution};
+use crate::restore::state::OTHER_IDS_REASON;
+use crate::run::schedule::transition::Transition;
+use crate::run::step::{Attempt, Probing, Status, StepState};
+use crate::sabotage;
+use crate::sabotage::Bug;
+
+/// What to do about a doubt.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// Ask the probe.
+    Ask,
+    /// Wait for the answer of the probe.
+    Await,
+    /// The attempt took effect.
+    Happened,
+    /// The attempt provably had no effect, or repeating it is harmless: attempt it again.
+    Again(String),
+    /// Leave it in doubt: only new facts or a person can settle it.
+    Park(String),
+}
+
+/// Decides about a current attempt whose agent's lease expired, or that ended without success. See rule
+/// R5 and the matrix's columns I, P and N.
+pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt) -> Verdict {
+    let can_act_no_more = attempt.gone || work.fenced;
+    let agent = &attempt.instance.agent;
+    let said_failed = attempt.outcome == Some(Outcome::Failed);
+    if work.idempotent {
+        return if work.strict && !can_act_no_more {
+            Verdict::Park(format!(
+                "{agent} was lost while doing it, and `strict` waits for proof that it can act no more"
+            ))
+        } else {
+            Verdict::Again(format!("{agent} did not finish it, and repeating it is harmless"))
+        };
+    }
+    if work.probe.is_none() {
+        return if said_failed || sabotage::planted(Bug::RetryUnknown) {
+            Verdict::Again("its exit code says that nothing happened".into())
+        } else {
+            Verdict::Park(format!("{}, and there is no probe to ask", describe_evidence(attempt)))
+        };
+    }
+    match state.probing.as_deref() {
+        None => Verdict::Ask,
+        Some(Probing { answer: None, .. }) => Verdict::Await,
+        Some(Probing { answer: Some(ProbeAnswer::Happened), .. }) => Verdict::Happened,
+        Some(Probing { answer: Some(ProbeAnswer::DidNotHappen), .. })
+            if !attempt.had_no_effect && attempt.reason.as_deref() == Some(OTHER_IDS_REASON) =>
+        {
+            Verdict::Park(format!(
+                "{}, and its probe may have looked for other ids",
+                describe_evidence(attempt)
+            ))
+        }
+        Some(Probing { answer: Some(ProbeAnswer::DidNotHappen), asked_after_end, .. }) => {
+            let counts = *asked_after_end
+                || attempt.had_no_effect
+                || work.fenced
+                || sabotage::planted(Bug::ProbeBeforeQuiescence);
+            match (counts, can_act_no_more) {
+                (true, _) => Verdict::Again("its probe says that it did not happen".into()),
+                (false, true) => Verdict::Ask,
+                (false, false) => Verdict::Park(format!(
+                    "its probe says that it did not happen, but {agent} is silent and could still act on it"
+                )),
+            }
+        }
+        Some(Probing { answer: Some(ProbeAnswer::Unknown), .. }) if attempt.had_no_effect => {
+            Verdict::Again("its probe does not contradict that it did not happen".into())
+        }
+        Some(Probing { answer: Some(ProbeAnswer::Unknown), .. }) => {
+            Verdict::Park(format!("{}, and its probe cannot tell", describe_evidence(attempt)))
+        }
+    }
+}
+
+/// Whether the probe must be asked before the next attempt, because the newest one may have taken effect although it
+/// failed. This applies to every retry (decision 2 of the engine's rules).
+pub(crate) fn must_probe_first(work: &Work, state: &StepState) -> bool {
+    let says_nothing_happened =
+        |attempt: &Attempt| attempt.exit_code.is_some_and(|code| work.no_effect.contains(&code));
+    let may_have_acted = |attempt: &Attempt| {
+        attempt.begun.is_some() && !attempt.had_no_effect && !says_nothing_happened(attempt)
+    };
+    !work.idempotent && work.probe.is_some() && state.current().is_some_and(may_have_acted)
+}
+
+/// What is known about an attempt without a result, for people.
+fn describe_evidence(attempt: &Attempt) -> String {
+    let agent = &attempt.instance.agent;
+    let it = match attempt.direction {
+        Direction::Do => "it",
+        Direction::Undo => "its undo",
+    };
+    if let (Some(Outcome::Failed), Some(code)) = (attempt.outcome, attempt.exit_code) {
+        return format!("{agent} began {it}, which failed with exit code {code}");
+    }
+    match (attempt.lapsed, attempt.gone) {
+        (true, false) => format!("{agent} began {it} and fell silent"),
+        (_, true) => match &attempt.reason {
+            Some(reason) => format!("{agent} began {it}, which ended without an answer ({reason})"),
+            None => format!("{agent} began {it}, which ended without an answer"),
+        },
+        (false, false) => format!("{agent} began {it}"),
+    }
+}
+
+impl Transition<'_> {
+    /// Carries out what [`decide`] says about a step's current attempt.
+    pub(crate) fn decide_doubt(&mut self, index: StepIndex) {
+        let state = &self.run.steps[index];
+        let Some(attempt) = state.current() else { return };
+        let in_doubt = attempt.lapsed || attempt.outcome.is_some_and(|outcome| outcome != Outcome::Succeeded);
+        if !in_doubt || state.idle || state.awaiting_success.is_some() || !state.status.is_open() {
+            return;
+        }
+        let verdict = decide(self.work(index), state, attempt);
+        // The machines may be on again since the probe was asked.
+        if verdict == Verdict::Happened && !self.proves_isolation(index) {
+            return self.ask_again_later(index);
+        }
+        match verdict {
+            Verdict::Ask if state.not_before_ms > self.now_ms() && self.isolates(index).is_some() => {
+                self.alarm_at(state.not_before_ms);
+            }
+            Verdict::Ask => self.ask_probe(index),
+            Verdict::Await => {}
+            Verdict::Happened => {
+                self.end_attempt(index, Outcome::Unknown, None);
+                self.record_isolation(index);
+                let said = match self.direction(index) {
+                    Direction::Do => "its probe says that it happened",
+                    Direction::Undo => "its probe says so",
+                };
+                match self.run.steps[index].attempt().filter(|attempt| attempt.lacks_outputs) {
+                    Some(attempt) => {
+                        let why = attempt.reason.clone().unwrap_or_default();
+                        self.handle_missing_outputs(index, &why);
+                    }
+                    None => self.succeed(index, Some(said.into())),
+                }
+            }
+            // A person wants another attempt at once.
+            Verdict::Again(reason) if attempt.had_no_effect => {
+                self.apply_resolution(index, Resolution::Retry, reason)
+            }
+            Verdict::Again(reason) => {
+                let answer = state.probing.as_ref().and_then(|asked| asked.answer);
+                if answer == Some(ProbeAnswer::DidNotHappen)
+                    && let Some(attempt) = self.attempt(index)
+                {
+                    attempt.had_no_effect = true;
+                }
+                self.retry(index, reason);
+            }
+            Verdict::Park(reason) => self.leave_in_doubt(index, reason),
+        }
+    }
+
+    /// Reopens the newest attempt. The answer of its probe decides whether there is another one.
+    pub(crate) fn reopen_for_probe(&mut self, index: StepIndex) {
+        self.state(index).idle = false;
+        let status = self.open_status(index);
+        let said = self.run.steps[index].reason.clone();
+        self.set_status(index, status, said);
+        self.decide_doubt(index);
+    }
+
+    /// Drops the question to the probe and any answer to it.
+    pub(crate) fn drop_probing(&mut self, index: StepIndex) {
+        if let Some(asked) = self.state(index).probing.take() {
+            self.agents.release(&asked.instance, asked.token, self.at.index);
+        }
+    }
+
+    /// Asks the probe, or leaves the step in doubt if no agent can ask it.
+    pub(crate) fn ask_probe(&mut self, index: StepIndex) {
+        let region = self.run.steps[index].region.clone().unwrap_or_default();
+        let Some(agent) = self.available().agent_for_step(index, &region, 0) else {
+            let known = self.run.steps[index].attempt().map(describe_evidence).unwrap_or_default();
+            let nobody = self.available().no_agent_for_step(index, &region).text();
+            self.leave_in_doubt(index, format!("{known}, and nobody can ask its probe: {nobody}"));
+            return;
+        };
+        let instance = agent.join.instance.clone();
+        let token = self.next_token();
+        let asked_at = self.at.index;
+        let state = &self.run.steps[index];
+        let gone = state.attempt().is_some_and(|attempt| attempt.gone);
+        let number = state.attempts.len() as u32;
+        // An earlier question may still be open with another agent.
+        self.drop_probing(index);
+        let question =
+            Probing { token, instance: instance.clone(), asked_after_end: gone, answer: None, asked_at };
+        self.state(index).probing = Some(Box::new(question));
+        self.agents.hold(&instance, token, &self.run.id, index, self.at.index);
+        let asking = match self.direction(index) {
+            Direction::Do => "asking its probe whether it happened",
+            Direction::Undo => "asking its probe whether it was undone",
+        };
+        self.set_status(index, Status::Probing, Some(asking.into()));
+        let step = self.name(index);
+        let direction = self.direction(index);
+        self.record(Event::ProbeAsked { step, attempt: number, token, agent: instance.agent, direction });
+    }
+
+    /// Leaves the step in doubt: only new facts or a person can settle it.
+    pub(crate) fn leave_in_doubt(&mut self, index: StepIndex, reason: String) {
+        let state = &self.run.steps[index];
+        if state.status == Status::InDoubt && state.reason.as_deref() == Some(&reason) {
+            return;
+        }
+        self.set_status(index, Status::InDoubt, Some(reason.clone()));
+        let step = self.name(index);
+        let attempt = self.run.steps[index].attempts.len() as u32;
+        let direction = self.direction(index);
+        self.record(Event::StepInDoubt { step, attempt, reason, direction });
+    }
+}

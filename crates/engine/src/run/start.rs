@@ -1,0 +1,334 @@
+//! Starts a run: checks its parameters, names it, pins its child plans and takes its locks.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use baton_plan::plan::Items;
+use baton_plan::since::Rules;
+use baton_plan::size::known_lengths;
+use baton_plan::{Plan, params};
+
+use crate::log::{Answer, Event, Mode, Moment, Rejection, Reply, Request, RunStatus};
+use crate::plans::kind::PlanKind;
+use crate::plans::size_limits::{MAX_BYTES_BEFORE_LIMITS, SizeLimits, check_start};
+use crate::plans::versions::PlanVersion;
+use crate::run::forecast::Objective;
+use crate::run::locks::Owner;
+use crate::run::schedule::fan_out::first_duplicate;
+use crate::run::schedule::group::{MAX_DEPTH, MAX_NODES};
+use crate::run::schedule::limits::delayed_start_reason;
+use crate::run::scope::LockScope;
+use crate::run::state::{Frame, Run};
+use crate::state::State;
+
+/// The fields of a `StartRun` command.
+pub(crate) struct Start<'a> {
+    pub(crate) request: &'a Request,
+    pub(crate) plan: &'a str,
+    /// The id of the run, if it does not get the plan's next number.
+    pub(crate) id: Option<String>,
+    pub(crate) version: Option<u32>,
+    pub(crate) params: &'a BTreeMap<String, String>,
+    pub(crate) mode: Mode,
+    pub(crate) drill: bool,
+    pub(crate) queue: bool,
+    pub(crate) salt: &'a str,
+    /// The run was started without a person's decision.
+    pub(crate) unattended: bool,
+    /// What a person must agree to before it begins. Until then it holds no locks.
+    pub(crate) question: Option<String>,
+    /// Wall time before which it does not begin, Unix milliseconds; 0: at once.
+    pub(crate) not_before_wall_ms: i64,
+    /// The outcome of the run that it follows, by the names of `run`.
+    pub(crate) follows: BTreeMap<String, String>,
+    /// The number of that run.
+    pub(crate) follows_number: Option<u64>,
+}
+
+impl<'a> Start<'a> {
+    /// A real, ungraceful run of the newest version that begins at once, or is refused.
+    pub(crate) fn new(
+        request: &'a Request,
+        plan: &'a str,
+        params: &'a BTreeMap<String, String>,
+        salt: &'a str,
+    ) -> Start<'a> {
+        Start {
+            request,
+            plan,
+            id: None,
+            version: None,
+            params,
+            mode: Mode::Ungraceful,
+            drill: false,
+            queue: false,
+            salt,
+            unattended: false,
+            question: None,
+            not_before_wall_ms: 0,
+            follows: BTreeMap::new(),
+            follows_number: None,
+        }
+    }
+}
+
+impl State {
+    /// Starts a run and grants the steps that need nothing.
+    pub(crate) fn start_run(&mut self, at: Moment, start: &Start<'_>) -> Reply {
+        self.require_no_stopping_alert(at, start.plan)?;
+        let version = self.version_to_start(start)?;
+        let drill_checks = self.prepare_drill(at, &version.plan)?;
+        let params = version
+            .plan
+            .resolve_params(&self.choose_params(&version.plan, start.params), self.rules().version())
+            .map_err(|problems| Rejection::Invalid(problems.join("\n")))?;
+        if self.rules().limits_sizes() {
+            check_start(&version.plan, &params).map_err(Rejection::Invalid)?;
+        }
+        let pins = self.pin_child_plans(&version.plan)?;
+        let number = self.plans.get(start.plan).map_or(0, |history| history.runs) + 1;
+        let id = start.id.clone().unwrap_or_else(|| match self.reconciliation.epoch {
+            0 => format!("{}-{number}", start.plan),
+            // The next number may have been used in the lost time, so the epoch makes the id unique.
+            epoch => format!("{}-{epoch}-{number}", start.plan),
+        });
+        let mut run = new_run(at, start, &version, id.clone(), params);
+        let plan = start.plan.to_owned();
+        let operator = start.request.operator.clone();
+        run.record(at, Event::RunStarted { plan, version: version.version, operator }, self.rules());
+        (run.number, run.pins) = (self.started + 1, pins);
+        if self.rules().salts_keys() {
+            run.salt = start.salt.to_owned();
+        }
+        run.locks = self.locks_of(&run).map_err(Rejection::Invalid)?;
+        self.admit_drill(at, &mut run, start.queue)?;
+        if self.rules().takes_turns() {
+            check_fan_out_sizes(&version.plan, &run, self.rules()).map_err(Rejection::Invalid)?;
+        }
+        run.drill_checks = drill_checks;
+        (run.unattended, run.follows) = (start.unattended, start.follows.clone());
+        run.follows_number = start.follows_number;
+        // The plan of `finally` keeps the objectives, because its conditions can read them.
+        if self.rules().exempts_finally() && !start.follows.is_empty() {
+            run.objective = Objective::Exempt;
+        }
+        let is_early = self.rules().delays_starts() && start.not_before_wall_ms > at.stamp.wall_ms;
+        match &start.question {
+            None if is_early => {
+                (run.queued, run.not_before_wall_ms) = (true, start.not_before_wall_ms);
+                let reason = delayed_start_reason(start.not_before_wall_ms);
+                run.record(at, Event::RunQueued { reason }, self.rules());
+            }
+            None => {
+                let awaits_drills = self.clear_way_for(at, &mut run);
+                self.take_locks(at, start, &mut run, start.queue || awaits_drills)?;
+            }
+            Some(question) => {
+                (run.queued, run.status, run.reason) = (true, RunStatus::Paused, Some(question.clone()));
+                run.record(at, Event::RunPaused { reason: question.clone() }, self.rules());
+            }
+        }
+        self.started += 1;
+        if start.id.is_none() {
+            self.plans.entry(start.plan.to_owned()).or_default().runs = number;
+        }
+        self.by_start.insert(run.number, id.clone());
+        self.runs.insert(id.clone(), Arc::new(run));
+        self.transition_and_wake(at, &id, |transition| {
+            let frame = transition.run.frames.remove(0);
+            transition.add_frame(frame);
+        });
+        self.notify_drills(at, &id);
+        Ok(Answer::Started { run: id })
+    }
+
+    /// Finds another operator's run that does the same work or holds a needed lock. Returns its id and the reason.
+    /// Drills do not count, because they are stopped for real runs.
+    pub(crate) fn run_in_the_way(
+        &self,
+        at: Moment,
+        start: &Start<'_>,
+        needs_locks: bool,
+    ) -> Option<(String, String)> {
+        let version = self.version_to_start(start).ok()?;
+        let params = version.plan.resolve_params(start.params, self.rules().version()).ok()?;
+        let does_same = |run: &&Arc<Run>| {
+            let mut frames = run.frames.iter().filter(|frame| !frame.ended && frame.plan == start.plan);
+            !run.drill && run.operator != start.request.operator && frames.any(|frame| frame.params == params)
+        };
+        if let Some(run) = self.active_runs().find(does_same) {
+            return Some((run.id.clone(), format!("{} does the same for {}", run.id, run.operator)));
+        }
+        if !needs_locks {
+            return None;
+        }
+        let mut run = new_run(at, start, &version, String::new(), params);
+        run.pins = self.pin_child_plans(&version.plan).ok()?;
+        let locks = self.locks_of(&run).ok()?;
+        let is_drill = |owner: &Owner| self.runs.get(&owner.run).is_some_and(|run| run.drill);
+        let (name, lock) = self.locks.blocker(self.rules(), &locks, is_drill)?;
+        Some((lock.owner.run.clone(), lock.text_with_age(name, at.stamp.time_ms)))
+    }
+
+    /// The newest versions of all child plans, including nested ones.
+    fn pin_child_plans(&self, plan: &Plan) -> Result<BTreeMap<String, u32>, Rejection> {
+        let mut pins = BTreeMap::new();
+        let mut open = vec![(plan, vec![plan.name.clone()])];
+        while let Some((plan, path)) = open.pop() {
+            for name in plan.children() {
+                let missing = || {
+                    Rejection::NotFound(format!(
+                        "plan `{}` carries out plan `{name}`, which is not registered; register it with \
+                         `baton plan register FILE`",
+                        plan.name
+                    ))
+                };
+                let newest = self.newest_version(name).ok_or_else(missing)?;
+                if path.contains(name) || path.len() >= MAX_DEPTH {
+                    let circle = path.join(" → ");
+                    return Err(Rejection::Refused(format!(
+                        "plans carry out one another without end, or deeper than {MAX_DEPTH}: {circle} → {name}"
+                    )));
+                }
+                if pins.insert(name.clone(), newest.version).is_none() {
+                    let path = path.iter().chain([name]).cloned().collect();
+                    open.push((&newest.plan, path));
+                }
+            }
+        }
+        Ok(pins)
+    }
+
+    /// The locks of the plan and, as far as their names are known at the start, of its child plans.
+    fn locks_of(&self, run: &Run) -> Result<Vec<String>, String> {
+        let scope = LockScope { run, params: &run.frames[0].params };
+        let plan = &self.version_of(run).plan;
+        SizeLimits::of(self.rules()).check_locks(plan, scope.params)?;
+        let own = plan.locks.iter().map(|lock| lock.render(&scope).map_err(|missing| missing.to_string()));
+        let mut names: Vec<_> = own.collect::<Result<_, _>>()?;
+        for (name, version) in &run.pins {
+            let child = &self.plans[name].versions[*version as usize - 1].plan;
+            names.extend(child.locks.iter().filter_map(|lock| lock.as_literal()).map(str::to_owned));
+        }
+        names.sort();
+        names.dedup();
+        Ok(names)
+    }
+
+    /// Takes the run's locks. If another run holds one, the run is queued or refused.
+    fn take_locks(
+        &mut self,
+        at: Moment,
+        start: &Start<'_>,
+        run: &mut Run,
+        queue: bool,
+    ) -> Result<(), Rejection> {
+        let owner = Owner { run: run.id.clone(), step: None };
+        match self.locks.blocker(self.rules(), &run.awaited_locks(), |holder| *holder == owner) {
+            None => drop(self.locks.take(&run.locks, &owner, None, at)),
+            Some((name, lock)) if queue => {
+                run.queued = true;
+                let reason = format!("it waits: {}", lock.text_with_age(name, at.stamp.time_ms));
+                run.record(at, Event::RunQueued { reason }, self.rules());
+            }
+            Some((name, lock)) => {
+                let holder = lock.text_with_age(name, at.stamp.time_ms);
+                let run = &lock.owner.run;
+                let way_out = if self.runs.get(run).is_some_and(|run| run.needs_operator()) {
+                    format!("it needs an operator: `baton run show {run}` says what can be decided")
+                } else if start.drill && self.rules().waits_for_drills() {
+                    format!("wait for its end with `baton run wait {run}`")
+                } else {
+                    format!("wait for its end with `baton run wait {run}`, or queue the run with `--queue`")
+                };
+                return Err(Rejection::Refused(format!(
+                    "plan `{}` cannot start: {holder}; {way_out}",
+                    start.plan
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    fn version_to_start(&self, start: &Start<'_>) -> Result<Arc<PlanVersion>, Rejection> {
+        let name = start.plan;
+        let missing = || {
+            Rejection::NotFound(format!(
+                "there is no plan `{name}`; register it with `baton plan register FILE`"
+            ))
+        };
+        let history = self.plans.get(name).ok_or_else(missing)?;
+        let newest = history.versions.len();
+        match start.version {
+            // The `finally` steps come from the version that the ended run used.
+            Some(asked) if PlanKind::of(name).is_internal() => {
+                history.version(Some(asked)).cloned().ok_or_else(missing)
+            }
+            Some(asked) if asked as usize != newest => Err(Rejection::Refused(format!(
+                "version {asked} of plan `{name}` is not the newest, which is {newest}; look at it and start that one"
+            ))),
+            _ => history.version(None).cloned().ok_or_else(missing),
+        }
+    }
+}
+
+/// Refuses a run that would fail on the way, because a fan-out has more items than are possible. Lists that come from the
+/// outputs of steps are checked when they are known.
+fn check_fan_out_sizes(plan: &Plan, run: &Run, rules: Rules) -> Result<(), String> {
+    let scope = LockScope { run, params: &run.frames[0].params };
+    let most = params::max_items(rules.version());
+    let lengths = known_lengths(scope.params, None);
+    let mut steps = plan.steps.len();
+    for step in plan.steps.iter().filter(|step| step.when.is_none() && step.modes.is_empty()) {
+        let items = match step.for_each.as_ref().map(|each| &each.items) {
+            None => continue,
+            Some(Items::Text(text)) if text.size(&lengths) > MAX_BYTES_BEFORE_LIMITS => continue,
+            Some(Items::List(items)) => items.len(),
+            Some(Items::Text(text)) => {
+                let Ok(text) = text.render(&scope) else { continue };
+                let items = params::items(&text, rules.version()).unwrap_or_default();
+                if let Some(twice) = first_duplicate(&items) {
+                    return Err(format!(
+                        "step `{}` would be repeated for `{twice}` twice: name it once",
+                        step.name
+                    ));
+                }
+                items.len()
+            }
+        };
+        if items > most {
+            return Err(format!(
+                "step `{}` would be repeated for {items} items, and {most} is the most: use two steps, each with a part of \
+                 the list",
+                step.name
+            ));
+        }
+        steps += items;
+    }
+    if steps > MAX_NODES {
+        return Err(format!("the run would have {steps} steps with all items, and {MAX_NODES} is the most"));
+    }
+    Ok(())
+}
+
+/// Creates a run. Its frame has no steps yet.
+fn new_run(
+    at: Moment,
+    start: &Start<'_>,
+    version: &PlanVersion,
+    id: String,
+    params: BTreeMap<String, String>,
+) -> Run {
+    Run {
+        id,
+        plan: start.plan.to_owned(),
+        version: version.version,
+        mode: start.mode,
+        drill: start.drill,
+        frames: vec![Frame::new(start.plan.to_owned(), version.version, None, 0, params, at.stamp.time_ms)],
+        operator: start.request.operator.clone(),
+        started: at,
+        changed: at.index,
+        ..Run::default()
+    }
+}

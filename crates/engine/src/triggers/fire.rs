@@ -1,0 +1,361 @@
+//! Decides what a trigger does when its condition is met: start a run, ask a person, or hold the start back.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use baton_plan::Automation;
+use baton_plan::automation::{Kind, NotificationEvent, Start as How, Trigger, TriggerLimits, When};
+use baton_plan::duration::format;
+use baton_plan::plan::ParamKind;
+use baton_plan::shell::quoted;
+use baton_plan::signal_value::SignalValue;
+
+use crate::access::audit::AuditedCommand;
+use crate::automations::state::{Firing, FiringEnd, FiringResult, Registered};
+use crate::log::{Answer, Mode, Moment, Rejection, Request};
+use crate::plans::retention::DAY_MS;
+use crate::run::start::Start;
+use crate::state::State;
+use crate::triggers::held_starts::{Again, Condition};
+use crate::triggers::notify::NotificationMessage;
+
+/// A run may have solved the problem, and an alert is resolved only some time later.
+pub(crate) const RESOLVED_WITHIN_MS: u64 = 600_000;
+
+/// The prefix of the operator's name in runs that a trigger starts.
+pub(crate) const TRIGGER_PREFIX: &str = "trigger ";
+
+/// What a trigger acts on.
+#[derive(Debug, Clone)]
+pub(crate) struct Cause {
+    /// What happened.
+    pub(crate) text: String,
+    /// The labels from which the plan's parameters are filled in.
+    pub(crate) labels: BTreeMap<String, String>,
+    /// When the outage began, if it is one.
+    pub(crate) began_wall_ms: Option<i64>,
+}
+
+/// Why a trigger starts nothing now.
+#[derive(Debug)]
+pub(crate) struct Obstacle {
+    pub(crate) reason: String,
+    /// When it may be over; `None` if that is unknown.
+    pub(crate) again: Option<Again>,
+    /// The run that holds the start back.
+    pub(crate) run: Option<String>,
+    pub(crate) kind: ObstacleKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ObstacleKind {
+    /// The trigger's own `hold`.
+    Hold,
+    /// Another temporary obstacle.
+    Other,
+    /// The obstacle lasts as long as the condition, so the start is not tried again.
+    Lasting,
+}
+
+impl Obstacle {
+    fn hold(reason: String) -> Obstacle {
+        Obstacle { reason, again: None, run: None, kind: ObstacleKind::Hold }
+    }
+
+    fn lasting(reason: String) -> Obstacle {
+        Obstacle { kind: ObstacleKind::Lasting, ..Obstacle::hold(reason) }
+    }
+}
+
+impl State {
+    /// Fires a trigger: starts its plan, asks a person, or records why it does neither.
+    pub(crate) fn fire(&mut self, at: Moment, name: &str, cause: &Cause) {
+        let Ok(one) = self.registered(Kind::Trigger, name).cloned() else { return };
+        let Automation::Trigger(trigger) = &one.automation else { return };
+        let result = self.try_start(at, &one, trigger, cause, false);
+        let result = result.unwrap_or_else(|obstacle| FiringResult::Held(obstacle.reason));
+        self.note_firing(at, name, cause, result);
+    }
+
+    /// Like `fire`, for a condition that lasts. A start that is held back is tried again later.
+    pub(crate) fn fire_or_hold(&mut self, at: Moment, name: &str, condition: Condition, cause: &Cause) {
+        let Ok(one) = self.registered(Kind::Trigger, name).cloned() else { return };
+        let Automation::Trigger(trigger) = &one.automation else { return };
+        let result = match self.try_start(at, &one, trigger, cause, false) {
+            Ok(result) => result,
+            Err(obstacle) => {
+                self.hold_back(at, name, condition, &obstacle, false);
+                FiringResult::Held(obstacle.reason)
+            }
+        };
+        self.note_acted(name, condition, &result);
+        self.note_firing(at, name, cause, result);
+    }
+
+    /// Refuses a trigger that could never start its plan.
+    pub(crate) fn check_trigger(&self, trigger: &Trigger) -> Result<(), Rejection> {
+        let then = &trigger.then;
+        let version = self.require_plan(&then.plan)?;
+        // Labels are known only when a signal comes, so those parameters are checked then.
+        let fixed = then.params.iter().filter(|(_, value)| !value.asks());
+        let given = fixed.map(|(name, value)| (name.clone(), value.to_string())).collect();
+        let Err(problems) = version.plan.resolve_params(&given, self.rules().version()) else {
+            return Ok(());
+        };
+        let open = |problem: &String| {
+            let mut later = then.params.iter().filter(|(_, value)| value.asks());
+            later.any(|(name, _)| problem.starts_with(&format!("parameter `{name}` has no default")))
+        };
+        let problems: Vec<_> = problems.into_iter().filter(|problem| !open(problem)).collect();
+        let unknown =
+            then.params.keys().find(|name| !version.plan.params.iter().any(|param| param.name == **name));
+        match (problems.is_empty(), unknown) {
+            (true, None) => Ok(()),
+            (false, _) => Err(Rejection::Invalid(problems.join("\n"))),
+            (true, Some(name)) => {
+                Err(Rejection::Invalid(format!("plan `{}` has no parameter `{name}`", then.plan)))
+            }
+        }
+    }
+
+    /// Starts the plan of a trigger, or asks whether to.
+    pub(crate) fn try_start(
+        &mut self,
+        at: Moment,
+        one: &Registered,
+        trigger: &Trigger,
+        cause: &Cause,
+        asks: bool,
+    ) -> Result<FiringResult, Obstacle> {
+        let params = trigger
+            .params(&cause.labels)
+            .map_err(|label| Obstacle::lasting(format!("the signal has no label `{label}`")))?;
+        if trigger.then.start == How::Watch {
+            return Ok(FiringResult::Watched);
+        }
+        if self.rules().has_lasting_conditions() {
+            self.check_region_labels(trigger, &params)?;
+        }
+        match self.find_obstacle(at, trigger, one, &params) {
+            Some(obstacle) => Err(obstacle),
+            None => self.start_or_ask(at, trigger, &cause.text, &params, asks),
+        }
+    }
+
+    /// Records what a trigger did, and notifies people if it started nothing.
+    pub(crate) fn note_firing(&mut self, at: Moment, name: &str, cause: &Cause, result: FiringResult) {
+        let Ok(one) = self.registered(Kind::Trigger, name).cloned() else { return };
+        let Automation::Trigger(trigger) = &one.automation else { return };
+        let (Cause { text: cause, labels, .. }, began_wall_ms) = (cause, cause.began_wall_ms);
+        let can_start =
+            trigger.params(labels).is_ok_and(|params| self.check_region_labels(trigger, &params).is_ok());
+        let command = if can_start || !self.rules().has_lasting_conditions() {
+            command(trigger, labels)
+        } else {
+            format!("baton trigger show {}", quoted(name))
+        };
+        let (occasion, reason) = match &result {
+            FiringResult::Held(why) => {
+                (NotificationEvent::Held, format!("{cause}, and trigger {name} starts nothing: {why}"))
+            }
+            FiringResult::Watched => {
+                (NotificationEvent::Watched, format!("{cause}: trigger {name} would start its plan"))
+            }
+            FiringResult::Started(_) | FiringResult::Asked(_) => (NotificationEvent::Watched, String::new()),
+        };
+        self.audit_start(at, &operator(trigger), &result, cause);
+        let lasts = self.rules().has_lasting_conditions();
+        let given = lasts && result.run().is_some();
+        let params = if given { trigger.params(labels).unwrap_or_default() } else { BTreeMap::new() };
+        if let Some(run) = result.run().filter(|_| lasts).and_then(|run| self.runs.get_mut(run)) {
+            Arc::make_mut(run).outage_began_wall_ms = began_wall_ms;
+        }
+        if let Some(one) = self.automations.get_mut(Kind::Trigger, name) {
+            let firing = Firing { params, ..Firing::new(at, cause.clone(), result) };
+            if lasts { one.note_keeping_runs(firing) } else { one.note(firing) }
+        }
+        let about = match occasion {
+            // One entry of the log can have several signals.
+            NotificationEvent::Held if lasts => {
+                self.count_held(at, name).map(|number| format!("{name}-{}-{number}", at.index))
+            }
+            _ => (!reason.is_empty()).then(|| format!("{name}-{}", at.index)),
+        };
+        if let Some(about) = about {
+            let plan = trigger.then.plan.clone();
+            let message = NotificationMessage::of(occasion, &about);
+            self.notify(at, &NotificationMessage { plan, reason, next: command, ..message });
+        }
+    }
+
+    /// Adds an automatic start to the audit, with its cause.
+    pub(crate) fn audit_start(&mut self, at: Moment, operator: &str, result: &FiringResult, cause: &str) {
+        let (what, run) = match result {
+            FiringResult::Started(run) => ("start run", run),
+            FiringResult::Asked(run) => ("ask to start run", run),
+            FiringResult::Held(_) | FiringResult::Watched => return,
+        };
+        if self.rules().audits_results() {
+            let request = Request::new("", operator);
+            self.audit(at, AuditedCommand { request: &request, what, about: run.clone(), reason: cause });
+        }
+    }
+
+    /// Refuses a label that names a region that never had a coordinator or an agent, because the run would wait
+    /// forever. A region that is fixed in the trigger is accepted, because the plan may create it.
+    fn check_region_labels(
+        &self,
+        trigger: &Trigger,
+        params: &BTreeMap<String, String>,
+    ) -> Result<(), Obstacle> {
+        let newest = self.newest_version(&trigger.then.plan);
+        let kinds = newest.iter().flat_map(|version| &version.plan.params);
+        let regions = kinds.filter(|param| param.kind == ParamKind::Region);
+        let unknown = regions
+            .filter(|param| trigger.then.params.get(&param.name).is_some_and(SignalValue::asks))
+            .filter_map(|param| Some((&param.name, params.get(&param.name)?.trim().to_lowercase())))
+            .find(|(_, region)| !self.is_known_region(region));
+        match unknown {
+            None => Ok(()),
+            Some((name, region)) => Err(Obstacle::lasting(format!(
+                "parameter `{name}` is {region}, and no coordinator or agent was ever in a region of that name"
+            ))),
+        }
+    }
+
+    fn is_known_region(&self, region: &str) -> bool {
+        self.contacts.by_region.contains_key(region) || self.served().any(|served| served == region)
+    }
+
+    /// Why a trigger may not start anything now.
+    fn find_obstacle(
+        &self,
+        at: Moment,
+        trigger: &Trigger,
+        one: &Registered,
+        params: &BTreeMap<String, String>,
+    ) -> Option<Obstacle> {
+        if let Some(reason) = self.automations.off_reason() {
+            return Some(Obstacle { kind: ObstacleKind::Other, ..Obstacle::hold(reason) });
+        }
+        let TriggerLimits { after_ms, per_day, at_once, unless_silent_percent, .. } = &trigger.hold;
+        let is_alike = |firing: &&Firing| {
+            !self.rules().has_lasting_conditions() || trigger.hold.counts(&firing.params, params)
+        };
+        let is_withdrawn = |firing: &Firing| matches!(firing.ended, Some(FiringEnd::Withdrawn(_)));
+        let runs = one.firings.iter().filter(|firing| firing.result.run().is_some() && !is_withdrawn(firing));
+        let ago = |firing: &Firing| at.stamp.time_ms.saturating_sub(firing.at.stamp.time_ms);
+        let until = |firing: &Firing, ms: u64| Some(Again::At(firing.at.stamp.time_ms + ms));
+        if let Some(last) = runs.clone().rfind(is_alike).filter(|last| ago(last) < *after_ms) {
+            let run = last.result.run().unwrap_or_default();
+            let reason = format!("it started {run} less than {} ago", format(*after_ms));
+            let again = until(last, *after_ms);
+            let run = Some(run.to_owned());
+            return Some(Obstacle { again, run, ..Obstacle::hold(reason) });
+        }
+        let of_today: Vec<_> = runs.clone().filter(|firing| ago(firing) < DAY_MS).collect();
+        if let Some(oldest) = of_today.len().checked_sub(*per_day as usize) {
+            let reason = format!("it has started {per_day} runs in the last 24 hours, which is the most");
+            return Some(Obstacle { again: until(of_today[oldest], DAY_MS), ..Obstacle::hold(reason) });
+        }
+        let under_way: Vec<_> =
+            runs.filter_map(|firing| firing.result.run()).filter(|run| self.active.contains(*run)).collect();
+        if under_way.len() >= *at_once as usize {
+            let again = Some(Again::After(operator(trigger)));
+            let reason = format!("{} is still under way", under_way.join(", "));
+            return Some(Obstacle { again, ..Obstacle::hold(reason) });
+        }
+        let contacts = &self.contacts.by_region;
+        let regions: BTreeSet<_> = contacts.keys().map(String::as_str).chain(self.served()).collect();
+        let silent = contacts.values().filter(|contact| contact.is_silent).count();
+        if silent * 100 > regions.len() * *unless_silent_percent as usize {
+            return Some(Obstacle::hold(format!(
+                "{silent} of {} regions are silent, so the observers may be cut off themselves",
+                regions.len()
+            )));
+        }
+        None
+    }
+
+    /// A run of the same plan with the same parameters that another trigger started, and that has just ended. Alerts and
+    /// silences often report one failure minutes apart.
+    fn recent_run_of_another(
+        &self,
+        at: Moment,
+        trigger: &Trigger,
+        params: &BTreeMap<String, String>,
+    ) -> Option<&str> {
+        let starts_same_plan = |one: &&Arc<Registered>| {
+            matches!(&one.automation, Automation::Trigger(other)
+                if other.then.plan == trigger.then.plan && other.about.name != trigger.about.name)
+        };
+        let is_recent = |firing: &&Firing| match firing.ended {
+            Some(FiringEnd::Done(at_ms)) => at.stamp.time_ms < at_ms + RESOLVED_WITHIN_MS,
+            _ => false,
+        };
+        let firings = self.automations.by_name.values().filter(starts_same_plan).flat_map(|one| &one.firings);
+        firings.filter(is_recent).find(|firing| firing.params == *params)?.result.run()
+    }
+
+    fn start_or_ask(
+        &mut self,
+        at: Moment,
+        trigger: &Trigger,
+        cause: &str,
+        params: &BTreeMap<String, String>,
+        asks: bool,
+    ) -> Result<FiringResult, Obstacle> {
+        let name = &trigger.about.name;
+        let request = Request::new(&format!("trigger-{name}-{}", at.index), &operator(trigger));
+        let caveat = match &trigger.when {
+            When::Region { region, witnesses, .. } => self.contacts.caveat(region, witnesses.0),
+            When::Signal { .. } | When::Probe { .. } | When::Returned { .. } => None,
+        };
+        let but = match caveat {
+            _ if let Some(run) = self.recent_run_of_another(at, trigger, params) => {
+                Some(format!(", but {run} has just run with the same parameters"))
+            }
+            _ if asks => Some(", and something else came first, so the work may be done".to_owned()),
+            Some(caveat) => Some(format!(", but {}", caveat.reason)),
+            None => (trigger.then.start == How::Ask).then(String::new),
+        };
+        let question = but.map(|but| format!("trigger {name} asks whether to begin: {cause}{but}"));
+        let asked = question.is_some();
+        let salt = self.automations.salt(Kind::Trigger, name, at);
+        let mode = if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful };
+        let start = Start::new(&request, &trigger.then.plan, params, &salt);
+        let start = Start { mode, queue: asked, unattended: true, question, ..start };
+        if self.rules().has_lasting_conditions() {
+            // A run that only asks whether to begin holds no locks.
+            let needs_locks = trigger.then.start == How::Run;
+            if let Some((run, reason)) = self.run_in_the_way(at, &start, needs_locks) {
+                let again = Some(Again::After(run.clone()));
+                let run = Some(run);
+                return Err(Obstacle { reason, again, run, kind: ObstacleKind::Other });
+            }
+        }
+        match self.start_run(at, &start) {
+            Ok(Answer::Started { run }) if asked => Ok(FiringResult::Asked(run)),
+            Ok(Answer::Started { run }) => Ok(FiringResult::Started(run)),
+            Ok(_) => Err(Obstacle::lasting("the run did not begin".into())),
+            Err(rejection) => Err(Obstacle::lasting(rejection.to_string())),
+        }
+    }
+}
+
+/// The operator name of the runs that a trigger starts.
+pub(crate) fn operator(trigger: &Trigger) -> String {
+    format!("{TRIGGER_PREFIX}{}", trigger.about.name)
+}
+
+/// The command with which a person starts what the trigger would.
+fn command(trigger: &Trigger, labels: &BTreeMap<String, String>) -> String {
+    let then = &trigger.then;
+    let mode = if then.graceful { "graceful" } else { "ungraceful" };
+    let mut command = format!("baton run start {} --mode {mode}", quoted(&then.plan));
+    for (param, value) in &then.params {
+        let value = value.render(labels).unwrap_or_else(|_| "…".into());
+        command.push_str(&format!(" --param {}", quoted(&format!("{param}={value}"))));
+    }
+    command
+}

@@ -1,0 +1,48 @@
+//! Signals in cluster version 2, which knew no lasting alerts.
+
+use std::collections::BTreeSet;
+
+use crate::automations::state::ReceivedSignal;
+use crate::log::{ALERTMANAGER, Answer, Moment, Reply, Signal};
+use crate::state::State;
+use crate::triggers::alerts::AlertUpdate;
+use crate::triggers::fire::Cause;
+use crate::triggers::signal::cause;
+
+impl State {
+    /// Keeps a signal, and lets the triggers fire that wait for it. The end of an alert starts nothing.
+    pub(crate) fn receive_signal(&mut self, at: Moment, signal: &Signal) -> Reply {
+        self.automations.keep(ReceivedSignal { at, signal: signal.clone() });
+        if signal.resolved {
+            return Ok(Answer::Done);
+        }
+        self.stop_drills_by_signal(at, &signal.labels, &BTreeSet::new());
+        let labels = signal.labels.clone();
+        let began_wall_ms = Some(at.stamp.wall_ms);
+        let cause = Cause { text: cause(signal), labels, began_wall_ms };
+        for name in self.triggers_matching(&signal.labels) {
+            self.fire(at, &name, &cause);
+        }
+        Ok(Answer::Done)
+    }
+
+    /// Called when the version is raised to lasting alerts. Alerts that already fire start nothing.
+    pub(crate) fn adopt_alerts(&mut self) {
+        let now_ms = self.stamp.time_ms;
+        let signals = self.automations.signals.clone();
+        for ReceivedSignal { signal, .. } in signals.iter().map(|received| &**received) {
+            if signal.source != ALERTMANAGER || !self.is_signal_used(&signal.labels) {
+                continue;
+            }
+            let waiting = self.triggers_matching(&signal.labels);
+            let alerts = &mut self.automations.alerts;
+            if signal.resolved {
+                alerts.resolve(now_ms, &signal.labels, "", None);
+            } else if let AlertUpdate::Begins(number) =
+                alerts.receive_firing(now_ms, &signal.labels, &cause(signal), Some(i64::MAX))
+            {
+                waiting.iter().for_each(|name| alerts.note(number, name, None));
+            }
+        }
+    }
+}

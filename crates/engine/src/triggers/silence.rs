@@ -1,0 +1,185 @@
+//! Fires triggers when a region falls silent or returns.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use baton_plan::automation::{Kind, NotificationEvent, When};
+use baton_plan::plan::RegionLoss;
+use baton_plan::stored::Since;
+
+use crate::automations::state::{REGION_SILENT, ReceivedSignal, Registered};
+use crate::log::{Moment, SYSTEM_OPERATOR, Signal};
+use crate::regions::state::ASKED_EVERY_MS;
+use crate::state::State;
+use crate::triggers::fire::Cause;
+use crate::triggers::held_starts::Condition;
+use crate::triggers::notify::NotificationMessage;
+
+/// The silence after which people are notified.
+const SILENCE_TO_NOTIFY: RegionLoss = RegionLoss { after_ms: 10_000, agree: 2, witnesses: Since(None) };
+
+/// How soon to check again whether the runs that isolated a region have ended.
+const RECHECK_MS: u64 = 5000;
+
+/// The condition of a trigger about a region has begun or ended.
+pub(crate) struct ConditionChange {
+    trigger: String,
+    region: String,
+    holds: bool,
+}
+
+impl State {
+    /// Notes which regions are silent. Returns those that have just fallen silent, and when the next one may.
+    pub(crate) fn mark_silent_regions(&mut self, now_ms: u64) -> (Vec<String>, Option<u64>) {
+        let mut fell_silent = Vec::new();
+        let mut later = Vec::new();
+        for region in Vec::from_iter(self.contacts.by_region.keys().cloned()) {
+            let from_ms = self.silent_from(&region, SILENCE_TO_NOTIFY);
+            let is_silent = from_ms.is_some_and(|from_ms| from_ms <= now_ms);
+            later.extend(from_ms.filter(|_| !is_silent));
+            let contact = self.contacts.by_region.entry(region.clone()).or_default();
+            if !std::mem::replace(&mut contact.is_silent, is_silent) && is_silent {
+                fell_silent.push(region);
+            }
+        }
+        (fell_silent, later.into_iter().min())
+    }
+
+    /// The triggers about regions whose condition has begun or ended, and when the next one may begin.
+    pub(crate) fn changed_conditions(&self, at: Moment) -> (Vec<ConditionChange>, Option<u64>) {
+        let mut changes = Vec::new();
+        let mut later = Vec::new();
+        for (name, one) in self.automations.enabled(Kind::Trigger) {
+            let Some(when) = one.trigger().map(|trigger| &trigger.when) else { continue };
+            let (When::Region { region, .. } | When::Returned { region, .. }) = when else { continue };
+            let change = |holds| ConditionChange { trigger: name.clone(), region: region.clone(), holds };
+            match self.holds_from(at, when) {
+                Some(from_ms) if from_ms > at.stamp.time_ms => later.push(from_ms),
+                Some(_) if !one.has_fired => changes.push(change(true)),
+                None if one.has_fired && self.is_over(when, one) => changes.push(change(false)),
+                _ => {}
+            }
+        }
+        (changes, later.into_iter().min())
+    }
+
+    /// Keeps the silence of a region among the signals, and notifies people.
+    pub(crate) fn report_silence(&mut self, at: Moment, region: String) {
+        let observers: Vec<_> = self.contacts.by_region[&region].unanswered.keys().cloned().collect();
+        let reason = format!("region {region} does not answer {}", observers.join(", "));
+        let labels = self.labels_of_silence(at, &region);
+        let signal =
+            Signal { name: REGION_SILENT.into(), labels, source: SYSTEM_OPERATOR.into(), resolved: false };
+        self.automations.keep(ReceivedSignal { at, signal });
+        let message = NotificationMessage::of(NotificationEvent::RegionSilent, &region);
+        self.notify(at, &NotificationMessage { region, reason, next: "baton region list".into(), ..message });
+    }
+
+    /// Fires a trigger whose condition has begun, or withdraws the question of one whose condition has ended.
+    pub(crate) fn follow_condition(&mut self, at: Moment, change: &ConditionChange) {
+        let ConditionChange { trigger, region, holds } = change;
+        let lasts = self.rules().has_lasting_conditions();
+        let Some(one) = self.automations.get_mut(Kind::Trigger, trigger) else { return };
+        one.has_fired = *holds;
+        if !holds && lasts {
+            one.heard_again_ms = Some(at.stamp.time_ms);
+            if let Some(run) = one.last_run().map(str::to_owned) {
+                let again = if self.is_about_return(trigger) { "silent" } else { "heard" };
+                self.withdraw_question(at, &run, &format!("region {region} is {again} again"));
+            }
+        }
+        let cause = self.cause_of(at, trigger, region);
+        if *holds && !lasts {
+            self.fire(at, trigger, &cause);
+        } else if *holds && !self.is_silence_declined(at, trigger) {
+            self.fire_or_hold(at, trigger, Condition::Silence, &cause);
+        }
+    }
+
+    /// What a trigger about a region acts on.
+    pub(crate) fn cause_of(&self, at: Moment, trigger: &str, region: &str) -> Cause {
+        if self.is_about_return(trigger) {
+            let labels = BTreeMap::from([("region".to_owned(), region.to_owned())]);
+            return Cause { text: format!("region {region} has returned"), labels, began_wall_ms: None };
+        }
+        let labels = self.labels_of_silence(at, region);
+        let began_ms = self.silence_began_ms(at, region);
+        Cause { text: format!("region {region} is silent"), labels, began_wall_ms: Some(began_ms) }
+    }
+
+    /// Whether the condition that fired a trigger is over, so that it may fire again. A silence does not end when fewer
+    /// coordinators report it, because one of them may be restarting. Once a person has answered the question about a
+    /// return, only another loss of the region counts.
+    fn is_over(&self, when: &When, one: &Registered) -> bool {
+        match when {
+            When::Region { region, .. } => !self.rules().has_lasting_conditions() || self.answers(region),
+            When::Returned { region, .. } => {
+                !self.answers(region) && one.last_run().is_some_and(|run| self.is_open_question(run))
+            }
+            When::Signal { .. } | When::Probe { .. } => false,
+        }
+    }
+
+    /// A region is lost again, so its next return is another one.
+    pub(crate) fn forget_return(&mut self, region: &str) {
+        self.contacts.returned.remove(region);
+        for one in self.automations.by_name.values_mut() {
+            if one.has_fired && one.automation.awaited_return() == Some(region) {
+                Arc::make_mut(one).has_fired = false;
+            }
+        }
+    }
+
+    fn is_about_return(&self, trigger: &str) -> bool {
+        self.registered(Kind::Trigger, trigger).is_ok_and(|one| one.automation.awaited_return().is_some())
+    }
+
+    /// The cluster time from which a region has been back for this long. Runs that isolated it must have ended, because they
+    /// may still move services away.
+    fn returned_from(&self, at: Moment, region: &str, after_ms: u64) -> Option<u64> {
+        let known = self.contacts.returned.get(region)?;
+        let from_ms = known.since_ms?.saturating_add(after_ms);
+        let is_moving = known.runs.iter().any(|run| self.active.contains(run));
+        self.answers(region).then_some(if is_moving {
+            from_ms.max(at.stamp.time_ms + RECHECK_MS)
+        } else {
+            from_ms
+        })
+    }
+
+    /// Whether the condition of a trigger about a region holds, for as long as the trigger asks.
+    pub(crate) fn holds_for(&self, at: Moment, when: &When) -> bool {
+        self.holds_from(at, when).is_some_and(|from_ms| from_ms <= at.stamp.time_ms)
+    }
+
+    /// The cluster time from which the condition has held for as long as the trigger requires.
+    fn holds_from(&self, at: Moment, when: &When) -> Option<u64> {
+        match when {
+            When::Region { region, .. } => when.region_loss().and_then(|loss| self.silent_from(region, loss)),
+            When::Returned { region, after_ms } => self.returned_from(at, region, *after_ms),
+            When::Signal { .. } | When::Probe { .. } => None,
+        }
+    }
+
+    /// What a trigger can tell its plan about a silence: the region, and the wall time of its loss in seconds, at the latest.
+    pub(crate) fn labels_of_silence(&self, at: Moment, region: &str) -> BTreeMap<String, String> {
+        let began_ms = self.silence_began_ms(at, region);
+        let since = format!("{}.{:03}", began_ms / 1000, began_ms % 1000);
+        BTreeMap::from([("region".to_owned(), region.to_owned()), ("since".to_owned(), since)])
+    }
+
+    /// The wall time of the first question that a silent region did not answer, at the latest.
+    fn silence_began_ms(&self, at: Moment, region: &str) -> i64 {
+        let last_answer = self.contacts.by_region.get(region).and_then(|contact| contact.last_answer_wall_ms);
+        let lost = last_answer.map(|wall_ms| wall_ms.saturating_add_unsigned(ASKED_EVERY_MS));
+        lost.unwrap_or(at.stamp.wall_ms).clamp(0, at.stamp.wall_ms.max(0))
+    }
+
+    /// Checks the triggers again after an agent has joined or expired. That matters only if the region's coordinators
+    /// do not answer.
+    pub(crate) fn recheck_silence(&mut self, at: Moment, region: &str) {
+        if self.contacts.by_region.get(region).is_some_and(|contact| !contact.unanswered.is_empty()) {
+            self.review_automations(at);
+        }
+    }
+}
