@@ -381,7 +381,7 @@ pub fn run_sets_mirror_runs(state: &State) -> Result<(), Violation> {
     }
     let alarms = state.runs.values().filter(|run| run.alarm_ms.is_some()).count();
     if alarms != state.alarms.len() || state.by_start.len() != state.runs.len() {
-        return Err("the books list runs that are not there".into());
+        return Err("the index names unknown runs".into());
     }
     Ok(())
 }

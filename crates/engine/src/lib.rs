@@ -70,6 +70,7 @@ mod derived;
 mod drills;
 pub mod effect;
 pub mod invariants;
+pub mod legacy;
 pub mod log;
 pub mod plans;
 pub mod readiness;
@@ -79,6 +80,7 @@ pub mod run;
 pub mod sabotage;
 pub mod state;
 mod triggers;
+mod wording;
 
 pub use access::{audit, name_matching};
 pub use cluster::requests;

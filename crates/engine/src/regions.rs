@@ -7,6 +7,7 @@ pub mod contacts;
 pub(crate) mod declare_lost;
 pub(crate) mod isolating;
 pub(crate) mod isolation;
+pub(crate) mod objection;
 pub(crate) mod observe;
 pub(crate) mod silence;
 pub(crate) mod standing;
@@ -14,3 +15,5 @@ pub(crate) mod state;
 
 pub use self::standing::region;
 pub use self::state::{ASKED_EVERY_MS, Contact, Contacts, Isolation, Lost, LostRegions};
+
+pub use self::objection::{CaveatCause, Objection};

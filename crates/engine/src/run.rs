@@ -8,8 +8,10 @@ pub(crate) mod finally;
 pub mod forecast;
 pub(crate) mod forecast_copy;
 pub(crate) mod index;
+pub(crate) mod legacy;
 pub mod locks;
 pub(crate) mod rare;
+pub(crate) mod reason;
 pub(crate) mod record_forecast;
 pub(crate) mod reports;
 pub mod resources;
@@ -22,8 +24,10 @@ pub mod step;
 pub(crate) mod tick;
 pub mod view;
 
-pub use self::state::{Frame, Heading, Run};
+pub use self::state::{Frame, Heading, Run, Starter};
 
 pub use crate::log::run_status::RunStatus as Status;
 
 pub use self::index::queue::Rank;
+
+pub use self::reason::Reason;

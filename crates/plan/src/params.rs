@@ -19,6 +19,9 @@ pub use default::ParamScope;
 pub use check::max_items;
 pub use list::items;
 
+/// A sentence about a parameter, with its name if the problem is that it has no value.
+type ParamProblem<'a> = (Option<&'a str>, String);
+
 impl Plan {
     /// The values of all parameters for a run that is started with `given`, in a cluster of this version.
     ///
@@ -29,7 +32,7 @@ impl Plan {
         given: &BTreeMap<String, String>,
         version: u32,
     ) -> Result<BTreeMap<String, String>, Vec<String>> {
-        self.resolve(given, version, true)
+        self.check_params(given, version, |_| false)
     }
 
     /// Like [`Self::resolve_params`], but leaves out the parameters that have no value yet.
@@ -40,22 +43,36 @@ impl Plan {
         &self,
         given: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, String>, Vec<String>> {
-        self.resolve(given, NEWEST, false)
+        let (values, mut problems) = self.resolve(given, NEWEST);
+        problems.retain(|(missing, _)| missing.is_none());
+        self.judge(values, problems, |_| false)
     }
 
-    fn resolve(
-        &self,
-        given: &BTreeMap<String, String>,
-        version: u32,
-        requires_all: bool,
-    ) -> Result<BTreeMap<String, String>, Vec<String>> {
+    /// Like [`Self::resolve_params`], if the parameters that `is_open` accepts get their values later.
+    ///
+    /// # Errors
+    /// The sentences about all others. There are none if only open values are missing.
+    pub fn check_params(&self, given: &BTreeMap<String, String>, version: u32, is_open: impl Fn(&str) -> bool) -> Result<BTreeMap<String, String>, Vec<String>> {
+        let (values, problems) = self.resolve(given, version);
+        self.judge(values, problems, is_open)
+    }
+
+    fn judge(&self, values: BTreeMap<String, String>, problems: Vec<ParamProblem<'_>>, is_open: impl Fn(&str) -> bool) -> Result<BTreeMap<String, String>, Vec<String>> {
+        if !problems.is_empty() {
+            return Err(problems.into_iter().filter(|(missing, _)| !missing.is_some_and(&is_open)).map(|(_, text)| text).collect());
+        }
+        let broken = Vec::from_iter(self.broken_rules(&values));
+        if broken.is_empty() { Ok(values) } else { Err(broken) }
+    }
+
+    fn resolve(&self, given: &BTreeMap<String, String>, version: u32) -> (BTreeMap<String, String>, Vec<ParamProblem<'_>>) {
         let mut problems: Vec<_> = given
             .keys()
             .filter(|name| !self.params.iter().any(|param| param.name == **name))
             .map(|name| {
                 let names = self.params.iter().map(|param| param.name.as_str());
                 let help = suggestion(name, "the parameters are", names);
-                format!("plan `{}` has no parameter `{}`; {help}", self.name, shortened(name))
+                (None, format!("plan `{}` has no parameter `{}`; {help}", self.name, shortened(name)))
             })
             .collect();
         let mut values = BTreeMap::new();
@@ -67,19 +84,12 @@ impl Plan {
             // The parameter that this default refers to has been reported already.
             let Ok(value) = value else { continue };
             match value.map(|value| param.normalize(&value, version)) {
-                None if !requires_all => {}
-                None => problems.push(format!(
-                    "parameter `{0}` has no default and must be given: `--param {0}=…`",
-                    param.name
-                )),
+                None => problems.push((Some(param.name.as_str()), format!("parameter `{0}` has no default and must be given: `--param {0}=…`", param.name))),
                 Some(Ok(value)) => drop(values.insert(param.name.clone(), value)),
-                Some(Err(problem)) => problems.push(problem),
+                Some(Err(problem)) => problems.push((None, problem)),
             }
         }
-        if problems.is_empty() {
-            problems.extend(self.broken_rules(&values));
-        }
-        if problems.is_empty() { Ok(values) } else { Err(problems) }
+        (values, problems)
     }
 
     /// The values of a profile, overridden by those in `given`.

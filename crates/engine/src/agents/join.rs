@@ -7,6 +7,7 @@ use baton_plan::shell::quoted;
 
 use crate::agents::state::{Agent, RefusedAgent};
 use crate::log::{AgentInstance, Answer, Event, Join, Moment, Outcome, Rejection, Reply};
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::schedule::wake::WakeScope;
 use crate::run::scope;
@@ -137,8 +138,8 @@ type AffectedSteps = BTreeMap<String, Vec<(StepIndex, AgentInstance, JoinKind)>>
 fn copied_journal(join: &Join, run: &str, step: &str) -> Rejection {
     let word = quoted(step);
     Rejection::Refused(format!(
-        "the journal of agent `{}` comes from another place than the one that began step `{step}` of run `{run}`, \
-         and what it says about it would prove nothing: start the agent where it was, or decide the step with \
+        "the journal of agent `{}` comes from another host than the one that began step `{step}` of run `{run}`, \
+         so it proves nothing about that step: start the agent where it was, or decide the step with \
          `baton run resolve {run} {word} --as succeeded --reason \"…\"` or `--as failed`",
         join.instance.agent
     ))
@@ -146,7 +147,7 @@ fn copied_journal(join: &Join, run: &str, step: &str) -> Rejection {
 
 fn name_in_use(known: &Agent, join: &Join) -> Rejection {
     Rejection::Refused(format!(
-        "an agent named `{}` is live in another place ({}); this one is in {}: give it another name, or stop the other",
+        "an agent named `{}` is live on another host ({}); this one is in {}: give it another name, or stop the other",
         join.instance.agent, known.join.host, join.host
     ))
 }
@@ -165,8 +166,7 @@ impl Transition<'_> {
         match kind {
             JoinKind::New => attempt.lapsed = true,
             JoinKind::Copy => {
-                let reason = "its agent's journal came back in another place".to_owned();
-                self.end_attempt(index, Outcome::Unknown, Some(reason));
+                self.end_attempt(index, Outcome::Unknown, Some(Reason::JournalMoved));
             }
             JoinKind::Returned if attempt.lapsed => {
                 attempt.lapsed = false;
@@ -182,7 +182,7 @@ impl Transition<'_> {
             JoinKind::NewJournal => {
                 attempt.gone = true;
                 let reason = "its agent came back without its journal".to_owned();
-                self.end_attempt(index, Outcome::Unknown, Some(reason));
+                self.end_attempt(index, Outcome::Unknown, Some(reason.into()));
                 let step = self.name(index);
                 let direction = self.direction(index);
                 self.record(Event::AttemptGone { step, attempt: number, agent, direction });

@@ -22,6 +22,11 @@ impl State {
         if !before.reconciles_finally() && self.rules().reconciles_finally() {
             self.reconciliation.finally_named_from = Some(at.index);
         }
+        // New rules can change steps that wait, and members differ in when they would look at those again.
+        if self.rules() != before && self.rules().types_causes() {
+            self.rebuild_indexes();
+            self.continue_active_runs(at);
+        }
         Ok(Answer::Done)
     }
 }

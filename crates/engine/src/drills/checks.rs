@@ -38,7 +38,7 @@ impl Transition<'_> {
         let state = self.state(index);
         (state.failures, state.losses, state.idle, state.not_before_ms) = (0, 0, true, now_ms + pause_ms);
         let reason = format!("the system is steady; checked again after {}", format(pause_ms));
-        self.set_status(index, Status::Waiting, Some(reason));
+        self.set_status(index, Status::Waiting, Some(reason.into()));
         true
     }
 
@@ -63,7 +63,7 @@ impl Transition<'_> {
         }
         let reason = format!("the steady state could not be checked for {}", format(patience_ms));
         if state.status == Status::Running {
-            self.end_attempt(index, Outcome::Unknown, Some(reason.clone()));
+            self.end_attempt(index, Outcome::Unknown, Some(reason.clone().into()));
         }
         self.fail(index, reason);
     }
@@ -80,7 +80,7 @@ impl Transition<'_> {
         let limit = format(*wait_ms);
         let until_ms = self.run.steps[index].not_before_ms;
         match (checks.recovery, checks.outcome) {
-            (Some(run), Some(Ok(()))) => self.succeed(index, Some(format!("{run} succeeded"))),
+            (Some(run), Some(Ok(()))) => self.succeed(index, Some(format!("{run} succeeded").into())),
             (Some(run), Some(Err(why))) => self.fail(index, format!("{run} {why}")),
             _ if self.now_ms() < until_ms => self.alarm_at(until_ms),
             (Some(run), None) => self.fail(index, format!("{run} did not end within {limit}")),
@@ -100,7 +100,10 @@ impl Transition<'_> {
         }
         let outputs = [("run".to_owned(), recovery.id.clone()), ("plan".to_owned(), recovery.plan.clone())];
         self.state(index).outputs.extend(outputs);
-        self.succeed(index, Some(format!("{} started {} after {after}", recovery.operator, recovery.id)));
+        self.succeed(
+            index,
+            Some(format!("{} started {} after {after}", recovery.operator, recovery.id).into()),
+        );
     }
 
     /// Stops the attempts of a drill after this step has failed, if it is one of the drill's checks. Without this, the undo

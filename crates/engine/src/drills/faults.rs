@@ -3,20 +3,13 @@
 use baton_plan::native::FAULT_RESOURCE;
 use baton_plan::plan::StepIndex;
 
-use crate::drills::missed_fault::REAL_RUN_PREFIX;
 use crate::log::Moment;
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::step::{Attempt, Status};
 use crate::state::State;
-
-/// Why no fault may run now.
-struct Ban {
-    reason: String,
-    /// A drill may expect that its fault starts a recovery. After any other ban, the fault has proven nothing.
-    is_recovery: bool,
-}
 
 impl State {
     /// Ends all faults while they are forbidden. This includes those that the entry has just granted, of which no agent
@@ -41,7 +34,8 @@ impl State {
         self.resources.by_name.get(FAULT_RESOURCE)?.drawn.keys().find(is_active).cloned()
     }
 
-    fn fault_ban(&self, at: Moment) -> Option<Ban> {
+    /// Why no fault may run now.
+    fn fault_ban(&self, at: Moment) -> Option<Reason> {
         let reason = if let Some(reason) = self.automations.off_reason() {
             reason
         } else if self.resources.by_name.get(FAULT_RESOURCE).is_some_and(|resource| resource.set == Some(0)) {
@@ -49,10 +43,9 @@ impl State {
         } else if let Some((region, _)) = self.contacts.by_region.iter().find(|(_, one)| one.is_silent) {
             format!("region {region} is silent")
         } else {
-            let reason = format!("{REAL_RUN_PREFIX}{} began", self.real_run(at)?.id);
-            return Some(Ban { reason, is_recovery: true });
+            return Some(Reason::RealRun(self.real_run(at)?.id.clone()));
         };
-        Some(Ban { reason, is_recovery: false })
+        Some(reason.into())
     }
 
     /// A real run that is under way, or that began and ended in this entry.
@@ -66,13 +59,14 @@ impl State {
 }
 
 impl Transition<'_> {
-    fn end_fault(&mut self, index: StepIndex, Ban { reason, is_recovery }: Ban) {
+    fn end_fault(&mut self, index: StepIndex, reason: Reason) {
         let Some(attempt) = self.attempt(index) else { return };
         if attempt.begun.is_none() {
-            self.withdraw(index, &reason);
+            self.withdraw(index, &reason.to_string());
             return self.fail(index, format!("no fault may begin now: {reason}"));
         }
-        attempt.is_aborted = !(is_recovery && attempt.is_ready());
+        // A drill may expect that its fault starts a recovery. After any other ban, the fault has proven nothing.
+        attempt.is_aborted = !(matches!(reason, Reason::RealRun(_)) && attempt.is_ready());
         self.release_lasting(index, reason);
     }
 }

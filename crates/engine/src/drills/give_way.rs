@@ -9,6 +9,7 @@ use crate::run::schedule::transition::Transition;
 use crate::run::state::Heading;
 use crate::run::step::Status;
 use crate::run::view::summary::listed;
+use crate::wording::Phrase;
 
 impl Transition<'_> {
     /// Ends the drill as failed if nothing of it moves or can still act, except in regions that the real run isolates. What
@@ -52,7 +53,7 @@ impl Transition<'_> {
             let is_unknown = self.run.steps[index].current().is_some();
             self.end_attempt(index, Outcome::Unknown, None);
             let but = if is_unknown { "; whether this happened is not known" } else { "" };
-            self.fail(index, format!("a real run goes first{but}"));
+            self.fail(index, format!("{}{but}", Phrase::StoppedForRealRun.text(self.rules)));
         }
         undoing.into_iter().for_each(|index| self.end_undo(index));
     }

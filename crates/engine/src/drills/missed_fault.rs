@@ -3,13 +3,11 @@
 use baton_plan::plan::StepIndex;
 
 use crate::log::RunStatus;
+use crate::run::reason::Reason;
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::step::Status;
 use crate::state::State;
-
-/// How the stored reason of a fault begins if a real run has ended it.
-pub(crate) const REAL_RUN_PREFIX: &str = "real run ";
 
 /// Why a drill that succeeded proves nothing.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,7 +32,7 @@ impl State {
                 && scope::work(run, &self.plans, *index).is_fault()
         };
         let real_run = |fault: StepIndex| {
-            run.steps[fault].reason.as_ref().filter(|reason| reason.starts_with(REAL_RUN_PREFIX))
+            run.steps[fault].reason.as_ref().filter(|reason| matches!(*reason.cause(), Reason::RealRun(_)))
         };
         let expects_recovery = run.drill_checks.as_ref().is_some_and(|checks| checks.expected_plan.is_some());
         (0..run.steps.len()).find_map(|index| {

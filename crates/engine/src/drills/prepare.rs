@@ -11,7 +11,6 @@ use crate::plans::kind::PlanKind;
 use crate::run::forecast::Objective;
 use crate::run::state::{Heading, Run};
 use crate::state::State;
-use crate::triggers::fire::TRIGGER_PREFIX;
 
 impl State {
     /// The checks for a run of this plan, if it carries out a drill that has any. Refuses a drill outside of its hours.
@@ -69,7 +68,7 @@ impl State {
 
     /// Tells the drills that expect this real run that it starts. This happens before it stops the drills in its way.
     pub(crate) fn meet_expectations(&mut self, at: Moment, real: &Run) {
-        if real.operator.starts_with(TRIGGER_PREFIX) {
+        if real.trigger().is_some() {
             let expects = |checks: &DrillChecks| {
                 checks.recovery.is_none() && checks.expected_plan.as_ref() == Some(&real.plan)
             };
@@ -83,7 +82,7 @@ impl State {
     /// may have archived the others.
     pub(crate) fn follow_expected_runs(&mut self, at: Moment) {
         let touched = self.touched.iter().filter_map(|id| self.runs.get(id));
-        let triggered = touched.filter(|run| run.operator.starts_with(TRIGGER_PREFIX));
+        let triggered = touched.filter(|run| run.trigger().is_some());
         let decided: Vec<_> = triggered.filter_map(|run| Some((run.id.clone(), outcome(run)?))).collect();
         for (id, outcome) in decided {
             let waits =

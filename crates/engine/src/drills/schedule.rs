@@ -11,6 +11,7 @@ use crate::plans::kind::PlanKind;
 use crate::run::start::Start;
 use crate::state::State;
 use crate::triggers::notify::NotificationMessage;
+use crate::wording::Phrase;
 
 /// A drill that could not begin for this long is skipped until its next time.
 const MISSED_AFTER_MS: i64 = 600_000;
@@ -77,7 +78,7 @@ impl State {
         let patience_ms = drill.between.0.map_or(MISSED_AFTER_MS, |hours| hours.length_ms());
         let is_missed = wall_ms - one.due_wall_ms > patience_ms || !drill.may_start_at(wall_ms);
         let result = match self.automations.off_reason() {
-            _ if is_missed => FiringResult::Held("nobody led when its time came".into()),
+            _ if is_missed => FiringResult::Held(Phrase::NoLeader.text(self.rules()).into()),
             Some(reason) => FiringResult::Held(reason),
             None => self.start_drill(at, name, drill),
         };
@@ -94,11 +95,12 @@ impl State {
             let held = NotificationMessage::of(NotificationEvent::Held, &format!("{name}-{}", at.index));
             self.notify(at, &NotificationMessage { plan, reason, next, ..held });
         }
-        self.audit_start(at, &format!("drill {name}"), &result, "its time has come");
+        let cause = Phrase::Scheduled.text(self.rules());
+        self.audit_start(at, &format!("drill {name}"), &result, cause);
         let due_wall_ms = drill.next_start_ms(wall_ms).unwrap_or(i64::MAX);
         if let Some(one) = self.automations.get_mut(Kind::Drill, name) {
             one.due_wall_ms = due_wall_ms;
-            one.note(Firing::new(at, "its time has come".into(), result));
+            one.note(Firing::new(at, cause.into(), result));
         }
         due_wall_ms
     }

@@ -70,9 +70,8 @@ impl State {
         let step = scope::name(run, &self.plans, index);
         let key = AttemptKey { run: run.id.clone(), step, attempt: attempt.number, token };
         if attempt.stopping {
-            let own = state.reason.clone().filter(|_| scope::lasts_ms(run, &self.plans, index).is_some());
-            let reason =
-                own.or_else(|| run.reason.clone()).unwrap_or_else(|| "it is done otherwise now".into());
+            let own = state.reason_text().filter(|_| scope::lasts_ms(run, &self.plans, index).is_some());
+            let reason = own.or_else(|| run.reason.clone()).unwrap_or_else(|| "the run was escalated".into());
             return Some(Effect::Stop { key, reason });
         }
         // An older program can have granted a step of any size.

@@ -101,7 +101,7 @@ pub(crate) fn why_missing(scope: &RunScope<'_>, missing: &Missing, rules: Rules)
         return missing.to_string();
     };
     let state = &scope.run.steps[source];
-    let reason = state.reason.as_deref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    let reason = state.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
     let became = match state.status {
         Status::Skipped => "was skipped",
         Status::Failed => "failed",

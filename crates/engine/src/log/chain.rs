@@ -4,6 +4,7 @@ use std::fmt;
 use std::fmt::Write as _;
 use std::hash::{Hash, Hasher};
 
+use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
 /// A 64-bit FNV-1a hash whose value does not depend on the machine.
@@ -46,10 +47,27 @@ impl Hasher for Fnv {
     }
 }
 
-/// The digest of any value that can be hashed.
+/// The digest of any value that can be hashed. Rust may change it, so nothing new that is stored or sent may use it.
 pub fn digest(value: &impl Hash) -> u64 {
     let mut hasher = Fnv::default();
     value.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// The digest of a value's JSON.
+pub(crate) fn json_digest(value: &impl Serialize) -> u64 {
+    let mut hasher = Fnv::default();
+    // Requests have only texts as keys, so they can always be written.
+    hasher.write(&serde_json::to_vec(value).unwrap_or_default());
+    hasher.finish()
+}
+
+/// A pseudo-random number that every member computes alike from a name and two numbers.
+pub(crate) fn chance(name: &str, numbers: [usize; 2]) -> u64 {
+    let mut hasher = Fnv::default();
+    hasher.write(name.as_bytes());
+    hasher.write_u8(0xff);
+    numbers.into_iter().for_each(|number| hasher.write_usize(number));
     hasher.finish()
 }
 

@@ -36,7 +36,7 @@ impl Event {
             Event::Evaluated { step, subject, value } => match subject {
                 Subject::When => format!("the condition of {step} is {value}"),
                 Subject::Gate => format!("the gate {step} is {value}"),
-                Subject::Success(_) => format!("what {step} answered means success: {value}"),
+                Subject::Success(_) => format!("the `success` of {step} is {value}"),
             },
             Event::StepSkipped { step, reason } => format!("{step} is skipped: {reason}"),
             Event::WaitBegan { step, .. } => format!("{step} waits"),
@@ -162,18 +162,18 @@ impl Event {
                 format!("only {given} of {needed} approved {step} in time")
             }
             Event::StepFannedOut { step, items } => {
-                format!("{step} becomes {}: {}", items.len(), items.join(", "))
+                format!("{step} is repeated for {} items: {}", items.len(), items.join(", "))
             }
             Event::ChildBegan { step, plan, version } => {
                 format!("{step} carries out plan {plan} version {version}")
             }
             Event::UnwindingBegan { step, reason } => {
                 let what = step.as_deref().unwrap_or("the run");
-                format!("what {what} did is being undone: {reason}")
+                format!("{what} is being undone: {reason}")
             }
             Event::RepetitionBegan { steps } => format!("these steps are done again: {}", steps.join(", ")),
-            Event::BranchUnwinding { step } => format!("what was done for {step} alone is being undone"),
-            Event::UndoBegan { step } => format!("{step} is to be undone"),
+            Event::BranchUnwinding { step } => format!("the branch of {step} is being undone"),
+            Event::UndoBegan { step } => format!("{step} will be undone"),
             Event::StepUndone { step, reason } => {
                 format!("{step} is undone{}", reason_suffix(reason.as_deref().unwrap_or("")))
             }
@@ -184,17 +184,17 @@ impl Event {
                 format!("{operator} says that region {region} is back{}", reason_suffix(reason))
             }
             Event::CapacitySet { resource, capacity, operator, reason } => {
-                let to = capacity.map_or("what plans say".into(), |units| units.to_string());
+                let to = capacity.map_or("that of the plans".into(), |units| units.to_string());
                 format!("{operator} set the capacity of {resource} to {to}{}", reason_suffix(reason))
             }
             Event::EpochBegan { epoch, cause, waits_for } => {
                 let how = match cause {
                     Cause::Restored => "the cluster was restored from a backup",
-                    Cause::Forced => "the cluster was formed anew from what a minority had",
+                    Cause::Forced => "the cluster was rebuilt from the data of a minority",
                 };
                 let waits = match waits_for.as_slice() {
                     [] => String::new(),
-                    names => format!("; first, these tell what they have done since: {}", names.join(", ")),
+                    names => format!("; these agents must report their journals first: {}", names.join(", ")),
                 };
                 format!("{how}: epoch {epoch} begins{waits}")
             }
@@ -203,10 +203,10 @@ impl Event {
                 format!("ALARM: {agent} {what} {step} that this cluster never granted, token {token}")
             }
             Event::AttemptAdopted { step, attempt, token, agent, held, direction } => {
-                let end = if *held { "may still act" } else { "is over, and its end is not known" };
+                let end = if *held { "may still act" } else { "has ended, and its result is lost" };
                 let of = direction_prefix(*direction);
                 format!(
-                    "what {agent} did to {of}{step} in the lost time is attempt {attempt}, token {token}: it {end}"
+                    "{agent} ran {of}{step} after the backup, which counts as attempt {attempt}, token {token}: it {end}"
                 )
             }
             Event::RegionSilent { region, observers } => {
@@ -247,7 +247,7 @@ impl Event {
             Event::FinallyBegan { run } => format!("the steps of `finally` run as {run}"),
             Event::AttemptLost { step, attempt, agent, direction } => {
                 let of = direction_prefix(*direction);
-                format!("{agent} is gone, and attempt {attempt} of {of}{step} can act no more")
+                format!("{agent} is gone, and attempt {attempt} of {of}{step} can no longer act")
             }
         }
     }
@@ -266,7 +266,7 @@ fn still_answering_suffix(answering: &[String]) -> String {
         String::new()
     } else {
         format!(
-            "; {} in it still answers: what it has begun counts as lost if it falls silent within 5 minutes",
+            "; {} in it still answers: its attempts count as lost if it falls silent within 5 minutes",
             answering.join(", ")
         )
     }

@@ -29,7 +29,9 @@ impl fmt::Display for Rejection {
             | Rejection::Refused(text)
             | Rejection::RequestReused(text)
             | Rejection::NotCurrent(text) => f.write_str(text),
-            Rejection::Deposed => f.write_str("another leader has taken office; repeat the request with it"),
+            Rejection::Deposed => {
+                f.write_str("another coordinator is the leader now; send the request to it")
+            }
         }
     }
 }

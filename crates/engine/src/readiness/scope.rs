@@ -47,7 +47,7 @@ impl CheckScope<'_> {
 
     /// Whether a condition is false whatever happens in the run.
     pub(crate) fn rules_out(&self, condition: &Expression, plan: &Plan, silent: &str) -> bool {
-        if condition.source().contains("steps") {
+        if condition.may_read(&["steps"]) {
             return false;
         }
         let params = plan.params.iter().filter_map(|param| {

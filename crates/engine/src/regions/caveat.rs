@@ -5,10 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use baton_plan::since::Rules;
 use serde::{Deserialize, Serialize};
 
 use crate::agents::state::Agent;
+use crate::legacy::Recorded;
 use crate::log::SilentCoordinators;
+use crate::regions::objection::CaveatCause;
 use crate::sabotage;
 use crate::sabotage::Bug;
 
@@ -19,8 +22,8 @@ const RECENT_MS: u64 = 300_000;
 /// Why a silent region might not be lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Caveat {
-    /// The reason, for people.
-    pub reason: String,
+    /// The cause.
+    pub reason: Recorded<CaveatCause>,
     /// Until this cluster time the region does not count as silent. After that, people are asked.
     pub until_ms: u64,
     /// The only reason for the caveat is that too few machines fell silent.
@@ -32,6 +35,7 @@ pub struct Caveat {
 pub(crate) fn judge<'a>(
     agents: impl Iterator<Item = &'a Agent> + Clone,
     coordinators: SilentCoordinators,
+    rules: Rules,
 ) -> Option<Caveat> {
     if sabotage::planted(Bug::AnySilence) {
         return None;
@@ -40,17 +44,19 @@ pub(crate) fn judge<'a>(
     let are_half_stopped =
         vanished.len() + coordinators.vanished as usize <= stopped.len() + coordinators.stopped as usize;
     let (reason, is_about_number) = match vanished.as_slice() {
-        [] if stopped.is_empty() => ("no agent was there".to_owned(), false),
-        _ if are_half_stopped => ("processes there were stopped, and may come back".to_owned(), false),
-        [] => ("agents there were stopped, and may come back".to_owned(), false),
+        [] if stopped.is_empty() => (CaveatCause::NoAgents, false),
+        _ if are_half_stopped => (CaveatCause::ProcessesStopped, false),
+        [] => (CaveatCause::AgentsStopped, false),
         _ if coordinators.vanished > 0 || count_boots(&vanished) > 1 => return None,
-        [only] => {
-            (format!("only agent {} was there, and may have failed alone", only.join.instance.agent), true)
-        }
-        _ => ("all agents there were on one machine, which may have failed alone".to_owned(), true),
+        [only] => (CaveatCause::OneAgent(only.join.instance.agent.clone()), true),
+        _ => (CaveatCause::OneMachine, true),
     };
     let stopped_ms = stopped.iter().filter_map(|agent| agent.stopped_ms).max();
-    Some(Caveat { reason, until_ms: stopped_ms.unwrap_or(last_ms) + RECENT_MS, is_about_number })
+    Some(Caveat {
+        reason: Recorded::new(reason, rules),
+        until_ms: stopped_ms.unwrap_or(last_ms) + RECENT_MS,
+        is_about_number,
+    })
 }
 
 /// How many machines of a region fell silent together. A coordinator may share its machine with an agent.
@@ -85,6 +91,13 @@ mod tests {
     use super::*;
     use crate::log::{AgentInstance, Join, Moment};
 
+    fn judge<'a>(
+        agents: impl Iterator<Item = &'a Agent> + Clone,
+        coordinators: SilentCoordinators,
+    ) -> Option<Caveat> {
+        super::judge(agents, coordinators, Rules::of(baton_plan::stored::NEWEST))
+    }
+
     fn agent(name: &str, boot: &str, since_ms: u64, stopped_ms: Option<u64>) -> Agent {
         let instance = AgentInstance { agent: name.into(), incarnation: "1".into() };
         let region = "east".into();
@@ -104,10 +117,10 @@ mod tests {
         assert_eq!(judge([&one].into_iter(), lost), None);
         assert_eq!(judge([&one, &other].into_iter(), none), None);
         let alone = judge([&one].into_iter(), none).unwrap();
-        assert_eq!(alone.reason, "only agent a was there, and may have failed alone");
+        assert!(alone.reason.is(&CaveatCause::OneAgent("a".into())));
         assert_eq!(alone.until_ms, 300_009);
         let beside = judge([&one, &beside].into_iter(), none).unwrap();
-        assert!(beside.reason.contains("on one machine") && beside.is_about_number);
+        assert!(beside.reason.is(&CaveatCause::OneMachine) && beside.is_about_number);
         assert_eq!(count_machines([&one, &other].into_iter(), none), 2);
     }
 

@@ -4,6 +4,7 @@ use baton_plan::plan::StepIndex;
 
 use crate::log::{Direction, Outcome, ProbeAnswer};
 use crate::regions::state::Isolation;
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::Attempt;
 use crate::sabotage;
@@ -34,7 +35,7 @@ impl Transition<'_> {
         // Only what follows relies on the isolation.
         if self.rules.scopes_isolations() && !self.is_going_forward(index) {
             self.drop_probing(index);
-            return self.succeed(index, Some("nothing follows that relies on it".into()));
+            return self.succeed(index, Some(Reason::IsolationUnneeded));
         }
         let state = &self.run.steps[index];
         let answer = state.probing.as_ref().map(|asked| asked.answer);
@@ -64,7 +65,7 @@ impl Transition<'_> {
                 }
                 self.ask_again_later(index);
                 if self.rules.scopes_isolations() {
-                    self.state(index).reason = Some(why);
+                    self.set_reason(index, why);
                 }
             }
         }

@@ -211,7 +211,7 @@ impl Transition<'_> {
         let number = attempt.number;
         let instance = AgentInstance::clone(&attempt.instance);
         let token = attempt.token;
-        self.end_attempt(index, Outcome::Unknown, Some(reason));
+        self.end_attempt(index, Outcome::Unknown, Some(reason.into()));
         self.agents.release(&instance, token, self.at.index);
         let step = self.name(index);
         let direction = self.direction(index);

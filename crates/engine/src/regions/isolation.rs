@@ -6,12 +6,15 @@ use baton_plan::plan::{RegionLoss, Setting, StepIndex};
 
 use crate::log::{Choice, Direction, Event, Rejection};
 use crate::regions::isolating;
+use crate::regions::objection::Objection;
 use crate::regions::silence::NOTICED_WITHIN_MS;
 use crate::regions::standing;
 use crate::run::decide::decision::StepDecision;
+use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::{Signoff, Status};
+use crate::wording::Phrase;
 
 /// Agents that fell silent at the same moment lose their leases within this time. Only then it is known who is left.
 const LEASES_END_WITHIN_MS: u64 = 2000;
@@ -47,7 +50,7 @@ impl Transition<'_> {
                 return Err(Blocker::Until(from_ms));
             }
             if let Some(question) = self.isolation_question(&region)
-                && !self.run.steps[index].approvals.iter().any(|said| said.reason == question)
+                && !self.run.steps[index].approvals.iter().any(|said| said.reason.is(&question))
             {
                 self.await_people(index, question, None);
                 return Ok(IsolationCheck::Settled);
@@ -93,9 +96,9 @@ impl Transition<'_> {
         self.regions_in_use().filter(|needed| needed != region).collect()
     }
 
-    /// What a person is asked before the region is isolated, if anything speaks against it.
-    fn isolation_question(&self, region: &str) -> Option<String> {
-        Some(format!("isolate region {region}? {}", self.reason_not_to_isolate(region)?))
+    /// What a person is asked before the region is isolated, if there is an objection.
+    fn isolation_question(&self, region: &str) -> Option<Reason> {
+        Some(Reason::Isolation(Box::new((region.to_owned(), self.objection(region)?))))
     }
 
     /// Updates the open questions about isolations: each names the current objection, and is withdrawn if there is
@@ -115,10 +118,10 @@ impl Transition<'_> {
                 None => {
                     self.set_status(index, Status::Waiting, None);
                     let step = self.name(index);
-                    let reason = "nothing speaks against it now".into();
+                    let reason = Phrase::ObjectionGone.text(self.rules).into();
                     self.record(Event::QuestionWithdrawn { step, reason });
                 }
-                Some(question) if self.run.steps[index].reason.as_ref() != Some(&question) => {
+                Some(question) if !self.run.steps[index].has_reason(&question) => {
                     self.await_people(index, question, None);
                 }
                 Some(_) => {}
@@ -135,7 +138,7 @@ impl Transition<'_> {
     ) -> Result<(), Rejection> {
         match decision.choice {
             Choice::Approve => {
-                let question = self.run.steps[index].reason.clone().unwrap_or_default();
+                let question = self.run.steps[index].reason.clone().unwrap_or_else(|| self.recorded(""));
                 let recorded =
                     Signoff { operator: decision.request.operator.clone(), reason: question, at: self.at };
                 self.record_decision(index, decision);
@@ -153,23 +156,18 @@ impl Transition<'_> {
     }
 
     /// Why the region must not be isolated without a person, if there is a reason.
-    fn reason_not_to_isolate(&self, region: &str) -> Option<String> {
+    fn objection(&self, region: &str) -> Option<Objection> {
         let witnesses = self.region_loss().and_then(|loss| loss.witnesses.0);
-        let caveat = self
-            .contacts
-            .caveat(region, witnesses)
-            .map(|caveat| format!("it is silent, but {}", caveat.reason));
+        let caveat = self.contacts.caveat(region, witnesses).map(|caveat| Objection::Caveat(caveat.reason));
         if !self.is_silent(region) {
             let is_heard =
                 self.contacts.by_region.get(region).is_some_and(|contact| !contact.heard_by.is_empty());
             return Some(match caveat {
-                _ if !self.rules.scopes_isolations() => {
-                    format!("region {region} is not silent any more")
-                }
-                _ if self.agents.has_live_in(region) => "an agent there is live".into(),
-                _ if is_heard => "a coordinator hears it".into(),
+                _ if !self.rules.scopes_isolations() => Objection::NotSilent,
+                _ if self.agents.has_live_in(region) => Objection::AgentLive,
+                _ if is_heard => Objection::Heard,
                 Some(caveat) => caveat,
-                None => "it does not count as silent by the plan's `regionLoss`".into(),
+                None => Objection::TooBrief,
             });
         }
         if caveat.is_some() {
@@ -179,14 +177,14 @@ impl Transition<'_> {
             self.lost.iter().filter(|(_, lost)| lost.isolated_by.is_some()).map(|(other, _)| other);
         let by_others = self.contacts.isolated.keys().map(|(other, _)| other);
         if let Some(other) = isolated.chain(by_others).find(|other| *other != region) {
-            return Some(format!("region {other} is isolated already"));
+            return Some(Objection::OtherIsolated(other.clone()));
         }
         if let Some(other) = self.contacts.isolating.iter().find(|other| *other != region) {
-            return Some(format!("region {other} is being isolated already"));
+            return Some(Objection::OtherBeingIsolated(other.clone()));
         }
         let absent =
             self.other_needed_regions(region).into_iter().find(|needed| !self.agents.has_live_in(needed))?;
-        Some(format!("no agent in {absent} is live, which the run needs afterwards"))
+        Some(Objection::OtherAbsent(absent))
     }
 }
 

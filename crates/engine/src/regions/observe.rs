@@ -37,7 +37,8 @@ impl State {
 
     /// Decides whether a silent region might not be lost. That matters once no agent there is live.
     pub(crate) fn judge_silence(&mut self, region: &str) {
-        if !self.rules().doubts_silence() || self.agents.has_live_in(region) {
+        let rules = self.rules();
+        if !rules.doubts_silence() || self.agents.has_live_in(region) {
             return;
         }
         if !self.answers(region)
@@ -50,7 +51,7 @@ impl State {
             // A person's declaration, or a confirmed isolation, leaves no doubt.
             let is_lost = self.lost.contains_key(region);
             contact.machines = caveat::count_machines(agents.clone(), contact.coordinators);
-            let caveat = caveat::judge(agents, contact.coordinators);
+            let caveat = caveat::judge(agents, contact.coordinators, rules);
             contact.caveat = caveat.filter(|_| !is_lost);
         }
     }

@@ -8,8 +8,10 @@ use baton_plan::plan::RegionLoss;
 use baton_plan::stored::{since_2, since_3};
 use serde::{Deserialize, Serialize};
 
+use crate::legacy::Recorded;
 use crate::log::{ContactUpdate, Moment, SilentCoordinators};
 use crate::regions::caveat::Caveat;
+use crate::regions::objection::CaveatCause;
 
 /// How often coordinators ask each other whether they are there. A region may have been alive for this long after its last answer.
 pub const ASKED_EVERY_MS: u64 = 500;
@@ -68,7 +70,7 @@ impl Contact {
             Some(caveat) if !caveat.is_about_number => Some(caveat.clone()),
             _ if machines >= witnesses => None,
             _ => {
-                let reason = format!("{machines} of {witnesses} machines there are known to be silent");
+                let reason = Recorded::Value(CaveatCause::FewMachines(machines, witnesses));
                 Some(Caveat { reason, until_ms: 0, is_about_number: true })
             }
         }

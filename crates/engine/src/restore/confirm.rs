@@ -1,6 +1,6 @@
 //! Records an outage of all coordinators, and a person's answer to whether data was restored during it.
 
-use crate::log::{Answer, Cause, Event, Moment, Outcome, Rejection, Reply};
+use crate::log::{Answer, Cause, Moment, Rejection, Reply};
 use crate::restore::epoch;
 use crate::restore::state::Unconfirmed;
 use crate::run::schedule::transition::Transition;
@@ -69,16 +69,11 @@ impl Transition<'_> {
             if self.work(index).idempotent || !is_under_way || self.is_group(index) {
                 continue;
             }
-            let reason = Some("its machine may have been restored from an older copy".to_owned());
-            let (step, attempt) = self.end_attempt(index, Outcome::Unknown, reason.clone());
+            self.end_unreported(index, "its machine may have been restored from an older copy".into());
             self.release_step(index);
             if let Some(attempt) = self.attempt(index) {
                 attempt.gone = true;
             }
-            let direction = self.direction(index);
-            let outcome = Outcome::Unknown;
-            let exit_code = None;
-            self.record(Event::AttemptEnded { step, attempt, outcome, exit_code, reason, direction });
         }
     }
 }

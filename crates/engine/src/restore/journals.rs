@@ -1,7 +1,8 @@
 //! Applies an agent's list of the attempts in its journal, after a restore.
 
-use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Outcome, Rejection, Reply};
+use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Rejection, Reply};
 use crate::restore::state::{Evidence, finally_key, followed_id};
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::state::State;
@@ -17,7 +18,7 @@ impl State {
     ) -> Reply {
         let Some(agent) = self.agents.instance(instance) else {
             return Err(Rejection::NotCurrent(format!(
-                "agent `{}` has not joined out of this journal",
+                "agent `{}` has not joined with this journal",
                 instance.agent
             )));
         };
@@ -99,14 +100,8 @@ impl Transition<'_> {
         (attempt.gone, attempt.lapsed) = (true, false);
         let instance = AgentInstance::clone(&attempt.instance);
         let token = attempt.token;
-        let reason = "how it ended was told in the time that was lost".to_owned();
-        let (step, attempt) = self.end_attempt(index, Outcome::Unknown, Some(reason.clone()));
+        self.end_unreported(index, Reason::ReportLost);
         self.agents.release(&instance, token, self.at.index);
         self.drop_probing(index);
-        let direction = self.direction(index);
-        let outcome = Outcome::Unknown;
-        let exit_code = None;
-        let reason = Some(reason);
-        self.record(Event::AttemptEnded { step, attempt, outcome, exit_code, reason, direction });
     }
 }

@@ -9,7 +9,8 @@ use baton_plan::plan::StepIndex;
 
 use crate::log::{AgentInstance, AttemptKey, AttemptResult, Direction, Event, Moment, Outcome};
 use crate::restore::epoch::base;
-use crate::restore::state::{Evidence, OTHER_IDS_REASON, finally_key, followed_id, is_withheld};
+use crate::restore::state::{Evidence, finally_key, followed_id, is_withheld};
+use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::{Attempt, Status};
@@ -77,10 +78,10 @@ impl Transition<'_> {
         let waits = |one: &&Attempt| quiet && one.is_under_way() && !one.lapsed;
         let withheld =
             state.attempt().filter(waits).filter(|one| self.reconciliation.withholds(self.run, one));
-        let was_withheld = is_withheld(state);
-        let reason = withheld.map(|_| self.reconciliation.text());
-        if (was_withheld || reason.is_some()) && state.reason != reason {
-            self.state(index).reason = reason;
+        if withheld.is_some() {
+            self.update_reason(index, self.reconciliation.reason());
+        } else if is_withheld(state) {
+            self.state(index).reason = None;
         }
     }
 
@@ -88,14 +89,14 @@ impl Transition<'_> {
     /// attempt becomes its newest, and the result is true.
     pub(crate) fn adopt_from_lost_time(&mut self, index: StepIndex, region: &str) -> Result<bool, Blocker> {
         if !self.work(index).idempotent && self.reconciliation.is_unconfirmed(self.run) {
-            return Err(Blocker::Reconciling(self.reconciliation.text()));
+            return Err(Blocker::Reconciling(self.reconciliation.reason()));
         }
         if !self.reconciliation.predates_epoch(self.run) {
             return Ok(false);
         }
         let repeatable = self.work(index).idempotent;
         if !repeatable && !self.reconciliation.unreported.is_empty() {
-            return Err(Blocker::Reconciling(self.reconciliation.text()));
+            return Err(Blocker::Reconciling(self.reconciliation.reason()));
         }
         let reported = self.evidence(index);
         let awaited = reported.as_ref().is_some_and(|evidence| evidence.held);
@@ -108,8 +109,9 @@ impl Transition<'_> {
         available.check_units(index)?;
         self.lock(index)?;
         self.adopt(index, evidence, awaited);
+        let reason = self.recorded(Reason::OtherIds);
         if let Some(attempt) = self.attempt(index).filter(|_| has_other_ids) {
-            attempt.reason = Some(OTHER_IDS_REASON.into());
+            attempt.reason = Some(reason);
         }
         Ok(true)
     }
@@ -124,8 +126,7 @@ impl Transition<'_> {
             // The lost cluster granted another attempt, so it must have known that this one had no effect.
             (attempt.had_no_effect, attempt.gone, attempt.lapsed) = (true, true, false);
         }
-        let reason = "it was followed by another in the time that was lost";
-        self.end_attempt(index, Outcome::Unknown, Some(reason.into()));
+        self.end_attempt(index, Outcome::Unknown, Some(Reason::Superseded));
         self.release_step(index);
         let held = evidence.held;
         self.adopt(index, evidence, held);
@@ -203,6 +204,7 @@ impl Transition<'_> {
         self.reconciliation.evidence.remove(&(self.run.id.clone(), self.name(index)));
         let at = self.at;
         let live = self.agents.instance(&instance).is_some_and(|agent| agent.live);
+        let lost = self.recorded(Reason::AttemptLost);
         let attempt = self.new_attempt(index, token, &instance, &host);
         let number = attempt.number;
         let direction = attempt.direction;
@@ -210,7 +212,7 @@ impl Transition<'_> {
         (attempt.lapsed, attempt.gone) = (awaited && !live, !held);
         if !awaited {
             (attempt.ended, attempt.outcome) = (Some(at), Some(Outcome::Unknown));
-            attempt.reason = Some("it belongs to the time that was lost, and so does its end".into());
+            attempt.reason = Some(lost);
         } else {
             self.agents.hold(&instance, token, &self.run.id, index, at.index);
             self.draw(index);

@@ -10,20 +10,9 @@ use crate::log::stamp::utc;
 use crate::log::{AgentInstance, AttemptResult};
 use crate::plans::kind::PlanKind;
 use crate::restore::epoch::base;
+use crate::run::reason::Reason;
 use crate::run::state::Run;
 use crate::run::step::{Attempt, StepState};
-
-/// The beginning of the reason of a step that waits for journals.
-const JOURNAL_WAIT_REASON: &str =
-    "it waits for the journals of agents that may have done it in the time that was lost";
-
-/// The reason of a step that waits for a person to confirm the data.
-const CONFIRMATION_WAIT_REASON: &str = "it waits for a person: was any machine restored from an older copy? `baton cluster confirm-data \
-                           current` if not, else `baton cluster confirm-data restored`";
-
-/// The reason of an attempt that another run of `finally` made. It had another `BATON_RUN` and `BATON_REQUEST_ID`.
-pub(crate) const OTHER_IDS_REASON: &str =
-    "it was made in the lost time, under the ids of another run of `finally`";
 
 /// What agents must report since the newest epoch began, and what they have reported.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,16 +117,12 @@ impl Reconciliation {
             && attempt.token <= base(self.epoch)
     }
 
-    /// For people: the agents that have not reported, and what to do if they never do.
-    pub(crate) fn text(&self) -> String {
-        if self.unconfirmed.is_some() {
-            return CONFIRMATION_WAIT_REASON.to_owned();
+    /// Why steps are withheld.
+    pub(crate) fn reason(&self) -> Reason {
+        match self.unconfirmed {
+            Some(_) => Reason::DataConfirmation,
+            None => Reason::Journals(self.unreported.keys().cloned().collect()),
         }
-        let names: Vec<_> = self.unreported.keys().map(String::as_str).collect();
-        format!(
-            "{JOURNAL_WAIT_REASON}: {}; if one is gone for good, declare its region lost",
-            names.join(", ")
-        )
     }
 }
 
@@ -158,13 +143,9 @@ pub(crate) fn finally_key(id: &str) -> Option<&str> {
     (PlanKind::of(key) == PlanKind::Finally).then_some(key)
 }
 
-/// Whether the step's reason says that it waits for journals, or for a person to confirm the data.
+/// Whether the step waits for journals, or for a person to confirm the data.
 pub(crate) fn is_withheld(state: &StepState) -> bool {
-    waits_for_confirmation(state)
-        || state.reason.as_deref().is_some_and(|reason| reason.starts_with(JOURNAL_WAIT_REASON))
-}
-
-/// Whether the step's reason says that it waits for a person to confirm the data.
-pub(crate) fn waits_for_confirmation(state: &StepState) -> bool {
-    state.reason.as_deref() == Some(CONFIRMATION_WAIT_REASON)
+    state.reason.as_ref().is_some_and(|reason| {
+        reason.is(&Reason::DataConfirmation) || matches!(*reason.cause(), Reason::Journals(_))
+    })
 }

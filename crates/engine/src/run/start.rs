@@ -18,7 +18,7 @@ use crate::run::schedule::fan_out::first_duplicate;
 use crate::run::schedule::group::{MAX_DEPTH, MAX_NODES};
 use crate::run::schedule::limits::delayed_start_reason;
 use crate::run::scope::LockScope;
-use crate::run::state::{Frame, Run};
+use crate::run::state::{Frame, Run, Starter};
 use crate::state::State;
 
 /// The fields of a `StartRun` command.
@@ -33,8 +33,8 @@ pub(crate) struct Start<'a> {
     pub(crate) drill: bool,
     pub(crate) queue: bool,
     pub(crate) salt: &'a str,
-    /// The run was started without a person's decision.
-    pub(crate) unattended: bool,
+    /// The trigger that starts the run without a person's decision.
+    pub(crate) trigger: Option<&'a str>,
     /// What a person must agree to before it begins. Until then it holds no locks.
     pub(crate) question: Option<String>,
     /// Wall time before which it does not begin, Unix milliseconds; 0: at once.
@@ -63,7 +63,7 @@ impl<'a> Start<'a> {
             drill: false,
             queue: false,
             salt,
-            unattended: false,
+            trigger: None,
             question: None,
             not_before_wall_ms: 0,
             follows: BTreeMap::new(),
@@ -106,7 +106,11 @@ impl State {
             check_fan_out_sizes(&version.plan, &run, self.rules()).map_err(Rejection::Invalid)?;
         }
         run.drill_checks = drill_checks;
-        (run.unattended, run.follows) = (start.unattended, start.follows.clone());
+        run.unattended = start.trigger.is_some();
+        if self.rules().types_causes() {
+            run.starter = start.trigger.map_or(Starter::Other, |name| Starter::Trigger(name.to_owned()));
+        }
+        run.follows.clone_from(&start.follows);
         run.follows_number = start.follows_number;
         // The plan of `finally` keeps the objectives, because its conditions can read them.
         if self.rules().exempts_finally() && !start.follows.is_empty() {

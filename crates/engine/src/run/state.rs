@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::StepIndex;
 use baton_plan::since::Rules;
-use baton_plan::stored::{since_2, since_3};
+use baton_plan::stored::{since_2, since_3, since_4};
 use serde::{Deserialize, Serialize};
 
 use crate::data::state::Promotion;
@@ -183,6 +183,9 @@ pub struct Run {
     /// What it knows about its time besides cluster time.
     #[serde(with = "since_3")]
     pub clock: RunClock,
+    /// Whether a trigger started it.
+    #[serde(with = "since_4")]
+    pub starter: Starter,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: Derived<DirtySteps>,
@@ -266,12 +269,12 @@ impl Run {
         &self.frames[self.steps[index].origin.frame]
     }
 
-    /// The status or, if the run heads for another end, "on its way to its end (canceled by ana)". Used in rejections.
+    /// The status or, if the run heads for another end, "stopping (canceled by ana)". Used in rejections.
     pub fn status_text(&self) -> String {
         match (self.status, self.heading(), &self.reason) {
             (status, ..) if status.has_ended() => status.word().to_owned(),
             (_, Heading::Through, _) | (_, _, None) => self.status.word().to_owned(),
-            (_, _, Some(reason)) => format!("on its way to its end ({reason})"),
+            (_, _, Some(reason)) => format!("stopping ({reason})"),
         }
     }
 
@@ -318,4 +321,16 @@ pub struct RunClock {
     /// For each takeover since then: its log index, and by how much the wall clocks were ahead of cluster time in all
     /// takeovers so far. The differences between the leaders' clocks cancel out in this sum, except for one.
     pub(super) gaps: Vec<(u64, i64)>,
+}
+
+/// Who started a run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Starter {
+    /// Cluster versions 1 to 3 kept only the name of the operator.
+    #[default]
+    Unrecorded,
+    /// The trigger of this name.
+    Trigger(String),
+    /// A person, a program, a schedule or another run.
+    Other,
 }

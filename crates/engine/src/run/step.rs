@@ -1,5 +1,6 @@
 //! One step of one run: its status, the allowed transitions, and its attempts.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
@@ -8,9 +9,11 @@ use baton_plan::plan::{Setting, StepIndex};
 use baton_plan::stored::{since_2, since_3};
 use serde::{Deserialize, Serialize};
 
+use crate::legacy::Recorded;
 use crate::log::footprint::Footprint;
 use crate::log::{AgentInstance, AttemptResult, Moment, Stamp};
 use crate::run::rare::MostlyEmpty;
+use crate::run::reason::Reason;
 
 pub use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
 
@@ -140,8 +143,8 @@ pub struct Attempt {
     pub outcome: Option<Outcome>,
     /// The exit code, where the process exited.
     pub exit_code: Option<i32>,
-    /// The reason of the outcome, for people.
-    pub reason: Option<String>,
+    /// The reason of the outcome.
+    pub reason: Option<Recorded<Reason>>,
     /// The end of its standard output, limited in length.
     pub stdout: String,
     /// The end of its standard error, limited in length.
@@ -176,6 +179,16 @@ impl Attempt {
         self.outcome.is_none()
     }
 
+    /// The reason of its outcome, for decisions.
+    pub fn cause(&self) -> Option<Cow<'_, Reason>> {
+        Some(self.reason.as_ref()?.cause())
+    }
+
+    /// The same for people.
+    pub fn reason_text(&self) -> Option<String> {
+        self.reason.as_ref().map(ToString::to_string)
+    }
+
     /// Whether its step has `lasts`, and its process has reported that it is ready.
     pub fn is_ready(&self) -> bool {
         self.ready_ms.is_some()
@@ -208,8 +221,8 @@ pub struct Probing {
 pub struct Signoff {
     /// Who.
     pub operator: String,
-    /// Why; may be empty.
-    pub reason: String,
+    /// Why, which may be empty. For an isolation, the question that they answered.
+    pub reason: Recorded<Reason>,
     /// When.
     pub at: Moment,
 }
@@ -235,8 +248,8 @@ pub struct StepState {
     pub origin: Origin,
     /// Its status.
     pub status: Status,
-    /// The reason of the status, for people.
-    pub reason: Option<String>,
+    /// The reason of the status.
+    pub reason: Option<Recorded<Reason>>,
     /// How many of the steps that it needs are not done.
     pub unmet: usize,
     /// It is done, and the steps that need it have been told.
@@ -327,6 +340,16 @@ impl StepState {
     /// Whether it has waited for an agent for so long that a person should know.
     pub fn is_overdue(&self) -> bool {
         self.absence.as_ref().is_some_and(|absence| absence.is_overdue)
+    }
+
+    /// Whether this is the reason of its status.
+    pub fn has_reason(&self, reason: &Reason) -> bool {
+        self.reason.as_ref().is_some_and(|own| own.is(reason))
+    }
+
+    /// The reason of its status, for people.
+    pub fn reason_text(&self) -> Option<String> {
+        self.reason.as_ref().map(ToString::to_string)
     }
 
     /// The newest attempt.

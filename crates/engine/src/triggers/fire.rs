@@ -18,12 +18,10 @@ use crate::run::start::Start;
 use crate::state::State;
 use crate::triggers::held_starts::{Again, Condition};
 use crate::triggers::notify::NotificationMessage;
+use crate::wording::Phrase;
 
 /// A run may have solved the problem, and an alert is resolved only some time later.
 pub(crate) const RESOLVED_WITHIN_MS: u64 = 600_000;
-
-/// The prefix of the operator's name in runs that a trigger starts.
-pub(crate) const TRIGGER_PREFIX: &str = "trigger ";
 
 /// What a trigger acts on.
 #[derive(Debug, Clone)]
@@ -99,22 +97,16 @@ impl State {
         // Labels are known only when a signal comes, so those parameters are checked then.
         let fixed = then.params.iter().filter(|(_, value)| !value.asks());
         let given = fixed.map(|(name, value)| (name.clone(), value.to_string())).collect();
-        let Err(problems) = version.plan.resolve_params(&given, self.rules().version()) else {
+        let is_open = |name: &str| then.params.get(name).is_some_and(SignalValue::asks);
+        let Err(problems) = version.plan.check_params(&given, self.rules().version(), is_open) else {
             return Ok(());
         };
-        let open = |problem: &String| {
-            let mut later = then.params.iter().filter(|(_, value)| value.asks());
-            later.any(|(name, _)| problem.starts_with(&format!("parameter `{name}` has no default")))
-        };
-        let problems: Vec<_> = problems.into_iter().filter(|problem| !open(problem)).collect();
-        let unknown =
-            then.params.keys().find(|name| !version.plan.params.iter().any(|param| param.name == **name));
-        match (problems.is_empty(), unknown) {
-            (true, None) => Ok(()),
-            (false, _) => Err(Rejection::Invalid(problems.join("\n"))),
-            (true, Some(name)) => {
-                Err(Rejection::Invalid(format!("plan `{}` has no parameter `{name}`", then.plan)))
-            }
+        if !problems.is_empty() {
+            return Err(Rejection::Invalid(problems.join("\n")));
+        }
+        match then.params.keys().find(|name| !version.plan.params.iter().any(|param| param.name == **name)) {
+            None => Ok(()),
+            Some(name) => Err(Rejection::Invalid(format!("plan `{}` has no parameter `{name}`", then.plan))),
         }
     }
 
@@ -315,7 +307,9 @@ impl State {
             _ if let Some(run) = self.recent_run_of_another(at, trigger, params) => {
                 Some(format!(", but {run} has just run with the same parameters"))
             }
-            _ if asks => Some(", and something else came first, so the work may be done".to_owned()),
+            _ if asks => {
+                Some(format!(", {}, so the work may be done", Phrase::StartDelayed.text(self.rules())))
+            }
             Some(caveat) => Some(format!(", but {}", caveat.reason)),
             None => (trigger.then.start == How::Ask).then(String::new),
         };
@@ -324,7 +318,7 @@ impl State {
         let salt = self.automations.salt(Kind::Trigger, name, at);
         let mode = if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful };
         let start = Start::new(&request, &trigger.then.plan, params, &salt);
-        let start = Start { mode, queue: asked, unattended: true, question, ..start };
+        let start = Start { mode, queue: asked, trigger: Some(name), question, ..start };
         if self.rules().has_lasting_conditions() {
             // A run that only asks whether to begin holds no locks.
             let needs_locks = trigger.then.start == How::Run;
@@ -345,7 +339,7 @@ impl State {
 
 /// The operator name of the runs that a trigger starts.
 pub(crate) fn operator(trigger: &Trigger) -> String {
-    format!("{TRIGGER_PREFIX}{}", trigger.about.name)
+    format!("trigger {}", trigger.about.name)
 }
 
 /// The command with which a person starts what the trigger would.

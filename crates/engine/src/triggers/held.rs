@@ -12,7 +12,7 @@ use crate::sabotage;
 use crate::sabotage::Bug;
 use crate::state::State;
 use crate::triggers::alerts::REMEMBERED_MS;
-use crate::triggers::fire::{Cause, Obstacle, ObstacleKind, RESOLVED_WITHIN_MS, TRIGGER_PREFIX};
+use crate::triggers::fire::{Cause, Obstacle, ObstacleKind, RESOLVED_WITHIN_MS};
 use crate::triggers::held_starts::{Again, Condition, HeldStart};
 use crate::triggers::notify::NotificationMessage;
 
@@ -115,7 +115,7 @@ impl State {
             Some(operator) if operator == SYSTEM_OPERATOR => FiringEnd::Withdrawn(at_ms),
             Some(_) => FiringEnd::Declined(at_ms),
         };
-        let Some(name) = run.operator.strip_prefix(TRIGGER_PREFIX) else { return };
+        let Some(name) = run.trigger() else { return };
         let Some(one) = self.automations.get_mut(Kind::Trigger, name) else { return };
         if let Some(firing) = one.firings.iter_mut().find(|firing| firing.result.run() == Some(id)) {
             firing.ended = Some(end);
@@ -134,8 +134,7 @@ impl State {
         let open = runs.filter(|run| self.is_open_question(run) && is_same(&self.runs[*run]));
         for question in open.map(str::to_owned).collect::<Vec<_>>() {
             self.transition_and_wake(at, &question, |transition| {
-                let asked = transition.run.reason.as_deref().unwrap_or_default();
-                let asked = asked.split(DONE_MEANWHILE).next().unwrap_or_default();
+                let asked = transition.run.plain_question(DONE_MEANWHILE);
                 let reason = format!("{asked}{DONE_MEANWHILE}{id} has done the same");
                 transition.run.reason = Some(reason.clone());
                 transition.record(Event::RunPaused { reason });

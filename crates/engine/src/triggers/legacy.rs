@@ -1,9 +1,11 @@
-//! Signals in cluster version 2, which knew no lasting alerts.
+//! Triggers in older cluster versions: version 2 knew no lasting alerts, and before version 4 only the texts of a run told
+//! of its trigger.
 
 use std::collections::BTreeSet;
 
 use crate::automations::state::ReceivedSignal;
-use crate::log::{ALERTMANAGER, Answer, Moment, Reply, Signal};
+use crate::log::{ALERTMANAGER, Answer, Event, Moment, Reply, Signal};
+use crate::run::state::{Run, Starter};
 use crate::state::State;
 use crate::triggers::alerts::AlertUpdate;
 use crate::triggers::fire::Cause;
@@ -44,5 +46,25 @@ impl State {
                 waiting.iter().for_each(|name| alerts.note(number, name, None));
             }
         }
+    }
+}
+
+impl Run {
+    /// The trigger that started the run.
+    pub(crate) fn trigger(&self) -> Option<&str> {
+        match &self.starter {
+            Starter::Unrecorded => self.operator.strip_prefix("trigger "),
+            Starter::Trigger(name) => Some(name),
+            Starter::Other => None,
+        }
+    }
+
+    /// The question whether the run shall begin, without a `warning` that was added later.
+    pub(super) fn plain_question(&self, warning: &str) -> &str {
+        let asked = self.timeline.iter().find_map(|entry| match &entry.event {
+            Event::RunPaused { reason } if self.starter != Starter::Unrecorded => Some(reason.as_str()),
+            _ => None,
+        });
+        asked.or_else(|| self.reason.as_deref()?.split(warning).next()).unwrap_or_default()
     }
 }

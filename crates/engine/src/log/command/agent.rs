@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_plan::stored::{since_2, since_3};
+use baton_plan::stored::{since_2, since_3, since_4};
 use serde::{Deserialize, Serialize};
 
 use crate::log::footprint::Footprint;
@@ -70,4 +70,7 @@ pub struct AttemptResult {
     /// What its processes used and waited for.
     #[serde(with = "since_3")]
     pub footprint: Option<Box<Footprint>>,
+    /// It ran out of time.
+    #[serde(with = "since_4")]
+    pub timed_out: bool,
 }

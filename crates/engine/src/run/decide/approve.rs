@@ -56,7 +56,7 @@ impl Transition<'_> {
             }
             (Action::Gate(_), Choice::Override) => {
                 self.record_decision(index, decision);
-                self.succeed(index, Some(format!("overridden by {}", decision.operator_and_reason())));
+                self.succeed(index, Some(format!("overridden by {}", decision.operator_and_reason()).into()));
             }
             (Action::Gate(_), Choice::Decline) => self.decline(index, decision),
             _ => return Err(decision.refused(&format!("it is {kind}"))),
@@ -82,7 +82,7 @@ impl Transition<'_> {
     /// Explains why the step awaits no answer, for example because another person was faster.
     fn why_not_awaited(&self, index: StepIndex) -> String {
         let state = &self.run.steps[index];
-        let reason = state.reason.as_deref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+        let reason = state.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
         match state.status {
             Status::Waiting => "it is not asked yet".into(),
             Status::Failed | Status::Succeeded => format!("it has {} already{reason}", state.status.word()),

@@ -31,7 +31,7 @@ impl State {
             Heading::Unwinding if undo => return decided(id),
             Heading::Unwinding => {
                 return Err(Rejection::Refused(format!(
-                    "run `{id}` is being undone; what is undone half-way cannot be left so: wait for its end with `baton run \
+                    "run `{id}` is being undone, and an undo cannot be canceled: wait for its end with `baton run \
                      wait {id}`; an undo that is stuck can be left out with `baton run skip {id} STEP --reason \"…\"`"
                 )));
             }

@@ -8,6 +8,7 @@ use crate::log::{
     Choice, Decision, Direction, Event, Moment, Outcome, Rejection, Reply, Request, Resolution, RunStatus,
     decided, reason_suffix,
 };
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::state::Run;
@@ -70,7 +71,7 @@ impl State {
     fn decide_step(&mut self, at: Moment, decision: &StepDecision<'_>) -> Reply {
         let run = self.run(decision.run)?;
         let index = self.find_step(run, decision.step)?;
-        decision.refuse_if(run.is_replaced(index), "what it belongs to is done again from its first step")?;
+        decision.refuse_if(run.is_replaced(index), "its group is being repeated")?;
         let repeats = matches!(decision.choice, Choice::Repeat { .. });
         let reopens = repeats && run.status == RunStatus::Failed;
         if reopens {
@@ -117,8 +118,8 @@ impl State {
 
 impl StepDecision<'_> {
     /// The reason to record for the step.
-    pub(super) fn recorded_reason(&self) -> String {
-        format!("{} says so{}", self.request.operator, reason_suffix(self.reason))
+    pub(super) fn recorded_reason(&self) -> Reason {
+        Reason::Decided(Box::new((self.request.operator.clone(), self.reason.to_owned())))
     }
 
     pub(super) fn operator_and_reason(&self) -> String {
@@ -130,7 +131,7 @@ impl StepDecision<'_> {
         let run = self.run;
         let step = quoted(self.step);
         self.refused(&format!(
-            "whether it happened is not known; say it with `baton run resolve {run} {step} --as succeeded --reason \"…\"`, \
+            "its outcome is unknown; state it with `baton run resolve {run} {step} --as succeeded --reason \"…\"`, \
              or with `--as failed`"
         ))
     }
@@ -140,7 +141,7 @@ impl StepDecision<'_> {
         let run = self.run;
         let step = quoted(self.step);
         self.refused(&format!(
-            "it took effect, and its outputs are missing; say what is to be done with `baton run resolve {run} {step} --as \
+            "it took effect, and its outputs are missing; decide with `baton run resolve {run} {step} --as \
              succeeded --reason \"…\"`, or with `--as failed`"
         ))
     }
@@ -155,7 +156,7 @@ impl StepDecision<'_> {
     }
 }
 
-/// Adds the earlier decision about the step to a refusal, unless the refusal already gives a reason.
+/// Adds the earlier decision about the step to a refusal.
 fn name_earlier_decision(run: &Run, step: &str, refusal: Rejection) -> Rejection {
     let events = run.timeline.iter().rev().map(|record| &record.event);
     let mut decisions = events.filter(|event| {
@@ -163,9 +164,7 @@ fn name_earlier_decision(run: &Run, step: &str, refusal: Rejection) -> Rejection
         decides && event.step() == Some(step)
     });
     match (refusal, decisions.next()) {
-        (Rejection::Refused(why), Some(decision))
-            if !why.ends_with(')') || why.contains("the run has ended") =>
-        {
+        (Rejection::Refused(why), Some(decision)) => {
             Rejection::Refused(format!("{why}; earlier, {}", decision.text()))
         }
         (refusal, _) => refusal,
@@ -206,7 +205,7 @@ impl Transition<'_> {
     }
 
     /// Applies a person's decision about whether the step took effect. The attempt is over either way.
-    pub(crate) fn apply_resolution(&mut self, index: StepIndex, resolution: Resolution, reason_text: String) {
+    pub(crate) fn apply_resolution(&mut self, index: StepIndex, resolution: Resolution, reason: Reason) {
         let outcome = match resolution {
             Resolution::Succeeded => Outcome::Succeeded,
             Resolution::Failed | Resolution::Retry => Outcome::Failed,
@@ -218,28 +217,28 @@ impl Transition<'_> {
             (attempt.outcome, attempt.cut_short) = (Some(outcome), false);
         }
         match resolution {
-            Resolution::Succeeded => self.succeed(index, Some(reason_text)),
-            Resolution::Failed => self.fail(index, reason_text),
+            Resolution::Succeeded => self.succeed(index, Some(reason)),
+            Resolution::Failed => self.fail(index, reason),
             Resolution::Retry => {
                 self.mark_without_effect(index);
-                self.attempt_again(index, reason_text);
+                self.attempt_again(index, reason);
             }
         }
     }
 
     /// Lets the step, or its undo, be attempted again at once.
-    pub(super) fn attempt_again(&mut self, index: StepIndex, reason_text: String) {
+    pub(super) fn attempt_again(&mut self, index: StepIndex, reason: Reason) {
         self.release_step(index);
         if self.direction(index) == Direction::Undo {
             let state = self.state(index);
             (state.failures, state.losses, state.not_before_ms) = (0, 0, 0);
             (state.probing, state.idle) = (None, true);
-            self.set_status(index, Status::Undoing, Some(reason_text));
+            self.set_status(index, Status::Undoing, Some(reason));
             return;
         }
         let going = self.is_going_forward(index);
         self.start_over(index);
-        self.state(index).reason = Some(reason_text);
+        self.set_reason(index, reason);
         if !going {
             self.cancel_step(index);
         }

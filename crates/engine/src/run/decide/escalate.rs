@@ -3,7 +3,8 @@
 use baton_plan::plan::{Setting, StepIndex};
 
 use crate::log::{Direction, Event, Mode, Moment, Rejection, Reply, Request, decided};
-use crate::run::schedule::grant::NOT_IN_THIS_MODE;
+use crate::run::legacy::reads_mode;
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::state::Run;
@@ -11,9 +12,6 @@ use crate::run::step::Status;
 use crate::sabotage;
 use crate::sabotage::Bug;
 use crate::state::State;
-
-/// How conditions name the mode.
-const MODE_IN_CONDITIONS: &str = "run.mode";
 
 impl State {
     /// Treats the old side as gone from now on, in the whole run or in one step and everything inside it.
@@ -106,8 +104,8 @@ impl Transition<'_> {
     fn was_skipped_by_mode(&self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
         let step = self.step(index);
-        let by_condition = state.when == Some(false)
-            && step.when.as_ref().is_some_and(|when| when.source().contains(MODE_IN_CONDITIONS));
+        let by_condition =
+            state.when == Some(false) && step.when.as_ref().is_some_and(|when| reads_mode(when, self.rules));
         self.rules.follows_mode()
             && !sabotage::planted(Bug::LeftOutForGood)
             && state.status == Status::Skipped
@@ -116,7 +114,7 @@ impl Transition<'_> {
             && !self.run.frames[state.origin.frame].ended
             && self.is_going_forward(index)
             && scope::is_in_mode(self.run, self.plans, index, self.rules)
-            && (by_condition || state.reason.as_deref() == Some(NOT_IN_THIS_MODE))
+            && (by_condition || state.has_reason(&Reason::NotInMode))
     }
 
     /// Does a step that the earlier mode left out. If something that needs it has begun, the step would come too late.
@@ -130,7 +128,7 @@ impl Transition<'_> {
             let begun = self.name(begun);
             let why =
                 format!("it was left out before the run was escalated, and {begun} has begun without it");
-            self.state(index).reason = Some(why);
+            self.set_reason(index, why);
             return;
         }
         self.take_back_skip(index);

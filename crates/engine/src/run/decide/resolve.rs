@@ -30,7 +30,7 @@ impl Transition<'_> {
             self.check_not_undone(index, decision)?;
         }
         if status == Status::Failed && self.depends_on_undone(index) {
-            return Err(decision.refused("what it stands on is being undone already"));
+            return Err(decision.refused("a step that it needs is being undone"));
         }
         if status == Status::UndoFailed {
             self.require_open_undo(index, decision)?;

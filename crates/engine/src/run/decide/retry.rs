@@ -82,7 +82,7 @@ impl Transition<'_> {
         if self.available().agent_for_step(index, region, 0).is_some() {
             return Ok(());
         }
-        let nobody = self.available().no_agent_for_step(index, region).text();
+        let nobody = self.available().no_agent_for_step(index, region);
         Err(decision.refused(&format!("nobody can ask its probe: {nobody}")))
     }
 
@@ -93,7 +93,7 @@ impl Transition<'_> {
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
         self.check_still_needed(index, decision)?;
-        decision.refuse_if(!self.is_going_forward(index), "what it belongs to is on its way to another end")
+        decision.refuse_if(!self.is_going_forward(index), "its plan is stopping or being undone")
     }
 
     /// Refuses the decision if the run went on without the step.
@@ -113,7 +113,7 @@ impl Transition<'_> {
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
         let is_undone = self.run.steps[index].unwind || self.branch_was_undone(index);
-        decision.refuse_if(is_undone, "what was done for it is undone; start the run again")
+        decision.refuse_if(is_undone, "its branch was undone; start the run again")
     }
 
     /// Whether a step that this one needs is being undone, or has been.

@@ -2,6 +2,7 @@
 
 use baton_plan::plan::StepIndex;
 
+use crate::legacy::Worded;
 use crate::log::{Direction, Rejection};
 use crate::run::decide::decision::StepDecision;
 use crate::run::schedule::transition::Transition;
@@ -17,7 +18,7 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         match (state.status, state.direction) {
             (Status::Waiting | Status::Failed | Status::AwaitingApproval, Direction::Do) => {
-                decision.refuse_if(state.unwind, "what was done for it is undone; start the run again")?;
+                decision.refuse_if(state.unwind, "its branch was undone; start the run again")?;
                 self.check_decidable(index, decision)?;
                 self.check_bypass(index, decision)?;
                 self.record_decision(index, decision);
@@ -39,6 +40,6 @@ impl Transition<'_> {
         self.record_decision(index, decision);
         self.run.exceptions += 1;
         self.end_undo(index);
-        self.state(index).reason = Some(format!("not undone: {}", decision.recorded_reason()));
+        self.set_reason(index, format!("not undone: {}", decision.recorded_reason().sentence(self.rules)));
     }
 }

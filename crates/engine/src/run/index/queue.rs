@@ -8,6 +8,8 @@ use std::sync::Arc;
 
 use baton_plan::plan::StepIndex;
 
+use crate::agents::missing::NoAgent;
+
 /// The order in which steps are checked. For runnable steps it is the longest path to the end of the run, in milliseconds.
 pub type Rank = (Reverse<u64>, StepIndex);
 
@@ -26,8 +28,8 @@ pub(crate) enum Lack {
     Time,
     /// The value of its expression.
     Value,
-    /// An agent that is live. The text says why there is none.
-    Agent(String),
+    /// An agent that is live.
+    Agent(NoAgent),
     /// A free slot of an agent.
     Slot,
     /// Fewer steps under way in a frame, in the step's region or in all.

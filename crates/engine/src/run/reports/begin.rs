@@ -12,7 +12,7 @@ impl State {
         let current = granted
             .filter(|attempt| *attempt.instance == *instance && attempt.is_under_way() && !attempt.lapsed);
         if current.is_some_and(|attempt| self.reconciliation.withholds(&self.runs[&key.run], attempt)) {
-            return Err(Rejection::NotCurrent(self.reconciliation.text()));
+            return Err(Rejection::NotCurrent(self.reconciliation.reason().to_string()));
         }
         let Some(attempt) = current else {
             let foreign = granted.is_some_and(|attempt| *attempt.instance != *instance);

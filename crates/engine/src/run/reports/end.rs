@@ -1,10 +1,13 @@
 //! Applies an agent's report of how an attempt ended.
 
 use baton_plan::plan::StepIndex;
+use baton_plan::since::Rules;
 
+use crate::legacy::Recorded;
 use crate::log::{
     AgentInstance, Answer, AttemptKey, AttemptResult, Direction, Event, Moment, Outcome, Reply,
 };
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::{Attempt, Status};
 use crate::state::State;
@@ -64,7 +67,7 @@ impl Transition<'_> {
         } else if self.work(index).success.is_some() && exited {
             // The exit code may be misleading, so the plan's `success` is evaluated first.
             self.state(index).awaiting_success = Some(Box::new(ending.clone()));
-            self.state(index).reason = Some("what it answered is being judged".into());
+            self.set_reason(index, Reason::EvaluatingSuccess);
         } else {
             self.take_outcome(index, outcome, ending);
         }
@@ -106,9 +109,8 @@ impl Transition<'_> {
         let not_before_ms = self.now_ms() + pause_ms;
         self.withdraw(index, reason);
         let pause = baton_plan::duration::format(pause_ms);
-        let state = self.state(index);
-        state.not_before_ms = not_before_ms;
-        state.reason = Some(format!("it never started: {reason}; attempted again after {pause}"));
+        self.state(index).not_before_ms = not_before_ms;
+        self.set_reason(index, format!("it never started: {reason}; attempted again after {pause}"));
         if self.run.steps[index].status == Status::Waiting && !self.is_going_forward(index) {
             self.cancel_step(index);
         }
@@ -118,6 +120,9 @@ impl Transition<'_> {
         let at = self.at;
         let lacks = self.missing_outputs(index, ending).is_some();
         let reason = (!ending.reason.is_empty()).then(|| ending.reason.clone());
+        let cause = reason
+            .clone()
+            .map(|text| self.recorded(if ending.timed_out { Reason::TimedOut(text) } else { text.into() }));
         let footprint = ending.footprint.clone().filter(|_| self.rules.keeps_footprints());
         let keeps_printed_text = self.keeps_printed_text();
         let Some(attempt) = self.attempt(index) else { return };
@@ -125,7 +130,7 @@ impl Transition<'_> {
         // Its agent knows how it ended, so an expired lease does not matter.
         (attempt.lapsed, attempt.gone) = (false, true);
         (attempt.outcome, attempt.ended) = (Some(outcome), Some(at));
-        (attempt.exit_code, attempt.reason) = (ending.exit_code, reason.clone());
+        (attempt.exit_code, attempt.reason) = (ending.exit_code, cause);
         attempt.cut_short = outcome == Outcome::Failed && ending.exit_code.is_none();
         attempt.lacks_outputs = lacks;
         if keeps_printed_text {
@@ -159,7 +164,7 @@ impl Transition<'_> {
             return self.fail(index, reason);
         }
         self.drop_probing(index);
-        self.state(index).reason = Some(reason.clone());
+        self.set_reason(index, reason.clone());
         if no_effect {
             self.retry(index, format!("{reason}, which says that nothing happened"));
         } else if work.idempotent {
@@ -184,7 +189,7 @@ impl Transition<'_> {
         }
         // Another agent's report does not end an attempt that is still under way.
         if !attempt.is_under_way() {
-            attempt.keep_as_evidence(ending);
+            attempt.keep_as_evidence(ending, self.rules);
         }
         let number = attempt.number;
         let direction = attempt.direction;
@@ -197,10 +202,9 @@ impl Transition<'_> {
 }
 
 impl Attempt {
-    fn keep_as_evidence(&mut self, ending: &AttemptResult) {
+    fn keep_as_evidence(&mut self, ending: &AttemptResult, rules: Rules) {
         self.exit_code = self.exit_code.or(ending.exit_code);
-        let reported = ending.outcome.map_or("never started", Outcome::word);
-        self.reason = Some(format!("reported late: {reported}"));
+        self.reason = Some(Recorded::new(Reason::ReportedLate(ending.outcome), rules));
         (self.stdout, self.stderr) = (ending.stdout.clone(), ending.stderr.clone());
         // An attempt that never started provably had no effect.
         let known = ending.outcome.unwrap_or(Outcome::Failed);
@@ -213,7 +217,7 @@ fn is_repeated(attempt: &Attempt, ending: &AttemptResult) -> bool {
     let never_started = ending.outcome.is_none() && attempt.outcome == Some(Outcome::Failed);
     never_started
         || (attempt.outcome == ending.outcome && attempt.exit_code == ending.exit_code && attempt.gone)
-        || attempt.reason.as_deref().is_some_and(|reason| reason.starts_with("reported late"))
+        || matches!(attempt.cause().as_deref(), Some(Reason::ReportedLate(_)))
 }
 
 /// Whether the report says less than an earlier one. This happens if the agent's journal was put back to an older copy.

@@ -58,9 +58,10 @@ impl Transition<'_> {
             Ok(false) => (Outcome::Failed, Some("its `success` is false".to_owned())),
             Err(reason) => (Outcome::Unknown, Some(format!("its `success` has no answer: {reason}"))),
         };
+        let recorded = reason.clone().map(|reason| self.recorded(reason));
         if let Some(attempt) = self.attempt(index) {
             attempt.outcome = Some(outcome);
-            attempt.reason = reason.clone().or(attempt.reason.take());
+            attempt.reason = recorded.or(attempt.reason.take());
         }
         let reason = reason.unwrap_or_default();
         self.take_outcome(index, outcome, &AttemptResult { reason, ..*ending });

@@ -4,8 +4,10 @@ use baton_plan::plan::{Action, Approval, Gate, StepIndex, TimeoutAnswer};
 use baton_plan::reference::Template;
 
 use crate::access::name_matching::is_same_person;
+use crate::legacy::Recorded;
 use crate::log::{Event, Request};
 use crate::run::rare::MostlyEmpty;
+use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope::RunScope;
@@ -29,7 +31,12 @@ impl Transition<'_> {
         Ok(text)
     }
 
-    pub(crate) fn await_people(&mut self, index: StepIndex, question: String, timeout_ms: Option<u64>) {
+    pub(crate) fn await_people(
+        &mut self,
+        index: StepIndex,
+        question: impl Into<Reason>,
+        timeout_ms: Option<u64>,
+    ) {
         let deadline_ms = timeout_ms.map(|timeout_ms| self.now_ms() + self.duration_ms(index, timeout_ms));
         let state = self.state(index);
         state.deadline_ms = deadline_ms;
@@ -37,8 +44,8 @@ impl Transition<'_> {
         if let Some(deadline_ms) = deadline_ms {
             self.alarm_at(deadline_ms);
         }
-        self.set_status(index, Status::AwaitingApproval, Some(question.clone()));
-        self.record(Event::PeopleAsked { step: self.name(index), question });
+        self.set_status(index, Status::AwaitingApproval, Some(question.into()));
+        self.record(Event::PeopleAsked { step: self.name(index), question: self.reason_text(index) });
     }
 
     /// Passes a gate that holds. For one that does not, a person must override it.
@@ -57,14 +64,17 @@ impl Transition<'_> {
     /// Records one person's approval. Each person counts once.
     pub(crate) fn approve(&mut self, index: StepIndex, approval: &Approval, request: &Request, reason: &str) {
         let at = self.at;
-        let version = self.rules;
+        let rules = self.rules;
         let state = self.state(index);
-        if state.approvals.iter().any(|signoff| is_same_person(version, &signoff.operator, &request.operator))
-        {
+        if state.approvals.iter().any(|signoff| is_same_person(rules, &signoff.operator, &request.operator)) {
             return;
         }
         let operator = request.operator.clone();
-        state.approvals.push(Signoff { operator: operator.clone(), reason: reason.to_owned(), at });
+        state.approvals.push(Signoff {
+            operator: operator.clone(),
+            reason: Recorded::new(reason.into(), rules),
+            at,
+        });
         let given = state.approvals.len() as u32;
         let who: Vec<_> = state.approvals.iter().map(|signoff| signoff.operator.clone()).collect();
         let step = self.name(index);
@@ -72,7 +82,7 @@ impl Transition<'_> {
         let needed = approval.approvers;
         self.record(Event::StepApproved { step, operator, roles, reason: reason.to_owned(), given, needed });
         if given >= needed {
-            self.succeed(index, Some(format!("approved by {}", who.join(", "))));
+            self.succeed(index, Some(format!("approved by {}", who.join(", ")).into()));
         }
     }
 
@@ -94,7 +104,7 @@ impl Transition<'_> {
         };
         self.record(Event::PatienceEnded { step, given, needed });
         match silence {
-            TimeoutAnswer::Approve => self.succeed(index, Some(format!("{reason}, which means yes"))),
+            TimeoutAnswer::Approve => self.succeed(index, Some(format!("{reason}, which means yes").into())),
             TimeoutAnswer::Decline => self.fail(index, reason),
         }
     }

@@ -105,7 +105,7 @@ impl Transition<'_> {
         match available.agent_for_step(index, region, slots).or_else(elsewhere) {
             Some(agent) => Ok(agent.join.instance.clone()),
             None if available.agent_for_step(index, region, 0).is_none() => {
-                Err(available.no_agent_for_step(index, region))
+                Err(Blocker::NoAgent(available.no_agent_for_step(index, region)))
             }
             None => Err(available.no_slot(region)),
         }
@@ -118,7 +118,7 @@ impl Transition<'_> {
         let is_served = available.agent_for_step(index, region, 0).is_some()
             || must_probe_first(self.work(index), &self.run.steps[index])
             || self.may_move(index, region);
-        if is_served { Ok(()) } else { Err(available.no_agent_for_step(index, region)) }
+        if is_served { Ok(()) } else { Err(Blocker::NoAgent(available.no_agent_for_step(index, region))) }
     }
 
     /// Creates an attempt and gives it to an agent.

@@ -8,6 +8,7 @@ use baton_plan::plan::{Action, Draw, StepIndex};
 use baton_plan::reference::Template;
 use baton_plan::since::Rules;
 
+use crate::agents::missing::{NoAgent, NoAgentCause};
 use crate::agents::state::{Agent, Agents};
 use crate::agents::wanted::WantedAgents;
 use crate::effect::render::why_missing;
@@ -18,6 +19,7 @@ use crate::plans::versions::Plans;
 use crate::regions::state::LostRegions;
 use crate::run::index::queue::{Lack, Shortage};
 use crate::run::locks::{Locks, Owner};
+use crate::run::reason::Reason;
 use crate::run::resources::Resources;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::scope;
@@ -25,10 +27,6 @@ use crate::run::scope::{LockScope, OuterScope, RunScope};
 use crate::run::state::Run;
 use crate::run::step::Status;
 use crate::state::State;
-
-/// The stored reason of a step that waits for something shared. [`State::reason`] replaces it with what the step lacks
-/// now.
-pub(crate) const WAITS_FOR_ITS_TURN: &str = "it waits for its turn";
 
 /// One run, and what it shares with others.
 #[derive(Clone, Copy)]
@@ -45,14 +43,11 @@ pub(crate) struct Availability<'a> {
 impl State {
     /// The reason of a step's status, for people. If the step waits for its turn, what it lacks now.
     pub fn reason(&self, run: &Run, index: StepIndex) -> Option<String> {
-        let reason = run.steps[index].reason.clone()?;
-        if reason != WAITS_FOR_ITS_TURN {
-            return Some(reason);
-        }
-        Some(
-            self.with_availability(run, |available| available.blocker(index))
-                .map_or(reason, |blocker| blocker.text()),
-        )
+        let state = &run.steps[index];
+        let blocker = state
+            .has_reason(&Reason::Turn)
+            .then(|| self.with_availability(run, |available| available.blocker(index)));
+        blocker.flatten().map(|blocker| blocker.reason().to_string()).or_else(|| state.reason_text())
     }
 
     /// Reads what the steps of a run could be given now.
@@ -107,8 +102,8 @@ impl<'a> Availability<'a> {
         let is_served = || region.is_none_or(|region| self.agent_for(region, 0).is_some());
         let frees = match lacks {
             Lack::Time | Lack::Value => return false,
-            Lack::Agent(reason) => {
-                return is_served() || region.is_none_or(|region| self.no_agent_in(region).text() != *reason);
+            Lack::Agent(missing) => {
+                return is_served() || region.is_none_or(|region| self.no_agent_in(region) != *missing);
             }
             Lack::Slot => region.is_none_or(|region| self.agent_for(region, 1).is_some()) || !is_served(),
             Lack::Limit { frame, in_region } => {
@@ -163,10 +158,10 @@ impl<'a> Availability<'a> {
     }
 
     /// The reason why no available agent may do the step.
-    pub(crate) fn no_agent_for_step(&self, index: StepIndex, region: &str) -> Blocker {
+    pub(crate) fn no_agent_for_step(&self, index: StepIndex, region: &str) -> NoAgent {
         match self.wanted_agents(index) {
             Some(wanted) if self.agent_for(region, 0).is_some() => {
-                Blocker::NoMatchingAgent { region: region.to_owned(), wanted: wanted.to_string() }
+                NoAgent::new(region, NoAgentCause::NoneFits { wanted: wanted.to_string() })
             }
             _ => self.no_agent_in(region),
         }
@@ -201,15 +196,15 @@ impl<'a> Availability<'a> {
     }
 
     /// The reason why no agent is available for the region.
-    pub(crate) fn no_agent_in(&self, region: &str) -> Blocker {
-        let region = region.to_owned();
-        match self.agents.refused_in(&region) {
-            _ if self.lost.contains_key(&region) => Blocker::NoAgentElsewhere(region),
+    fn no_agent_in(&self, region: &str) -> NoAgent {
+        let cause = match self.agents.refused_in(region) {
+            _ if self.lost.contains_key(region) => NoAgentCause::NoneElsewhere,
             Some((agent, reason)) => {
-                Blocker::AgentRefused { agent: agent.to_owned(), reason: reason.to_owned(), region }
+                NoAgentCause::Refused { agent: agent.to_owned(), reason: reason.to_owned() }
             }
-            None => Blocker::NoLiveAgent(region),
-        }
+            None => NoAgentCause::NoneLive,
+        };
+        NoAgent::new(region, cause)
     }
 
     /// Checks the limits of every plan that contains the step.

@@ -4,6 +4,7 @@ use baton_plan::plan::{Action, StepIndex};
 
 use crate::log::RunStatus;
 use crate::run::schedule::transition::Transition;
+use crate::wording::Phrase;
 
 impl Transition<'_> {
     /// Ends barriers once enough of the steps that they need are done, or can no longer be.
@@ -28,7 +29,8 @@ impl Transition<'_> {
                 .fail(index, format!("`atLeast` asks for {wanted} steps, and it needs no more than {all}"));
         }
         if done >= wanted {
-            let reason = (done < all).then(|| format!("{done} of {all} are done, {wanted} are enough"));
+            let reason =
+                (done < all).then(|| format!("{done} of {all} are done, {wanted} are enough").into());
             return self.succeed(index, reason);
         }
         if all - over < wanted {
@@ -48,7 +50,7 @@ impl Transition<'_> {
         if end_ms > self.now_ms() {
             return self.alarm_at(end_ms);
         }
-        let reason = format!("its time is over with {done} of {all} done");
-        if barrier.proceed { self.succeed(index, Some(reason)) } else { self.fail(index, reason) }
+        let reason = format!("{} with {done} of {all} done", Phrase::BarrierTimedOut.text(self.rules));
+        if barrier.proceed { self.succeed(index, Some(reason.into())) } else { self.fail(index, reason) }
     }
 }

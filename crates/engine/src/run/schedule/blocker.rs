@@ -2,7 +2,9 @@
 
 use baton_plan::plan::StepIndex;
 
+use crate::agents::missing::{NoAgent, NoAgentCause};
 use crate::run::index::queue::Lack;
+use crate::run::reason::Reason;
 
 /// Why a runnable step was not granted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,26 +26,8 @@ pub(crate) enum Blocker {
     Busy(String),
     /// Every live agent of the region is drained or being stopped.
     Drained(String),
-    /// No agent of the region is live.
-    NoLiveAgent(String),
-    /// No agent of the region is live, and one that tried to join was refused.
-    AgentRefused {
-        /// The region.
-        region: String,
-        /// The name of the refused agent.
-        agent: String,
-        /// The reason that it was given.
-        reason: String,
-    },
-    /// Agents of the region are live, but none that the step wants.
-    NoMatchingAgent {
-        /// The region.
-        region: String,
-        /// Which agents it wants, for people.
-        wanted: String,
-    },
-    /// The region was declared lost, and no agent of another region is live.
-    NoAgentElsewhere(String),
+    /// No available agent can do it.
+    NoAgent(NoAgent),
     /// A lock or the units of a resource that it needs are held.
     Held {
         /// The holder, for people.
@@ -53,47 +37,29 @@ pub(crate) enum Blocker {
         /// The lock or the units.
         lacks: Lack,
     },
-    /// After a restore, an agent that may have done it has not reported yet. The text names it.
-    Reconciling(String),
+    /// After a restore, an agent that may have done it has not reported yet, or a person must confirm the data.
+    Reconciling(Reason),
 }
 
 impl Blocker {
-    /// The text for the step's `reason`.
-    pub(crate) fn text(&self) -> String {
+    /// The reason of a step that it blocks.
+    pub(crate) fn reason(&self) -> Reason {
         match self {
             Blocker::Condition => "its condition is being evaluated".into(),
             Blocker::Until(_) => "it pauses before the next attempt".into(),
             Blocker::Limit { .. } => "the plan's limits are reached".into(),
             Blocker::Room(_) => "as many items are under way as `parallel` allows".into(),
-            Blocker::Busy(region) => format!("every agent in {region} is busy"),
-            Blocker::Drained(region) => format!("every agent in {region} is drained or being stopped"),
-            Blocker::NoLiveAgent(region) => format!("no agent in {region} is live"),
-            Blocker::AgentRefused { region, agent, reason } => {
-                format!("no agent in {region} is live; {agent} came and was turned away: {reason}")
-            }
-            Blocker::NoMatchingAgent { region, wanted } => format!("no live agent in {region} {wanted}"),
-            Blocker::NoAgentElsewhere(region) => {
-                format!("region {region} was declared lost, and no agent of another region is live")
-            }
-            Blocker::Held { who, .. } => format!("it waits: {who}"),
-            Blocker::Reconciling(who) => who.clone(),
-        }
-    }
-
-    /// The region in which no available agent could do it.
-    pub(crate) fn absent_from(&self) -> Option<&str> {
-        match self {
-            Blocker::NoLiveAgent(region)
-            | Blocker::AgentRefused { region, .. }
-            | Blocker::NoMatchingAgent { region, .. }
-            | Blocker::NoAgentElsewhere(region) => Some(region),
-            _ => None,
+            Blocker::Busy(region) => format!("every agent in {region} is busy").into(),
+            Blocker::Drained(region) => format!("every agent in {region} is drained or being stopped").into(),
+            Blocker::NoAgent(missing) => Reason::NoAgent(Box::new(missing.clone())),
+            Blocker::Held { who, .. } => format!("it waits: {who}").into(),
+            Blocker::Reconciling(reason) => reason.clone(),
         }
     }
 
     /// Whether no available agent could do it.
     pub(crate) fn is_absence(&self) -> bool {
-        self.absent_from().is_some()
+        matches!(self, Blocker::NoAgent(_))
     }
 
     /// Whether the run waits only for something that it holds itself.
@@ -126,10 +92,9 @@ impl Blocker {
             Blocker::Room(fan_out) => Lack::Room(*fan_out),
             Blocker::Busy(_) | Blocker::Drained(_) => Lack::Slot,
             Blocker::Held { lacks, .. } => lacks.clone(),
-            Blocker::NoLiveAgent(_) | Blocker::AgentRefused { .. } | Blocker::NoAgentElsewhere(_) => {
-                Lack::Agent(self.text())
-            }
-            Blocker::NoMatchingAgent { .. } | Blocker::Reconciling(_) => return None,
+            Blocker::NoAgent(NoAgent { cause: NoAgentCause::NoneFits { .. }, .. })
+            | Blocker::Reconciling(_) => return None,
+            Blocker::NoAgent(missing) => Lack::Agent(missing.clone()),
         })
     }
 

@@ -3,6 +3,7 @@
 use baton_plan::plan::StepIndex;
 
 use crate::log::{Direction, Event, Outcome, RunStatus};
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::Status;
 
@@ -41,7 +42,7 @@ impl Transition<'_> {
         }
         self.release_step(index);
         let reason = self.run.frame(index).reason.clone();
-        self.set_status(index, Status::Canceled, reason.or(self.run.reason.clone()));
+        self.set_status(index, Status::Canceled, reason.or(self.run.reason.clone()).map(Reason::Text));
         self.record(Event::StepCanceled { step: self.name(index) });
     }
 
@@ -60,7 +61,7 @@ impl Transition<'_> {
     /// Takes back an attempt that has provably not started. Its Begin is refused from here on.
     pub(crate) fn withdraw(&mut self, index: StepIndex, reason: &str) {
         let (step, number) =
-            self.end_attempt(index, Outcome::Failed, Some(format!("never started: {reason}")));
+            self.end_attempt(index, Outcome::Failed, Some(format!("never started: {reason}").into()));
         self.mark_without_effect(index);
         let direction = self.direction(index);
         self.record(Event::AttemptWithdrawn { step, attempt: number, reason: reason.to_owned(), direction });

@@ -3,6 +3,7 @@
 use baton_plan::plan::StepIndex;
 
 use crate::log::{Event, RunStatus};
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::state::Heading;
 use crate::run::step::Status;
@@ -97,7 +98,7 @@ impl Transition<'_> {
                 Err(reason) => self.fail(parent, reason),
             },
             RunStatus::Canceled => self.cancel_step(parent),
-            RunStatus::Undone => self.fail(parent, format!("{why}; what it had done was undone")),
+            RunStatus::Undone => self.fail(parent, Reason::ChildUndone(why)),
             _ => self.fail(parent, why),
         }
     }

@@ -37,7 +37,7 @@ impl Transition<'_> {
         }
         let stored = self.step(index).deadline_ms.0.unwrap_or_default();
         let whole = format(self.duration_ms(index, stored));
-        let last = self.run.steps[index].reason.clone().map(|reason| format!("; before, {reason}"));
+        let last = self.run.steps[index].reason.as_ref().map(|reason| format!("; before, {reason}"));
         let last = last.unwrap_or_default();
         self.fail(index, format!("its deadline of {whole} does not allow another attempt{last}"));
         true

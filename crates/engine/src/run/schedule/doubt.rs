@@ -5,12 +5,14 @@
 
 use baton_plan::plan::{StepIndex, Work};
 
+use crate::legacy::Worded;
 use crate::log::{Direction, Event, Outcome, ProbeAnswer, Resolution};
-use crate::restore::state::OTHER_IDS_REASON;
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::{Attempt, Probing, Status, StepState};
 use crate::sabotage;
 use crate::sabotage::Bug;
+use crate::wording::Phrase;
 
 /// What to do about a doubt.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,7 +56,8 @@ pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt) -> Verdi
         Some(Probing { answer: None, .. }) => Verdict::Await,
         Some(Probing { answer: Some(ProbeAnswer::Happened), .. }) => Verdict::Happened,
         Some(Probing { answer: Some(ProbeAnswer::DidNotHappen), .. })
-            if !attempt.had_no_effect && attempt.reason.as_deref() == Some(OTHER_IDS_REASON) =>
+            if !attempt.had_no_effect
+                && attempt.reason.as_ref().is_some_and(|reason| reason.is(&Reason::OtherIds)) =>
         {
             Verdict::Park(format!(
                 "{}, and its probe may have looked for other ids",
@@ -139,11 +142,11 @@ impl Transition<'_> {
                 self.record_isolation(index);
                 let said = match self.direction(index) {
                     Direction::Do => "its probe says that it happened",
-                    Direction::Undo => "its probe says so",
+                    Direction::Undo => Phrase::UndoConfirmed.text(self.rules),
                 };
                 match self.run.steps[index].attempt().filter(|attempt| attempt.lacks_outputs) {
                     Some(attempt) => {
-                        let why = attempt.reason.clone().unwrap_or_default();
+                        let why = attempt.reason_text().unwrap_or_default();
                         self.handle_missing_outputs(index, &why);
                     }
                     None => self.succeed(index, Some(said.into())),
@@ -151,7 +154,7 @@ impl Transition<'_> {
             }
             // A person wants another attempt at once.
             Verdict::Again(reason) if attempt.had_no_effect => {
-                self.apply_resolution(index, Resolution::Retry, reason)
+                self.apply_resolution(index, Resolution::Retry, reason.into())
             }
             Verdict::Again(reason) => {
                 let answer = state.probing.as_ref().and_then(|asked| asked.answer);
@@ -170,7 +173,7 @@ impl Transition<'_> {
     pub(crate) fn reopen_for_probe(&mut self, index: StepIndex) {
         self.state(index).idle = false;
         let status = self.open_status(index);
-        let said = self.run.steps[index].reason.clone();
+        let said = self.run.steps[index].reason_text().map(Reason::Text);
         self.set_status(index, status, said);
         self.decide_doubt(index);
     }
@@ -187,7 +190,8 @@ impl Transition<'_> {
         let region = self.run.steps[index].region.clone().unwrap_or_default();
         let Some(agent) = self.available().agent_for_step(index, &region, 0) else {
             let known = self.run.steps[index].attempt().map(describe_evidence).unwrap_or_default();
-            let nobody = self.available().no_agent_for_step(index, &region).text();
+            let nobody = Reason::NoAgent(Box::new(self.available().no_agent_for_step(index, &region)))
+                .sentence(self.rules);
             self.leave_in_doubt(index, format!("{known}, and nobody can ask its probe: {nobody}"));
             return;
         };
@@ -214,15 +218,16 @@ impl Transition<'_> {
     }
 
     /// Leaves the step in doubt: only new facts or a person can settle it.
-    pub(crate) fn leave_in_doubt(&mut self, index: StepIndex, reason: String) {
+    pub(crate) fn leave_in_doubt(&mut self, index: StepIndex, reason: impl Into<Reason>) {
+        let reason = reason.into();
         let state = &self.run.steps[index];
-        if state.status == Status::InDoubt && state.reason.as_deref() == Some(&reason) {
+        if state.status == Status::InDoubt && state.has_reason(&reason) {
             return;
         }
-        self.set_status(index, Status::InDoubt, Some(reason.clone()));
+        self.set_status(index, Status::InDoubt, Some(reason));
         let step = self.name(index);
         let attempt = self.run.steps[index].attempts.len() as u32;
         let direction = self.direction(index);
-        self.record(Event::StepInDoubt { step, attempt, reason, direction });
+        self.record(Event::StepInDoubt { step, attempt, reason: self.reason_text(index), direction });
     }
 }

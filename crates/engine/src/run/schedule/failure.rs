@@ -3,7 +3,9 @@
 use baton_plan::plan::{OnFailure, StepIndex};
 use baton_plan::size;
 
+use crate::legacy::Worded;
 use crate::log::{Direction, Event, RunStatus};
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::state::Heading;
@@ -14,20 +16,23 @@ const MAX_REASON_BYTES: usize = 32 << 10;
 
 impl Transition<'_> {
     /// Ends a step, or its undo, as failed for good. The plan says what that means for the run.
-    pub(crate) fn fail(&mut self, index: StepIndex, mut reason: String) {
-        if self.rules.limits_sizes() {
-            size::cut(&mut reason, MAX_REASON_BYTES);
+    pub(crate) fn fail(&mut self, index: StepIndex, reason: impl Into<Reason>) {
+        let mut reason = reason.into();
+        let mut text = reason.sentence(self.rules);
+        if self.rules.limits_sizes() && text.len() > MAX_REASON_BYTES {
+            size::cut(&mut text, MAX_REASON_BYTES);
+            reason = text.clone().into();
         }
         self.release_step(index);
         if self.direction(index) == Direction::Undo {
             return self.fail_undo(index, reason);
         }
-        self.set_status(index, Status::Failed, Some(reason.clone()));
+        self.set_status(index, Status::Failed, Some(reason));
         let is_item = self.run.steps[index].origin.item.is_some();
         let step = self.name(index);
         let optional = scope::is_optional(self.run, self.plans, index);
         let goes_on = optional && !is_item;
-        self.record(Event::StepFailed { step: step.clone(), reason: reason.clone(), optional: goes_on });
+        self.record(Event::StepFailed { step: step.clone(), reason: text.clone(), optional: goes_on });
         // The failure of an item is judged when its whole fan-out ends.
         if is_item {
             return;
@@ -38,7 +43,7 @@ impl Transition<'_> {
         }
         let frame = self.run.steps[index].origin.frame;
         if self.run.frames[frame].heading == Heading::Through {
-            let why = format!("step {step} failed: {reason}");
+            let why = format!("step {step} failed: {text}");
             let policy = self.step(index).on_failure;
             self.apply_policy(frame, policy, Some(index), why);
             self.stop_after_failed_check(index);

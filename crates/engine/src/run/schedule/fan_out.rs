@@ -8,6 +8,7 @@ use baton_plan::{params, size};
 
 use crate::effect::render::why_missing;
 use crate::log::Event;
+use crate::run::reason::Reason;
 use crate::run::schedule::group::MAX_NODES;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope::{OuterScope, RunScope};
@@ -134,7 +135,7 @@ impl Transition<'_> {
                 0 => Some("the condition leaves every item out".to_owned()),
                 all => (done < all).then(|| format!("{done} of {all}")),
             };
-            return self.succeed(index, reason);
+            return self.succeed(index, reason.map(Reason::Text));
         }
         if self.run.frames[frame].heading != Heading::Through && with(Status::Canceled).next().is_some() {
             return self.cancel_step(index);

@@ -3,12 +3,10 @@
 use baton_plan::plan::{Action, StepIndex};
 
 use crate::regions::isolation::IsolationCheck;
+use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
-
-/// The reason of a step that the mode leaves out.
-pub(crate) const NOT_IN_THIS_MODE: &str = "it is not done in this mode";
 
 impl<'a> Transition<'a> {
     /// Grants a runnable step, or says what hinders it.
@@ -66,14 +64,14 @@ impl<'a> Transition<'a> {
         let is_item = self.run.steps[index].origin.item.is_some();
         let is_in_mode = is_item || scope::is_in_mode(self.run, self.plans, index, self.rules);
         let reason = match self.run.steps[index].when {
-            _ if !is_in_mode => NOT_IN_THIS_MODE,
+            _ if !is_in_mode => Reason::NotInMode,
             _ if !self.has_condition(index) => return Ok(true),
             None => return Err(Blocker::Condition),
             Some(true) => return Ok(true),
-            Some(false) if is_item => "the condition leaves the item out",
-            Some(false) => "its condition is false",
+            Some(false) if is_item => "the condition leaves the item out".into(),
+            Some(false) => Reason::ConditionFalse,
         };
-        self.skip(index, reason.into());
+        self.skip(index, reason);
         Ok(false)
     }
 }

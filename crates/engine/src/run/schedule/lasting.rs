@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_plan::plan::StepIndex;
 
 use crate::log::{AttemptResult, Event, Outcome, RunStatus};
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::step::Status;
@@ -28,17 +29,16 @@ impl Transition<'_> {
         let now_ms = self.now_ms();
         let Some(attempt) = self.attempt(index) else { return };
         attempt.ready_ms = Some(now_ms);
-        let state = self.state(index);
-        (state.outputs, state.reason) =
-            (outputs.clone().into(), Some("it is ready, and keeps running".into()));
+        self.state(index).outputs = outputs.clone().into();
+        self.set_reason(index, "it is ready, and keeps running");
         let lasts_ms = scope::lasts_ms(self.run, self.plans, index).unwrap_or_default();
         self.record(Event::StepReady { step: self.name(index), lasts_ms });
         self.mark_done(index);
     }
 
     /// Tells the agent to end the process.
-    pub(crate) fn release_lasting(&mut self, index: StepIndex, reason: String) {
-        self.state(index).reason = Some(reason);
+    pub(crate) fn release_lasting(&mut self, index: StepIndex, reason: Reason) {
+        self.set_reason(index, reason);
         self.ask_to_stop(index);
     }
 
@@ -48,7 +48,7 @@ impl Transition<'_> {
         let Some(attempt) = state.current().filter(|_| state.status.is_open()) else { return };
         let agent = &attempt.instance.agent;
         if !attempt.is_under_way() {
-            let reason = attempt.reason.clone().unwrap_or_else(|| format!("{agent} did not finish it"));
+            let reason = attempt.reason_text().unwrap_or_else(|| format!("{agent} did not finish it"));
             return self.fail(index, reason);
         }
         let is_stopping = attempt.stopping;
@@ -56,7 +56,7 @@ impl Transition<'_> {
             let expired_ms = self.agents.by_name.get(agent).map_or(0, |agent| agent.since_ms);
             if expired_ms + ENDED_AFTER_EXPIRY_MS <= self.now_ms() {
                 let reason = format!("{agent} fell silent, so its supervisor has ended the process");
-                self.end_attempt(index, Outcome::Unknown, Some(reason.clone()));
+                self.end_attempt(index, Outcome::Unknown, Some(reason.clone().into()));
                 return self.fail(index, reason);
             }
             self.alarm_at(expired_ms + ENDED_AFTER_EXPIRY_MS);
@@ -84,7 +84,7 @@ impl Transition<'_> {
         let is_ready = attempt.is_ready();
         let is_stopping = attempt.stopping;
         let reason = if is_stopping {
-            state.reason.clone()
+            state.reason_text()
         } else {
             Some(ending.reason.clone()).filter(|reason| !reason.is_empty())
         };
@@ -100,8 +100,13 @@ impl Transition<'_> {
             if is_ready {
                 outputs.extend(state.outputs.iter().map(|(key, value)| (key.clone(), value.clone())));
             }
+            // The verdict of a drill depends on why its fault was stopped.
+            let stopped_for = state.reason.clone().filter(|_| is_stopping);
             self.state(index).outputs = outputs.into();
-            self.succeed(index, reason);
+            self.succeed(index, reason.map(Reason::Text));
+            if stopped_for.is_some() {
+                self.state(index).reason = stopped_for;
+            }
         } else if is_ready {
             let reason = reason.as_deref().unwrap_or("its process failed");
             self.fail(index, format!("it ended too early: {reason}"));

@@ -3,7 +3,9 @@
 
 use baton_plan::plan::StepIndex;
 
+use crate::legacy::Worded;
 use crate::log::{AttemptResult, Direction, Outcome};
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::step::Status;
@@ -22,7 +24,7 @@ impl Transition<'_> {
         if let Some(attempt) = self.attempt(index) {
             (attempt.outcome, attempt.lacks_outputs) = (Some(Outcome::Succeeded), true);
         }
-        let reason = format!("it took effect, but its outputs are not all there: {why}");
+        let reason = Reason::OutputsMissing(why.to_owned());
         let work = self.work(index);
         if !self.is_going_forward(index) {
             return self.succeed(index, Some(reason));
@@ -36,14 +38,14 @@ impl Transition<'_> {
             return self.fail(index, reason);
         }
         self.drop_probing(index);
-        self.retry(index, reason);
+        self.retry(index, reason.sentence(self.rules));
     }
 
     /// Settles a step that waits for a decision about its outputs, once the run ends or is undone and needs none.
     pub(crate) fn forgo_outputs(&mut self, index: StepIndex) {
         let state = &self.run.steps[index];
         if state.status == Status::InDoubt && state.lacks_outputs() && !self.is_going_forward(index) {
-            let reason = state.reason.clone();
+            let reason = state.reason_text().map(Reason::Text);
             self.succeed(index, reason);
         }
     }

@@ -2,17 +2,16 @@
 
 use baton_plan::plan::StepIndex;
 
+use crate::agents::missing::{NoAgent, NoAgentCause};
 use crate::log::chain;
 use crate::log::{Direction, Event, Outcome};
+use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::Attempt;
 
 /// How many attempts a step can lose before it counts as failed. Each loss was harmless, but a step that kills its host
 /// must not be repeated forever.
 const MAX_LOSSES: u32 = 10;
-
-/// How the agents of every release begin the reason of an attempt that ran into its timeout.
-const TIMED_OUT: &str = "timed out";
 
 impl Transition<'_> {
     /// Schedules another attempt. After a failure it waits for the plan's backoff. After a first loss it starts at
@@ -43,7 +42,7 @@ impl Transition<'_> {
             self.fail(index, format!("{lost} attempts were lost without an answer"));
             return;
         }
-        self.state(index).reason = Some(reason.clone());
+        self.set_reason(index, reason.clone());
         if self.ends_by_deadline(index, after_ms) {
             return;
         }
@@ -55,17 +54,20 @@ impl Transition<'_> {
             0 => String::new(),
             after_ms => format!("; attempted again after {}", baton_plan::duration::format(after_ms)),
         };
-        self.set_status(index, self.idle_status(index), Some(format!("{reason}{until}")));
+        self.set_status(index, self.idle_status(index), Some(format!("{reason}{until}").into()));
         self.record(Event::StepRetrying { step, attempt, after_ms, reason, direction });
     }
 
     /// The reason of the newest attempt, if it timed out and its probe found no effect. That is the step's own failure.
-    fn timeout_without_effect(&self, index: StepIndex) -> Option<&str> {
+    fn timeout_without_effect(&self, index: StepIndex) -> Option<String> {
         let attempt = self.run.steps[index].current()?;
         let counts = self.rules.counts_timeouts()
             && attempt.outcome == Some(Outcome::Unknown)
             && attempt.had_no_effect;
-        attempt.reason.as_deref().filter(|reason| counts && reason.starts_with(TIMED_OUT))
+        attempt
+            .cause()
+            .filter(|cause| counts && matches!(**cause, Reason::TimedOut(_)))
+            .map(|cause| cause.to_string())
     }
 
     /// Leaves the step with its silent agent, which nobody can replace.
@@ -75,18 +77,16 @@ impl Transition<'_> {
             self.set_status(index, status, None);
         }
         let region = self.run.steps[index].region.clone().unwrap_or_default();
-        let is_busy = !self.rules.takes_turns() || self.agents.has_live_in(&region);
-        let lacks = if is_busy { "has a free slot" } else { "is live" };
-        let reason = format!("its agent is silent, and no other agent in {region} {lacks}");
-        let reason = self.wait_for_agent(index, &region, reason);
-        if self.run.steps[index].reason.as_deref() == Some(&reason) {
-            return;
-        }
-        self.state(index).reason = Some(reason.clone());
-        if self.run.steps[index].is_overdue() {
-            let step = self.name(index);
-            let direction = self.direction(index);
-            self.record(Event::StepHeldUp { step, reason, direction });
+        let others_are_busy = !self.rules.takes_turns() || self.agents.has_live_in(&region);
+        let reason =
+            self.wait_for_agent(index, NoAgent::new(&region, NoAgentCause::Silent { others_are_busy }));
+        if self.update_reason(index, reason) && self.run.steps[index].is_overdue() {
+            let reason = self.reason_text(index);
+            self.record(Event::StepHeldUp {
+                step: self.name(index),
+                reason,
+                direction: self.direction(index),
+            });
         }
     }
 
@@ -126,14 +126,14 @@ impl Transition<'_> {
     /// Counts the attempt that ended, and returns the pause before the next, milliseconds.
     fn count_and_back_off(&mut self, index: StepIndex) -> u64 {
         let retry = self.retries(index);
-        let identity = (self.run.id.clone(), index, self.run.steps[index].attempts.len());
+        let chance = chain::chance(&self.run.id, [index, self.run.steps[index].attempts.len()]);
         let timed_out = self.timeout_without_effect(index).is_some();
         let state = self.state(index);
         let failed = |attempt: &Attempt| timed_out || attempt.outcome == Some(Outcome::Failed);
         if state.attempt().is_some_and(|attempt| failed(attempt) || attempt.took_effect_without_outputs()) {
             let doubled = 1u64.checked_shl(state.failures.saturating_sub(1)).unwrap_or(u64::MAX);
             let whole_ms = retry.backoff_ms.saturating_mul(doubled).min(retry.max_backoff_ms);
-            return apply_jitter(whole_ms, retry.jitter_percent, chain::digest(&identity));
+            return apply_jitter(whole_ms, retry.jitter_percent, chance);
         }
         state.losses += 1;
         match state.losses {

@@ -5,7 +5,7 @@ use baton_plan::since::Rules;
 
 use crate::log::{Event, RunStatus};
 use crate::run::index::queue::{Lack, Rank, Shortage};
-use crate::run::schedule::availability::WAITS_FOR_ITS_TURN;
+use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
 use crate::run::state::Heading;
@@ -134,23 +134,27 @@ impl Transition<'_> {
             return false;
         }
         let waits_for_turn = self.rules.takes_turns() && blocker.is_contention();
-        let text = match blocker.absent_from() {
-            Some(region) => self.wait_for_agent(index, region, blocker.text()),
-            None if waits_for_turn => self.clear_absence(index, WAITS_FOR_ITS_TURN.into()),
-            None => self.clear_absence(index, blocker.text()),
+        if !blocker.is_absence() && self.run.steps[index].absence.is_some() {
+            self.state(index).absence = None;
+        }
+        let reason = match blocker {
+            Blocker::NoAgent(missing) => self.wait_for_agent(index, missing.clone()),
+            _ if waits_for_turn => Reason::Turn,
+            _ => blocker.reason(),
         };
         let cannot_begin = blocker.is_absence() || blocker.is_caused_by_own_run() && !waits_for_turn;
         if self.run.steps[index].cannot_begin != cannot_begin {
             self.state(index).cannot_begin = cannot_begin;
         }
-        if self.run.steps[index].reason.as_deref() != Some(text.as_str()) {
-            self.state(index).reason = Some(text.clone());
-            if blocker.is_absence() || matches!(blocker, Blocker::Held { .. } | Blocker::Reconciling(_)) {
-                let step = self.name(index);
-                let direction = self.direction(index);
-                let reason = if waits_for_turn { blocker.text() } else { text };
-                self.record(Event::StepHeldUp { step, reason, direction });
-            }
+        let is_notable =
+            matches!(blocker, Blocker::NoAgent(_) | Blocker::Held { .. } | Blocker::Reconciling(_));
+        if self.update_reason(index, reason) && is_notable {
+            let reason = if waits_for_turn { blocker.reason().to_string() } else { self.reason_text(index) };
+            self.record(Event::StepHeldUp {
+                step: self.name(index),
+                reason,
+                direction: self.direction(index),
+            });
         }
         if blocker.is_absence() {
             self.give_up_optional(index);

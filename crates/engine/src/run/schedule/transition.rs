@@ -6,12 +6,14 @@ use baton_plan::plan::{Retry, Step, StepIndex, Work};
 use baton_plan::since::Rules;
 
 use crate::agents::state::Agents;
+use crate::legacy::{Recorded, Worded};
 use crate::log::{AgentInstance, Direction, Event, Moment, Outcome};
 use crate::plans::versions::{PlanVersion, Plans};
 use crate::regions::state::{Contacts, LostRegions};
 use crate::restore::state::Reconciliation;
 use crate::run::index::queue::Rank;
 use crate::run::locks::{Locks, Owner};
+use crate::run::reason::Reason;
 use crate::run::resources::Resources;
 use crate::run::schedule::availability::Availability;
 use crate::run::schedule::pass::Pass;
@@ -127,6 +129,31 @@ impl<'a> Transition<'a> {
         self.run.record(self.at, event, self.rules);
     }
 
+    /// A reason in the form that the cluster version stores.
+    pub(crate) fn recorded(&self, reason: impl Into<Reason>) -> Recorded<Reason> {
+        Recorded::new(reason.into(), self.rules)
+    }
+
+    /// Gives a step a reason, unless it has that one. True if it had another.
+    pub(crate) fn update_reason(&mut self, index: StepIndex, reason: impl Into<Reason>) -> bool {
+        let reason = reason.into();
+        let is_new = !self.run.steps[index].has_reason(&reason);
+        if is_new {
+            self.set_reason(index, reason);
+        }
+        is_new
+    }
+
+    /// Gives a step a reason.
+    pub(crate) fn set_reason(&mut self, index: StepIndex, reason: impl Into<Reason>) {
+        self.state(index).reason = Some(self.recorded(reason));
+    }
+
+    /// A step's reason, for events.
+    pub(crate) fn reason_text(&self, index: StepIndex) -> String {
+        self.run.steps[index].reason_text().unwrap_or_default()
+    }
+
     /// Whether a step is being done or undone.
     pub(crate) fn direction(&self, index: StepIndex) -> Direction {
         self.run.steps[index].direction
@@ -144,7 +171,8 @@ impl<'a> Transition<'a> {
     }
 
     /// Changes a step's status, within the transition table, and updates the run's sets of steps.
-    pub(crate) fn set_status(&mut self, index: StepIndex, next: Status, reason: Option<String>) {
+    pub(crate) fn set_status(&mut self, index: StepIndex, next: Status, reason: Option<Reason>) {
+        let reason = reason.map(|reason| self.recorded(reason));
         if self.run.steps[index].is_holding() && !matches!(next, Status::Running | Status::Succeeded) {
             // A step with `lasts` was done only as long as its process ran.
             self.mark_left_to_do(index);
@@ -263,21 +291,24 @@ impl<'a> Transition<'a> {
     }
 
     /// Ends a step, or its undo, with success.
-    pub(crate) fn succeed(&mut self, index: StepIndex, reason: Option<String>) {
+    pub(crate) fn succeed(&mut self, index: StepIndex, reason: Option<Reason>) {
         self.release_step(index);
         if self.direction(index) == Direction::Undo {
             return self.mark_undone(index, reason);
         }
-        self.set_status(index, Status::Succeeded, reason.clone());
-        self.record(Event::StepSucceeded { step: self.name(index), reason });
+        self.set_status(index, Status::Succeeded, reason);
+        self.record(Event::StepSucceeded {
+            step: self.name(index),
+            reason: self.run.steps[index].reason_text(),
+        });
         self.mark_done(index);
     }
 
     /// Leaves the step out. It counts as done.
-    pub(crate) fn skip(&mut self, index: StepIndex, reason: String) {
+    pub(crate) fn skip(&mut self, index: StepIndex, reason: impl Into<Reason>) {
         self.release_step(index);
-        self.set_status(index, Status::Skipped, Some(reason.clone()));
-        self.record(Event::StepSkipped { step: self.name(index), reason });
+        self.set_status(index, Status::Skipped, Some(reason.into()));
+        self.record(Event::StepSkipped { step: self.name(index), reason: self.reason_text(index) });
         self.mark_done(index);
     }
 
@@ -293,8 +324,9 @@ impl<'a> Transition<'a> {
         &mut self,
         index: StepIndex,
         outcome: Outcome,
-        reason: Option<String>,
+        reason: Option<Reason>,
     ) -> (String, u32) {
+        let reason = reason.map(|reason| self.recorded(reason));
         let at = self.at;
         let step = self.name(index);
         let Some(attempt) = self.attempt(index) else { return (step, 0) };
@@ -302,6 +334,21 @@ impl<'a> Transition<'a> {
         attempt.ended = attempt.ended.or(Some(at));
         attempt.reason = reason.or(attempt.reason.take());
         (step, attempt.number)
+    }
+
+    /// Ends an attempt whose agent will never report it, and records that.
+    pub(crate) fn end_unreported(&mut self, index: StepIndex, reason: Reason) {
+        let text = Some(reason.sentence(self.rules));
+        let (step, attempt) = self.end_attempt(index, Outcome::Unknown, Some(reason));
+        let direction = self.direction(index);
+        self.record(Event::AttemptEnded {
+            step,
+            attempt,
+            outcome: Outcome::Unknown,
+            exit_code: None,
+            reason: text,
+            direction,
+        });
     }
 
     /// Makes the agents let go of the step, and gives back the units that it drew.

@@ -6,6 +6,7 @@ use baton_plan::plan::{Action, StepIndex};
 use crate::log::{Direction, Event, Outcome, RunStatus};
 use crate::run::index::dirty_steps::undo_rank;
 use crate::run::index::queue::{Rank, Shortage};
+use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::runnable_steps::is_scarcity;
 use crate::run::schedule::transition::Transition;
@@ -198,7 +199,7 @@ impl Transition<'_> {
                     Status::Succeeded => "it has no undo: its effect stays",
                     _ => "it has no undo: if it happened, its effect stays",
                 };
-                self.state(index).reason = Some(text.into());
+                self.set_reason(index, text);
             }
             return;
         }
@@ -285,16 +286,19 @@ impl Transition<'_> {
     }
 
     /// Records that the step is undone.
-    pub(crate) fn mark_undone(&mut self, index: StepIndex, reason: Option<String>) {
-        self.set_status(index, Status::Undone, reason.clone());
+    pub(crate) fn mark_undone(&mut self, index: StepIndex, reason: Option<Reason>) {
+        self.set_status(index, Status::Undone, reason);
         self.end_undo(index);
-        self.record(Event::StepUndone { step: self.name(index), reason });
+        self.record(Event::StepUndone {
+            step: self.name(index),
+            reason: self.run.steps[index].reason_text(),
+        });
     }
 
     /// Records that the undo failed for good. Only a person can decide how the run continues.
-    pub(crate) fn fail_undo(&mut self, index: StepIndex, reason: String) {
-        self.set_status(index, Status::UndoFailed, Some(reason.clone()));
-        self.record(Event::UndoFailed { step: self.name(index), reason });
+    pub(crate) fn fail_undo(&mut self, index: StepIndex, reason: Reason) {
+        self.set_status(index, Status::UndoFailed, Some(reason));
+        self.record(Event::UndoFailed { step: self.name(index), reason: self.reason_text(index) });
     }
 
     /// Marks the run as stuck while an undo waits for a person. If only a branch is being undone, the run is stuck only

@@ -59,7 +59,7 @@ impl State {
         let name = scope::name(run, &self.plans, index);
         let advisor = StepAdvisor { state: self, run, index, name, now_ms };
         let step = &run.steps[index];
-        let reason = step.reason.clone().unwrap_or_default();
+        let reason = step.reason_text().unwrap_or_default();
         let (known, choices) = match step.status {
             Status::InDoubt => {
                 (format!("{reason}. {}", advisor.describe_attempt()), advisor.in_doubt_choices())
@@ -192,7 +192,7 @@ impl StepAdvisor<'_> {
         let known = self.state.agents.by_name.get(agent);
         let heard = match known {
             Some(known) if known.join.instance != *attempt.instance => {
-                "the agent that has this name now is another one, or has another journal".into()
+                "another agent or another journal has this name now".into()
             }
             Some(known) if known.live => "the agent is live".into(),
             Some(known) => format!("the agent has been silent for {}", ago(known.since_ms)),
@@ -228,7 +228,7 @@ impl StepAdvisor<'_> {
         ];
         choices.extend(again.map(|again| self.choice(Choice::Resolve(Retry), again)));
         if self.can_ask() {
-            choices.push(self.choice(Choice::Retry, "its probe is asked again: that can only make it known"));
+            choices.push(self.choice(Choice::Retry, "its probe is asked again; the step is not repeated unless the probe proves that it did not happen"));
         }
         choices.extend(self.region_choices());
         choices
@@ -259,13 +259,13 @@ impl StepAdvisor<'_> {
         let heading = self.run.frames[self.step().origin.frame].heading;
         match (self.step().direction, heading) {
             (Direction::Undo, _) => (
-                "it was undone: what it needed is undone next".into(),
+                "it was undone: its dependencies are undone next".into(),
                 "it was not undone: the run stays stuck until it is retried or skipped".into(),
                 Some(format!("it was not undone: the undo is attempted again, {now}{beware}")),
             ),
             (Direction::Do, Heading::Through) => (
                 "it happened: the steps that need it go on".into(),
-                format!("it did not happen, and shall not: {}", self.failure_consequence()),
+                format!("it did not happen, and is not attempted again: {}", self.failure_consequence()),
                 Some(format!("it did not happen: it is attempted again, {now}{beware}")),
             ),
             (Direction::Do, Heading::Unwinding) => {
@@ -290,11 +290,11 @@ impl StepAdvisor<'_> {
             return "the other items go on";
         }
         match scope::step(self.run, &self.state.plans, self.index).on_failure {
-            OnFailure::Stop => "nothing new starts, what runs may finish, then the run has failed",
+            OnFailure::Stop => "no new step starts, running steps finish, and the run fails",
             OnFailure::Pause => "the run pauses until somebody retries, skips or resolves it",
-            OnFailure::Continue => "what needs it never starts, the rest goes on, then the run has failed",
+            OnFailure::Continue => "the steps that need it never start, the others go on, and the run fails",
             OnFailure::Undo => "everything that was done is undone",
-            OnFailure::UndoBranch => "what was done for it alone is undone, the rest goes on",
+            OnFailure::UndoBranch => "its branch is undone, and the other steps go on",
         }
     }
 
@@ -311,7 +311,7 @@ impl StepAdvisor<'_> {
         if is_silent && attempt.is_under_way() {
             let effect = format!(
                 "shows whether {} is back: start it again where it was, with the data folder that it had; its \
-                 journal tells what became of the attempt",
+                 journal tells how the attempt ended",
                 attempt.instance.agent
             );
             choices.push(Self::other("baton agent list".into(), effect));
@@ -322,17 +322,17 @@ impl StepAdvisor<'_> {
             let effect = format!("agents of {region} take part again, if there are any");
             choices.push(Self::other(format!("baton region restore {region} {REASON}"), effect));
             if attempt.lapsed {
-                let effect = "said once more, it holds for the agent that has fallen silent since";
+                let effect = "the declaration then also covers the agent that has fallen silent since";
                 choices.push(Self::other(declare_lost, effect));
             }
         } else if !self.state.agents.has_live_in(region) {
             let shows = format!(
-                "shows whether {region} has an agent again: start one there, which can ask probes, and do what may be \
-                 done again"
+                "shows whether {region} has an agent again: start one there, which can ask probes, and repeat idempotent \
+                 steps"
             );
             let declares = format!(
-                "nothing in {region} can act any more: probes are asked from another region, and what may be \
-                 repeated is done there"
+                "nothing in {region} can act any more: probes are asked from another region, and idempotent \
+                 steps are done there"
             );
             choices.extend([
                 Self::other("baton region list".into(), shows),
@@ -344,14 +344,17 @@ impl StepAdvisor<'_> {
 
     fn undo_failed_choices(&self) -> Vec<ChoiceText> {
         let retry = if must_probe_first(self.work(), self.step()) {
-            "its probe is asked first; where it says that it was not undone, the undo is attempted again"
+            "its probe is asked first; if it says that it was not undone, the undo is attempted again"
         } else {
             "the undo is attempted again, now"
         };
         let skip = self.with_danger("its effect stays, and the rest is undone without it");
         let mut choices = vec![
             self.choice(Choice::Retry, retry),
-            self.choice(Choice::Resolve(Succeeded), self.with_danger("it is undone: what it needed is next")),
+            self.choice(
+                Choice::Resolve(Succeeded),
+                self.with_danger("it is undone: its dependencies are undone next"),
+            ),
             self.choice(Choice::Skip, skip),
         ];
         let region = self.step().region.as_deref().unwrap_or_default();
@@ -411,7 +414,7 @@ impl StepAdvisor<'_> {
         let acted = !self.work().idempotent && !self.step().attempts.is_empty();
         let retry = match (must_probe_first(self.work(), self.step()), acted) {
             (true, _) => {
-                "its probe is asked first; where it says that it did not happen, it is attempted again, and the run goes on"
+                "its probe is asked first; if it says that it did not happen, it is attempted again, and the run goes on"
             }
             (false, true) => {
                 "it is attempted again, and the run goes on: be sure that the first attempt did nothing"
@@ -434,7 +437,7 @@ impl StepAdvisor<'_> {
             self.choice(Choice::Retry, retry),
             self.choice(Choice::Skip, self.with_danger(&format!("the run goes on without it{who}"))),
             self.choice(Choice::Resolve(Succeeded), happened),
-            self.about_run(Decision::Undo, "undo", "what was done is undone, in reverse order"),
+            self.about_run(Decision::Undo, "undo", "the finished steps are undone, in reverse order"),
             self.about_run(Decision::Cancel { undo: false }, "cancel", "the run ends here"),
         ]
     }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::{Moment, RunStatus};
 use crate::plans::versions::Plans;
-use crate::restore::state::waits_for_confirmation;
+use crate::run::reason::Reason;
 use crate::run::scope;
 use crate::run::state::{Heading, Run};
 use crate::run::step::Status;
@@ -106,7 +106,7 @@ impl Run {
         let mut left = self.open.iter().chain(self.runnable.iter().map(|(_, index)| index));
         // Only a new leader asks about the data, for the runs that it took over and for their `finally`.
         let may_wait = self.takeovers > 0 || self.follows_number.is_some();
-        may_wait && left.any(|index| waits_for_confirmation(&self.steps[*index]))
+        may_wait && left.any(|index| self.steps[*index].has_reason(&Reason::DataConfirmation))
     }
 
     /// Whether a step has waited for its region for so long that a person should know.
@@ -137,7 +137,7 @@ impl Run {
 
     /// Why the run has its status: its own reason, and what it waits for. [`State::why`] also says what steps lack now.
     pub fn why(&self, plans: &Plans) -> Option<String> {
-        self.explain(plans, |index| self.steps[index].reason.clone())
+        self.explain(plans, |index| self.steps[index].reason_text())
     }
 
     /// The same, with the reasons of steps given by `reason`.

@@ -1,0 +1,31 @@
+//! Stored sentences that were reworded in cluster version 4, and that are not the [`Reason`](crate::run::Reason) of a step.
+
+use baton_plan::since::Rules;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Phrase {
+    ObjectionGone,
+    UndoConfirmed,
+    StoppedForRealRun,
+    Scheduled,
+    NoLeader,
+    StartDelayed,
+    BarrierTimedOut,
+}
+
+impl Phrase {
+    pub(crate) fn text(self, rules: Rules) -> &'static str {
+        let (new, old) = match self {
+            Phrase::ObjectionGone => ("the objection no longer applies", "nothing speaks against it now"),
+            Phrase::UndoConfirmed => ("its probe says that it was undone", "its probe says so"),
+            Phrase::StoppedForRealRun => ("the drill was stopped for a real run", "a real run goes first"),
+            Phrase::Scheduled => ("it is scheduled", "its time has come"),
+            Phrase::NoLeader => {
+                ("the cluster had no leader at the scheduled time", "nobody led when its time came")
+            }
+            Phrase::StartDelayed => ("but the start was held back", "and something else came first"),
+            Phrase::BarrierTimedOut => ("it timed out", "its time is over"),
+        };
+        if rules.types_causes() { new } else { old }
+    }
+}
