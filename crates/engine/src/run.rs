@@ -5,6 +5,7 @@ pub(crate) mod capacity;
 pub(crate) mod clock;
 pub(crate) mod decide;
 pub(crate) mod finally;
+pub(crate) mod finally_id;
 pub mod forecast;
 pub(crate) mod forecast_copy;
 pub(crate) mod index;

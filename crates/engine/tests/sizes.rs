@@ -81,7 +81,7 @@ impl Cluster {
     #[track_caller]
     fn assert_failed(&self, index: usize, why: &str) {
         let step = &self.run().steps[index];
-        let reason = step.reason.as_deref().unwrap_or_default();
+        let reason = step.reason_text().unwrap_or_default();
         assert!(step.status == Status::Failed && reason.contains(why), "{:?}: {reason:.300}", step.status);
     }
 }

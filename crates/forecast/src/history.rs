@@ -47,7 +47,7 @@ impl PastRun {
             event => matches!(event, Event::RunPaused { .. }),
         };
         if is_repeated && !run.timeline.iter().any(|entry| is_unplanned(&entry.event)) {
-            past.whole_ms = Some(run.recovery(&state.version_of(run).plan, state.stamp.time_ms).elapsed_ms);
+            past.whole_ms = Some(run.recovery(&state.plans, state.stamp.time_ms).elapsed_ms);
         }
         let before = state.version_of(run);
         let is_same = |origin: &Origin| {

@@ -431,8 +431,8 @@ impl SimulatedRun<'_> {
         DrawResult {
             status: if run.status.has_ended() { run.status.word() } else { "needs_person" },
             recovered: run.status == RunStatus::Succeeded
-                || plan.recovery.stop().is_some_and(|stop| run.steps[stop].status == Status::Succeeded),
-            took_ms: run.recovery(plan, self.now_ms).elapsed_ms,
+                || run.recovery_stop(plans).is_some_and(|stop| run.steps[stop].status == Status::Succeeded),
+            took_ms: run.recovery(plans, self.now_ms).elapsed_ms,
             people_ms: self.people_ms,
             steps: (0..plan.steps.len()).map(|index| span(run, index)).collect(),
             undone: undone.collect(),

@@ -80,7 +80,7 @@ pub fn forecast_run(state: &State, run: &str, past: &[PastRun]) -> Option<Foreca
 /// too many steps are left, or if the run will probably need an unplanned decision.
 pub fn remaining(state: &State, run: &str) -> Option<DurationRange> {
     let seen = state.runs.get(run)?;
-    let now = seen.recovery(&state.version_of(seen).plan, state.stamp.time_ms);
+    let now = seen.recovery(&state.plans, state.stamp.time_ms);
     let to_come = seen.steps.iter().filter(|step| !step.status.is_settled()).count();
     if now.is_over || seen.status.has_ended() || to_come > MAX_REMAINING_STEPS {
         return None;

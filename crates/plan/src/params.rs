@@ -52,20 +52,38 @@ impl Plan {
     ///
     /// # Errors
     /// The sentences about all others. There are none if only open values are missing.
-    pub fn check_params(&self, given: &BTreeMap<String, String>, version: u32, is_open: impl Fn(&str) -> bool) -> Result<BTreeMap<String, String>, Vec<String>> {
+    pub fn check_params(
+        &self,
+        given: &BTreeMap<String, String>,
+        version: u32,
+        is_open: impl Fn(&str) -> bool,
+    ) -> Result<BTreeMap<String, String>, Vec<String>> {
         let (values, problems) = self.resolve(given, version);
         self.judge(values, problems, is_open)
     }
 
-    fn judge(&self, values: BTreeMap<String, String>, problems: Vec<ParamProblem<'_>>, is_open: impl Fn(&str) -> bool) -> Result<BTreeMap<String, String>, Vec<String>> {
+    fn judge(
+        &self,
+        values: BTreeMap<String, String>,
+        problems: Vec<ParamProblem<'_>>,
+        is_open: impl Fn(&str) -> bool,
+    ) -> Result<BTreeMap<String, String>, Vec<String>> {
         if !problems.is_empty() {
-            return Err(problems.into_iter().filter(|(missing, _)| !missing.is_some_and(&is_open)).map(|(_, text)| text).collect());
+            return Err(problems
+                .into_iter()
+                .filter(|(missing, _)| !missing.is_some_and(&is_open))
+                .map(|(_, text)| text)
+                .collect());
         }
         let broken = Vec::from_iter(self.broken_rules(&values));
         if broken.is_empty() { Ok(values) } else { Err(broken) }
     }
 
-    fn resolve(&self, given: &BTreeMap<String, String>, version: u32) -> (BTreeMap<String, String>, Vec<ParamProblem<'_>>) {
+    fn resolve(
+        &self,
+        given: &BTreeMap<String, String>,
+        version: u32,
+    ) -> (BTreeMap<String, String>, Vec<ParamProblem<'_>>) {
         let mut problems: Vec<_> = given
             .keys()
             .filter(|name| !self.params.iter().any(|param| param.name == **name))
@@ -84,7 +102,10 @@ impl Plan {
             // The parameter that this default refers to has been reported already.
             let Ok(value) = value else { continue };
             match value.map(|value| param.normalize(&value, version)) {
-                None => problems.push((Some(param.name.as_str()), format!("parameter `{0}` has no default and must be given: `--param {0}=…`", param.name))),
+                None => problems.push((
+                    Some(param.name.as_str()),
+                    format!("parameter `{0}` has no default and must be given: `--param {0}=…`", param.name),
+                )),
                 Some(Ok(value)) => drop(values.insert(param.name.clone(), value)),
                 Some(Err(problem)) => problems.push((None, problem)),
             }

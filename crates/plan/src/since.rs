@@ -173,8 +173,8 @@ changes! {
     TYPED_CAUSES = 4 => types_causes;
     /// The digest of a request covers its JSON.
     JSON_DIGESTS = 4 => digests_json;
-    /// The `regionLoss` and the `finally` of a child plan apply.
+    /// The `regionLoss` and the `finally` of a child plan apply, and it is undone like a run.
     WHOLE_CHILD_PLANS = 4 => runs_whole_child_plans;
-    /// A registered drill has the objective of its plan, and counts for that plan.
+    /// A registered drill has the objective of its plan, and counts for that plan. An undo cannot miss an objective.
     CREDITED_DRILLS = 4 => credits_drills;
 }

@@ -16,8 +16,9 @@ use crate::arguments::file_name;
 use crate::arguments::point_in_time::parse_time_ago;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Data};
-use crate::plans::history::ended_runs;
+use crate::output;
+use crate::output::Data;
+use crate::plans::history::{ended_runs, past_run};
 use crate::plans::plan_file::{executable_plan, read_text};
 use crate::render::{Table, or_dash, percent, span};
 use crate::report::inventory::services;
@@ -126,7 +127,7 @@ async fn objectives(arguments: ObjectivesArgs) -> Result<Exit, Failure> {
 async fn line(client: &Client, plan: &Plan, since: Option<Duration>) -> Result<Line, Failure> {
     let (mut runs, mut deleted) = (Vec::new(), Vec::new());
     for run in client.find_runs(&ended_runs(&plan.name, since), false).await?.runs {
-        match client.get_kept_run(&run.run, false).await? {
+        match past_run(client, &plan.name, &run.run).await? {
             Some(kept) => runs.push(kept),
             None => deleted.push(run),
         }

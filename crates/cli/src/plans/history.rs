@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use baton_client::view::{
-    AttemptView, Direction, Footprint, Outcome, RunStatus, RunView, StepKind, StepStatus, StepView, Time,
+    AttemptView, Direction, Footprint, Outcome, RunKind, RunStatus, RunView, StepKind, StepStatus, StepView,
+    Time,
 };
-use baton_client::{Client, Filter, Search};
+use baton_client::{Client, Error, Filter, Search};
 use baton_forecast::{History, PastRun};
+use baton_plan::automation::Drill;
 use baton_plan::plan::Plan;
 use serde::Serialize;
 
@@ -74,6 +76,20 @@ pub(crate) fn ended_runs(plan: &str, since: Option<Duration>) -> Search {
     search
 }
 
+/// A run from the history of a plan, unless it was deleted. Of a registered drill, only the plan that it practised counts.
+pub(crate) async fn past_run(client: &Client, plan: &str, run: &str) -> Result<Option<RunView>, Error> {
+    let Some(mut run) = client.get_kept_run(run, false).await? else { return Ok(None) };
+    if run.kind == RunKind::Drill {
+        run.plan_version = run.children.get(plan).copied().unwrap_or_default();
+        let of_plan = |mut step: StepView| {
+            step.step = step.step.strip_prefix(Drill::PLAN_STEP)?.strip_prefix('/')?.to_owned();
+            Some(step)
+        };
+        run.steps = run.steps.into_iter().filter_map(of_plan).collect();
+    }
+    Ok((!run.steps.is_empty()).then_some(run))
+}
+
 /// The steps that were done in the newest runs of a plan that have ended, the newest run first.
 pub(crate) async fn samples(
     client: &Client,
@@ -82,7 +98,7 @@ pub(crate) async fn samples(
 ) -> Result<Vec<Sample>, Failure> {
     let mut samples = Vec::new();
     for run in client.find_runs(&ended_runs(plan, since), false).await?.runs {
-        samples.extend(client.get_kept_run(&run.run, false).await?.iter().flat_map(run_samples));
+        samples.extend(past_run(client, plan, &run.run).await?.iter().flat_map(run_samples));
     }
     Ok(samples)
 }

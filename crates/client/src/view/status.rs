@@ -100,7 +100,7 @@ named_enums! {
         TimeOver, Escalated, RegionLost, PeopleAsked, StepApproved, PatienceEnded, StepFannedOut,
         ChildBegan, UnwindingBegan, BranchUnwinding, RepetitionBegan, UndoBegan, StepUndone, UndoFailed,
         RunStuck, RunUnstuck, AttemptLost, RegionRestored, CapacitySet, EpochBegan, EvidenceHeard,
-        AttemptAdopted, RegionSilent, RegionHeard, RegionIsolated, RegionReturned, FinallyBegan, DataMoved,
+        AttemptAdopted, RegionSilent, RegionHeard, RegionIsolated, RegionReturned, FinallyBegan, FinallyRefused, DataMoved,
         ObjectiveMissed, ObjectiveAtRisk, QuestionWithdrawn, StepReady,
     }
 }

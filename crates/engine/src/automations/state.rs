@@ -148,7 +148,7 @@ impl Automations {
     /// plans is needed.
     pub fn plan_behind(&self, plan: &str) -> Option<String> {
         let kind = PlanKind::of(plan);
-        let name = kind.file(plan)?;
+        let name = kind.file(plan).unwrap_or(plan);
         let kind = match kind {
             PlanKind::Registered | PlanKind::Finally => return Some(name.to_owned()),
             PlanKind::Drill => Kind::Drill,

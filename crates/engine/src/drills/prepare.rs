@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 
 use baton_plan::automation::{Drill, Kind};
+use baton_plan::plan::StepIndex;
 use baton_plan::{Automation, Plan};
 
 use crate::drills::state::DrillChecks;
-use crate::log::{Moment, Rejection, RunStatus};
+use crate::log::{Event, Moment, Rejection, RunStatus, TimelineEntry};
 use crate::plans::kind::PlanKind;
+use crate::plans::versions::Plans;
 use crate::run::forecast::Objective;
+use crate::run::scope;
 use crate::run::state::{Heading, Run};
 use crate::state::State;
 
@@ -113,5 +116,24 @@ fn outcome(run: &Run) -> Option<Result<(), String>> {
         RunStatus::Running if run.heading() == Heading::Through => None,
         RunStatus::Paused => Some(Err(format!("is paused: {reason}"))),
         _ => Some(Err(format!("did not succeed: {reason}"))),
+    }
+}
+
+impl Run {
+    /// For a registered drill: the step that carries out the plan that it practises, and that plan.
+    pub fn drilled_plan<'a>(&self, plans: &'a Plans) -> Option<(StepIndex, &'a Plan)> {
+        let name = self.drilled.as_ref()?;
+        let plan = &plans.get(name)?.version(self.pins.get(name).copied())?.plan;
+        Some((scope::version(self, plans, 0).step(Drill::PLAN_STEP)?, plan))
+    }
+
+    /// Whether this cancellation of a drill came from the recovery that it expects. The start of that run ends the step
+    /// `expect` in the same log entry.
+    pub fn was_canceled_for_expected_recovery(&self, cancel: &TimelineEntry) -> bool {
+        let is_met = |entry: &TimelineEntry| {
+            entry.at.index == cancel.at.index
+                && matches!(&entry.event, Event::StepSucceeded { step, .. } if step == Drill::EXPECT_STEP)
+        };
+        self.yields_to_real_run.is_some() && self.drill_checks.is_some() && self.timeline.iter().any(is_met)
     }
 }

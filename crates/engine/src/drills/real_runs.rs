@@ -13,8 +13,11 @@ use crate::sabotage::Bug;
 use crate::state::State;
 
 impl State {
-    /// Refuses a new drill that a real run forbids, and gives it the lock that real runs wait for.
+    /// Refuses a new drill that a real run forbids. Gives it the plan that it practises, and the lock that real runs wait for.
     pub(crate) fn admit_drill(&self, at: Moment, run: &mut Run, queue: bool) -> Result<(), Rejection> {
+        if run.kind() == PlanKind::Drill && self.rules().credits_drills() {
+            run.drilled = self.version_of(run).plan.children().next().cloned();
+        }
         if !run.drill || !self.rules().waits_for_drills() {
             return Ok(());
         }

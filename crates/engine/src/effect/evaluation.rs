@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use baton_plan::expression::{AnswerFacts, Expression, Facts, StepFacts};
 use baton_plan::plan::{Action, StepIndex};
+use baton_plan::since::Rules;
 
 use crate::effect::orders::Evaluation;
 use crate::log::{RunStatus, Subject};
 use crate::plans::versions::Plans;
+use crate::regions::isolating;
 use crate::run::scope;
 use crate::run::scope::{RunScope, mode, mode_word, step, version};
 use crate::run::state::Run;
@@ -44,7 +46,7 @@ impl State {
         };
         let (_, _, expression) = pending.filter(|(_, awaited, _)| *awaited == subject)?;
         let step = scope::name(run, plans, index);
-        let facts = facts(&RunScope { run, plans, index }, subject);
+        let facts = facts(&RunScope { run, plans, index }, subject, self.rules());
         Some(Evaluation { run: id.to_owned(), step, subject, expression, facts })
     }
 }
@@ -100,7 +102,7 @@ fn pending_when_or_gate(
 }
 
 /// The facts that a step's expressions can refer to. `when` sees the surrounding plan, even in a step with a template.
-pub(crate) fn facts(scope: &RunScope<'_>, subject: Subject) -> Facts {
+fn facts(scope: &RunScope<'_>, subject: Subject, rules: Rules) -> Facts {
     let RunScope { run, plans, index } = *scope;
     let frame = run.steps[index].origin.frame;
     let plan = &version(run, plans, frame).plan;
@@ -132,7 +134,11 @@ pub(crate) fn facts(scope: &RunScope<'_>, subject: Subject) -> Facts {
             text("plan", &run.plan),
             text("operator", &run.operator),
             text("drill", if run.drill { "true" } else { "false" }),
-            text("silent", &Vec::from_iter(run.silent.iter().map(String::as_str)).join(",")),
+            text(
+                "silent",
+                &Vec::from_iter(isolating::silent_for(run, index, rules).iter().map(String::as_str))
+                    .join(","),
+            ),
         ]
         .into_iter()
         .chain(known)

@@ -353,6 +353,11 @@ pub enum Event {
         step: String,
         lasts_ms: u64,
     },
+    /// Since cluster version 4.
+    FinallyRefused {
+        plan: String,
+        reason: String,
+    },
 }
 
 #[cfg(test)]

@@ -66,6 +66,7 @@ impl Event {
             Event::RegionIsolated { .. } => "region_isolated",
             Event::RegionReturned { .. } => "region_returned",
             Event::FinallyBegan { .. } => "finally_began",
+            Event::FinallyRefused { .. } => "finally_refused",
             Event::DataMoved { .. } => "data_moved",
             Event::ObjectiveMissed { .. } => "objective_missed",
             Event::ObjectiveAtRisk { .. } => "objective_at_risk",
@@ -94,6 +95,7 @@ impl Event {
             | Event::RegionIsolated { .. }
             | Event::RegionReturned { .. }
             | Event::FinallyBegan { .. }
+            | Event::FinallyRefused { .. }
             | Event::RepetitionBegan { .. }
             | Event::DataMoved { .. }
             | Event::ObjectiveMissed { .. }
@@ -147,7 +149,7 @@ impl Event {
             Event::LateReport { outcome, .. } => {
                 matches!(outcome, Some(Outcome::Succeeded | Outcome::Failed))
             }
-            Event::EvidenceHeard { .. } => true,
+            Event::EvidenceHeard { .. } | Event::FinallyRefused { .. } => true,
             _ => false,
         }
     }

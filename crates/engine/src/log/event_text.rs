@@ -244,6 +244,9 @@ impl Event {
                 let objective = format(*objective_ms);
                 format!("the recovery will probably take {expected}, and its objective is {objective}")
             }
+            Event::FinallyRefused { plan, reason } => {
+                format!("ALARM: the steps of {plan} could not start: {reason}")
+            }
             Event::FinallyBegan { run } => format!("the steps of `finally` run as {run}"),
             Event::AttemptLost { step, attempt, agent, direction } => {
                 let of = direction_prefix(*direction);

@@ -47,16 +47,18 @@ impl State {
         let mut needed: Vec<_> = run.frames.iter().map(|frame| (frame.plan.clone(), frame.version)).collect();
         if self.rules().keeps_versions() {
             needed.extend(run.pins.clone());
-            needed.extend(self.finally_of(run).map(|own| (own.plan.name.clone(), own.version)));
+            let versions =
+                needed.iter().filter_map(|(plan, version)| self.plans.get(plan)?.version(Some(*version)));
+            let finally: Vec<_> = versions.filter_map(|version| self.finally_of(version)).collect();
+            needed.extend(finally.iter().map(|own| (own.plan.name.clone(), own.version)));
         }
         needed
     }
 
-    /// The version of the internal plan with the `finally` steps that follow this run.
-    pub(crate) fn finally_of(&self, run: &Run) -> Option<Arc<PlanVersion>> {
-        let version = self.version_of(run);
+    /// The version of the internal plan with the `finally` steps that follow this one.
+    pub(crate) fn finally_of(&self, version: &PlanVersion) -> Option<Arc<PlanVersion>> {
         version.plan.finally.0.as_ref()?;
-        let history = self.plans.get(&PlanKind::Finally.plan(&run.plan))?;
+        let history = self.plans.get(&PlanKind::Finally.plan(&version.plan.name))?;
         // A plan can have versions without `finally`, so its numbers differ from those of the plan.
         history.versions.iter().rfind(|one| one.source == version.source).cloned()
     }

@@ -16,30 +16,32 @@ pub enum PlanKind {
     Notification,
 }
 
-const PREFIXES: [(PlanKind, &str); 4] = [
-    (PlanKind::Drill, "drill:"),
-    (PlanKind::Finally, "finally:"),
-    (PlanKind::Watch, "watch:"),
-    (PlanKind::Notification, "notification:"),
-];
-
 impl PlanKind {
     /// The kind of a plan.
     pub fn of(plan: &str) -> PlanKind {
-        PREFIXES
-            .iter()
-            .find(|(_, prefix)| plan.starts_with(prefix))
-            .map_or(PlanKind::Registered, |(kind, _)| *kind)
+        let made = [PlanKind::Drill, PlanKind::Finally, PlanKind::Watch, PlanKind::Notification];
+        made.into_iter().find(|kind| kind.file(plan).is_some()).unwrap_or(PlanKind::Registered)
+    }
+
+    /// The kind as programs see it.
+    pub fn word(self) -> &'static str {
+        match self {
+            PlanKind::Registered => "plan",
+            PlanKind::Drill => "drill",
+            PlanKind::Finally => "finally",
+            PlanKind::Watch => "watch",
+            PlanKind::Notification => "notification",
+        }
     }
 
     /// The name of the plan of this kind that is made from the file of this name.
     pub(crate) fn plan(self, file: &str) -> String {
-        format!("{}{file}", self.prefix())
+        format!("{}:{file}", self.word())
     }
 
     /// The name of the file that a plan is made from, if the plan is of this kind.
     pub(crate) fn file(self, plan: &str) -> Option<&str> {
-        plan.strip_prefix(self.prefix())
+        plan.strip_prefix(self.word())?.strip_prefix(':')
     }
 
     /// Whether its runs are listed only when the plan is named.
@@ -50,9 +52,5 @@ impl PlanKind {
     /// Whether only Baton starts its runs.
     pub fn is_internal(self) -> bool {
         self.is_unlisted() || self == PlanKind::Finally
-    }
-
-    fn prefix(self) -> &'static str {
-        PREFIXES.iter().find(|(kind, _)| *kind == self).map_or("", |(_, prefix)| prefix)
     }
 }

@@ -1,7 +1,6 @@
 //! Records what is known about the readiness of plans: the results of checks, and the outcomes of runs.
 
 use baton_plan::automation::NotificationEvent;
-use baton_plan::plan::Plan;
 
 use crate::log::{Answer, Moment, Rejection, Reply, RunStatus};
 use crate::plans::kind::PlanKind;
@@ -38,27 +37,27 @@ impl State {
     }
 
     /// Remembers when a plan was last practised, and whether it met its objective.
-    pub(crate) fn note_outcome(&mut self, run: &Run, plan: &Plan, at: Moment) {
+    pub(crate) fn note_outcome(&mut self, run: &Run, at: Moment) {
         if run.objective == Objective::Missed {
-            self.readiness.plans.entry(run.plan.clone()).or_default().missed += 1;
+            self.readiness
+                .plans
+                .entry(run.drilled.as_ref().unwrap_or(&run.plan).clone())
+                .or_default()
+                .missed += 1;
         }
-        if run.status != RunStatus::Succeeded || run.kind().is_internal() {
+        if run.status != RunStatus::Succeeded
+            || run.kind().is_internal()
+            || self.rules().has_lasting_steps() && self.missed_fault(run).is_some()
+        {
             return;
         }
-        if self.rules().has_lasting_steps() && self.missed_fault(run).is_some() {
-            return;
-        }
-        let recovery_ms = run.recovery(plan, at.stamp.time_ms).elapsed_ms;
+        let recovery_ms = run.recovery(&self.plans, at.stamp.time_ms).elapsed_ms;
         let success = Some(Success { wall_ms: at.stamp.wall_ms, recovery_ms });
         let practice = self.readiness.plans.entry(run.plan.clone()).or_default();
-        if run.drill {
-            practice.drill = success
-        } else {
-            practice.run = success
-        }
+        *if run.drill { &mut practice.drill } else { &mut practice.run } = success;
         if self.rules().checks_readiness()
             && run.kind() == PlanKind::Drill
-            && let Some(drilled) = self.automations.plan_behind(&run.plan)
+            && let Some(drilled) = run.drilled.clone().or_else(|| self.automations.plan_behind(&run.plan))
         {
             self.readiness.plans.entry(drilled).or_default().drill = success;
         }

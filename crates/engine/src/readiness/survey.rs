@@ -1,4 +1,4 @@
-//! Follows a plan through its fan-outs and child plans, and finds the agents that could get each step.
+//! Follows a plan through its fan-outs, child plans, undos and `finally`, and finds the agents that could get each step.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -133,6 +133,8 @@ struct Parent {
     depth: usize,
     optional: bool,
     awaits_server: bool,
+    /// It is in `finally`, which follows the recovery.
+    is_finally: bool,
 }
 
 /// One step, or one item of a fan-out.
@@ -203,6 +205,15 @@ impl Walk<'_> {
                 }
             }
         }
+        if let Some(finally) = &plan.finally.0 {
+            let prefix = format!("{}finally/", parent.prefix);
+            let awaits_server = parent.awaits_server || plan.steps.iter().any(starts_server);
+            self.visit_plan(
+                finally,
+                scope,
+                &Parent { prefix, optional: true, awaits_server, is_finally: true, ..*parent },
+            );
+        }
     }
 
     /// Counts a step. False if it is too large, or the check has become so.
@@ -272,14 +283,22 @@ impl Walk<'_> {
     fn visit_child(&mut self, node: &Node<'_>, child: &Child, parent: &Parent) {
         let name = &child.plan;
         let show = format!("baton plan show {}", node.plan.name);
-        let Some(version) = self.state.newest_version(name) else {
-            let what = format!("plan `{name}` is not registered");
-            return self.survey.problems.push(node.problem(None, what, "baton plan list".into()));
+        let version = self.state.newest_version(name);
+        let Some(version) = version.filter(|_| parent.depth + 1 < MAX_DEPTH) else {
+            let problem = match version {
+                None => {
+                    node.problem(None, format!("plan `{name}` is not registered"), "baton plan list".into())
+                }
+                Some(_) => node.problem(
+                    None,
+                    format!("plans carry out one another without end, or deeper than {MAX_DEPTH}"),
+                    show,
+                ),
+            };
+            // Even an optional step keeps its run from starting.
+            return if parent.is_finally { &mut self.survey.warnings } else { &mut self.survey.problems }
+                .push(problem);
         };
-        if parent.depth + 1 >= MAX_DEPTH {
-            let what = format!("plans carry out one another without end, or deeper than {MAX_DEPTH}");
-            return self.survey.problems.push(node.problem(None, what, show));
-        }
         self.survey.children.insert(name.clone(), Arc::clone(version));
         let given = child.params.iter().map(|(name, value)| (name.clone(), node.scope.render(value)));
         let (known, unknown): (BTreeMap<_, _>, BTreeMap<_, _>) =
@@ -296,7 +315,10 @@ impl Walk<'_> {
         };
         if self.count(size::of(&params), node.scope) && node.step.ready.0.as_deref() != Some(&ReadyCheck::Off)
         {
-            if !version.plan.data.0.is_empty() && params.values().all(|value| is_known(value)) {
+            if !parent.is_finally
+                && !version.plan.data.0.is_empty()
+                && params.values().all(|value| is_known(value))
+            {
                 let child = ChildWithData { plan: name.clone(), params: params.clone() };
                 self.survey.children_with_data.push(child);
             }
@@ -305,6 +327,7 @@ impl Walk<'_> {
                 depth: parent.depth + 1,
                 optional: node.optional,
                 awaits_server: node.awaits_server,
+                is_finally: parent.is_finally,
             };
             self.visit_plan(&version.plan, CheckScope { params: &params, item: None, ..node.scope }, &parent);
         }
@@ -386,12 +409,36 @@ impl Walk<'_> {
             let own = inspection::ready_query(&question.command, timeout_ms, region, check_scope);
             queries.extend(own.filter(|query| step.ready.0.is_some() || !is_absent(query)));
         }
-        let kind = kind(&node.name);
-        if kind == node.name || self.seen.insert((kind.into_owned(), Arc::clone(&agents), queries.clone())) {
-            self.count(queries.iter().map(|query| size::of(&query.environment)).sum(), scope);
-            let step = node.name.clone();
-            let region = region.to_owned();
-            self.survey.checks.push(StepCheck { step, region, optional: node.optional, agents, queries });
+        // A broken undo does not stop the recovery.
+        let mut of_undo =
+            step.undo.as_ref().map(|undo| inspection::built_in_queries(undo, inner)).unwrap_or_default();
+        of_undo.retain(|query| !is_absent(query) && !queries.contains(query));
+        let check = StepCheck {
+            step: node.name.clone(),
+            region: region.to_owned(),
+            optional: node.optional,
+            agents,
+            queries,
+        };
+        let undo = StepCheck {
+            step: format!("{}/undo", node.name),
+            optional: true,
+            queries: of_undo,
+            ..check.clone()
+        };
+        self.add_check(check, scope);
+        if !undo.queries.is_empty() {
+            self.add_check(undo, scope);
+        }
+    }
+
+    fn add_check(&mut self, check: StepCheck, scope: CheckScope<'_>) {
+        let kind = kind(&check.step);
+        if kind == check.step
+            || self.seen.insert((kind.into_owned(), Arc::clone(&check.agents), check.queries.clone()))
+        {
+            self.count(check.queries.iter().map(|query| size::of(&query.environment)).sum(), scope);
+            self.survey.checks.push(check);
         }
     }
 

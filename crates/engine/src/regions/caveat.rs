@@ -86,8 +86,6 @@ fn count_boots(agents: &[&Agent]) -> usize {
 mod tests {
     use std::collections::BTreeMap;
 
-    use baton_plan::stored::Since;
-
     use super::*;
     use crate::log::{AgentInstance, Join, Moment};
 

@@ -1,8 +1,9 @@
-//! The steps of a run that isolate a region.
+//! The steps of a run that isolate a region, and the rules for silence that apply to them.
 
 use std::collections::BTreeSet;
 
-use baton_plan::plan::StepIndex;
+use baton_plan::plan::{RegionLoss, StepIndex};
+use baton_plan::since::Rules;
 use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::plans::size_limits::MAX_BYTES_BEFORE_LIMITS;
@@ -41,4 +42,40 @@ pub(crate) fn isolates(run: &Run, plans: &Plans, index: StepIndex) -> Option<Str
 /// The regions that the run can isolate, as far as they are known, in the order of the steps.
 pub(crate) fn isolated_regions(run: &Run, plans: &Plans) -> impl Iterator<Item = String> {
     isolating_steps(run, plans).into_iter().filter_map(|index| isolates(run, plans, index))
+}
+
+/// The frame for which silences are followed on behalf of a step: its own or, in older cluster versions, that of the run.
+pub(crate) fn watcher(run: &Run, index: StepIndex, rules: Rules) -> usize {
+    if rules.runs_whole_child_plans() { run.steps[index].origin.frame } else { 0 }
+}
+
+/// When a region counts as silent for a frame: by the `regionLoss` of its plan, or of the nearest plan around it.
+pub(crate) fn region_loss(run: &Run, plans: &Plans, frame: usize) -> Option<RegionLoss> {
+    run.frames_around(frame).find_map(|frame| scope::version(run, plans, frame).plan.region_loss.0)
+}
+
+/// Whether any plan of the run has a `regionLoss` that applies.
+pub(crate) fn watches_regions(run: &Run, plans: &Plans, rules: Rules) -> bool {
+    let children = run.pins.iter().filter(|_| rules.runs_whole_child_plans());
+    let mut all = children
+        .chain([(&run.plan, &run.version)])
+        .filter_map(|(name, version)| plans.get(name)?.version(Some(*version)));
+    all.any(|version| version.plan.region_loss.0.is_some())
+}
+
+/// The regions that the run can isolate without a person, each with the rule for its silence.
+pub(crate) fn losses(
+    run: &Run,
+    plans: &Plans,
+    rules: Rules,
+) -> impl Iterator<Item = (StepIndex, String, RegionLoss)> {
+    isolating_steps(run, plans).into_iter().filter_map(move |index| {
+        let loss = region_loss(run, plans, watcher(run, index, rules))?;
+        Some((index, isolates(run, plans, index)?, loss))
+    })
+}
+
+/// The value of `run.silent` for a step.
+pub(crate) fn silent_for(run: &Run, index: StepIndex, rules: Rules) -> &BTreeSet<String> {
+    if rules.runs_whole_child_plans() { &run.frame(index).silent } else { &run.silent }
 }

@@ -43,13 +43,13 @@ impl Transition<'_> {
             self.fail(index, format!("it isolates region {region}, in which it runs itself"));
             return Ok(IsolationCheck::Settled);
         }
+        let loss = self.region_loss(index);
         if self.run.unattended && !self.lost.contains_key(&region) {
-            let loss = self.region_loss();
             let from_ms = loss.and_then(|loss| self.loss_known_from_ms(&region, loss));
             if let Some(from_ms) = from_ms.filter(|from_ms| *from_ms > self.now_ms()) {
                 return Err(Blocker::Until(from_ms));
             }
-            if let Some(question) = self.isolation_question(&region)
+            if let Some(question) = self.isolation_question(&region, loss)
                 && !self.run.steps[index].approvals.iter().any(|said| said.reason.is(&question))
             {
                 self.await_people(index, question, None);
@@ -57,7 +57,7 @@ impl Transition<'_> {
             }
         }
         // The mark is cleared when the region answers again, so it would stay forever on a region that answers already.
-        if self.rules.scopes_isolations() && !self.run.drill && self.is_silent(&region) {
+        if self.rules.scopes_isolations() && !self.run.drill && self.is_silent(&region, loss) {
             self.contacts.isolating.insert(region);
         }
         Ok(IsolationCheck::Allowed)
@@ -97,8 +97,8 @@ impl Transition<'_> {
     }
 
     /// What a person is asked before the region is isolated, if there is an objection.
-    fn isolation_question(&self, region: &str) -> Option<Reason> {
-        Some(Reason::Isolation(Box::new((region.to_owned(), self.objection(region)?))))
+    fn isolation_question(&self, region: &str, loss: Option<RegionLoss>) -> Option<Reason> {
+        Some(Reason::Isolation(Box::new((region.to_owned(), self.objection(region, loss)?))))
     }
 
     /// Updates the open questions about isolations: each names the current objection, and is withdrawn if there is
@@ -113,7 +113,9 @@ impl Transition<'_> {
                 continue;
             }
             let Some(region) = self.isolates(index) else { continue };
-            let question = self.isolation_question(&region).filter(|_| !self.lost.contains_key(&region));
+            let question = self
+                .isolation_question(&region, self.region_loss(index))
+                .filter(|_| !self.lost.contains_key(&region));
             match question {
                 None => {
                     self.set_status(index, Status::Waiting, None);
@@ -156,10 +158,10 @@ impl Transition<'_> {
     }
 
     /// Why the region must not be isolated without a person, if there is a reason.
-    fn objection(&self, region: &str) -> Option<Objection> {
-        let witnesses = self.region_loss().and_then(|loss| loss.witnesses.0);
+    fn objection(&self, region: &str, loss: Option<RegionLoss>) -> Option<Objection> {
+        let witnesses = loss.and_then(|loss| loss.witnesses.0);
         let caveat = self.contacts.caveat(region, witnesses).map(|caveat| Objection::Caveat(caveat.reason));
-        if !self.is_silent(region) {
+        if !self.is_silent(region, loss) {
             let is_heard =
                 self.contacts.by_region.get(region).is_some_and(|contact| !contact.heard_by.is_empty());
             return Some(match caveat {

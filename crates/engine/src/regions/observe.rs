@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::log::{Answer, ContactUpdate, Event, Moment, Reply, SYSTEM_OPERATOR};
 use crate::regions::caveat;
+use crate::regions::isolating;
 use crate::regions::state::{Isolation, Lost};
 use crate::run::schedule::wake::WakeScope;
 use crate::run::state::Run;
@@ -26,8 +27,9 @@ impl State {
             self.mark_region_alive(at, &region);
         }
         seen.keys().for_each(|region| self.judge_silence(region));
-        let watches =
-            |run: &Run| run.yields_to_real_run.is_some() || self.version_of(run).plan.region_loss.0.is_some();
+        let watches = |run: &Run| {
+            run.yields_to_real_run.is_some() || isolating::watches_regions(run, &self.plans, self.rules())
+        };
         for id in self.active_ids(watches) {
             self.transition_and_wake(at, &id, |_| ());
         }

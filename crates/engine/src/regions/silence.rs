@@ -1,7 +1,5 @@
 //! Follows the silence of the regions of a run, and lets the run continue without a region that its plan can isolate.
 
-use std::collections::BTreeSet;
-
 use baton_plan::plan::{RegionLoss, StepIndex};
 
 use crate::log::{Event, Mode, SYSTEM_OPERATOR};
@@ -17,61 +15,94 @@ use crate::run::step::Status;
 pub(super) const NOTICED_WITHIN_MS: u64 = 10_000;
 
 impl Transition<'_> {
-    /// The plan's rule for when a region counts as silent.
-    pub(crate) fn region_loss(&self) -> Option<RegionLoss> {
-        self.version(0).plan.region_loss.0
+    /// The rule for when a region counts as silent for a step.
+    pub(crate) fn region_loss(&self, index: StepIndex) -> Option<RegionLoss> {
+        isolating::region_loss(self.run, self.plans, isolating::watcher(self.run, index, self.rules))
     }
 
-    /// Whether the region has been silent for as long as the plan's `regionLoss` requires.
-    pub(crate) fn is_silent(&self, region: &str) -> bool {
-        let from_ms = self.region_loss().and_then(|loss| self.contacts.silent_from(region, loss));
+    /// Whether the region has been silent for as long as this rule requires.
+    pub(crate) fn is_silent(&self, region: &str, loss: Option<RegionLoss>) -> bool {
+        let from_ms = loss.and_then(|loss| self.contacts.silent_from(region, loss));
         from_ms.is_some_and(|from_ms| from_ms <= self.now_ms()) && !self.agents.has_live_in(region)
     }
 
-    /// Notes which of the run's regions fell silent or are heard again. A run that was planned with both sides treats a
+    /// Notes which of the run's regions fell silent or are heard again. A plan that was started with both sides treats a
     /// silent one as gone, if it can isolate it.
     pub(crate) fn follow_silence(&mut self) {
-        let Some(loss) = self.region_loss() else { return };
-        self.expect_isolation(loss);
-        let unheard = self.contacts.by_region.iter().filter(|(_, contact)| contact.heard_by.is_empty());
-        let silent: Vec<_> = unheard
-            .filter_map(|(region, contact)| Some((region.clone(), contact.silent_from(loss)?)))
-            .collect();
-        if silent.is_empty() && self.run.silent.is_empty() {
+        if !isolating::watches_regions(self.run, self.plans, self.rules) {
             return;
         }
-        for (region, from_ms) in &silent {
-            if !self.is_own_region(region) {
+        self.expect_isolation();
+        let mut unheard = Vec::new();
+        for (region, contact) in
+            self.contacts.by_region.iter().filter(|(_, contact)| contact.silent_since(1).is_some())
+        {
+            let from = |(frame, loss)| Some((region.clone(), frame, contact.silent_from(loss)?));
+            unheard.extend(self.watchers().filter_map(from));
+        }
+        if unheard.is_empty() && self.run.silent.is_empty() {
+            return;
+        }
+        for (region, frame, from_ms) in unheard {
+            if !self.is_own_region(&region) {
                 continue;
             }
-            if *from_ms > self.now_ms() {
-                self.alarm_at(*from_ms);
-            } else if self.is_silent(region) && self.run.silent.insert(region.clone()) {
-                let observers = self.contacts.by_region[region].unanswered.keys().cloned().collect();
-                self.record(Event::RegionSilent { region: region.clone(), observers });
-                self.isolate_if_planned(region);
+            if from_ms > self.now_ms() {
+                self.alarm_at(from_ms);
+            } else if !self.agents.has_live_in(&region) && self.note_silent(&region, frame) {
+                self.isolate_if_planned(&region, frame);
             }
         }
-        let heard: Vec<_> =
-            self.run.silent.iter().filter(|region| !self.is_silent(region)).cloned().collect();
-        for region in heard {
-            self.run.silent.remove(&region);
-            self.record(Event::RegionHeard { region });
+        for region in self.run.silent.clone() {
+            self.note_if_heard(region);
         }
         self.review_isolations();
     }
 
+    /// The frames that follow silences, each with its rule.
+    fn watchers(&self) -> impl Iterator<Item = (usize, RegionLoss)> {
+        let frames = 0..if self.rules.runs_whole_child_plans() { self.run.frames.len() } else { 1 };
+        frames.filter_map(|frame| Some((frame, isolating::region_loss(self.run, self.plans, frame)?)))
+    }
+
+    /// Notes that a region is silent for a frame. True if that is news to the frame.
+    fn note_silent(&mut self, region: &str, frame: usize) -> bool {
+        let is_news = self.run.silent.insert(region.to_owned());
+        if is_news {
+            let observers = self.contacts.by_region[region].unanswered.keys().cloned().collect();
+            self.record(Event::RegionSilent { region: region.to_owned(), observers });
+        }
+        if self.rules.runs_whole_child_plans() {
+            self.run.frames[frame].silent.insert(region.to_owned())
+        } else {
+            is_news
+        }
+    }
+
+    /// Forgets the silence of a region for the frames for which it is over, and for the run once it is over for all.
+    fn note_if_heard(&mut self, region: String) {
+        let (silent, heard): (Vec<_>, Vec<_>) =
+            self.watchers().partition(|(_, loss)| self.is_silent(&region, Some(*loss)));
+        for (frame, _) in heard {
+            self.run.frames[frame].silent.remove(&region);
+        }
+        if silent.is_empty() {
+            self.run.silent.remove(&region);
+            self.record(Event::RegionHeard { region });
+        }
+    }
+
     /// Notes whether the run may soon continue by itself, because it can isolate a region in which nobody is left.
-    fn expect_isolation(&mut self, loss: RegionLoss) {
+    fn expect_isolation(&mut self) {
         let goes_on = self.run.heading() == Heading::Through && !self.run.drill;
-        let steps = self.isolating_steps().into_iter().filter(|index| goes_on && self.may_be_needed(*index));
-        let regions: BTreeSet<_> = steps.filter_map(|index| self.isolates(index)).collect();
-        let left = |region: &String| {
-            let there = self.agents.in_region(region);
-            there.map(|agent| if agent.live { u64::MAX } else { agent.since_ms }).max()
+        let needed = isolating::losses(self.run, self.plans, self.rules)
+            .filter(|(index, ..)| goes_on && self.may_be_needed(*index));
+        let until = |(_, region, loss): (StepIndex, String, RegionLoss)| {
+            let left_ms = self.agents.in_region(&region).map(|agent| agent.since_ms).max()?;
+            (!self.agents.has_live_in(&region))
+                .then(|| left_ms.saturating_add(loss.after_ms + NOTICED_WITHIN_MS))
         };
-        let left = regions.iter().filter_map(left).filter(|left_ms| *left_ms < u64::MAX).max();
-        let until_ms = left.map_or(0, |left_ms| left_ms.saturating_add(loss.after_ms + NOTICED_WITHIN_MS));
+        let until_ms = needed.filter_map(until).max().unwrap_or(0);
         let expects = until_ms > self.now_ms();
         if self.run.expects_isolation != expects {
             (self.run.expects_isolation, self.run.changed) = (expects, self.at.index);
@@ -98,11 +129,22 @@ impl Transition<'_> {
     /// A region has fallen silent. If the plan can isolate it, the run treats it as gone from now on, and does what was
     /// left out while the region answered. Steps that needed that, and have not begun, wait for it; the others rely on
     /// another fence.
-    fn isolate_if_planned(&mut self, region: &str) {
-        if self.run.heading() != Heading::Through || self.run.drill {
+    fn isolate_if_planned(&mut self, region: &str, frame: usize) {
+        // The outermost plan with a `regionLoss` has allowed Baton to go on without the region.
+        let has_rule = |frame: &usize| self.version(*frame).plan.region_loss.0.is_some();
+        let allowing =
+            &self.run.frames[self.run.frames_around(frame).filter(has_rule).last().unwrap_or(frame)];
+        if allowing.ended
+            || self.run.frames_around(frame).any(|frame| self.run.frames[frame].heading != Heading::Through)
+            || self.run.drill
+        {
             return;
         }
-        let own = self.isolating_steps().into_iter();
+        let within = allowing.parent;
+        let own = self
+            .isolating_steps()
+            .into_iter()
+            .filter(|index| isolating::watcher(self.run, *index, self.rules) == frame);
         let own = own.filter(|index| self.isolates(*index).as_deref() == Some(region));
         let mut own: Vec<_> = own.filter(|index| self.may_be_needed(*index)).collect();
         if !own.is_empty() && !self.regions_in_use().any(|used| used == region) {
@@ -111,11 +153,13 @@ impl Transition<'_> {
         if own.is_empty() {
             return;
         }
-        if self.run.mode == Mode::Graceful {
-            let reason = format!("region {region} is silent, and the plan can isolate it");
-            self.record(Event::Escalated { step: None, operator: SYSTEM_OPERATOR.into(), reason });
-            (self.run.mode, self.run.unattended) = (Mode::Ungraceful, true);
-            self.follow_escalation(None);
+        if within.map_or(self.run.mode, |step| scope::mode(self.run, step)) == Mode::Graceful {
+            self.run.unattended = true;
+            self.escalate(
+                within,
+                SYSTEM_OPERATOR,
+                format!("region {region} is silent, and the plan can isolate it"),
+            );
         }
         for index in own {
             if self.run.steps[index].status != Status::Skipped {
@@ -158,6 +202,6 @@ impl Transition<'_> {
         let begun = self.run.steps[index].current().is_some_and(|attempt| attempt.begun.is_some());
         step.moves_on_silence.0
             && (!begun || work.idempotent && !work.strict && work.fenced)
-            && self.is_silent(region)
+            && self.is_silent(region, self.region_loss(index))
     }
 }

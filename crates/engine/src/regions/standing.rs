@@ -11,7 +11,7 @@ use crate::log::Mode;
 use crate::log::stamp::utc;
 use crate::plans::versions::Plans;
 use crate::regions::isolating;
-use crate::regions::state::{Contacts, Lost, LostRegions};
+use crate::regions::state::{Contact, Contacts, Lost, LostRegions};
 use crate::run::scope;
 use crate::run::scope::{OuterScope, RunScope};
 use crate::run::state::Run;
@@ -92,24 +92,30 @@ impl State {
         if work.idempotent || work.probe.is_none() || !self.rules().scopes_isolations() {
             return None;
         }
-        let loss = scope::version(run, plans, 0).plan.region_loss.0?;
         let region = run.steps[index].region.as_ref()?;
-        isolating::isolated_regions(run, plans).any(|isolated| isolated == *region).then_some(loss.after_ms)
+        let losses =
+            isolating::losses(run, plans, self.rules()).filter(|(_, isolated, _)| isolated == region);
+        losses.map(|(.., loss)| loss.after_ms).min()
     }
 
     /// Why Baton does not isolate a silent region yet, and when it will ask.
     pub(crate) fn isolation_delay_reason(&self, run: &Run) -> Option<String> {
-        if run.status.has_ended() || run.drill {
+        let now = self.stamp;
+        let has_caveat = |contact: &Contact| contact.caveat.is_some();
+        if run.status.has_ended() || run.drill || !self.contacts.by_region.values().any(has_caveat) {
             return None;
         }
-        let now = self.stamp;
-        let caveats = self.contacts.by_region.iter().filter(|(region, _)| !self.answers(region));
-        let witnesses = self.version_of(run).plan.region_loss.0.and_then(|loss| loss.witnesses.0);
-        let caveats = caveats.filter_map(|(region, contact)| Some((region, contact.caveat_for(witnesses)?)));
-        let mut caveats = caveats.filter(|(_, caveat)| caveat.until_ms > now.time_ms).peekable();
-        caveats.peek()?;
-        let regions: Vec<_> = isolating::isolated_regions(run, &self.plans).collect();
-        let (region, caveat) = caveats.find(|(region, _)| regions.contains(region))?;
+        let caveat_for = |index: StepIndex| {
+            let region =
+                isolating::isolates(run, &self.plans, index).filter(|region| !self.answers(region))?;
+            let loss = isolating::region_loss(run, &self.plans, isolating::watcher(run, index, self.rules()));
+            let caveat = self.contacts.caveat(&region, loss.and_then(|loss| loss.witnesses.0))?;
+            (caveat.until_ms > now.time_ms).then_some((region, caveat))
+        };
+        let (region, caveat) = isolating::isolating_steps(run, &self.plans)
+            .into_iter()
+            .filter_map(caveat_for)
+            .min_by(|one, other| one.0.cmp(&other.0))?;
         let asks = utc(now.wall_ms.saturating_add_unsigned(caveat.until_ms - now.time_ms));
         Some(format!("region {region} is silent, but {}: Baton waits, and asks at {asks}", caveat.reason))
     }

@@ -1,7 +1,8 @@
 //! Applies an agent's list of the attempts in its journal, after a restore.
 
 use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Rejection, Reply};
-use crate::restore::state::{Evidence, finally_key, followed_id};
+use crate::restore::state::Evidence;
+use crate::run::finally_id;
 use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
@@ -58,11 +59,12 @@ impl State {
         let older = |id: &str| self.runs.get(id).filter(|run| self.reconciliation.predates_epoch(run));
         let run = older(&key.run);
         // A run of `finally` that began in the lost time begins again, with the same id.
-        let followed = followed_id(&key.run).and_then(older).filter(|_| self.rules().reconciles_finally());
+        let followed =
+            finally_id::followed(&key.run).and_then(older).filter(|_| self.rules().reconciles_finally());
         // But if an older cluster version gave that id, the attempt may belong to any run of the plan.
         let is_known = run.is_some_and(|run| run.number <= self.reconciliation.runs);
-        let of_any_run =
-            finally_key(&key.run).filter(|_| !is_known && self.reconciliation.finally_named_from.is_some());
+        let of_any_run = finally_id::plan_key(&key.run)
+            .filter(|_| !is_known && self.reconciliation.finally_named_from.is_some());
         let Some(id) = of_any_run.or(run.or(followed).map(|_| key.run.as_str())) else { return };
         if let Some(run) = run
             && let Some(index) = scope::find(run, &self.plans, &key.step)

@@ -9,7 +9,8 @@ use baton_plan::plan::StepIndex;
 
 use crate::log::{AgentInstance, AttemptKey, AttemptResult, Direction, Event, Moment, Outcome};
 use crate::restore::epoch::base;
-use crate::restore::state::{Evidence, finally_key, followed_id, is_withheld};
+use crate::restore::state::{Evidence, is_withheld};
+use crate::run::finally_id;
 use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
@@ -168,7 +169,7 @@ impl Transition<'_> {
         let id = &self.run.id;
         let name = self.name(index);
         let is_related = |run: &String| {
-            Some(run.as_str()) == finally_key(id) || run != id && followed_id(run) == followed_id(id)
+            Some(run.as_str()) == finally_id::plan_key(id) || run != id && finally_id::are_related(run, id)
         };
         let mut all = self.reconciliation.evidence.iter();
         let evidence = all.find(|((run, step), _)| *step == name && is_related(run))?.1.clone();

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::stamp::utc;
 use crate::log::{AgentInstance, AttemptResult};
-use crate::plans::kind::PlanKind;
 use crate::restore::epoch::base;
 use crate::run::reason::Reason;
 use crate::run::state::Run;
@@ -30,7 +29,7 @@ pub struct Reconciliation {
     /// Regions with an agent whose actions in the lost time will never be known, and that agent.
     pub blank: BTreeMap<String, AgentInstance>,
     /// The newest attempt of the lost time at each step, by run and step. A run of `finally` may not have begun again yet.
-    /// If its id does not tell which run it followed, `finally_key` stands in its place.
+    /// If its id does not tell which run it followed, `finally_id::plan_key` stands in its place.
     pub evidence: BTreeMap<(String, String), Evidence>,
     /// All machines may have been put back to an older copy, and nobody has said yet whether they were.
     #[serde(with = "since_3")]
@@ -129,18 +128,6 @@ impl Reconciliation {
 /// The number of the run with which this one began. The steps of `finally` are as old as the run that they follow.
 fn origin(run: &Run) -> u64 {
     run.follows_number.unwrap_or(run.number)
-}
-
-/// The id of the run that a run of `finally` follows, from its own id. `None` for any other run. An id that cluster
-/// version 2 gave may name another run.
-pub(crate) fn followed_id(id: &str) -> Option<&str> {
-    PlanKind::Finally.file(&id)?.split('.').next()
-}
-
-/// What the ids of all runs of one plan's `finally` have in common. `None` for any other run.
-pub(crate) fn finally_key(id: &str) -> Option<&str> {
-    let key = id.trim_end_matches(|letter: char| letter.is_ascii_digit() || "-.".contains(letter));
-    (PlanKind::of(key) == PlanKind::Finally).then_some(key)
 }
 
 /// Whether the step waits for journals, or for a person to confirm the data.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use baton_plan::plan::{Action, Plan};
 
 use crate::log::{AttemptKey, Batch, Command};
-use crate::restore::state::followed_id;
+use crate::run::finally_id;
 use crate::run::state::Run;
 use crate::state::State;
 
@@ -133,7 +133,10 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::Note { .. } => (None, &[], &[]),
     };
     let recounted = held.iter().chain(over).map(|key| key.run.as_str());
-    one.into_iter().map(String::as_str).chain(recounted.clone()).chain(recounted.filter_map(followed_id))
+    one.into_iter()
+        .map(String::as_str)
+        .chain(recounted.clone())
+        .chain(recounted.filter_map(finally_id::followed))
 }
 
 /// How many steps a run of this plan may have. Fan-outs and child plans add steps that are not known in advance.

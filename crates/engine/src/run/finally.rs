@@ -1,14 +1,18 @@
-//! Handles runs that have just ended: records their result for readiness, and starts their `finally` steps.
+//! Starts the `finally` steps of a plan that has ended, whether it was started by itself or as a child plan. They are a run of
+//! their own, so nothing that they do can change how the plan ended.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use baton_plan::plan::Plan;
+use baton_plan::plan::{Plan, StepIndex};
 
-use crate::log::{Answer, Event, Moment, Request};
+use crate::log::{Answer, Event, Moment, Rejection, Request, RunStatus};
 use crate::plans::kind::PlanKind;
+use crate::run::finally_id;
+use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::start::Start;
-use crate::run::state::Run;
+use crate::run::state::{Frame, Heading, Run};
 use crate::run::step::Status;
 use crate::sabotage;
 use crate::sabotage::Bug;
@@ -18,48 +22,103 @@ use crate::state::State;
 const MAX_TEXT_BYTES: usize = 16 << 10;
 
 impl State {
-    /// Starts the steps of `finally` for runs that this entry has ended. They are a run of their own: the locks are free by
-    /// then, and nothing that they do can change how the run ended.
+    /// Records the runs that this entry has ended, and starts the `finally` of all plans that it has ended.
     pub(crate) fn follow_ended_runs(&mut self, at: Moment) {
         for id in BTreeSet::clone(&self.touched) {
             let Some(run) = self.runs.get(&id).filter(|run| run.ended == Some(at)).cloned() else { continue };
-            let version = self.version_of(&run);
-            self.note_outcome(&run, &version.plan, at);
+            self.note_outcome(&run, at);
             if self.rules().has_retention() {
                 self.note_use(&run, at);
             }
-            let Some(own) = self.finally_of(&run) else { continue };
-            let plan = PlanKind::Finally.plan(&run.plan);
-            let request = Request::new(&format!("{plan}/{id}/{}", at.index), &run.operator);
-            let is_stable = self.rules().reconciles_finally();
-            // A run of the first release has no salt. The request cannot replace it, because a restore changes the index.
-            let salt = if run.salt.is_empty() && !is_stable { request.id.clone() } else { run.salt.clone() };
-            let start = Start::new(&request, &plan, &run.frames[0].params, &salt);
-            let follows = self.outcome(&run, &own.plan);
-            let is_reconciled = is_stable && !sabotage::planted(Bug::RepeatedFinally);
-            let follows_number = is_reconciled.then_some(run.number);
-            let start = Start {
-                id: is_stable.then(|| finally_id(&run, self.plans[&plan].runs)),
-                version: Some(own.version),
-                mode: run.mode,
-                drill: run.drill,
-                follows,
-                follows_number,
-                ..start
-            };
-            // Its parameters were good for the run, and it needs no locks.
-            if let Ok(Answer::Started { run }) = self.start_run(at, &start) {
-                self.transition(at, &id, |transition| transition.record(Event::FinallyBegan { run }));
+            self.start_finally(at, &id, 0);
+        }
+        // A `finally` that has just begun may have child plans that end at once.
+        while let Some((id, step)) = self.next_ended_child() {
+            let Some(run) = self.runs.get_mut(&id).map(Arc::make_mut) else { break };
+            run.owes_finally.remove(&step);
+            if let Some(frame) = run.frame_of(step).filter(|_| !run.is_replaced(step)) {
+                self.start_finally(at, &id, frame);
             }
         }
     }
 
-    /// What the steps of `finally` know of the run, and of those of its steps about which they ask.
-    fn outcome(&self, run: &Run, finally: &Plan) -> BTreeMap<String, String> {
-        let failed = run.steps_in(Status::Failed);
-        let failed: Vec<_> = failed.map(|index| scope::name(run, &self.plans, index)).collect();
+    /// A step whose child plan has ended since its `finally` last began. One that will be undone or repeated has not.
+    fn next_ended_child(&self) -> Option<(String, StepIndex)> {
+        self.touched.iter().filter_map(|id| self.runs.get(id)).find_map(|run| {
+            let goes_back =
+                |index: StepIndex| run.undoing.contains(&index) || run.steps[index].repeat_after_undo;
+            let has_ended = |step: &&StepIndex| {
+                run.status.has_ended()
+                    || run.steps[**step].status.is_settled() && !run.chain(**step).any(goes_back)
+            };
+            Some((run.id.clone(), *run.owes_finally.iter().find(has_ended)?))
+        })
+    }
+
+    /// Starts the `finally` of a frame's plan, if it has one.
+    fn start_finally(&mut self, at: Moment, id: &str, frame: usize) {
+        let run = &self.runs[id];
+        let Some(own) = self.finally_of(scope::version(run, &self.plans, frame)) else { return };
+        let plan = &own.plan.name;
+        let request = Request::new(&format!("{plan}/{id}/{}", at.index), &run.operator);
+        let is_stable = self.rules().reconciles_finally();
+        // A run of the first release has no salt. The request cannot replace it, because a restore changes the index.
+        let salt = if run.salt.is_empty() && !is_stable { request.id.clone() } else { run.salt.clone() };
+        let Frame { params, parent, .. } = run.frames[frame].clone();
+        let new_id = match parent {
+            Some(step) => finally_id::of_child(run, &scope::name(run, &self.plans, step)),
+            None => finally_id::of_run(run, self.plans[plan].runs),
+        };
+        let is_reconciled = is_stable && !sabotage::planted(Bug::RepeatedFinally);
+        let start = Start {
+            id: is_stable.then_some(new_id),
+            version: Some(own.version),
+            mode: parent.map_or(run.mode, |step| scope::mode(run, step)),
+            drill: run.drill,
+            follows: self.outcome(run, frame, &own.plan),
+            follows_number: is_reconciled.then(|| run.follows_number.unwrap_or(run.number)),
+            ..Start::new(&request, plan, &params, &salt)
+        };
+        let event = match self.require_finite(&own.plan).and_then(|()| self.start_run(at, &start)) {
+            Ok(Answer::Started { run }) => Event::FinallyBegan { run },
+            Err(why) if self.rules().runs_whole_child_plans() => {
+                Event::FinallyRefused { plan: plan.clone(), reason: why.to_string() }
+            }
+            _ => return,
+        };
+        self.transition(at, id, |transition| transition.record(event));
+    }
+
+    /// Refuses a `finally` that carries out its own plan, because the end of that would start it again.
+    fn require_finite(&self, finally: &Plan) -> Result<(), Rejection> {
+        let owner = PlanKind::Finally.file(&finally.name).filter(|_| self.rules().runs_whole_child_plans());
+        let mut open: Vec<_> = finally.child_plans().collect();
+        let mut seen = BTreeSet::new();
+        while let Some(name) = open.pop() {
+            if Some(name.as_str()) == owner {
+                return Err(Rejection::Refused(format!(
+                    "they carry out plan `{name}` again, whose `finally` would follow without end"
+                )));
+            }
+            open.extend(
+                self.newest_version(name)
+                    .filter(|_| seen.insert(name))
+                    .into_iter()
+                    .flat_map(|child| child.plan.child_plans()),
+            );
+        }
+        Ok(())
+    }
+
+    /// What the steps of `finally` know of the plan that has ended, and of those of its steps about which they ask.
+    fn outcome(&self, run: &Run, frame: usize, finally: &Plan) -> BTreeMap<String, String> {
+        let Frame { plan, parent, first, .. } = &run.frames[frame];
+        let prefix_length = parent.map_or(0, |step| scope::name(run, &self.plans, step).len() + 1);
+        let failed = run.steps_in(Status::Failed).filter(|index| run.is_within(*index, frame));
+        let failed: Vec<_> =
+            failed.map(|index| scope::name(run, &self.plans, index).split_off(prefix_length)).collect();
+        let (status, reason) = ending(run, frame, !failed.is_empty());
         let failed = failed.join(",");
-        let reason = run.reason.clone().unwrap_or_default();
         let (failed, reason) = if self.rules().shortens_texts() {
             (shorten(failed, ','), shorten(reason, ' '))
         } else {
@@ -67,13 +126,15 @@ impl State {
         };
         let told = [
             ("id", run.id.clone()),
-            ("plan", run.plan.clone()),
-            ("status", run.status.word().to_owned()),
+            ("plan", plan.clone()),
+            ("status", status.word().to_owned()),
             ("reason", reason),
             ("failed", failed),
         ];
         let mut known = BTreeMap::from(told.map(|(name, value)| (name.to_owned(), value)));
-        for (step, state) in self.version_of(run).plan.steps.iter().zip(&run.steps) {
+        for (step, state) in
+            scope::version(run, &self.plans, frame).plan.steps.iter().zip(&run.steps[*first..])
+        {
             if finally.may_refer_to(&step.name, self.rules().version()) {
                 known.insert(scope::ended_status(&step.name), state.status.word().to_owned());
                 for (key, value) in state.outputs.iter() {
@@ -85,21 +146,6 @@ impl State {
     }
 }
 
-/// The id of the run of `finally` that follows this end of a run: `finally:shop-7`, then `finally:shop-7.2`. A restore
-/// does not change it, so the steps keep their idempotency keys.
-///
-/// Cluster version 2 gave the numbers up to `numbered` to other runs of `finally`, so these always get the suffix.
-fn finally_id(run: &Run, numbered: u64) -> String {
-    let earlier =
-        run.timeline.iter().filter(|entry| matches!(entry.event, Event::FinallyBegan { .. })).count();
-    let number = run.id.rsplit_once('-').and_then(|(_, number)| number.parse::<u64>().ok());
-    if earlier == 0 && number.is_some_and(|number| number > numbered) {
-        PlanKind::Finally.plan(&run.id)
-    } else {
-        format!("{}.{}", PlanKind::Finally.plan(&run.id), earlier + 1)
-    }
-}
-
 /// Cuts a long text after its last whole part, and marks that.
 fn shorten(mut text: String, separator: char) -> String {
     if text.len() > MAX_TEXT_BYTES {
@@ -108,4 +154,28 @@ fn shorten(mut text: String, separator: char) -> String {
         text.push('…');
     }
     text
+}
+
+impl Transition<'_> {
+    /// Notes that the child plan of a frame does something, so that its `finally` follows the end of that.
+    pub(crate) fn owe_finally(&mut self, frame: usize) {
+        if self.rules.runs_whole_child_plans() && self.version(frame).plan.finally.0.is_some() {
+            self.run.owes_finally.extend(self.run.frames[frame].parent);
+        }
+    }
+}
+
+/// The status and the reason with which the plan of a frame has ended.
+fn ending(run: &Run, frame: usize, has_exceptions: bool) -> (RunStatus, String) {
+    let Frame { parent, heading, reason, .. } = &run.frames[frame];
+    let Some(step) = parent else { return (run.status, run.reason.clone().unwrap_or_default()) };
+    let status = match (run.steps[*step].status, heading) {
+        (Status::Undone, _) | (_, Heading::Unwinding) => RunStatus::Undone,
+        (Status::UndoFailed, _) | (_, Heading::Failing) => RunStatus::Failed,
+        (_, Heading::Canceling) => RunStatus::Canceled,
+        (_, Heading::Through) => {
+            return (RunStatus::Succeeded, if has_exceptions { "with exceptions" } else { "" }.into());
+        }
+    };
+    (status, reason.clone().or(run.reason.clone()).unwrap_or_default())
 }

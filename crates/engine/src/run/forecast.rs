@@ -48,7 +48,7 @@ pub fn kind(name: &str) -> Cow<'_, str> {
 /// Whether a run keeps the recovery time objective of its plan.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Objective {
-    /// Not decided: the recovery continues, ended with the run in time, or has no objective.
+    /// Not decided: the recovery continues, or has no objective. Before cluster version 4, also if it ended with the run in time.
     #[default]
     Open,
     /// The recovery was over in time.

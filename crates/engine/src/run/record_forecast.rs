@@ -21,7 +21,7 @@ impl State {
     /// Records once in a run that its recovery will probably take longer than its objective.
     pub(crate) fn warn_of_miss(&mut self, at: Moment, run: &str, expected_ms: u64) -> Reply {
         let known = self.run(run)?;
-        let objective_ms = self.version_of(known).plan.recovery.rto_ms();
+        let objective_ms = known.objective_ms(&self.plans);
         let is_open = !known.status.has_ended() && known.objective == Objective::Open;
         let Some(objective_ms) = objective_ms.filter(|objective_ms| is_open && expected_ms > *objective_ms)
         else {

@@ -55,6 +55,9 @@ pub struct Frame {
     pub ended: bool,
     /// Why it is not heading for the end of the plan.
     pub reason: Option<String>,
+    /// The regions of the run that are silent by the `regionLoss` that applies to this plan.
+    #[serde(with = "since_4")]
+    pub silent: BTreeSet<String>,
 }
 
 impl Frame {
@@ -186,6 +189,12 @@ pub struct Run {
     /// Whether a trigger started it.
     #[serde(with = "since_4")]
     pub starter: Starter,
+    /// The steps whose child plan has done something since its `finally` last began.
+    #[serde(with = "since_4")]
+    pub owes_finally: BTreeSet<StepIndex>,
+    /// For a registered drill: the plan that it practises.
+    #[serde(with = "since_4")]
+    pub drilled: Option<String>,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: Derived<DirtySteps>,
@@ -292,6 +301,16 @@ impl Run {
     pub(crate) fn holder(&self, index: StepIndex) -> Option<StepIndex> {
         let origin = &self.steps[index].origin;
         origin.parent.or(self.frames[origin.frame].parent)
+    }
+
+    /// The frame and all frames around it, from the inside out.
+    pub(crate) fn frames_around(&self, frame: usize) -> impl Iterator<Item = usize> + '_ {
+        std::iter::successors(Some(frame), |frame| Some(self.steps[self.frames[*frame].parent?].origin.frame))
+    }
+
+    /// The newest frame of the step's child plan.
+    pub(crate) fn frame_of(&self, index: StepIndex) -> Option<usize> {
+        self.frames.iter().rposition(|frame| frame.parent == Some(index))
     }
 
     /// Whether the step belongs to the frame, directly or through a child plan.

@@ -95,6 +95,7 @@ impl State {
         for id in BTreeSet::clone(&self.touched) {
             let Some(run) = self.runs.get(&id).filter(|run| !run.kind().is_unlisted()) else { continue };
             let mut notices = messages_for_new_events(run, at);
+            let drilled = run.drilled.clone();
             let needs = run.needs_operator();
             if needs && !run.people_notified {
                 let reason = self.why(run).unwrap_or_default();
@@ -105,7 +106,9 @@ impl State {
                 Arc::make_mut(run).people_notified = needs;
             }
             for notice in notices {
-                self.notify(at, &notice);
+                self.notify_selected(at, &notice, |one| {
+                    drilled.iter().chain([&notice.plan]).any(|plan| one.concerns(plan))
+                });
             }
         }
     }

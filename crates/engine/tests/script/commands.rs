@@ -150,6 +150,9 @@ impl Script {
             }
             "failed" => (ending.outcome, ending.exit_code) = (Some(Outcome::Failed), rest.parse().ok()),
             "unknown" => (ending.outcome, ending.reason) = (Some(Outcome::Unknown), rest),
+            "timed-out" => {
+                (ending.outcome, ending.reason, ending.timed_out) = (Some(Outcome::Unknown), rest, true)
+            }
             // It exited with 0, and this is why an output of it is missing.
             "lacking" => {
                 (ending.outcome, ending.exit_code) = (Some(Outcome::Succeeded), Some(0));

@@ -80,7 +80,7 @@ impl Script {
 
     pub(super) fn recovery(&self, id: &str) -> String {
         let run = &self.state.runs[id];
-        let recovery = run.recovery(&self.state.version_of(run).plan, self.time_ms);
+        let recovery = run.recovery(&self.state.plans, self.time_ms);
         let counts = if recovery.is_over { "over" } else { "counting" };
         format!("{}ms, {counts}", recovery.elapsed_ms)
     }

@@ -42,15 +42,17 @@ fn undecided(state: &State) -> Vec<String> {
 fn is_undecided(state: &State, run: &Run) -> bool {
     !run.status.has_ended()
         && run.objective == Objective::Open
-        && state.version_of(run).plan.recovery.rto_ms().is_some()
+        && run.objective_ms(&state.plans).is_some()
         && can_forecast(run)
 }
 
 /// How long the recovery will take, if half of all such runs would miss the objective from here on.
 fn late_recovery_ms(state: &State, run: &str) -> Option<u64> {
     let this = state.runs.get(run)?;
-    let plan = &state.version_of(this).plan;
-    let expected_ms =
-        this.recovery(plan, state.stamp.time_ms).elapsed_ms.saturating_add(remaining(state, run)?.p50_ms);
-    (expected_ms > plan.recovery.rto_ms()?).then_some(expected_ms)
+
+    let expected_ms = this
+        .recovery(&state.plans, state.stamp.time_ms)
+        .elapsed_ms
+        .saturating_add(remaining(state, run)?.p50_ms);
+    (expected_ms > this.objective_ms(&state.plans)?).then_some(expected_ms)
 }

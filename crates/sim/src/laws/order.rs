@@ -2,7 +2,7 @@
 //! undone. A step that a mode skipped counts as done only while the run stays in that mode.
 
 use baton_engine::event::Event;
-use baton_engine::run::Run;
+use baton_engine::run::{Reason, Run};
 use baton_engine::scope;
 use baton_engine::step::Status;
 
@@ -42,7 +42,7 @@ fn is_left_out_by_earlier_mode(world: &World, run: &Run, index: usize) -> bool {
     let rules = world.applied_log.state.rules();
     is_going_forward(run)
         && state.status == Status::Skipped
-        && state.reason.as_deref() == Some("it is not done in this mode")
+        && state.has_reason(&Reason::NotInMode)
         && rules.follows_mode()
         && scope::is_in_mode(run, &world.applied_log.state.plans, index, rules)
 }

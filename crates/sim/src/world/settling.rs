@@ -200,7 +200,7 @@ fn waits_for_resource(run: &Run, for_agents: bool) -> bool {
         let is_mentioned = |words: &&str| why.contains(words);
         held.iter().any(&is_mentioned) || for_agents && agents.iter().any(is_mentioned)
     };
-    run.steps.iter().any(|step| step.reason.as_deref().is_some_and(waits))
+    run.steps.iter().any(|step| step.reason_text().as_deref().is_some_and(waits))
 }
 
 /// Whether a step of the run waits for a person, even if others continue.

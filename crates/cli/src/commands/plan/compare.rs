@@ -11,8 +11,9 @@ use super::simulate::{default_setup, fetch_earlier_samples};
 use crate::commands::flags::QueryArgs;
 use crate::commands::run::start::{collect_params, parse_key_value};
 use crate::failure::{Exit, Failure};
-use crate::output::{self, Data};
-use crate::plans::history::summarize;
+use crate::output;
+use crate::output::Data;
+use crate::plans::history::{past_run, summarize};
 use crate::plans::plan_file::load_plan;
 use crate::render::{Table, or_dash, percent, span};
 use crate::report::{loss_ms, measures_loss};
@@ -123,7 +124,7 @@ async fn data_loss_ms(client: &Client, plan: &Plan) -> Option<u64> {
     search.filter.status = Some(RunStatus::Succeeded.to_string());
     let mut worst_ms = None;
     for run in client.find_runs(&search, false).await.ok()?.runs {
-        let kept = client.get_kept_run(&run.run, false).await.ok()?;
+        let kept = past_run(client, &plan.name, &run.run).await.ok()?;
         worst_ms = worst_ms.max(kept.and_then(|run| loss_ms(plan, &run)));
     }
     worst_ms

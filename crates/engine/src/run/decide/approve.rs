@@ -6,7 +6,7 @@ use baton_plan::shell::quoted;
 use crate::access::name_matching::{is_among, is_same_person};
 use crate::log::{Choice, Event, Rejection};
 use crate::run::decide::bypass::bypassed_approvals;
-use crate::run::decide::decision::StepDecision;
+use crate::run::decide::decision::{StepDecision, name_earlier_decision};
 use crate::run::schedule::transition::Transition;
 use crate::run::step::Status;
 
@@ -29,9 +29,9 @@ impl Transition<'_> {
         if failed_gate && self.was_declined(index) {
             let run = decision.run;
             let step = quoted(decision.step);
-            return Err(
-                decision.refused(&format!("it was declined; to ask anew, `baton run retry {run} {step}`"))
-            );
+            let refusal =
+                decision.refused(&format!("it was declined; to ask anew, `baton run retry {run} {step}`"));
+            return Err(name_earlier_decision(self.run, decision.step, refusal));
         }
         if status != Status::AwaitingApproval && !failed_gate {
             return Err(decision.refused(&self.why_not_awaited(index)));

@@ -100,8 +100,9 @@ impl State {
                 Choice::Repeat { despite_effects } => {
                     transition.decide_repeat(index, decision, despite_effects)
                 }
+                // The refusal of an answer names an earlier one itself.
                 Choice::Approve | Choice::Decline | Choice::Finish | Choice::Override => {
-                    transition.answer(index, decision)
+                    Ok(transition.answer(index, decision)?)
                 }
                 Choice::Skip => transition.decide_skip(index, decision),
                 Choice::Retry | Choice::Ask => transition.decide_retry(index, decision),
@@ -157,7 +158,7 @@ impl StepDecision<'_> {
 }
 
 /// Adds the earlier decision about the step to a refusal.
-fn name_earlier_decision(run: &Run, step: &str, refusal: Rejection) -> Rejection {
+pub(super) fn name_earlier_decision(run: &Run, step: &str, refusal: Rejection) -> Rejection {
     let events = run.timeline.iter().rev().map(|record| &record.event);
     let mut decisions = events.filter(|event| {
         let decides = matches!(event, Event::StepDecided { .. } | Event::StepApproved { .. });

@@ -47,14 +47,7 @@ impl State {
             )));
         }
         self.transition_and_wake(at, id, |transition| {
-            let step = step.map(str::to_owned);
-            let operator = request.operator.clone();
-            transition.record(Event::Escalated { step, operator, reason: reason.to_owned() });
-            match index {
-                Some(index) => transition.state(index).escalated = true,
-                None => transition.run.mode = Mode::Ungraceful,
-            }
-            transition.follow_escalation(index);
+            transition.escalate(index, &request.operator, reason.to_owned())
         });
         decided(id)
     }
@@ -77,9 +70,23 @@ impl State {
 }
 
 impl Transition<'_> {
+    /// Treats the old side as gone from now on, within a step or in the whole run.
+    pub(crate) fn escalate(&mut self, within: Option<StepIndex>, operator: &str, reason: String) {
+        self.record(Event::Escalated {
+            step: within.map(|index| self.name(index)),
+            operator: operator.to_owned(),
+            reason,
+        });
+        match within {
+            Some(index) => self.state(index).escalated = true,
+            None => self.run.mode = Mode::Ungraceful,
+        }
+        self.follow_escalation(within);
+    }
+
     /// Applies an escalation to steps under way that would be done differently in the new mode. Waits, questions and
     /// attempts that have not begun start over. Idempotent attempts are stopped; others continue to their end.
-    pub(crate) fn follow_escalation(&mut self, within: Option<StepIndex>) {
+    fn follow_escalation(&mut self, within: Option<StepIndex>) {
         for index in 0..self.run.steps.len() {
             let concerned = within.is_none_or(|within| self.run.chain(index).any(|one| one == within));
             let state = &self.run.steps[index];

@@ -133,8 +133,10 @@ impl Transition<'_> {
     /// Whether the step's plan, a step that it needs, or one of its members was undone.
     fn branch_was_undone(&self, index: StepIndex) -> bool {
         let undone = |index: StepIndex| self.run.steps[index].status == Status::Undone;
-        let unwound =
-            self.frame_of(index).is_some_and(|frame| self.run.frames[frame].heading == Heading::Unwinding);
+        let unwound = self
+            .run
+            .frame_of(index)
+            .is_some_and(|frame| self.run.frames[frame].heading == Heading::Unwinding);
         unwound || self.needs(index).chain(self.run.steps[index].members.clone()).any(undone)
     }
 }

@@ -17,7 +17,7 @@ impl Transition<'_> {
             let now_ms = self.now_ms();
             let known = self.run.steps[index].absence.as_deref().copied();
             let absence = known.unwrap_or(Absence { since_ms: now_ms, is_overdue: false });
-            let patience_ms = self.region_loss().map_or(ADVICE_AFTER_MS, |loss| loss.after_ms);
+            let patience_ms = self.region_loss(index).map_or(ADVICE_AFTER_MS, |loss| loss.after_ms);
             let until_ms = absence.since_ms.saturating_add(patience_ms);
             let is_overdue = absence.is_overdue || until_ms <= now_ms;
             if known.is_none() || absence.is_overdue != is_overdue {

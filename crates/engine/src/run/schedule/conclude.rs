@@ -3,6 +3,7 @@
 use baton_plan::plan::StepIndex;
 
 use crate::log::{Event, RunStatus};
+use crate::run::forecast::Objective;
 use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::state::Heading;
@@ -108,6 +109,10 @@ impl Transition<'_> {
         self.run.status = status;
         self.run.ended = Some(self.at);
         if status == RunStatus::Succeeded {
+            // Otherwise the time of a later undo would count against the objective.
+            if self.rules.credits_drills() && self.run.objective.is_open() {
+                self.run.objective = Objective::Kept;
+            }
             self.run.reason = (self.run.exceptions > 0).then(|| "with exceptions".to_owned());
         } else if status == RunStatus::Undone {
             self.name_remaining_effects();

@@ -39,6 +39,7 @@ impl Transition<'_> {
         let first = frame.first;
         let parent = frame.parent;
         self.run.frames.push(frame);
+        self.owe_finally(number);
         self.run.dirty_steps.mark_frame(number);
         self.run.dirty_steps.set_timeout(0, number);
         let needs: Vec<_> = self.version(number).plan.steps.iter().map(|step| step.needs.len()).collect();
@@ -61,15 +62,10 @@ impl Transition<'_> {
         self.step(index).for_each.is_some() && self.run.steps[index].origin.item.is_none()
     }
 
-    /// The newest frame of the step's child plan.
-    pub(crate) fn frame_of(&self, index: StepIndex) -> Option<usize> {
-        self.run.frames.iter().rposition(|frame| frame.parent == Some(index))
-    }
-
     /// Reopens a failed group. Members that are done stay so; failed and canceled ones start over.
     pub(crate) fn reopen_group(&mut self, index: StepIndex) {
         self.set_status(index, Status::Running, None);
-        if let Some(frame) = self.frame_of(index) {
+        if let Some(frame) = self.run.frame_of(index) {
             self.reopen_frame(frame);
         }
         self.reopen_members(self.run.steps[index].members.clone());
@@ -81,6 +77,7 @@ impl Transition<'_> {
         let frame = &mut self.run.frames[number];
         (frame.heading, frame.ended, frame.timed_out, frame.reason) = (Heading::Through, false, false, None);
         frame.started_ms = now_ms;
+        self.owe_finally(number);
         self.run.dirty_steps.mark_frame(number);
         self.run.dirty_steps.set_timeout(0, number);
     }

@@ -11,16 +11,16 @@ impl Transition<'_> {
         if !self.rules.has_forecasts() || !self.run.objective.is_open() {
             return;
         }
-        let plan = &self.version(0).plan;
-        let Some(objective_ms) = plan.recovery.rto_ms() else { return };
-        let stop = plan.recovery.stop().map(|stop| self.run.steps[stop].status);
+        let Some(objective_ms) = self.run.objective_ms(self.plans) else { return };
+        let Some((from_ms, earlier_outages_ms)) = self.run.recovery_start() else { return };
+        let stop = self.run.recovery_stop(self.plans).map(|stop| self.run.steps[stop].status);
         let is_over = matches!(stop, Some(Status::Succeeded | Status::Skipped));
-        let late_ms = self.run.counts_from_ms().saturating_add(objective_ms).saturating_add(1);
+        let late_ms = from_ms.saturating_add(objective_ms).saturating_add(1 + earlier_outages_ms);
         let late_ms = late_ms.saturating_sub(self.run.outages_ms(self.at.index));
         if !is_over && self.now_ms() < late_ms {
             return self.alarm_at(late_ms);
         }
-        if self.run.recovery(plan, self.now_ms()).elapsed_ms <= objective_ms {
+        if self.run.recovery(self.plans, self.now_ms()).elapsed_ms <= objective_ms {
             self.run.objective = Objective::Kept;
         } else {
             self.run.objective = Objective::Missed;

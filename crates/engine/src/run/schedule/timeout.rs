@@ -70,7 +70,7 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         let undecided = !matches!(state.status, Status::Waiting | Status::Running);
         // Silence must not unblock dependent steps, because it does not prove that nothing happens in the region.
-        let releases = self.region_loss().is_some() && self.dependents(index).next().is_some();
+        let releases = self.region_loss(index).is_some() && self.dependents(index).next().is_some();
         if undecided || releases || !scope::is_optional(self.run, self.plans, index) {
             return;
         }

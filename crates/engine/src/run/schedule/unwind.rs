@@ -255,20 +255,29 @@ impl Transition<'_> {
     /// Undoes a group, which is undone when all of its members are.
     fn continue_group_undo(&mut self, index: StepIndex) -> Result<(), Blocker> {
         let members = self.run.steps[index].members.clone();
+        // A child plan is undone like a run: steps that are over do not wait for those under way.
+        let undoes_at_once = self.rules.runs_whole_child_plans() && !self.fans_out(index);
         match self.run.steps[index].status {
-            Status::Running => {}
+            Status::Running if !undoes_at_once => {}
             Status::Undoing => {
                 let moving = self.run.open.range(members.clone()).next().is_some();
                 if !moving && self.run.undoing.range(members).next().is_none() {
                     self.mark_undone(index, None);
                 }
             }
-            _ if members.clone().all(|member| self.run.steps[member].status == Status::Undone) => {
+            status
+                if status != Status::Running
+                    && members.clone().all(|member| self.run.steps[member].status == Status::Undone) =>
+            {
                 self.end_undo(index);
             }
             _ => {
                 self.open_for_undo(index)?;
+                if let Some(frame) = self.run.frame_of(index) {
+                    self.owe_finally(frame);
+                }
                 members.for_each(|member| self.mark_for_undo(member));
+                self.measure(index, Status::Canceled);
                 self.state(index).direction = Direction::Undo;
                 self.set_status(index, Status::Undoing, None);
                 self.record(Event::UndoBegan { step: self.name(index) });

@@ -1,7 +1,7 @@
 //! Summarizes a run for people: whether it needs somebody, and what it waits for.
 
 use baton_plan::plan::StepIndex;
-use baton_plan::stored::since_2;
+use baton_plan::stored::{since_2, since_4};
 use serde::{Deserialize, Serialize};
 
 use crate::log::{Moment, RunStatus};
@@ -38,6 +38,9 @@ pub struct Summary {
     /// It is a drill.
     #[serde(with = "since_2")]
     pub drill: bool,
+    /// For a registered drill: the plan that it practises.
+    #[serde(with = "since_4")]
+    pub drilled: Option<String>,
 }
 
 /// How many steps are named in one sentence at most. A run can have thousands.
@@ -68,6 +71,7 @@ impl Run {
             steps: parts().count() as u32,
             done: done.count() as u32,
             drill: self.drill,
+            drilled: self.drilled.clone(),
         }
     }
 

@@ -50,9 +50,9 @@ pub(super) fn list(
 ) -> io::Result<api::ListRunsResponse> {
     let limit = if request.limit == 0 { DEFAULT_PAGE_SIZE } else { request.limit as usize };
     // Notifications are runs too. They are listed only if the filter names them.
-    let of_plan = |plan: &str| match request.plan.as_str() {
+    let of_plan = |plan: &str, drilled: Option<&str>| match request.plan.as_str() {
         "" => !PlanKind::of(plan).is_unlisted(),
-        wanted => plan == wanted,
+        wanted => plan == wanted || drilled == Some(wanted),
     };
     let in_status = |status: RunStatus| {
         let one = request.status.is_empty() || status.word() == request.status;
@@ -73,11 +73,13 @@ pub(super) fn list(
             after.or_else(|| archive.find(&request.after).map(|(number, _)| number)).unwrap_or(u64::MAX);
         let before = before.min(began_later);
         let here = state.by_start.range(..before).rev().map(|(number, id)| (*number, &state.runs[id]));
-        let here = here.filter(|(_, run)| of_plan(&run.plan) && in_status(run.status) && in_need(run));
+        let here = here.filter(|(_, run)| {
+            of_plan(&run.plan, run.drilled.as_deref()) && in_status(run.status) && in_need(run)
+        });
         let here = here.map(|(number, run)| (number, ListedRun::InState(view::summary(state, run))));
         let wanted = |number, row: &Row| {
             !request.needs_person
-                && of_plan(&row.plan)
+                && of_plan(&row.plan, row.drilled.as_deref())
                 && in_status(row.status)
                 && !state.by_start.contains_key(&number)
         };

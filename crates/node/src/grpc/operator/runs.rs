@@ -134,6 +134,13 @@ impl OperatorService {
     }
 
     fn start_command(&self, mut request: StartRunRequest) -> Result<Command, Status> {
+        let kind = PlanKind::of(&request.plan);
+        if kind.is_internal() || kind == PlanKind::Drill && !request.drill {
+            return Err(Status::invalid_argument(format!(
+                "`{}` is not a plan that can be started; `baton plan list` shows those, and `baton drill run NAME` starts a drill",
+                request.plan
+            )));
+        }
         if !request.profile.is_empty() {
             self.apply_profile(&mut request)?;
         }
@@ -216,8 +223,7 @@ impl OperatorService {
                 return Vec::new();
             }
             // The plan of a registered drill only has its checks, and the drilled plan as a child.
-            let is_own = !run.kind().is_internal() && run.kind() != PlanKind::Drill;
-            let own = is_own.then(|| state.version_of(run));
+            let own = (run.kind() == PlanKind::Registered).then(|| state.version_of(run));
             let children =
                 run.pins.iter().filter_map(|(name, version)| state.plans.get(name)?.version(Some(*version)));
             let mode = if run.mode == Mode::Graceful { Setting::Graceful } else { Setting::Ungraceful };

@@ -97,9 +97,9 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
     let cancel = run.timeline.iter().rfind(|entry| matches!(entry.event, Event::RunCanceling { .. }));
     api::RunView {
         summary: Some(summary(state, run)),
-        kind: run.plan.split_once(':').map_or("plan", |(kind, _)| kind).into(),
+        kind: run.kind().word().into(),
         canceled: cancel.is_some(),
-        for_expected_recovery: cancel.is_some_and(|cancel| is_for_expected_recovery(run, cancel)),
+        for_expected_recovery: cancel.is_some_and(|cancel| run.was_canceled_for_expected_recovery(cancel)),
         mode: scope::mode_word(run.mode).into(),
         drill: run.drill,
         exceptions: run.exceptions,
@@ -110,8 +110,8 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
             .map(|missed| api::MissedFaultView { stopped: missed.is_stopped, reason: missed.reason }),
         params: run.frames[0].params.clone(),
         elapsed_ms: run.elapsed_ms(now_ms),
-        rto_ms: version.plan.recovery.rto_ms().filter(|_| run.objective != Objective::Exempt).unwrap_or(0),
-        rpo_ms: version.plan.rpo_ms.unwrap_or(0),
+        rto_ms: run.objective_ms(&state.plans).unwrap_or(0),
+        rpo_ms: run.drilled_plan(&state.plans).map_or(&version.plan, |(_, plan)| plan).rpo_ms.unwrap_or(0),
         critical_path: critical.iter().map(|index| steps[*index].name.clone()).collect(),
         takeovers: run.takeovers,
         steps: Vec::new(),
@@ -123,21 +123,11 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
         locks: run.locks.clone(),
         waits_for_locks: queued_for(state, run, now_ms),
         children: run.pins.clone(),
-        recovery: Some(recovery(&version.plan, run, now_ms)),
+        recovery: Some(recovery(state, run, now_ms)),
         trace: trace_id(run).unwrap_or_default(),
         forecast: run.forecast.as_deref().map(forecast),
         remaining: None,
     }
-}
-
-/// The start of the expected recovery ends the step `expect`, and cancels the drill in the same log entry.
-fn is_for_expected_recovery(run: &Run, cancel: &TimelineEntry) -> bool {
-    let mut entries = run.timeline.iter().filter(|entry| entry.at.index == cancel.at.index);
-    run.makes_way.is_some()
-        && run.drill_checks.is_some()
-        && entries.any(
-            |entry| matches!(&entry.event, Event::StepSucceeded { step, .. } if step == Drill::EXPECT_STEP),
-        )
 }
 
 fn forecast(forecast: &Forecast) -> api::ForecastView {
@@ -152,16 +142,15 @@ pub(super) fn spread(spread: DurationRange) -> api::SpreadView {
     api::SpreadView { p50_ms: spread.p50_ms, p90_ms: spread.p90_ms }
 }
 
-fn recovery(plan: &Plan, run: &Run, now_ms: u64) -> api::RecoveryView {
-    let recovery = run.recovery(plan, now_ms);
-    let stop = plan.recovery.stop().map(|stop| plan.steps[stop].name.clone());
+fn recovery(state: &State, run: &Run, now_ms: u64) -> api::RecoveryView {
+    let recovery = run.recovery(&state.plans, now_ms);
     api::RecoveryView {
         elapsed_ms: recovery.elapsed_ms,
         since_outage_ms: run.outage_began_wall_ms.map(|began_ms| {
             recovery.elapsed_ms + u64::try_from(run.started.stamp.wall_ms - began_ms).unwrap_or(0)
         }),
         over: recovery.is_over,
-        stop: stop.unwrap_or_default(),
+        stop: recovery.stop.unwrap_or_default(),
     }
 }
 

@@ -239,7 +239,7 @@ fn attempt(attempt: &Attempt, now_ms: u64) -> api::AttemptView {
         ended_at_ms: attempt.ended.map_or(0, |ended| ended.stamp.wall_ms),
         stdout: attempt.stdout.clone(),
         stderr: attempt.stderr.clone(),
-        reason: attempt.reason.clone().unwrap_or_default(),
+        reason: attempt.reason_text().unwrap_or_default(),
         begun: attempt.begun.is_some(),
         footprint: attempt.footprint.as_deref().map(footprint::to_wire),
         elapsed_ms: ended_ms.saturating_sub(started.stamp.time_ms),

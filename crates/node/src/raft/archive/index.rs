@@ -15,6 +15,8 @@ pub(crate) struct Row {
     pub(crate) count: u64,
     pub(crate) status: Status,
     pub(crate) plan: Arc<str>,
+    /// For a registered drill: the plan that it practises.
+    pub(crate) drilled: Option<Arc<str>>,
 }
 
 /// The rows by number, and the numbers by id.
@@ -27,8 +29,8 @@ pub(crate) struct Index {
     by_id: HashMap<Box<str>, Vec<u32>>,
     /// Ids of another shape.
     others: HashMap<Box<str>, u64>,
-    /// Names of plans; rows refer to them by position.
-    plans: Vec<Arc<str>>,
+    /// Names of plans, each with the plan that it drills; rows refer to them by position.
+    plans: Vec<(Arc<str>, Option<Arc<str>>)>,
 }
 
 /// A row in 12 bytes. `count` fits, because an archive with more records would need an index of 50 GB.
@@ -43,17 +45,17 @@ impl Index {
     /// Adds a record. For a run that was archived before, it replaces the earlier one.
     pub(crate) fn note(&mut self, count: u64, summary: &Summary) {
         let at = usize::try_from(summary.number).unwrap_or_default().saturating_sub(1);
-        let packed =
-            PackedRow { count: count as u32, plan: self.plan(&summary.plan), status: summary.status };
+        let packed = PackedRow { count: count as u32, plan: self.plan(summary), status: summary.status };
         grow(&mut self.by_number, at, None);
         self.by_number[at] = Some(packed);
         self.note_id(&summary.id, summary.number);
     }
 
-    fn plan(&mut self, name: &str) -> u32 {
-        let known = self.plans.iter().position(|known| **known == *name);
+    fn plan(&mut self, Summary { plan, drilled, .. }: &Summary) -> u32 {
+        let known =
+            self.plans.iter().position(|known| (&*known.0, known.1.as_deref()) == (plan, drilled.as_deref()));
         let at = known.unwrap_or_else(|| {
-            self.plans.push(name.into());
+            self.plans.push((plan.as_str().into(), drilled.as_deref().map(Arc::from)));
             self.plans.len() - 1
         });
         at as u32
@@ -100,8 +102,8 @@ impl Index {
     }
 
     fn unpack(&self, packed: PackedRow) -> Row {
-        let plan = self.plans.get(packed.plan as usize).cloned().unwrap_or_default();
-        Row { count: u64::from(packed.count), status: packed.status, plan }
+        let (plan, drilled) = self.plans.get(packed.plan as usize).cloned().unwrap_or_default();
+        Row { count: u64::from(packed.count), status: packed.status, plan, drilled }
     }
 }
 
@@ -144,6 +146,7 @@ mod tests {
             steps: 1,
             done: 1,
             drill: false,
+            drilled: None,
         }
     }
 

@@ -127,6 +127,7 @@ fn archives() {
         steps: 9,
         done: 9,
         drill: false,
+        drilled: None,
     };
     let body = [&[3], &b"p-1"[..], &[4, 1, b'p', 2, 4, 0, 5, 7, 16, 1, 6, 7, 16, 9, 9]].concat();
     golden(&ArchivedLine(summary.clone(), FormatVersion(1)), 0xCE, &body);
