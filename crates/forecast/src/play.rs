@@ -304,9 +304,16 @@ impl SimulatedRun<'_> {
         let outputs =
             if outcome == Outcome::Succeeded { self.simulation.outputs.clone() } else { BTreeMap::new() };
         let exit_code = in_time.then_some(i32::from(fails));
-        let reason = if outcome == Outcome::Unknown { "timed out".to_owned() } else { String::new() };
-        let ending =
-            AttemptResult { outcome: Some(outcome), outputs, exit_code, reason, ..AttemptResult::default() };
+        let timed_out = outcome == Outcome::Unknown;
+        let reason = if timed_out { "timed out".to_owned() } else { String::new() };
+        let ending = AttemptResult {
+            outcome: Some(outcome),
+            outputs,
+            exit_code,
+            reason,
+            timed_out,
+            ..AttemptResult::default()
+        };
         let in_ms = if in_time { rest_ms } else { timeout_ms.saturating_sub(passed_ms) };
         self.send_later(in_ms, Command::Report { instance, key, ending });
     }

@@ -12,7 +12,7 @@ type Interned = (Arc<AgentInstance>, Arc<str>);
 
 /// The newest copy of each agent, by its name.
 #[derive(Debug, Clone, Default)]
-pub struct AgentInterner(BTreeMap<String, Interned>);
+pub(crate) struct AgentInterner(BTreeMap<String, Interned>);
 
 impl AgentInterner {
     /// The shared copy of an agent, created if there is none.

@@ -23,7 +23,7 @@ pub struct Agent {
     /// Cluster time at which it last joined, or at which its lease expired.
     pub since_ms: u64,
     /// The most slots that it ever had. Attempts granted at that time can outlast a reduction.
-    pub most_slots: u32,
+    pub(crate) most_slots: u32,
     /// Log index of the last change to what it should be doing.
     pub changed: u64,
     /// The newest token that its journal must contain: that of an attempt whose end was reported from this journal. A
@@ -32,7 +32,7 @@ pub struct Agent {
     pub reached: u64,
     /// The cluster time at which somebody stopped it, until it joins again. Its lease ends later.
     #[serde(with = "since_3")]
-    pub stopped_ms: Option<u64>,
+    pub(crate) stopped_ms: Option<u64>,
     /// A person drained it, and its process has not been started again since.
     #[serde(with = "since_3")]
     pub drained: bool,
@@ -64,7 +64,7 @@ impl Agent {
     }
 
     /// The steps of which it holds an attempt or a probe, by run.
-    pub(crate) fn steps_by_run(&self) -> BTreeMap<String, BTreeSet<StepIndex>> {
+    pub(super) fn steps_by_run(&self) -> BTreeMap<String, BTreeSet<StepIndex>> {
         let mut steps = BTreeMap::<_, BTreeSet<_>>::new();
         for (run, index) in self.open.values() {
             steps.entry(run.clone()).or_default().insert(*index);
@@ -94,7 +94,7 @@ pub struct Agents {
     /// By name. To change an agent's liveness, region, slots or open attempts, use [`Agents::change`].
     pub by_name: BTreeMap<String, Agent>,
     /// Counts how often a slot or an agent became free. Waiting runs are looked at again when it rises.
-    pub freed: u64,
+    pub(crate) freed: u64,
     /// Refused agents by name, until an agent of that name is admitted.
     #[serde(with = "since_2")]
     pub turned_away: BTreeMap<String, RefusedAgent>,
@@ -105,7 +105,7 @@ pub struct Agents {
     pub(crate) free_slots: FreeSlots,
     /// Lets attempts share the names of agents.
     #[serde(skip)]
-    pub interner: Derived<AgentInterner>,
+    pub(crate) interner: Derived<AgentInterner>,
 }
 
 /// The stored part; the rest is derived.

@@ -9,6 +9,7 @@ use baton_plan::Automation;
 use baton_plan::automation::{Drill, Kind, Trigger, When};
 use baton_plan::stored::since_3;
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use crate::data::state::DatasetState;
 use crate::log::{Moment, Signal};
@@ -39,13 +40,13 @@ pub struct Automations {
     /// The newest signals, oldest first.
     pub signals: VecDeque<Arc<ReceivedSignal>>,
     /// When regions must be looked at again, in cluster time.
-    pub alarm_ms: Option<u64>,
+    pub(crate) alarm_ms: Option<u64>,
     /// The alerts that fire.
     #[serde(with = "since_3")]
-    pub alerts: Alerts,
+    pub(crate) alerts: Alerts,
     /// Starts that were held back, and that are tried again.
     #[serde(with = "since_3")]
-    pub held_starts: HeldStarts,
+    pub(crate) held_starts: HeldStarts,
     /// The home of each dataset, and what is known of its copies.
     #[serde(with = "since_3")]
     pub datasets: BTreeMap<String, Arc<DatasetState>>,
@@ -76,7 +77,7 @@ pub struct Registered {
     /// Set while a person has disabled it.
     pub disabled: Option<DisabledBy>,
     /// A trigger for a silent region has fired, and the region was not heard since.
-    pub has_fired: bool,
+    pub(crate) has_fired: bool,
     /// The wall time at which a drill, or the watch of a trigger, begins next; 0 if none does.
     pub due_wall_ms: i64,
     /// What it did, oldest first.
@@ -85,10 +86,10 @@ pub struct Registered {
     pub salt: String,
     /// What people were told about starts that were held back.
     #[serde(with = "since_3")]
-    pub held_reports: HeldReports,
+    pub(crate) held_reports: HeldReports,
     /// When the region of a trigger was heard again last, in cluster time.
     #[serde(with = "since_3")]
-    pub heard_again_ms: Option<u64>,
+    pub(crate) heard_again_ms: Option<u64>,
 }
 
 /// How many starts were held back within an hour.
@@ -260,7 +261,8 @@ impl FiringEnd {
 }
 
 /// What followed when a trigger's condition was met.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum FiringResult {
     /// It started this run.
     Started(String),
@@ -275,12 +277,7 @@ pub enum FiringResult {
 impl FiringResult {
     /// Its name in machine-readable output.
     pub fn word(&self) -> &'static str {
-        match self {
-            FiringResult::Started(_) => "started",
-            FiringResult::Asked(_) => "asked",
-            FiringResult::Watched => "watched",
-            FiringResult::Held(_) => "held",
-        }
+        self.into()
     }
 
     /// The run that it started.

@@ -29,7 +29,7 @@ pub struct DatasetState {
     /// By region.
     pub copies: BTreeMap<String, CopyState>,
     /// The copies whose problems people were notified of.
-    pub reported: BTreeSet<String>,
+    pub(crate) reported: BTreeSet<String>,
 }
 
 /// What the measurements of one copy have shown.
@@ -42,13 +42,13 @@ pub struct CopyState {
     /// Why the copy could not take over, according to its probe.
     pub problem: Option<CopyProblem>,
     /// When the copy was last compared with its home.
-    pub confirmed_wall_ms: Option<i64>,
+    pub(super) confirmed_wall_ms: Option<i64>,
     /// Why the home did not answer the newest measurement.
     pub home_error: Option<String>,
     /// When it was last measured whether the copy is synchronous, and the result.
     pub sync: Option<(i64, bool)>,
     /// For a copy by keys: when its content was last compared with the home's.
-    pub compared_wall_ms: Option<i64>,
+    pub(super) compared_wall_ms: Option<i64>,
     /// The largest lag in each of the last 24 hours, by hours since 1970.
     pub worst_ms: BTreeMap<i64, u64>,
     /// When the leader last heard an agent in the home's region, which can outlive the coordinators there.
@@ -65,7 +65,7 @@ pub struct Sample {
     /// How far the copy is behind once it has applied all that it has received.
     pub loss_ms: u64,
     /// What the values are based on.
-    pub basis: Basis,
+    pub(super) basis: Basis,
 }
 
 /// What a measured lag is based on. That decides what it is worth once the home is gone.

@@ -16,7 +16,7 @@ const AGE_PER_PAUSE: u64 = 1000;
 
 impl Transition<'_> {
     /// The index of one of the steps of the plan that carries out the drill.
-    pub(crate) fn drill_step(&self, name: &str) -> Option<StepIndex> {
+    fn drill_step(&self, name: &str) -> Option<StepIndex> {
         self.run.drill_checks.as_ref()?;
         self.version(0).plan.steps.iter().position(|step| step.name == name)
     }
@@ -90,7 +90,7 @@ impl Transition<'_> {
     }
 
     /// Ends `expect`, because a trigger has started this run.
-    pub(crate) fn meet_expectation(&mut self, recovery: &Run) {
+    pub(super) fn meet_expectation(&mut self, recovery: &Run) {
         let waits = |index: &StepIndex| self.run.steps[*index].status == Status::Running;
         let Some(index) = self.drill_step(Drill::EXPECT_STEP).filter(waits) else { return };
         let began_ms = self.run.steps[index].times().0.map_or(0, |began| began.time_ms);

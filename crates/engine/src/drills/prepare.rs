@@ -70,7 +70,7 @@ impl State {
     }
 
     /// Tells the drills that expect this real run that it starts. This happens before it stops the drills in its way.
-    pub(crate) fn meet_expectations(&mut self, at: Moment, real: &Run) {
+    pub(super) fn meet_expectations(&mut self, at: Moment, real: &Run) {
         if real.trigger().is_some() {
             let expects = |checks: &DrillChecks| {
                 checks.recovery.is_none() && checks.expected_plan.as_ref() == Some(&real.plan)

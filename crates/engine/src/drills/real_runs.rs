@@ -104,7 +104,7 @@ impl State {
 
     /// A real run goes first: stops the drills of its plans, and those that hold its locks. Returns them: it must wait until
     /// they have ended, because they still undo what they did.
-    pub(crate) fn stop_drills_for(&mut self, at: Moment, real: &Run) -> Vec<String> {
+    fn stop_drills_for(&mut self, at: Moment, real: &Run) -> Vec<String> {
         let plan = &real.plan;
         let locks = &real.locks;
         let is_drill = |owner: &Owner| self.runs.get(&owner.run).is_some_and(|run| run.drill);

@@ -10,7 +10,7 @@ pub struct DrillChecks {
     /// The pause between two checks of the steady state, in milliseconds.
     pub interval_ms: Option<u64>,
     /// The plan that a trigger must start.
-    pub expected_plan: Option<String>,
+    pub(super) expected_plan: Option<String>,
     /// The run of that plan, once a trigger has started it.
     pub recovery: Option<String>,
     /// Whether that run has succeeded or why it has not, once that is decided.

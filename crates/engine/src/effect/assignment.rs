@@ -128,7 +128,7 @@ impl RunScope<'_> {
 }
 
 /// The assignment that asks the probe about a step's attempt; `None` if no question is open.
-pub(crate) fn probe_assignment(scope: &RunScope<'_>) -> Option<Assignment> {
+fn probe_assignment(scope: &RunScope<'_>) -> Option<Assignment> {
     let RunScope { run, plans, index } = *scope;
     let state = &run.steps[index];
     let work = scope::work(run, plans, index);

@@ -6,6 +6,7 @@ use std::fmt;
 
 use baton_plan::plan::Command;
 use baton_plan::reference::Template;
+use strum::IntoStaticStr;
 
 use crate::effect::environment::variable;
 use crate::effect::orders::Call;
@@ -25,7 +26,8 @@ pub struct Query {
 }
 
 /// How a native action is run. A process is always executed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Purpose {
     /// As the action of a step.
     Perform,
@@ -38,11 +40,7 @@ pub enum Purpose {
 impl Purpose {
     /// The value of `BATON_QUERY`.
     pub fn name(self) -> &'static str {
-        match self {
-            Purpose::Perform => "perform",
-            Purpose::Ask => "ask",
-            Purpose::Connect => "connect",
-        }
+        self.into()
     }
 }
 

@@ -3,6 +3,7 @@
 //! The order of the variants is the format on disk: only append.
 
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use crate::log::chain;
 use crate::log::command::{Cause, Choice, Subject};
@@ -46,7 +47,8 @@ impl TimelineEntry {
 }
 
 /// What happened to a run or one of its steps.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 #[allow(missing_docs, reason = "each variant's text says it in a sentence")]
 pub enum Event {
     RunStarted {

@@ -1,9 +1,11 @@
 //! The outcomes of attempts, and the answers of probes.
 
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 /// How an attempt ended. An attempt that is under way has none.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Outcome {
     /// The attempt took effect.
     Succeeded,
@@ -16,16 +18,15 @@ pub enum Outcome {
 impl Outcome {
     /// The outcome as people and programs see it.
     pub fn word(self) -> &'static str {
-        match self {
-            Outcome::Succeeded => "succeeded",
-            Outcome::Failed => "failed",
-            Outcome::Unknown => "unknown",
-        }
+        self.into()
     }
 }
 
 /// Whether a step is done or undone.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case")]
 pub enum Direction {
     /// The step is done.
     #[default]
@@ -37,10 +38,7 @@ pub enum Direction {
 impl Direction {
     /// The direction as people and programs see it.
     pub fn word(self) -> &'static str {
-        match self {
-            Direction::Do => "do",
-            Direction::Undo => "undo",
-        }
+        self.into()
     }
 }
 

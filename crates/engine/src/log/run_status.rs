@@ -1,9 +1,13 @@
 //! The status of a run, and which status may follow.
 
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 /// The status of a run. People see these words, see [`RunStatus::word`].
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case")]
 pub enum RunStatus {
     /// Steps are granted as they become ready, or the last ones are under way.
     #[default]
@@ -59,15 +63,6 @@ impl RunStatus {
 
     /// The status as people and programs see it.
     pub fn word(self) -> &'static str {
-        match self {
-            RunStatus::Running => "running",
-            RunStatus::Paused => "paused",
-            RunStatus::Unwinding => "unwinding",
-            RunStatus::Stuck => "stuck",
-            RunStatus::Succeeded => "succeeded",
-            RunStatus::Failed => "failed",
-            RunStatus::Canceled => "canceled",
-            RunStatus::Undone => "undone",
-        }
+        self.into()
     }
 }

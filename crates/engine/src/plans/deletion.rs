@@ -64,7 +64,7 @@ impl State {
     }
 
     /// Deletes versions of a plan that only deleted runs have used. The newest version stays.
-    pub(crate) fn delete_old_versions(&mut self, plan: &str) {
+    pub(super) fn delete_old_versions(&mut self, plan: &str) {
         let deleted_until_ms = self.retention.deleted_until_ms;
         let needed = self.active.iter().flat_map(|id| self.needed_versions(&self.runs[id]));
         let in_use: Vec<_> = needed.filter(|(name, _)| name == plan).map(|(_, version)| version).collect();

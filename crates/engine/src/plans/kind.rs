@@ -1,10 +1,14 @@
 //! The kinds of plans. Baton makes plans from parts of other files, and stores each as `KIND:NAME`. The name of a registered
 //! plan has no colon.
 
+use strum::IntoStaticStr;
+
 /// Where a plan comes from, and so what its runs are for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum PlanKind {
     /// Somebody registered it.
+    #[strum(serialize = "plan")]
     Registered,
     /// It carries out a registered drill.
     Drill,
@@ -25,13 +29,7 @@ impl PlanKind {
 
     /// The kind as programs see it.
     pub fn word(self) -> &'static str {
-        match self {
-            PlanKind::Registered => "plan",
-            PlanKind::Drill => "drill",
-            PlanKind::Finally => "finally",
-            PlanKind::Watch => "watch",
-            PlanKind::Notification => "notification",
-        }
+        self.into()
     }
 
     /// The name of the plan of this kind that is made from the file of this name.

@@ -139,7 +139,7 @@ impl PlanHistory {
     }
 
     /// Deletes the content of versions whose last run ended before this cluster time. The newest one stays.
-    pub(crate) fn delete_old(&mut self, until_ms: u64, is_in_use: impl Fn(u32) -> bool) {
+    pub(super) fn delete_old(&mut self, until_ms: u64, is_in_use: impl Fn(u32) -> bool) {
         let later: Vec<_> = self.versions.iter().skip(1).map(|next| next.registered.stamp.time_ms).collect();
         for (version, replaced_ms) in self.versions.iter_mut().zip(later) {
             let used_ms = self.used_ms.get(&version.version).copied();

@@ -34,7 +34,7 @@ for program; do
 done"#;
 
 /// The built-in checks of an action and its probe.
-pub(crate) fn built_in_queries(work: &Work, scope: CheckScope<'_>) -> Vec<Query> {
+pub(super) fn built_in_queries(work: &Work, scope: CheckScope<'_>) -> Vec<Query> {
     let mut queries = Vec::new();
     for query in work.commands().filter_map(|command| inspect_host(command, scope)) {
         if !queries.contains(&query) {
@@ -136,7 +136,7 @@ fn origin(url: &str) -> &str {
 }
 
 /// The query for a `ready`. A process gets those variables of the step that are the same in every run.
-pub(crate) fn ready_query(
+pub(super) fn ready_query(
     command: &Command,
     timeout_ms: u64,
     region: &str,

@@ -86,14 +86,7 @@ impl Survey {
             };
             let answers: Vec<_> = check.queries.iter().map(|query| answer(agent, query)).collect();
             if let Some(failure) = answers.iter().flatten().find(|answer| !answer.succeeded) {
-                let what = match failure.message.as_str() {
-                    bare if bare.starts_with("exited with") || bare.starts_with("timed out") => {
-                        format!("its check {bare} on {agent}")
-                    }
-                    missing if missing.ends_with("is not installed") => format!("{missing} on {agent}"),
-                    message => format!("{message} (on {agent})"),
-                };
-                failed.push(problem(what, self.scenario.command()));
+                failed.push(problem(format!("{} on {agent}", failure.message), self.scenario.command()));
             } else if let Some(Err(cause)) = answers.iter().find(|answer| answer.is_err()) {
                 let next = match cause {
                     Unanswered::OldAgent | Unanswered::NotConnected => "baton agent list".to_owned(),

@@ -31,12 +31,12 @@ impl CheckScope<'_> {
     }
 
     /// The text, if all of it is known.
-    pub(crate) fn render_if_known(&self, text: &Template) -> Option<String> {
+    pub(super) fn render_if_known(&self, text: &Template) -> Option<String> {
         Some(self.render(text)).filter(|text| is_known(text))
     }
 
     /// The parameters of the step's template, or else those of this scope.
-    pub(crate) fn params_of(&self, step: &Step) -> BTreeMap<String, String> {
+    pub(super) fn params_of(&self, step: &Step) -> BTreeMap<String, String> {
         match step.uses {
             Some(_) => {
                 step.with.iter().map(|binding| (binding.name.clone(), self.render(&binding.value))).collect()
@@ -46,7 +46,7 @@ impl CheckScope<'_> {
     }
 
     /// Whether a condition is false whatever happens in the run.
-    pub(crate) fn rules_out(&self, condition: &Expression, plan: &Plan, silent: &str) -> bool {
+    pub(super) fn rules_out(&self, condition: &Expression, plan: &Plan, silent: &str) -> bool {
         if condition.may_read(&["steps"]) {
             return false;
         }

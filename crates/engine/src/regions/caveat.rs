@@ -60,7 +60,7 @@ pub(crate) fn judge<'a>(
 }
 
 /// How many machines of a region fell silent together. A coordinator may share its machine with an agent.
-pub(crate) fn count_machines<'a>(
+pub(super) fn count_machines<'a>(
     agents: impl Iterator<Item = &'a Agent> + Clone,
     coordinators: SilentCoordinators,
 ) -> u32 {

@@ -157,7 +157,7 @@ impl ContactTable {
     }
 
     /// The coordinators that fell silent together with their region. `None` if this member has never heard one there.
-    pub(crate) fn silent_coordinators(
+    pub(super) fn silent_coordinators(
         &self,
         region: &str,
         agent_silence: Duration,

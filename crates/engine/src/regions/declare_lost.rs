@@ -48,7 +48,7 @@ impl State {
     }
 
     /// Continues everything that waited for proof that nothing in the region can act any more.
-    pub(crate) fn apply_region_loss(&mut self, at: Moment, region: &str) {
+    pub(super) fn apply_region_loss(&mut self, at: Moment, region: &str) {
         self.stop_awaiting_region(region);
         self.transition_all(at, |transition| transition.handle_region_lost(region));
         self.finish_reconciliation(at);
@@ -106,7 +106,7 @@ impl State {
 
 impl Transition<'_> {
     /// Records the loss in the run, and ends the attempts and questions that went with the region.
-    pub(crate) fn handle_region_lost(&mut self, region: &str) {
+    pub(super) fn handle_region_lost(&mut self, region: &str) {
         let Some(lost) = self.lost.get(region) else { return };
         self.run.dirty_steps.forget();
         let operator = lost.operator.clone();
@@ -154,7 +154,7 @@ impl Transition<'_> {
     }
 
     /// Records that steps may be done elsewhere than before, and has all of them checked.
-    pub(crate) fn record_new_region(&mut self, event: Event) {
+    pub(super) fn record_new_region(&mut self, event: Event) {
         self.run.dirty_steps.forget();
         self.record(event);
     }

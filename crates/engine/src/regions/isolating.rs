@@ -13,7 +13,7 @@ use crate::run::scope::{OuterScope, RunScope};
 use crate::run::state::Run;
 
 /// The steps that isolate a region, in order, with the items of fan-outs.
-pub(crate) fn isolating_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
+pub(super) fn isolating_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
     let mut steps = Vec::new();
     let names = run.pins.keys().chain([&run.plan]);
     let isolates = |name: &String| plans[name].versions.iter().any(|one| !one.isolating.is_empty());
@@ -45,7 +45,7 @@ pub(crate) fn isolated_regions(run: &Run, plans: &Plans) -> impl Iterator<Item =
 }
 
 /// The frame for which silences are followed on behalf of a step: its own or, in older cluster versions, that of the run.
-pub(crate) fn watcher(run: &Run, index: StepIndex, rules: Rules) -> usize {
+pub(super) fn watcher(run: &Run, index: StepIndex, rules: Rules) -> usize {
     if rules.runs_whole_child_plans() { run.steps[index].origin.frame } else { 0 }
 }
 

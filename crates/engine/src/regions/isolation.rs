@@ -21,7 +21,7 @@ const LEASES_END_WITHIN_MS: u64 = 2000;
 
 impl Transition<'_> {
     /// The steps that isolate a region, in order.
-    pub(crate) fn isolating_steps(&self) -> Vec<StepIndex> {
+    pub(super) fn isolating_steps(&self) -> Vec<StepIndex> {
         isolating::isolating_steps(self.run, self.plans)
     }
 

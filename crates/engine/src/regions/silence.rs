@@ -40,6 +40,10 @@ impl Transition<'_> {
             let from = |(frame, loss)| Some((region.clone(), frame, contact.silent_from(loss)?));
             unheard.extend(self.watchers().filter_map(from));
         }
+        for region in self.lost.keys() {
+            let others = self.watchers().filter(|(frame, _)| self.is_isolated_by_other_plan(region, *frame));
+            unheard.extend(others.map(|(frame, _)| (region.clone(), frame, 0)));
+        }
         if unheard.is_empty() && self.run.silent.is_empty() {
             return;
         }
@@ -65,11 +69,30 @@ impl Transition<'_> {
         frames.filter_map(|frame| Some((frame, isolating::region_loss(self.run, self.plans, frame)?)))
     }
 
+    /// Whether another plan of this run has isolated the region. The frame's steps there then fail at once, so it needs its own
+    /// isolation now, however long its `regionLoss` would wait.
+    fn is_isolated_by_other_plan(&self, region: &str, frame: usize) -> bool {
+        let isolation = self
+            .lost
+            .get(region)
+            .and_then(|lost| lost.isolated_by.as_ref())
+            .filter(|by| by.run == self.run.id);
+        let step = isolation.and_then(|by| scope::find(self.run, self.plans, &by.step));
+        step.is_some_and(|step| isolating::watcher(self.run, step, self.rules) != frame)
+    }
+
     /// Notes that a region is silent for a frame. True if that is news to the frame.
     fn note_silent(&mut self, region: &str, frame: usize) -> bool {
         let is_news = self.run.silent.insert(region.to_owned());
         if is_news {
-            let observers = self.contacts.by_region[region].unanswered.keys().cloned().collect();
+            let observers = self
+                .contacts
+                .by_region
+                .get(region)
+                .into_iter()
+                .flat_map(|contact| contact.unanswered.keys())
+                .cloned()
+                .collect();
             self.record(Event::RegionSilent { region: region.to_owned(), observers });
         }
         if self.rules.runs_whole_child_plans() {
@@ -81,8 +104,10 @@ impl Transition<'_> {
 
     /// Forgets the silence of a region for the frames for which it is over, and for the run once it is over for all.
     fn note_if_heard(&mut self, region: String) {
-        let (silent, heard): (Vec<_>, Vec<_>) =
-            self.watchers().partition(|(_, loss)| self.is_silent(&region, Some(*loss)));
+        let is_silent = |(frame, loss): &(usize, RegionLoss)| {
+            self.is_silent(&region, Some(*loss)) || self.is_isolated_by_other_plan(&region, *frame)
+        };
+        let (silent, heard): (Vec<_>, Vec<_>) = self.watchers().partition(is_silent);
         for (frame, _) in heard {
             self.run.frames[frame].silent.remove(&region);
         }

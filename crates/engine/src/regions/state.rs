@@ -24,10 +24,10 @@ pub struct Contact {
     /// Other regions whose coordinators have asked it without an answer, each since which cluster time.
     pub unanswered: BTreeMap<String, u64>,
     /// Nobody has heard it for long enough that people were notified.
-    pub is_silent: bool,
+    pub(crate) is_silent: bool,
     /// While nobody hears it: when it answered anybody last, by the wall clock. Unlike a silence, which starts again with
     /// each leader, this tells when the region was lost.
-    pub last_answer_wall_ms: Option<i64>,
+    pub(crate) last_answer_wall_ms: Option<i64>,
     /// The coordinators there that fell silent with it.
     #[serde(with = "since_3")]
     pub coordinators: SilentCoordinators,
@@ -64,7 +64,7 @@ impl Contact {
     }
 
     /// Why the region might not be lost. `witnesses` is how many machines must have fallen silent.
-    pub(crate) fn caveat_for(&self, witnesses: Option<u32>) -> Option<Caveat> {
+    pub(super) fn caveat_for(&self, witnesses: Option<u32>) -> Option<Caveat> {
         let (Some(witnesses), machines) = (witnesses, self.machines) else { return self.caveat.clone() };
         match &self.caveat {
             Some(caveat) if !caveat.is_about_number => Some(caveat.clone()),
@@ -127,15 +127,15 @@ pub struct Contacts {
     /// By region.
     pub by_region: BTreeMap<String, Contact>,
     /// When the present leader began. Time without a leader is no silence.
-    pub led_since_ms: u64,
+    pub(super) led_since_ms: u64,
     /// By region: the log entry in which an agent there joined last. What a probe said before is no proof any more.
-    pub joined: BTreeMap<String, u64>,
+    pub(crate) joined: BTreeMap<String, u64>,
     /// By region and run: regions in which nothing can act any more on what the run touches, until an agent there connects.
     #[serde(with = "since_3")]
     pub isolated: BTreeMap<(String, String), Lost>,
     /// Silent regions that a step was allowed to isolate, whatever came of it, until something there is heard again.
     #[serde(with = "since_3")]
-    pub isolating: BTreeSet<String>,
+    pub(crate) isolating: BTreeSet<String>,
     /// Regions that were isolated or declared lost, and are not any more, until that happens to them again.
     #[serde(with = "since_3")]
     pub returned: BTreeMap<String, Return>,
@@ -156,7 +156,7 @@ impl Contacts {
     }
 
     /// Notes that a region takes part again, which this run had isolated.
-    pub(crate) fn note_return(&mut self, at: Moment, region: &str, run: Option<&str>) {
+    pub(super) fn note_return(&mut self, at: Moment, region: &str, run: Option<&str>) {
         let known = self.returned.entry(region.to_owned()).or_default();
         known.since_ms = Some(at.stamp.time_ms);
         known.runs.extend(run.map(str::to_owned));

@@ -59,7 +59,7 @@ impl State {
     }
 
     /// Records news about the lost time in a run, unless it is a run of `finally` that has not begun again.
-    pub(crate) fn record_of_lost_time(&mut self, at: Moment, run: &str, event: Event) {
+    pub(super) fn record_of_lost_time(&mut self, at: Moment, run: &str, event: Event) {
         if self.runs.contains_key(run) {
             self.transition(at, run, |transition| transition.record(event));
         }

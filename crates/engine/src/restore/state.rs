@@ -25,9 +25,9 @@ pub struct Reconciliation {
     /// Agents known then that have not reported what their journals hold, with the ids of those journals.
     pub unreported: BTreeMap<String, String>,
     /// Journals that have been reported in this epoch.
-    pub reported: BTreeSet<AgentInstance>,
+    pub(crate) reported: BTreeSet<AgentInstance>,
     /// Regions with an agent whose actions in the lost time will never be known, and that agent.
-    pub blank: BTreeMap<String, AgentInstance>,
+    pub(super) blank: BTreeMap<String, AgentInstance>,
     /// The newest attempt of the lost time at each step, by run and step. A run of `finally` may not have begun again yet.
     /// If its id does not tell which run it followed, `finally_id::plan_key` stands in its place.
     pub evidence: BTreeMap<(String, String), Evidence>,
@@ -37,7 +37,7 @@ pub struct Reconciliation {
     /// The log index from which runs of `finally` are named after the run that they follow. It is forgotten with an
     /// epoch whose lost time came after it.
     #[serde(with = "since_3")]
-    pub finally_named_from: Option<u64>,
+    pub(crate) finally_named_from: Option<u64>,
 }
 
 /// What the state knew when all coordinators started together.
@@ -77,7 +77,7 @@ impl Reconciliation {
         self.epoch > 0 && token > self.before && token <= base(self.epoch)
     }
 
-    pub(crate) fn predates_epoch(&self, run: &Run) -> bool {
+    pub(super) fn predates_epoch(&self, run: &Run) -> bool {
         self.epoch > 0 && origin(run) <= self.runs
     }
 
@@ -95,7 +95,7 @@ impl Reconciliation {
     }
 
     /// Whether the run was under way when all machines may have been put back.
-    pub(crate) fn is_unconfirmed(&self, run: &Run) -> bool {
+    pub(super) fn is_unconfirmed(&self, run: &Run) -> bool {
         self.unconfirmed.as_ref().is_some_and(|unconfirmed| origin(run) <= unconfirmed.runs)
     }
 

@@ -158,7 +158,7 @@ fn shorten(mut text: String, separator: char) -> String {
 
 impl Transition<'_> {
     /// Notes that the child plan of a frame does something, so that its `finally` follows the end of that.
-    pub(crate) fn owe_finally(&mut self, frame: usize) {
+    pub(super) fn owe_finally(&mut self, frame: usize) {
         if self.rules.runs_whole_child_plans() && self.version(frame).plan.finally.0.is_some() {
             self.run.owes_finally.extend(self.run.frames[frame].parent);
         }

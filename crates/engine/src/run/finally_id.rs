@@ -21,7 +21,7 @@ pub(crate) fn of_run(run: &Run, numbered: u64) -> String {
 }
 
 /// The id for this end of a step's child plan.
-pub(crate) fn of_child(run: &Run, step: &str) -> String {
+pub(super) fn of_child(run: &Run, step: &str) -> String {
     // An item can have any characters, and an id must fit into a URL and a command.
     let mut path = forecast::kind(step).replace('/', ":");
     if step.contains('[') {

@@ -65,7 +65,7 @@ fn read(sentence: &str) -> Reason {
 }
 
 /// Whether a condition reads `run.mode`.
-pub(crate) fn reads_mode(condition: &Expression, rules: Rules) -> bool {
+pub(super) fn reads_mode(condition: &Expression, rules: Rules) -> bool {
     if !rules.parses_conditions() {
         return condition.source().contains("run.mode");
     }

@@ -44,7 +44,7 @@ impl Lock {
 }
 
 /// A duration for people, in its two largest units.
-pub(crate) fn format_age(ms: u64) -> String {
+pub(super) fn format_age(ms: u64) -> String {
     let seconds = ms / 1000;
     match seconds {
         0..60 => format!("{seconds}s"),

@@ -129,12 +129,12 @@ pub fn is_optional(run: &Run, plans: &Plans, index: StepIndex) -> bool {
 }
 
 /// The key in `Run::follows` for the status of a step of the ended run. Names of steps have no dots.
-pub(crate) fn ended_status(step: &str) -> String {
+pub(super) fn ended_status(step: &str) -> String {
     format!("steps.{step}.status")
 }
 
 /// [`ended_status`] for an output.
-pub(crate) fn ended_output(step: &str, key: &str) -> String {
+pub(super) fn ended_output(step: &str, key: &str) -> String {
     format!("steps.{step}.outputs.{key}")
 }
 
@@ -174,7 +174,7 @@ impl RunScope<'_> {
         Some(self.run.frames[self.frame()].first + definition)
     }
 
-    pub(crate) fn find_output(&self, step: &str, key: &str) -> Option<&String> {
+    pub(super) fn find_output(&self, step: &str, key: &str) -> Option<&String> {
         match self.local(step) {
             Some(step) => self.run.steps[step].outputs.get(key),
             None => self.run.follows.get(&ended_output(step, key)),

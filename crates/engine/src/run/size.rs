@@ -22,7 +22,7 @@ impl RunScope<'_> {
     }
 
     /// The size of the step's texts without outputs. It never changes.
-    pub(crate) fn planned_size(&self) -> usize {
+    pub(super) fn planned_size(&self) -> usize {
         let lengths = known_lengths(&self.run.frame(self.index).params, self.run.item(self.index));
         scope::step(self.run, self.plans, self.index).size(self.is_item(), &lengths)
     }

@@ -126,7 +126,7 @@ pub struct Run {
     /// Barriers that wait.
     pub barriers: BTreeSet<StepIndex>,
     /// Cluster time at which the run must be looked at again.
-    pub alarm_ms: Option<u64>,
+    pub(crate) alarm_ms: Option<u64>,
     /// The timeline, in order.
     pub timeline: Vec<TimelineEntry>,
     /// The log index of its last change.
@@ -143,10 +143,10 @@ pub struct Run {
     pub unattended: bool,
     /// One of its regions has nobody left, and may soon be silent for long enough to be isolated without a person.
     #[serde(with = "since_2")]
-    pub expects_isolation: bool,
+    pub(crate) expects_isolation: bool,
     /// People were told that it needs them.
     #[serde(with = "since_2")]
-    pub people_notified: bool,
+    pub(crate) people_notified: bool,
     /// What the steps of `finally` know of the run that has ended, by the names of `run`.
     #[serde(with = "since_2")]
     pub follows: BTreeMap<String, String>,
@@ -164,13 +164,13 @@ pub struct Run {
     pub objective: Objective,
     /// It does nothing, and waits only for what it holds itself.
     #[serde(with = "since_3")]
-    pub blocks_itself: bool,
+    pub(super) blocks_itself: bool,
     /// Set in a drill that real runs wait for: the regions that those runs isolate.
     #[serde(with = "since_3")]
-    pub yields_to_real_run: Option<BTreeSet<String>>,
+    pub(crate) yields_to_real_run: Option<BTreeSet<String>>,
     /// The locks of drills that it waits for. It does not take them.
     #[serde(with = "since_3")]
-    pub awaits_drills: BTreeSet<String>,
+    pub(crate) awaits_drills: BTreeSet<String>,
     /// When the outage began, as far as the trigger that started the run knows.
     #[serde(with = "since_3")]
     pub outage_began_wall_ms: Option<i64>,
@@ -182,16 +182,16 @@ pub struct Run {
     pub drill_checks: Option<Box<DrillChecks>>,
     /// For the steps of `finally`: the number of the run that they follow.
     #[serde(with = "since_3")]
-    pub follows_number: Option<u64>,
+    pub(crate) follows_number: Option<u64>,
     /// What it knows about its time besides cluster time.
     #[serde(with = "since_3")]
     pub clock: RunClock,
     /// Whether a trigger started it.
     #[serde(with = "since_4")]
-    pub starter: Starter,
+    pub(crate) starter: Starter,
     /// The steps whose child plan has done something since its `finally` last began.
     #[serde(with = "since_4")]
-    pub owes_finally: BTreeSet<StepIndex>,
+    pub(super) owes_finally: BTreeSet<StepIndex>,
     /// For a registered drill: the plan that it practises.
     #[serde(with = "since_4")]
     pub drilled: Option<String>,
@@ -238,7 +238,7 @@ impl Run {
     }
 
     /// How long it was paused after `since_ms`, without a pause that has not ended.
-    pub(crate) fn paused_ms(&self, since_ms: u64) -> u64 {
+    pub(super) fn paused_ms(&self, since_ms: u64) -> u64 {
         let mut total_ms = 0;
         let mut resumed_ms = None;
         for record in self.timeline.iter().rev() {
@@ -269,7 +269,7 @@ impl Run {
     }
 
     /// Whether it is running, and heads for the end of its plan.
-    pub(crate) fn is_on_course(&self) -> bool {
+    pub(super) fn is_on_course(&self) -> bool {
         self.status == RunStatus::Running && self.heading() == Heading::Through
     }
 
@@ -309,7 +309,7 @@ impl Run {
     }
 
     /// The newest frame of the step's child plan.
-    pub(crate) fn frame_of(&self, index: StepIndex) -> Option<usize> {
+    pub(super) fn frame_of(&self, index: StepIndex) -> Option<usize> {
         self.frames.iter().rposition(|frame| frame.parent == Some(index))
     }
 

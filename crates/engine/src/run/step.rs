@@ -8,6 +8,7 @@ use std::sync::Arc;
 use baton_plan::plan::{Setting, StepIndex};
 use baton_plan::stored::{since_2, since_3};
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use crate::legacy::Recorded;
 use crate::log::footprint::Footprint;
@@ -18,7 +19,10 @@ use crate::run::reason::Reason;
 pub use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
 
 /// The status of a step. People see these words, see [`Status::word`].
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case")]
 pub enum Status {
     /// Not granted: something it needs is missing, or it pauses between attempts.
     #[default]
@@ -101,20 +105,7 @@ impl Status {
 
     /// The status as people and programs see it.
     pub fn word(self) -> &'static str {
-        match self {
-            Status::Waiting => "waiting",
-            Status::Running => "running",
-            Status::AwaitingApproval => "awaiting_approval",
-            Status::Probing => "probing",
-            Status::InDoubt => "in_doubt",
-            Status::Succeeded => "succeeded",
-            Status::Failed => "failed",
-            Status::Skipped => "skipped",
-            Status::Canceled => "canceled",
-            Status::Undoing => "undoing",
-            Status::Undone => "undone",
-            Status::UndoFailed => "undo_failed",
-        }
+        self.into()
     }
 }
 
@@ -156,18 +147,18 @@ pub struct Attempt {
     /// The agent has been told to stop it.
     pub stopping: bool,
     /// It provably had no effect: its probe or a person said so after its end, or it never started.
-    pub had_no_effect: bool,
+    pub(crate) had_no_effect: bool,
     /// A timeout or a stop ended it before it could say what it had done.
     pub cut_short: bool,
     /// Some outputs that it wrote could not be kept.
     #[serde(with = "since_2")]
-    pub lacks_outputs: bool,
+    pub(super) lacks_outputs: bool,
     /// If its step has `lasts`: the cluster time at which its process was ready.
     #[serde(with = "since_3")]
     pub ready_ms: Option<u64>,
     /// It is a fault that was ended too early to prove anything, so its step fails.
     #[serde(with = "since_3")]
-    pub is_aborted: bool,
+    pub(crate) is_aborted: bool,
     /// What its processes used and waited for, once it has ended.
     #[serde(with = "since_3")]
     pub footprint: Option<Box<Footprint>>,
@@ -208,12 +199,12 @@ pub struct Probing {
     /// The agent that asks it.
     pub instance: AgentInstance,
     /// Whether the attempt could act no more when the probe was asked. Only then does "did not happen" count.
-    pub asked_after_end: bool,
+    pub(super) asked_after_end: bool,
     /// The probe's answer.
     pub answer: Option<ProbeAnswer>,
     /// The log entry that asked it.
     #[serde(with = "since_2")]
-    pub asked_at: u64,
+    pub(crate) asked_at: u64,
 }
 
 /// One person's approval.
@@ -259,19 +250,19 @@ pub struct StepState {
     /// The setting whose variant it uses; chosen when it leaves `waiting`.
     pub variant: Option<Setting>,
     /// It was escalated on its own: ungraceful, whatever the run's mode is.
-    pub escalated: bool,
+    pub(super) escalated: bool,
     /// Its members, once it has begun as a group: the items of a fan-out, or the steps of a child plan.
     pub members: Range<usize>,
     /// It must be undone.
-    pub unwind: bool,
+    pub(super) unwind: bool,
     /// It could begin, but no agent is available, or only what its own run holds is in the way.
-    pub cannot_begin: bool,
+    pub(super) cannot_begin: bool,
     /// Between attempts, or before the first undo: the next attempt may be granted.
     pub idle: bool,
     /// The value of a gate's expression, once evaluated.
     pub gate: Option<bool>,
     /// The end of an attempt that waits for the evaluation of `success`.
-    pub awaiting_success: Option<Box<AttemptResult>>,
+    pub(crate) awaiting_success: Option<Box<AttemptResult>>,
     /// The approvals that were given.
     pub approvals: MostlyEmpty<Vec<Signoff>>,
     /// Cluster time at which the time for people to decide is over.
@@ -310,7 +301,7 @@ pub struct StepState {
     pub span: Option<Box<Span>>,
     /// Once it is undone, or has nothing to undo, it is done again.
     #[serde(with = "since_2")]
-    pub repeat_after_undo: bool,
+    pub(super) repeat_after_undo: bool,
 }
 
 /// From when to when a step was under way.
@@ -328,7 +319,7 @@ pub struct Absence {
     /// Since which cluster time.
     pub since_ms: u64,
     /// It has waited long enough that the run needs a person.
-    pub is_overdue: bool,
+    pub(super) is_overdue: bool,
 }
 
 impl StepState {

@@ -57,7 +57,7 @@ pub(crate) enum AlertUpdate {
 
 /// All alerts that a trigger or a drill names.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Alerts {
+pub(crate) struct Alerts {
     by_number: BTreeMap<u64, Alert>,
     /// By labels: whether it is an event, and the number.
     by_labels: BTreeSet<(Arc<Labels>, bool, u64)>,
@@ -80,7 +80,7 @@ impl Alerts {
 
     /// Applies a message that an alert fires. `since_wall_ms` is its start by the sender's clock, and `None` for an
     /// event without an end.
-    pub(crate) fn receive_firing(
+    pub(super) fn receive_firing(
         &mut self,
         now_ms: u64,
         labels: &Labels,
@@ -104,7 +104,7 @@ impl Alerts {
         if begins { AlertUpdate::Begins(number) } else { AlertUpdate::Repeated }
     }
 
-    pub(crate) fn set_beginning(&mut self, number: u64, wall_ms: i64) {
+    pub(super) fn set_beginning(&mut self, number: u64, wall_ms: i64) {
         if let Some(alert) = self.by_number.get_mut(&number) {
             alert.began_wall_ms = Some(wall_ms);
         }
@@ -142,7 +142,7 @@ impl Alerts {
     }
 
     /// The triggers that have started or asked for a run because of an alert, each with the run.
-    pub(crate) fn runs_for(&self, number: u64) -> Vec<(String, String)> {
+    pub(super) fn runs_for(&self, number: u64) -> Vec<(String, String)> {
         let acted = self.by_number.get(&number).into_iter().flat_map(|alert| &alert.acted);
         acted.filter_map(|(trigger, run)| Some((trigger.clone(), run.clone()?))).collect()
     }
@@ -155,7 +155,7 @@ impl Alerts {
     }
 
     /// Forgets which triggers acted on an alert that fires anew, except for those in `except`.
-    pub(crate) fn forget_actions(&mut self, number: u64, except: &BTreeSet<String>) {
+    pub(super) fn forget_actions(&mut self, number: u64, except: &BTreeSet<String>) {
         if let Some(alert) = self.by_number.get_mut(&number) {
             alert.acted.retain(|trigger, _| except.contains(trigger));
         }

@@ -76,7 +76,7 @@ impl State {
     }
 
     /// Like `fire`, for a condition that lasts. A start that is held back is tried again later.
-    pub(crate) fn fire_or_hold(&mut self, at: Moment, name: &str, condition: Condition, cause: &Cause) {
+    pub(super) fn fire_or_hold(&mut self, at: Moment, name: &str, condition: Condition, cause: &Cause) {
         let Ok(one) = self.registered(Kind::Trigger, name).cloned() else { return };
         let Automation::Trigger(trigger) = &one.automation else { return };
         let result = match self.try_start(at, &one, trigger, cause, false) {
@@ -111,7 +111,7 @@ impl State {
     }
 
     /// Starts the plan of a trigger, or asks whether to.
-    pub(crate) fn try_start(
+    pub(super) fn try_start(
         &mut self,
         at: Moment,
         one: &Registered,
@@ -135,7 +135,7 @@ impl State {
     }
 
     /// Records what a trigger did, and notifies people if it started nothing.
-    pub(crate) fn note_firing(&mut self, at: Moment, name: &str, cause: &Cause, result: FiringResult) {
+    pub(super) fn note_firing(&mut self, at: Moment, name: &str, cause: &Cause, result: FiringResult) {
         let Ok(one) = self.registered(Kind::Trigger, name).cloned() else { return };
         let Automation::Trigger(trigger) = &one.automation else { return };
         let (Cause { text: cause, labels, .. }, began_wall_ms) = (cause, cause.began_wall_ms);

@@ -28,7 +28,7 @@ const MAX_REPORTED_SINGLY: u32 = 10;
 
 impl State {
     /// Schedules another try for a start that a temporary obstacle holds back.
-    pub(crate) fn hold_back(
+    pub(super) fn hold_back(
         &mut self,
         at: Moment,
         trigger: &str,
@@ -66,7 +66,7 @@ impl State {
     }
 
     /// Lets a trigger ask soon whether to begin, if its condition still holds by then.
-    pub(crate) fn ask_later(&mut self, at: Moment, trigger: &str, condition: Condition) {
+    pub(super) fn ask_later(&mut self, at: Moment, trigger: &str, condition: Condition) {
         let start = HeldStart { again: Again::At(at.stamp.time_ms), asks: true };
         self.automations.held_starts.keep(trigger, condition, start);
         self.wake_for_held_starts();
@@ -143,20 +143,20 @@ impl State {
     }
 
     /// Withdraws the question whether a run shall begin, because its reason is over.
-    pub(crate) fn withdraw_question(&mut self, at: Moment, run: &str, why: &str) {
+    pub(super) fn withdraw_question(&mut self, at: Moment, run: &str, why: &str) {
         if self.is_open_question(run) {
             self.cancel_unasked(at, run, false, why);
         }
     }
 
     /// Whether a run only asks whether to begin, and nobody has answered.
-    pub(crate) fn is_open_question(&self, run: &str) -> bool {
+    pub(super) fn is_open_question(&self, run: &str) -> bool {
         let is_question = |run: &Arc<Run>| run.queued && run.status == RunStatus::Paused;
         self.active.contains(run) && self.runs.get(run).is_some_and(is_question)
     }
 
     /// Whether a person has said "no" to a trigger's run. That is valid until its condition has been over for a while.
-    pub(crate) fn is_declined(&self, trigger: &str, run: &str) -> bool {
+    pub(super) fn is_declined(&self, trigger: &str, run: &str) -> bool {
         let one = self.registered(Kind::Trigger, trigger).ok();
         matches!(one.and_then(|one| one.end_of(run)), Some(FiringEnd::Declined(_)))
     }
@@ -205,7 +205,7 @@ impl State {
     }
 
     /// Remembers that a trigger has acted on an alert, so that it does so once.
-    pub(crate) fn note_acted(&mut self, name: &str, condition: Condition, result: &FiringResult) {
+    pub(super) fn note_acted(&mut self, name: &str, condition: Condition, result: &FiringResult) {
         if let (Condition::Alert(number), false) = (condition, matches!(result, FiringResult::Held(_))) {
             self.automations.alerts.note(number, name, result.run());
         }
@@ -240,7 +240,7 @@ impl State {
     }
 
     /// Whether a person has said "no" to what a trigger did in a silence that was over only a moment ago.
-    pub(crate) fn is_silence_declined(&self, at: Moment, name: &str) -> bool {
+    pub(super) fn is_silence_declined(&self, at: Moment, name: &str) -> bool {
         let Ok(one) = self.registered(Kind::Trigger, name) else { return false };
         let is_recent = |heard_ms: u64| at.stamp.time_ms.saturating_sub(heard_ms) < REMEMBERED_MS;
         let last = one.last_run();
@@ -257,7 +257,7 @@ impl State {
     }
 
     /// Counts a start that was held back within an hour. `None` if people are told about it later, with others.
-    pub(crate) fn count_held(&mut self, at: Moment, name: &str) -> Option<u32> {
+    pub(super) fn count_held(&mut self, at: Moment, name: &str) -> Option<u32> {
         self.report_other_starts(at, name);
         let reports = &mut self.automations.get_mut(Kind::Trigger, name)?.held_reports;
         if reports.told == 0 {
@@ -275,7 +275,7 @@ impl State {
 
     /// Notifies people of the held starts that were not reported singly, once the hour is over. Until then, returns
     /// when the hour ends.
-    pub(crate) fn report_other_starts(&mut self, at: Moment, name: &str) -> Option<u64> {
+    fn report_other_starts(&mut self, at: Moment, name: &str) -> Option<u64> {
         let one = self.automations.by_name.get_mut(&(Kind::Trigger, name.to_owned()))?;
         let HeldReports { until_ms, told, others } = one.held_reports;
         if told == 0 || until_ms > at.stamp.time_ms {

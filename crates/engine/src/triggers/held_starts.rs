@@ -35,7 +35,7 @@ pub(crate) struct HeldStart {
 
 /// All starts that were held back.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HeldStarts {
+pub(crate) struct HeldStarts {
     by_trigger: BTreeMap<(String, Condition), HeldStart>,
     order: BTreeSet<(Again, String, Condition)>,
 }
@@ -63,12 +63,12 @@ impl HeldStarts {
     }
 
     /// Those that are due now. They are taken out.
-    pub(crate) fn take_due(&mut self, now_ms: u64) -> Vec<(String, Condition, HeldStart)> {
+    pub(super) fn take_due(&mut self, now_ms: u64) -> Vec<(String, Condition, HeldStart)> {
         self.take(&Again::At(0), &Again::At(now_ms))
     }
 
     /// Those that wait for the end of this run. They are taken out.
-    pub(crate) fn take_after(&mut self, run: &str) -> Vec<(String, Condition, HeldStart)> {
+    pub(super) fn take_after(&mut self, run: &str) -> Vec<(String, Condition, HeldStart)> {
         let after = Again::After(run.to_owned());
         self.take(&after, &after)
     }

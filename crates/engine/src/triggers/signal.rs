@@ -95,7 +95,7 @@ impl State {
     }
 
     /// The enabled triggers that wait for a signal with these labels.
-    pub(crate) fn triggers_matching(&self, labels: &BTreeMap<String, String>) -> Vec<String> {
+    pub(super) fn triggers_matching(&self, labels: &BTreeMap<String, String>) -> Vec<String> {
         let triggers = self.automations.enabled(Kind::Trigger);
         let waiting =
             triggers.filter(|(_, one)| one.trigger().is_some_and(|one| matches_signal(&one.when, labels)));

@@ -148,7 +148,7 @@ impl State {
     }
 
     /// Whether the condition of a trigger about a region holds, for as long as the trigger asks.
-    pub(crate) fn holds_for(&self, at: Moment, when: &When) -> bool {
+    pub(super) fn holds_for(&self, at: Moment, when: &When) -> bool {
         self.holds_from(at, when).is_some_and(|from_ms| from_ms <= at.stamp.time_ms)
     }
 
@@ -162,7 +162,7 @@ impl State {
     }
 
     /// What a trigger can tell its plan about a silence: the region, and the wall time of its loss in seconds, at the latest.
-    pub(crate) fn labels_of_silence(&self, at: Moment, region: &str) -> BTreeMap<String, String> {
+    fn labels_of_silence(&self, at: Moment, region: &str) -> BTreeMap<String, String> {
         let began_ms = self.silence_began_ms(at, region);
         let since = format!("{}.{:03}", began_ms / 1000, began_ms % 1000);
         BTreeMap::from([("region".to_owned(), region.to_owned()), ("since".to_owned(), since)])

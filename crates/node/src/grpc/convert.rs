@@ -132,17 +132,8 @@ pub(crate) fn report(instance: AgentInstance, report: api::Report) -> Result<Com
     let timed_out = report.cause() == api::Cause::TimedOut;
     let api::Report { exit_code, reason, outputs, stdout, stderr, lacks, footprint, .. } = report;
     let footprint = footprint.map(|wire| Box::new(footprint::from_wire(wire)));
-    let ending = AttemptResult {
-        outcome,
-        exit_code,
-        reason,
-        outputs,
-        stdout,
-        stderr,
-        lacks: lacks,
-        footprint,
-        timed_out,
-    };
+    let ending =
+        AttemptResult { outcome, exit_code, reason, outputs, stdout, stderr, lacks, footprint, timed_out };
     Ok(Command::Report { instance, key, ending })
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_agent::journal::{Fact, Open};
 use baton_agent::ledger::AttemptFiles;
 use baton_engine::event::Event;
+use baton_engine::regions::CaveatCause;
 use baton_engine::run::Run;
 use baton_engine::{Batch, Command, Reply, State};
 
@@ -83,7 +84,11 @@ pub(super) fn after_apply(world: &mut World, batch: &Batch) {
     }
     let mut contacts =
         world.applied_log.state.contacts.by_region.values().filter(|one| one.heard_by.is_empty());
-    if contacts.any(|one| one.caveat.as_ref().is_some_and(|doubt| doubt.reason.contains("stopped"))) {
+    if contacts.any(|one| {
+        one.caveat
+            .as_ref()
+            .is_some_and(|caveat| !caveat.is_about_number && !caveat.reason.is(&CaveatCause::NoAgents))
+    }) {
         world.hit(Mark::Alone);
     }
     let runs: Vec<_> = world.applied_log.state.runs.values().cloned().collect();

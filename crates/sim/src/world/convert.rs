@@ -1,12 +1,12 @@
 //! Converts between the types of the engine and those of the agent, as the wire would.
 
-use baton_agent::attempt::{self, Action, Assignment, Cause, Key, Outcome, Report};
-use baton_engine::Command;
+use baton_agent::attempt;
+use baton_agent::attempt::{Action, Assignment, Cause, Key, Outcome, Report};
 use baton_engine::command::{AgentInstance, AttemptKey, AttemptResult};
-use baton_engine::effect::{self, AgentAction, Call};
-use baton_engine::step::{self, ProbeAnswer};
-use baton_plan::since;
-use baton_plan::stored::Since;
+use baton_engine::effect::{AgentAction, Call};
+use baton_engine::step::ProbeAnswer;
+use baton_engine::{Command, effect, step};
+use baton_plan::since::Rules;
 
 pub(crate) fn key_down(key: &AttemptKey) -> Key {
     let AttemptKey { run, step, attempt, token } = key.clone();
@@ -53,8 +53,8 @@ pub(crate) fn recount_up(instance: AgentInstance, held: &[Key], over: &[Key]) ->
 }
 
 pub(crate) fn report_up(instance: AgentInstance, mut report: Report, cluster_version: u32) -> Command {
-    let cause = report.take_cause().filter(|_| cluster_version >= since::TYPED_CAUSES);
-    let timed_out = Since(cause == Some(Cause::TimedOut));
+    let cause = report.take_cause().filter(|_| Rules::of(cluster_version).types_causes());
+    let timed_out = cause == Some(Cause::TimedOut);
     let key = key_up(&report.key);
     let Report { outcome, exit_code, reason, outputs, stdout, stderr, .. } = report;
     if report.probe {

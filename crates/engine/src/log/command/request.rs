@@ -3,6 +3,7 @@
 //! The order of the fields and variants is the format on disk: only append.
 
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 /// Identifies a request. The same id with the same body gets the same answer without being carried out again; with
 /// another body it is an error.
@@ -80,7 +81,8 @@ pub enum Decision {
 }
 
 /// A person's decision about one step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Choice {
     /// Agree to an approval.
     Approve,
@@ -108,17 +110,7 @@ pub enum Choice {
 impl Choice {
     /// The choice as people type it.
     pub fn word(self) -> &'static str {
-        match self {
-            Choice::Approve => "approve",
-            Choice::Decline => "decline",
-            Choice::Finish => "finish",
-            Choice::Override => "override",
-            Choice::Skip => "skip",
-            Choice::Retry => "retry",
-            Choice::Ask => "ask",
-            Choice::Resolve(_) => "resolve",
-            Choice::Repeat { .. } => "repeat",
-        }
+        self.into()
     }
 }
 

@@ -92,7 +92,7 @@ impl Transition<'_> {
 
     /// Refuses to let the run go on without an approval, unless a person decides so who could give it. An administrator
     /// needs none of its roles.
-    pub(crate) fn check_bypass(
+    pub(super) fn check_bypass(
         &self,
         index: StepIndex,
         decision: &StepDecision<'_>,

@@ -13,7 +13,7 @@ use crate::state::State;
 
 impl State {
     /// Cancels a run. An attempt that has begun ends only when its agent proves it (rule R10).
-    pub(crate) fn cancel_run(
+    pub(super) fn cancel_run(
         &mut self,
         at: Moment,
         request: &Request,

@@ -5,7 +5,7 @@ use crate::state::State;
 
 impl State {
     /// Pauses a run: nothing new starts, and steps under way continue.
-    pub(crate) fn pause_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
+    pub(super) fn pause_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
         let run = self.run(id)?;
         if run.status == RunStatus::Paused {
             return decided(id);

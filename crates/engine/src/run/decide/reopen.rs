@@ -12,7 +12,7 @@ use crate::state::State;
 
 impl State {
     /// Continues a run that has failed. Steps that are done stay done; failed and canceled ones start over.
-    pub(crate) fn reopen_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
+    pub(super) fn reopen_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
         let run = self.run(id)?;
         if run.is_on_course() {
             return decided(id);
@@ -29,14 +29,14 @@ impl State {
     }
 
     /// Refuses to continue a failed run if its locks are held, or if an undo failed in it.
-    pub(crate) fn check_reopenable(&self, at: Moment, run: &Run) -> Result<(), Rejection> {
+    pub(super) fn check_reopenable(&self, at: Moment, run: &Run) -> Result<(), Rejection> {
         self.check_drill_may_continue(at, run)?;
         require_no_failed_undo(run, &self.plans)?;
         self.require_free_locks(at, run, "continue")
     }
 
     /// Refuses to bring an ended run back while another one holds its locks.
-    pub(crate) fn require_free_locks(&self, at: Moment, run: &Run, action: &str) -> Result<(), Rejection> {
+    pub(super) fn require_free_locks(&self, at: Moment, run: &Run, action: &str) -> Result<(), Rejection> {
         let owner = Owner { run: run.id.clone(), step: None };
         let held = self.locks.blocker(self.rules(), &run.locks, |holder| *holder == owner);
         let Some((name, lock)) = held else { return Ok(()) };

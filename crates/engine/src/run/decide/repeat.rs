@@ -12,7 +12,7 @@ use crate::run::view::summary::listed;
 impl Transition<'_> {
     /// Repeats a failed step and the steps that only it needs. For a child plan, that includes all of its steps. A run
     /// that has failed is reopened.
-    pub(crate) fn decide_repeat(
+    pub(super) fn decide_repeat(
         &mut self,
         index: StepIndex,
         decision: &StepDecision<'_>,

@@ -65,7 +65,7 @@ impl Transition<'_> {
 
     /// Whether the probe can still say that the step took effect. A step that lacks outputs did, and is meant to be
     /// repeated.
-    pub(crate) fn can_contradict(&self, index: StepIndex) -> bool {
+    pub(super) fn can_contradict(&self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
         let work = self.work(index);
         let region = state.region.as_deref().unwrap_or_default();

@@ -11,7 +11,7 @@ use crate::state::State;
 impl State {
     /// Resumes a paused run. If a failure paused it, somebody must decide about that failure first: resuming would
     /// otherwise skip it without anybody saying so.
-    pub(crate) fn resume_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
+    pub(super) fn resume_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
         let run = self.run(id)?;
         // It continues already, or has succeeded: there is nothing to decide.
         if run.is_on_course() || run.status == RunStatus::Succeeded {
@@ -52,7 +52,7 @@ impl Transition<'_> {
     }
 
     /// A failed step that pauses the run until somebody decides about it.
-    pub(crate) fn undecided_failure(&self) -> Option<StepIndex> {
+    pub(super) fn undecided_failure(&self) -> Option<StepIndex> {
         let mut failed = self.run.steps_in(Status::Failed);
         failed.find(|index| {
             let state = &self.run.steps[*index];

@@ -11,7 +11,7 @@ use crate::run::step::Status;
 
 impl Transition<'_> {
     /// Attempts a failed step again, or ends the pause before its next attempt. In a group, repeats the failed members.
-    pub(crate) fn decide_retry(
+    pub(super) fn decide_retry(
         &mut self,
         index: StepIndex,
         decision: &StepDecision<'_>,
@@ -87,7 +87,7 @@ impl Transition<'_> {
     }
 
     /// Refuses the decision if it could not change anything for the run.
-    pub(crate) fn check_decidable(
+    pub(super) fn check_decidable(
         &self,
         index: StepIndex,
         decision: &StepDecision<'_>,
@@ -97,7 +97,7 @@ impl Transition<'_> {
     }
 
     /// Refuses the decision if the run went on without the step.
-    pub(crate) fn check_still_needed(
+    pub(super) fn check_still_needed(
         &self,
         index: StepIndex,
         decision: &StepDecision<'_>,
@@ -107,7 +107,7 @@ impl Transition<'_> {
     }
 
     /// Refuses the decision if what was done for the step has been undone.
-    pub(crate) fn check_not_undone(
+    pub(super) fn check_not_undone(
         &self,
         index: StepIndex,
         decision: &StepDecision<'_>,
@@ -117,12 +117,12 @@ impl Transition<'_> {
     }
 
     /// Whether a step that this one needs is being undone, or has been.
-    pub(crate) fn depends_on_undone(&self, index: StepIndex) -> bool {
+    pub(super) fn depends_on_undone(&self, index: StepIndex) -> bool {
         self.needs(index).any(|need| self.direction(need) == Direction::Undo)
     }
 
     /// Refuses the decision if the failed undo has already been skipped.
-    pub(crate) fn require_open_undo(
+    pub(super) fn require_open_undo(
         &self,
         index: StepIndex,
         decision: &StepDecision<'_>,

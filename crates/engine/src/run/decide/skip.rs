@@ -10,7 +10,7 @@ use crate::run::step::Status;
 
 impl Transition<'_> {
     /// Lets the run continue without the step, or without its undo.
-    pub(crate) fn decide_skip(
+    pub(super) fn decide_skip(
         &mut self,
         index: StepIndex,
         decision: &StepDecision<'_>,

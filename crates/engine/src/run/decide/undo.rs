@@ -10,7 +10,7 @@ use crate::state::State;
 
 impl State {
     /// Undoes what a run did, even after it has ended.
-    pub(crate) fn undo_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
+    pub(super) fn undo_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
         let run = self.run(id)?;
         match run.status {
             RunStatus::Unwinding | RunStatus::Stuck => return decided(id),

@@ -87,7 +87,7 @@ impl Queue {
     }
 
     /// Queues a blocked step to be checked again.
-    pub(crate) fn unblock(&mut self, index: StepIndex) {
+    pub(super) fn unblock(&mut self, index: StepIndex) {
         let Some(Blocked { rank, shortage, until_ms }) = self.by_step.remove(&index) else { return };
         self.alarms.remove(&(until_ms.unwrap_or_default(), index));
         self.due.insert(rank);

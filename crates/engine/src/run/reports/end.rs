@@ -74,7 +74,7 @@ impl Transition<'_> {
     }
 
     /// Applies an outcome, as the action reported it or as `success` judged it.
-    pub(crate) fn take_outcome(&mut self, index: StepIndex, outcome: Outcome, ending: &AttemptResult) {
+    pub(super) fn take_outcome(&mut self, index: StepIndex, outcome: Outcome, ending: &AttemptResult) {
         match outcome {
             Outcome::Succeeded => {
                 if self.direction(index) == Direction::Do {

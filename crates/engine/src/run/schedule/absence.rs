@@ -12,7 +12,7 @@ const ADVICE_AFTER_MS: u64 = 30_000;
 
 impl Transition<'_> {
     /// Notes that a step waits for an agent. Returns its reason, with advice for people once it has waited too long.
-    pub(crate) fn wait_for_agent(&mut self, index: StepIndex, mut missing: NoAgent) -> Reason {
+    pub(super) fn wait_for_agent(&mut self, index: StepIndex, mut missing: NoAgent) -> Reason {
         if self.rules.records_absence() {
             let now_ms = self.now_ms();
             let known = self.run.steps[index].absence.as_deref().copied();

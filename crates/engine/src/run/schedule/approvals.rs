@@ -49,7 +49,7 @@ impl Transition<'_> {
     }
 
     /// Passes a gate that holds. For one that does not, a person must override it.
-    pub(crate) fn pass_gate(&mut self, index: StepIndex, gate: &Gate) -> Result<(), Blocker> {
+    pub(super) fn pass_gate(&mut self, index: StepIndex, gate: &Gate) -> Result<(), Blocker> {
         match self.run.steps[index].gate {
             None => return Err(Blocker::Condition),
             Some(true) => self.succeed(index, None),
@@ -87,7 +87,7 @@ impl Transition<'_> {
     }
 
     /// Ends a question whose time is over. The plan says what silence means.
-    pub(crate) fn check_approval_deadline(&mut self, index: StepIndex) {
+    pub(super) fn check_approval_deadline(&mut self, index: StepIndex) {
         let Some(deadline_ms) = self.run.steps[index].deadline_ms else { return };
         if deadline_ms > self.now_ms() {
             return self.alarm_at(deadline_ms);

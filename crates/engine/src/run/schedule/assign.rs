@@ -18,7 +18,7 @@ use crate::run::step::Attempt;
 
 impl Transition<'_> {
     /// Grants the step, or its undo, to an agent of its region.
-    pub(crate) fn grant_to_agent(&mut self, index: StepIndex) -> Result<(), Blocker> {
+    pub(super) fn grant_to_agent(&mut self, index: StepIndex) -> Result<(), Blocker> {
         match self.region(index) {
             Err(reason) => self.fail(index, reason),
             Ok(None) => self.succeed(index, None),

@@ -85,7 +85,7 @@ impl<'a> Availability<'a> {
 
     /// Whether the run itself holds what a step lacks, so that the step could not begin even if all other runs released
     /// everything.
-    pub(crate) fn is_blocked_by_itself(&self, index: StepIndex) -> bool {
+    pub(super) fn is_blocked_by_itself(&self, index: StepIndex) -> bool {
         let region = self.run.steps[index].region.as_deref();
         let is_caused_by_own_run =
             |checked: Result<(), Blocker>| checked.is_err_and(|why| why.is_caused_by_own_run());
@@ -125,7 +125,7 @@ impl<'a> Availability<'a> {
     }
 
     /// Whether an agent does the step in its current variant and direction.
-    pub(crate) fn is_done_by_agent(&self, index: StepIndex) -> bool {
+    pub(super) fn is_done_by_agent(&self, index: StepIndex) -> bool {
         let own = &scope::step(self.run, self.plans, index).work.action;
         let state = &self.run.steps[index];
         match &scope::work(self.run, self.plans, index).action {
@@ -168,7 +168,7 @@ impl<'a> Availability<'a> {
     }
 
     /// An agent of the region or, once that was declared lost, of any other. With `slots` of zero, even a busy one.
-    pub(crate) fn agent_for(&self, region: &str, slots: u32) -> Option<&'a Agent> {
+    fn agent_for(&self, region: &str, slots: u32) -> Option<&'a Agent> {
         if self.run.kind() == PlanKind::Notification {
             let own = self.agents.choose(|other| other == region, slots);
             return own.or_else(|| self.agents.choose(|other| !self.lost.contains_key(other), slots));
@@ -186,7 +186,7 @@ impl<'a> Availability<'a> {
     }
 
     /// The reason why no live agent of the region takes the step.
-    pub(crate) fn no_slot(&self, region: &str) -> Blocker {
+    pub(super) fn no_slot(&self, region: &str) -> Blocker {
         let there = self.agents.in_region(region).filter(|agent| agent.live);
         if there.clone().count() > 0 && there.clone().all(Agent::is_drained) {
             Blocker::Drained(region.to_owned())
@@ -223,7 +223,7 @@ impl<'a> Availability<'a> {
     }
 
     /// Whether any plan that contains the step limits how many steps are under way.
-    pub(crate) fn is_limited(&self, index: StepIndex) -> bool {
+    pub(super) fn is_limited(&self, index: StepIndex) -> bool {
         self.run.chain(index).any(|index| {
             let limits = scope::version(self.run, self.plans, self.run.steps[index].origin.frame).plan.limits;
             limits.parallel.is_some() || limits.per_region.is_some()
@@ -247,7 +247,7 @@ impl<'a> Availability<'a> {
     }
 
     /// Checks that the step's fan-out allows one more item at the same time.
-    pub(crate) fn check_fan_out_limit(&self, index: StepIndex) -> Result<(), Blocker> {
+    pub(super) fn check_fan_out_limit(&self, index: StepIndex) -> Result<(), Blocker> {
         let Some(fan_out) = self.run.steps[index].origin.parent else { return Ok(()) };
         let each = scope::step(self.run, self.plans, index).for_each.as_ref();
         let Some(each) = each.filter(|each| each.parallel.is_some()) else { return Ok(()) };
@@ -295,7 +295,7 @@ impl<'a> Availability<'a> {
     }
 
     /// The capacities that the plan of a frame declares.
-    pub(crate) fn capacities(&self, frame: usize) -> impl Fn(&str) -> u32 + use<'a> {
+    pub(super) fn capacities(&self, frame: usize) -> impl Fn(&str) -> u32 + use<'a> {
         let plan = &scope::version(self.run, self.plans, frame).plan;
         let is_open = plan.resources.iter().any(|resource| is_open_number(resource.capacity));
         let params = if is_open { self.run.frames[frame].params.clone() } else { BTreeMap::new() };
@@ -332,7 +332,7 @@ impl<'a> Availability<'a> {
     }
 
     /// The names of the locks that the step takes when it begins, if all of them are free.
-    pub(crate) fn locks_to_take(&self, index: StepIndex) -> Result<Vec<String>, Blocker> {
+    pub(super) fn locks_to_take(&self, index: StepIndex) -> Result<Vec<String>, Blocker> {
         let templates = &scope::step(self.run, self.plans, index).locks;
         let scope = RunScope { run: self.run, plans: self.plans, index };
         let is_child = matches!(scope::work(self.run, self.plans, index).action, Action::Child(_));

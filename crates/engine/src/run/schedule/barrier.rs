@@ -8,7 +8,7 @@ use crate::wording::Phrase;
 
 impl Transition<'_> {
     /// Ends barriers once enough of the steps that they need are done, or can no longer be.
-    pub(crate) fn check_barriers(&mut self) {
+    pub(super) fn check_barriers(&mut self) {
         for index in self.run.barriers.clone() {
             if self.is_going_forward(index) && self.run.status == RunStatus::Running {
                 self.check_barrier(index);

@@ -58,12 +58,12 @@ impl Blocker {
     }
 
     /// Whether no available agent could do it.
-    pub(crate) fn is_absence(&self) -> bool {
+    pub(super) fn is_absence(&self) -> bool {
         matches!(self, Blocker::NoAgent(_))
     }
 
     /// Whether the run waits only for something that it holds itself.
-    pub(crate) fn is_caused_by_own_run(&self) -> bool {
+    pub(super) fn is_caused_by_own_run(&self) -> bool {
         match self {
             Blocker::Limit { .. } | Blocker::Room(_) => true,
             Blocker::Held { by_itself, .. } => *by_itself,
@@ -72,7 +72,7 @@ impl Blocker {
     }
 
     /// Whether the step lacks something that steps share. It begins when its turn comes.
-    pub(crate) fn is_contention(&self) -> bool {
+    pub(super) fn is_contention(&self) -> bool {
         matches!(
             self,
             Blocker::Limit { .. }
@@ -99,7 +99,7 @@ impl Blocker {
     }
 
     /// Whether it would help if others released something.
-    pub(crate) fn is_scarcity(&self) -> bool {
+    pub(super) fn is_scarcity(&self) -> bool {
         matches!(
             self,
             Blocker::Busy(_) | Blocker::Drained(_) | Blocker::Held { .. } | Blocker::Reconciling(_)

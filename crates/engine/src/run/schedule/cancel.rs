@@ -47,7 +47,7 @@ impl Transition<'_> {
     }
 
     /// Takes back every attempt of a frame that has provably not started (rule R2).
-    pub(crate) fn withdraw_unbegun(&mut self, frame: usize, reason: &str) {
+    fn withdraw_unbegun(&mut self, frame: usize, reason: &str) {
         for index in self.run.open.clone() {
             let state = &self.run.steps[index];
             let attempt = state.current().filter(|_| state.direction == Direction::Do);

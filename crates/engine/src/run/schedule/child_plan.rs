@@ -17,7 +17,7 @@ use crate::run::step::Status;
 
 impl Transition<'_> {
     /// Begins the child plan of a step.
-    pub(crate) fn begin_child(&mut self, index: StepIndex, child: &Child) {
+    pub(super) fn begin_child(&mut self, index: StepIndex, child: &Child) {
         match self.child_frame(index, child).and_then(|frame| self.require_room_for_frame(index, frame)) {
             Err(reason) => self.fail(index, reason),
             Ok(frame) => {

@@ -19,7 +19,7 @@ pub(crate) fn deadline_ms(run: &Run, plans: &Plans, index: StepIndex) -> Option<
 
 impl Transition<'_> {
     /// Notes when the first attempt of a step with a deadline begins.
-    pub(crate) fn start_deadline(&mut self, index: StepIndex) {
+    pub(super) fn start_deadline(&mut self, index: StepIndex) {
         let now_ms = self.now_ms();
         let state = &self.run.steps[index];
         let counts = state.direction == Direction::Do && state.first_ms.is_none();
@@ -29,7 +29,7 @@ impl Transition<'_> {
     }
 
     /// Fails a step that waits for another attempt, if no time is left for one that begins in `after_ms`. True if it did.
-    pub(crate) fn ends_by_deadline(&mut self, index: StepIndex, after_ms: u64) -> bool {
+    pub(super) fn ends_by_deadline(&mut self, index: StepIndex, after_ms: u64) -> bool {
         let Some(until_ms) = deadline_ms(self.run, self.plans, index) else { return false };
         if self.now_ms() + after_ms < until_ms {
             self.alarm_at(until_ms);

@@ -170,7 +170,7 @@ impl Transition<'_> {
     }
 
     /// Reopens the newest attempt. The answer of its probe decides whether there is another one.
-    pub(crate) fn reopen_for_probe(&mut self, index: StepIndex) {
+    pub(super) fn reopen_for_probe(&mut self, index: StepIndex) {
         self.state(index).idle = false;
         let status = self.open_status(index);
         let said = self.run.steps[index].reason_text().map(Reason::Text);

@@ -51,7 +51,7 @@ impl Transition<'_> {
     }
 
     /// Carries out what the plan says about a failure.
-    pub(crate) fn apply_policy(
+    pub(super) fn apply_policy(
         &mut self,
         frame: usize,
         policy: OnFailure,
@@ -94,7 +94,7 @@ impl Transition<'_> {
     }
 
     /// Gives the child plans inside a frame the same heading.
-    pub(crate) fn set_inner_headings(&mut self, frame: usize, heading: Heading) {
+    pub(super) fn set_inner_headings(&mut self, frame: usize, heading: Heading) {
         for inner in frame + 1..self.run.frames.len() {
             let Some(parent) = self.run.frames[inner].parent else { continue };
             if !self.run.frames[inner].ended && self.run.is_within(parent, frame) {

@@ -100,7 +100,7 @@ impl Transition<'_> {
     }
 
     /// Ends a fan-out when all of its members have ended.
-    pub(crate) fn conclude_fan_out(&mut self, index: StepIndex) {
+    pub(super) fn conclude_fan_out(&mut self, index: StepIndex) {
         let members = self.run.steps[index].members.clone();
         let pending = |index: &StepIndex| !self.run.steps[*index].status.is_settled();
         let first = self.run.dirty_steps.settled_before(index).max(members.start);

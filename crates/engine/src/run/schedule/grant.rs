@@ -55,7 +55,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Whether the step's agent is checked before everything else that it needs.
-    pub(crate) fn is_agent_checked_first(&self, index: StepIndex) -> bool {
+    pub(super) fn is_agent_checked_first(&self, index: StepIndex) -> bool {
         self.rules.takes_turns() && self.available().is_done_by_agent(index)
     }
 

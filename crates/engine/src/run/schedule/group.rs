@@ -13,7 +13,7 @@ pub(crate) const MAX_DEPTH: usize = 8;
 
 impl Transition<'_> {
     /// Adds a step that waits for `unmet` others. With none, it is runnable at once.
-    pub(crate) fn add_node(&mut self, origin: Origin, unmet: usize) {
+    pub(super) fn add_node(&mut self, origin: Origin, unmet: usize) {
         let index = self.run.steps.len();
         let mut state = StepState::new(origin, unmet, self.at.index);
         state.runnable_ms = (unmet == 0).then(|| self.now_ms());

@@ -43,7 +43,7 @@ impl Transition<'_> {
     }
 
     /// Ends the process once nothing needs it, and fails the step if its attempt was lost.
-    pub(crate) fn check_lasting(&mut self, index: StepIndex) {
+    pub(super) fn check_lasting(&mut self, index: StepIndex) {
         let state = &self.run.steps[index];
         let Some(attempt) = state.current().filter(|_| state.status.is_open()) else { return };
         let agent = &attempt.instance.agent;

@@ -20,7 +20,7 @@ pub(crate) fn delayed_start_reason(wall_ms: i64) -> String {
 
 impl Transition<'_> {
     /// Gives a queued run its locks when all of them are free. True while it still waits.
-    pub(crate) fn take_queued_locks(&mut self) -> bool {
+    pub(super) fn take_queued_locks(&mut self) -> bool {
         if !self.run.queued {
             return false;
         }

@@ -42,7 +42,7 @@ impl Transition<'_> {
     }
 
     /// Settles a step that waits for a decision about its outputs, once the run ends or is undone and needs none.
-    pub(crate) fn forgo_outputs(&mut self, index: StepIndex) {
+    pub(super) fn forgo_outputs(&mut self, index: StepIndex) {
         let state = &self.run.steps[index];
         if state.status == Status::InDoubt && state.lacks_outputs() && !self.is_going_forward(index) {
             let reason = state.reason_text().map(Reason::Text);

@@ -7,7 +7,7 @@ use crate::run::step::Status;
 
 impl Transition<'_> {
     /// Decides about the objective once the recovery, or the time for it, is over.
-    pub(crate) fn check_objective(&mut self) {
+    pub(super) fn check_objective(&mut self) {
         if !self.rules.has_forecasts() || !self.run.objective.is_open() {
             return;
         }

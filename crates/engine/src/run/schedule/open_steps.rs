@@ -8,7 +8,7 @@ use crate::run::step::{Attempt, Status};
 
 impl Transition<'_> {
     /// Decides doubts, and ends waits and questions whose time is over. True if a free slot would help.
-    pub(crate) fn check_open_steps(&mut self) -> bool {
+    pub(super) fn check_open_steps(&mut self) -> bool {
         self.pass.begin_open();
         let mut is_blocked = false;
         let mut next = 0;
@@ -40,7 +40,7 @@ impl Transition<'_> {
         false
     }
 
-    pub(crate) fn check_attempt(&mut self, index: StepIndex) -> bool {
+    fn check_attempt(&mut self, index: StepIndex) -> bool {
         self.supersede_if_lost(index);
         self.explain_withheld(index);
         if self.is_lasting(index) {

@@ -17,47 +17,47 @@ pub(crate) struct Pass {
 
 impl Pass {
     /// Begins a pass over the open steps.
-    pub(crate) fn begin_open(&mut self) {
+    pub(super) fn begin_open(&mut self) {
         self.opened.clear();
         self.closed.clear();
     }
 
     /// Begins a pass over the runnable steps.
-    pub(crate) fn begin_runnable(&mut self) {
+    pub(super) fn begin_runnable(&mut self) {
         self.became_runnable.clear();
     }
 
     /// Begins a pass over the steps to be undone.
-    pub(crate) fn begin_undos(&mut self) {
+    pub(super) fn begin_undos(&mut self) {
         self.to_undo.clear();
     }
 
     /// A step has become open.
-    pub(crate) fn mark_opened(&mut self, index: StepIndex) {
+    pub(super) fn mark_opened(&mut self, index: StepIndex) {
         if !self.closed.remove(&index) {
             self.opened.insert(index);
         }
     }
 
     /// A step is no longer open.
-    pub(crate) fn mark_closed(&mut self, index: StepIndex) {
+    pub(super) fn mark_closed(&mut self, index: StepIndex) {
         if !self.opened.remove(&index) {
             self.closed.insert(index);
         }
     }
 
     /// A step has become runnable.
-    pub(crate) fn mark_runnable(&mut self, index: StepIndex) {
+    pub(super) fn mark_runnable(&mut self, index: StepIndex) {
         self.became_runnable.insert(index);
     }
 
     /// A step must be undone.
-    pub(crate) fn mark_to_undo(&mut self, index: StepIndex) {
+    pub(super) fn mark_to_undo(&mut self, index: StepIndex) {
         self.to_undo.insert(index);
     }
 
     /// Whether a step was open when the pass began; `is_open` is whether it is now.
-    pub(crate) fn was_open(&self, index: StepIndex, is_open: bool) -> bool {
+    pub(super) fn was_open(&self, index: StepIndex, is_open: bool) -> bool {
         is_open && !self.opened.contains(&index) || self.closed.contains(&index)
     }
 

@@ -70,7 +70,7 @@ impl Transition<'_> {
 
     /// Whether the effect of the step may stay while its branch is repeated, because doing it twice is harmless. It does
     /// not stay on top of something that will be undone.
-    pub(crate) fn stays_for_repetition(&self, index: StepIndex) -> bool {
+    pub(super) fn stays_for_repetition(&self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
         let around = self.run.chain(index).any(|index| self.run.steps[index].repeat_after_undo);
         around
@@ -94,7 +94,7 @@ impl Transition<'_> {
     }
 
     /// Begins the repetition once nothing of it is left to undo.
-    pub(crate) fn begin_repetition(&mut self) {
+    pub(super) fn begin_repetition(&mut self) {
         if !self.run.repeats {
             return;
         }

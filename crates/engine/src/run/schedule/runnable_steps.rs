@@ -13,7 +13,7 @@ use crate::run::step::Status;
 
 impl Transition<'_> {
     /// Grants runnable steps, the longest path to the end first. True if one lacks something that others can release.
-    pub(crate) fn grant_runnable_steps(&mut self) -> bool {
+    pub(super) fn grant_runnable_steps(&mut self) -> bool {
         self.pass.begin_runnable();
         let now_ms = self.now_ms();
         if let Some(queue) = self.run.dirty_steps.runnable_queue() {
@@ -68,7 +68,7 @@ impl Transition<'_> {
     }
 
     /// Notes whether a run that does nothing waits only for what it holds itself. Then only a person can help it.
-    pub(crate) fn note_own_blocker(&mut self) {
+    pub(super) fn note_own_blocker(&mut self) {
         if !self.rules.takes_turns() {
             return;
         }
@@ -113,7 +113,7 @@ impl Transition<'_> {
     }
 
     /// Whether an expression decides if the step, or the item, is done at all.
-    pub(crate) fn has_condition(&self, index: StepIndex) -> bool {
+    pub(super) fn has_condition(&self, index: StepIndex) -> bool {
         match self.run.steps[index].origin.item {
             None => self.step(index).when.is_some(),
             Some(_) => self.step(index).for_each.as_ref().is_some_and(|each| each.when.0.is_some()),
@@ -127,7 +127,7 @@ impl Transition<'_> {
     }
 
     /// Records why a step does not begin. True if it would help if others released something.
-    pub(crate) fn note_blocker(&mut self, index: StepIndex, blocker: &Blocker) -> bool {
+    pub(super) fn note_blocker(&mut self, index: StepIndex, blocker: &Blocker) -> bool {
         if let Blocker::Until(until_ms) = blocker {
             // The step already has the reason of its backoff, which says more.
             self.alarm_at(*until_ms);
@@ -165,7 +165,7 @@ impl Transition<'_> {
 
 /// Whether other runs can release what is lacking. A step at a limit of its own run may also lack something that others
 /// hold. Whether the run is woken must not depend on which of the two was noticed first.
-pub(crate) fn is_scarcity(shortage: &Shortage, rules: Rules) -> bool {
+pub(super) fn is_scarcity(shortage: &Shortage, rules: Rules) -> bool {
     match shortage.lacks {
         Lack::Slot | Lack::Agent(_) | Lack::Units { .. } | Lack::Lock(_) => true,
         Lack::Limit { .. } | Lack::Room(_) => rules.takes_turns(),

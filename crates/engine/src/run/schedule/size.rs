@@ -15,14 +15,14 @@ use crate::run::step::StepState;
 
 impl Transition<'_> {
     /// Returns the size of a step's texts, unless they are too large. Nothing may build them before this check.
-    pub(crate) fn check_step_size(&self, index: StepIndex) -> Result<usize, String> {
+    pub(super) fn check_step_size(&self, index: StepIndex) -> Result<usize, String> {
         RunScope { run: self.run, plans: self.plans, index }.check_size(self.rules)
     }
 
     /// Requires that the run can keep so many more bytes for a step. An undo always has room.
     ///
     /// Call it only for a step that would begin or end now. Members differ in how often they look at one that waits.
-    pub(crate) fn require_room(&mut self, index: StepIndex, bytes: usize) -> Result<(), String> {
+    pub(super) fn require_room(&mut self, index: StepIndex, bytes: usize) -> Result<(), String> {
         if self.direction(index) == Direction::Undo {
             return Ok(());
         }
@@ -30,7 +30,7 @@ impl Transition<'_> {
     }
 
     /// What new steps of these sizes add to the run. Stops counting once they cannot fit.
-    pub(crate) fn planned_bytes(&self, mut sizes: impl Iterator<Item = usize>) -> usize {
+    pub(super) fn planned_bytes(&self, mut sizes: impl Iterator<Item = usize>) -> usize {
         if !self.rules.limits_sizes() {
             return 0;
         }

@@ -10,7 +10,7 @@ use crate::run::step::Status;
 
 impl Transition<'_> {
     /// Applies a plan's policy for failures when its timeout has expired.
-    pub(crate) fn check_plan_timeouts(&mut self) {
+    pub(super) fn check_plan_timeouts(&mut self) {
         let mut expired = Vec::new();
         while let Some((known_ms, frame)) = self.run.dirty_steps.take_timeout() {
             let Some(until_ms) = self.timeout_of(frame) else { continue };
@@ -66,7 +66,7 @@ impl Transition<'_> {
     }
 
     /// Gives up an optional step that no agent could do within its timeout, unless the step is in doubt.
-    pub(crate) fn give_up_optional(&mut self, index: StepIndex) {
+    pub(super) fn give_up_optional(&mut self, index: StepIndex) {
         let state = &self.run.steps[index];
         let undecided = !matches!(state.status, Status::Waiting | Status::Running);
         // Silence must not unblock dependent steps, because it does not prove that nothing happens in the region.
@@ -88,7 +88,7 @@ impl Transition<'_> {
         self.fail(index, format!("no agent in {region} could be reached within its timeout"));
     }
 
-    pub(crate) fn begin_wait(&mut self, index: StepIndex, wait_ms: u64) {
+    pub(super) fn begin_wait(&mut self, index: StepIndex, wait_ms: u64) {
         let until_ms = self.now_ms() + self.duration_ms(index, wait_ms);
         self.state(index).not_before_ms = until_ms;
         self.alarm_at(until_ms);
@@ -97,7 +97,7 @@ impl Transition<'_> {
     }
 
     /// Ends a `wait` when its time is over.
-    pub(crate) fn check_wait(&mut self, index: StepIndex) {
+    pub(super) fn check_wait(&mut self, index: StepIndex) {
         if self.check_expectation(index) {
             return;
         }

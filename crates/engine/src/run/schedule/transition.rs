@@ -228,7 +228,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Marks a step as runnable: everything that it needs is done.
-    pub(crate) fn mark_runnable(&mut self, rank: Rank) {
+    pub(super) fn mark_runnable(&mut self, rank: Rank) {
         if self.run.runnable.insert(rank) {
             if let Some(queue) = self.run.dirty_steps.runnable_queue() {
                 queue.add(rank);
@@ -259,7 +259,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Marks a step as done, which includes skipped and failed optional ones. Steps that need it may become runnable.
-    pub(crate) fn mark_done(&mut self, index: StepIndex) {
+    pub(super) fn mark_done(&mut self, index: StepIndex) {
         if std::mem::replace(&mut self.state(index).done, true) {
             return;
         }
@@ -279,7 +279,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Takes back [`Self::mark_done`]. Steps that need this one, and have not begun, wait for it again.
-    pub(crate) fn mark_left_to_do(&mut self, index: StepIndex) {
+    pub(super) fn mark_left_to_do(&mut self, index: StepIndex) {
         if !std::mem::replace(&mut self.state(index).done, false) {
             return;
         }
@@ -369,7 +369,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Releases the step's locks.
-    pub(crate) fn unlock(&mut self, index: StepIndex) {
+    pub(super) fn unlock(&mut self, index: StepIndex) {
         let owner = self.owner(Some(index));
         let locks = std::mem::take(&mut self.state(index).locks);
         self.locks.release(&locks, &owner);
@@ -384,7 +384,7 @@ impl<'a> Transition<'a> {
     }
 
     /// The status of a step in its current direction between two attempts.
-    pub(crate) fn idle_status(&self, index: StepIndex) -> Status {
+    pub(super) fn idle_status(&self, index: StepIndex) -> Status {
         match self.direction(index) {
             Direction::Do => Status::Waiting,
             Direction::Undo => Status::Undoing,

@@ -41,7 +41,7 @@ impl Transition<'_> {
     }
 
     /// Undoes what was done for this step alone.
-    pub(crate) fn unwind_branch(&mut self, index: StepIndex) {
+    pub(super) fn unwind_branch(&mut self, index: StepIndex) {
         let origin = self.run.steps[index].origin.clone();
         let first = self.run.frames[origin.frame].first;
         let branch = self.version(origin.frame).graph.branch_of(origin.definition);
@@ -50,7 +50,7 @@ impl Transition<'_> {
     }
 
     /// Marks a step for undo.
-    pub(crate) fn mark_for_undo(&mut self, index: StepIndex) {
+    pub(super) fn mark_for_undo(&mut self, index: StepIndex) {
         // Steps without an effect are marked as well, because the order of the undos goes through them.
         let state = self.state(index);
         if state.status != Status::Undone {
@@ -81,7 +81,7 @@ impl Transition<'_> {
     }
 
     /// Checks the undos that may have waited for this step: those of what it needed, and of what contains it.
-    pub(crate) fn check_undos_around(&mut self, index: StepIndex) {
+    pub(super) fn check_undos_around(&mut self, index: StepIndex) {
         if self.run.undoing.is_empty() {
             return;
         }
@@ -95,7 +95,7 @@ impl Transition<'_> {
     }
 
     /// Continues every undo that can continue. True if one needs something that others hold.
-    pub(crate) fn continue_undos(&mut self) -> bool {
+    pub(super) fn continue_undos(&mut self) -> bool {
         self.pass.begin_undos();
         let now_ms = self.now_ms();
         if let Some(queue) = self.run.dirty_steps.undo_queue() {
@@ -183,7 +183,7 @@ impl Transition<'_> {
         self.dependents(index).all(clear)
     }
 
-    pub(crate) fn begin_undo(&mut self, index: StepIndex) {
+    pub(super) fn begin_undo(&mut self, index: StepIndex) {
         if self.stays_for_repetition(index) {
             self.end_undo(index);
             return;
@@ -305,14 +305,14 @@ impl Transition<'_> {
     }
 
     /// Records that the undo failed for good. Only a person can decide how the run continues.
-    pub(crate) fn fail_undo(&mut self, index: StepIndex, reason: Reason) {
+    pub(super) fn fail_undo(&mut self, index: StepIndex, reason: Reason) {
         self.set_status(index, Status::UndoFailed, Some(reason));
         self.record(Event::UndoFailed { step: self.name(index), reason: self.reason_text(index) });
     }
 
     /// Marks the run as stuck while an undo waits for a person. If only a branch is being undone, the run is stuck only
     /// when nothing else moves.
-    pub(crate) fn update_stuck(&mut self) {
+    pub(super) fn update_stuck(&mut self) {
         let whole = self.run.heading() == Heading::Unwinding;
         let hangs = |index: &StepIndex| {
             let state = &self.run.steps[*index];

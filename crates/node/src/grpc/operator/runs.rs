@@ -11,6 +11,7 @@ use baton_api::{
     ListRunsResponse, StartRunRequest, StartRunResponse,
 };
 use baton_engine::command::{Mode, Request as By};
+use baton_engine::plans::{PlanKind, check_start};
 use baton_engine::run::Run;
 use baton_engine::stamp::utc;
 use baton_engine::{Answer, Batch, Command, State};

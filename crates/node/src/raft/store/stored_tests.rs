@@ -21,7 +21,7 @@ use baton_engine::step::{Direction, Outcome, ProbeAnswer};
 use baton_engine::{Command, Reply, Stamp, scope};
 use baton_plan::automation::Kind;
 use baton_plan::since::Rules;
-use baton_plan::stored::{NEWEST, Since};
+use baton_plan::stored::NEWEST;
 use baton_plan::{CheckedDocument, builtin, check_automation, check_document};
 
 use super::*;
@@ -201,9 +201,9 @@ impl Writer {
             outputs: [("seconds".to_owned(), "12".to_owned())].into(),
             stdout: format!("{step} wrote this"),
             stderr: format!("{step} warned"),
-            lacks: Since(None),
-            timed_out: Since(outcome == Outcome::Unknown),
-            footprint: Since(Some(Box::new(Footprint {
+            lacks: None,
+            timed_out: outcome == Outcome::Unknown,
+            footprint: Some(Box::new(Footprint {
                 cpu_ms: 120,
                 peak_memory_kib: 4096,
                 read_kib: 8,

@@ -7,20 +7,19 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use baton_engine::plans::PlanKind;
+use baton_engine::readiness::{CheckResult, Scenario, Survey};
 use baton_engine::{Command, State};
-use baton_engine::automations::is_part;
-use baton_engine::effect::readiness::{Scenario, Survey};
-use baton_engine::readiness::CheckResult;
 use tokio::time::{Instant, sleep};
 
-use crate::clock::wall_ms;
-use crate::locks::lock;
-use crate::raft::Cluster;
 use self::answers::Answers;
 use self::outlooks::ForecastCache;
 use super::forecasts::run_low_priority;
 use super::schedule::{LastCheck, RegularCheck, Schedule};
 use super::term::LeaderTerm;
+use crate::clock::wall_ms;
+use crate::locks::lock;
+use crate::raft::Cluster;
 
 /// How many plans are checked together.
 pub(crate) const MAX_PLANS: usize = 8;
@@ -84,12 +83,15 @@ fn due_plans(state: &State, term: &LeaderTerm, began_ms: u64) -> Vec<(String, u6
     if !state.rules().checks_readiness() || state.run_that_pauses_checks().is_some() {
         return Vec::new();
     }
-    let checks = state.plans.iter().filter(|(name, _)| !is_part(name)).filter_map(|(name, history)| {
-        let newest = history.version(None)?;
-        let interval_ms = newest.plan.ready_interval_ms()?;
-        let first_ms = newest.registered.stamp.time_ms.max(began_ms) + SETTLE_MS.min(interval_ms);
-        Some((name.clone(), RegularCheck { version: newest.version.into(), first_ms, interval_ms }))
-    });
+    let checks =
+        state.plans.iter().filter(|(name, _)| PlanKind::of(name) == PlanKind::Registered).filter_map(
+            |(name, history)| {
+                let newest = history.version(None)?;
+                let interval_ms = newest.plan.ready_interval_ms()?;
+                let first_ms = newest.registered.stamp.time_ms.max(began_ms) + SETTLE_MS.min(interval_ms);
+                Some((name.clone(), RegularCheck { version: newest.version.into(), first_ms, interval_ms }))
+            },
+        );
     let due = lock(&term.readiness.schedule).poll(&checks.collect(), term.clock.now().time_ms);
     due.into_iter()
         .filter(|(plan, _)| state.run_that_pauses_check_of(plan).is_none())

@@ -240,11 +240,9 @@ fn read(body: &[u8]) -> Result<Option<Arc<Run>>, codec::Error> {
 fn digest(run: &Run) -> u64 {
     let checksum = Checksum::default().numbers(&[run.number, run.changed]);
     let checksum = match run.timeline.last() {
-        Some(TimelineEntry { digest: 0, at, .. }) => checksum.text(&run.salt).numbers(&[
-            at.index,
-            at.stamp.time_ms,
-            at.stamp.wall_ms.cast_unsigned(),
-        ]),
+        Some(TimelineEntry { digest: 0, at, .. }) => {
+            checksum.text(&run.salt).numbers(&[at.index, at.stamp.time_ms, at.stamp.wall_ms.cast_unsigned()])
+        }
         Some(last) => checksum.numbers(&[1, last.digest]),
         None => checksum.numbers(&[0]),
     };
