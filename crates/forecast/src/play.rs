@@ -14,7 +14,7 @@ use baton_engine::step::{Direction, Outcome, ProbeAnswer, Status, StepState};
 use baton_engine::{Batch, Command, Effect, Evaluation, Stamp, State, scope};
 use baton_plan::params::is_region;
 use baton_plan::plan::{Action, Plan};
-use baton_plan::stored::{NEWEST, Since};
+use baton_plan::stored::NEWEST;
 
 use crate::duration::Trial;
 use crate::history::scaled;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use baton_engine::command::{AgentInstance, Join, Mode, Request};
 use baton_engine::{Batch, Command, Stamp, State};
 use baton_forecast::{Changes, Effort, Forecast, History, PastRun, Setup, Tasks, forecast, forecast_run};
-use baton_plan::stored::{NEWEST, Since};
+use baton_plan::stored::NEWEST;
 
 fn setup(spec: &str) -> Setup {
     let text = format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: shop}}\nspec:\n{spec}");

@@ -12,7 +12,7 @@ use crate::state::State;
 impl State {
     /// Refuses a drill while an alert fires that would stop it.
     pub(crate) fn require_no_stopping_alert(&self, at: Moment, plan: &str) -> Result<(), Rejection> {
-        let Some(name) = PlanKind::Drill.file(&plan) else { return Ok(()) };
+        let Some(name) = PlanKind::Drill.file(plan) else { return Ok(()) };
         let Ok(one) = self.registered(Kind::Drill, name) else { return Ok(()) };
         let Automation::Drill(drill) = &one.automation else { return Ok(()) };
         let mut firing = self.automations.alerts.all_firing(at.stamp.time_ms);
@@ -35,7 +35,7 @@ impl State {
     ) {
         let stopped = self.automations.drills_stopped_by(labels);
         let stopped = stopped.filter(|(_, drill)| !spared_plans.contains(&drill.target));
-        let plans: Vec<_> = stopped.map(|(name, _)| PlanKind::Drill.plan(&name)).collect();
+        let plans: Vec<_> = stopped.map(|(name, _)| PlanKind::Drill.plan(name)).collect();
         let runs = self.active_ids(|run| plans.contains(&run.plan));
         runs.iter().for_each(|run| self.cancel_unasked(at, run, true, "a signal stops the drill"));
     }

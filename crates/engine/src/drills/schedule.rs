@@ -110,7 +110,7 @@ impl State {
             return FiringResult::Held(format!("{} is a real run of the plan", run.id));
         }
         let request = Request::new(&format!("drill-{name}-{}", at.index), &format!("drill {name}"));
-        let plan = PlanKind::Drill.plan(&name);
+        let plan = PlanKind::Drill.plan(name);
         let salt = self.automations.salt(Kind::Drill, name, at);
         let mode = if drill.graceful { Mode::Graceful } else { Mode::Ungraceful };
         let params = BTreeMap::new();

@@ -97,7 +97,7 @@ impl State {
 
     /// Ends the watch of a trigger that has fired, was changed, or may not fire any more.
     pub(crate) fn end_watch(&mut self, at: Moment, name: &str) {
-        let plan = PlanKind::Watch.plan(&name);
+        let plan = PlanKind::Watch.plan(name);
         for run in self.active_ids(|run| run.plan == plan) {
             self.cancel_unasked(at, &run, false, "the watch is over");
         }

@@ -239,10 +239,10 @@ impl<'a> Transition<'a> {
 
     /// Takes back [`Self::mark_runnable`].
     fn clear_runnable(&mut self, rank: Rank) {
-        if self.run.runnable.remove(&rank) {
-            if let Some(queue) = self.run.dirty_steps.runnable_queue() {
-                queue.remove(rank);
-            }
+        if self.run.runnable.remove(&rank)
+            && let Some(queue) = self.run.dirty_steps.runnable_queue()
+        {
+            queue.remove(rank);
         }
     }
 

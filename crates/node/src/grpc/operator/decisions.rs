@@ -6,7 +6,6 @@ use baton_engine::run::Run;
 use baton_engine::{Command, State, scope};
 use baton_identity::accept::Caller;
 use baton_plan::since;
-use baton_plan::stored::Since;
 use tonic::{Code, Status};
 
 use super::runs::require_run;

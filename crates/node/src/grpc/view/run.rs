@@ -2,14 +2,12 @@
 
 use baton_api as api;
 use baton_engine::event::{Event, TimelineEntry};
-use baton_engine::forecast::{DurationRange, Forecast, Objective};
+use baton_engine::forecast::{DurationRange, Forecast};
 use baton_engine::locks::Owner;
 use baton_engine::run::Run;
 use baton_engine::summary::Summary;
 use baton_engine::trace::trace_id;
 use baton_engine::{State, scope};
-use baton_plan::automation::Drill;
-use baton_plan::plan::Plan;
 use serde_json::json;
 
 use super::{datasets, shared, step};

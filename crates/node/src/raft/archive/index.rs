@@ -129,7 +129,6 @@ fn split(id: &str) -> Option<(&str, usize)> {
 #[cfg(test)]
 mod tests {
     use baton_engine::stamp::Moment;
-    use baton_plan::stored::Since;
 
     use super::*;
 

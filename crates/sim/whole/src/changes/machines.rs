@@ -119,9 +119,9 @@ impl Hosts {
     }
 
     pub(super) fn execute_orders(&mut self, sim: &mut Sim<'_>) {
-        let changed = std::mem::take(&mut self.machines.borrow_mut().changed);
+        let changed = std::mem::take(&mut self.machines.0.borrow_mut().changed);
         for id in changed {
-            let is_on = self.machines.borrow().power[&id] == Power::On;
+            let is_on = self.machines.0.borrow().power[&id] == Power::On;
             if self.known.insert(id) {
                 self.add_host(sim, id);
             }
@@ -143,7 +143,7 @@ impl Hosts {
             async move {
                 let ended =
                     baton_node::serve(config, platform, listen().await?, std::future::pending()).await;
-                if !machines.borrow().leaving.contains(&id) {
+                if !machines.0.borrow().leaving.contains(&id) {
                     return Err(format!("member {id} ended, and nobody had removed it: {ended:?}").into());
                 }
                 machines.scrap(id);
