@@ -108,9 +108,10 @@ pub(crate) struct GrantSubject {
 /// plan.
 fn parse_plan_filter(text: &str) -> Result<String, String> {
     let name = text.strip_suffix('*').unwrap_or(text);
-    match text.is_empty() || name.contains(['*', ',', ' ']) {
-        true => Err("give one plan name, or a prefix such as 'shop-*'; repeat the command for more".into()),
-        false => Ok(text.to_owned()),
+    if text.is_empty() || name.contains(['*', ',', ' ']) {
+        Err("give one plan name, or a prefix such as 'shop-*'; repeat the command for more".into())
+    } else {
+        Ok(text.to_owned())
     }
 }
 

@@ -343,9 +343,10 @@ fn read_settings(file: &std::path::Path) -> Result<Settings, Failure> {
 
 /// Accepts only names that people can read and type.
 fn parse_agent_name(text: &str) -> Result<String, &'static str> {
-    match (1..=200).contains(&text.len()) && text.trim() == text && !text.contains(is_terminal_control) {
-        true => Ok(text.to_owned()),
-        false => Err("a name must have 1 to 200 printable characters and must not start or end with a space"),
+    if (1..=200).contains(&text.len()) && text.trim() == text && !text.contains(is_terminal_control) {
+        Ok(text.to_owned())
+    } else {
+        Err("a name must have 1 to 200 printable characters and must not start or end with a space")
     }
 }
 

@@ -81,13 +81,14 @@ pub(crate) struct RegionSettled {
 
 impl Data for RegionSettled {
     fn table(&self) -> String {
-        match self.lost {
-            true => format!(
+        if self.lost {
+            format!(
                 "region {0} is declared lost: its running steps are treated as ended. If it comes back: baton region \
                  restore {0}\n",
                 self.region
-            ),
-            false => format!("region {} is back in service\n", self.region),
+            )
+        } else {
+            format!("region {} is back in service\n", self.region)
         }
     }
 

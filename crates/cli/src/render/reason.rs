@@ -9,11 +9,10 @@ use super::{printable, span};
 pub(crate) fn status_details(run: &RunView, branch: &Branch<'_>) -> String {
     let step = branch.step;
     let mut words: Vec<String> = branch.progress().into_iter().collect();
-    match step.waits_for_locks.is_empty() {
-        true => words.extend(reason(branch).map(printable)),
-        false => {
-            words.extend(step.waits_for_locks.iter().map(|lock| format!("waits for {}", describe_lock(lock))))
-        }
+    if step.waits_for_locks.is_empty() {
+        words.extend(reason(branch).map(printable));
+    } else {
+        words.extend(step.waits_for_locks.iter().map(|lock| format!("waits for {}", describe_lock(lock))));
     }
     if step.status() == StepStatus::AwaitingApproval {
         words.extend(step.approval.as_ref().and_then(approval_progress));

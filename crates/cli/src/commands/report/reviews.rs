@@ -89,10 +89,12 @@ pub(super) async fn run(arguments: ReviewsArgs) -> Result<Exit, Failure> {
     let is_overdue = unreviewed.iter().any(|run| run.overdue);
     let is_unreadable = reviews.iter().any(|review| !review.problems.is_empty());
     output::print(&ReviewSummary { reviews, unreviewed }, query.output)?;
-    let message = match strict {
-        true if is_unreadable => "an action may be late; the warnings say what cannot be read",
-        true if is_late || is_overdue => "an action is late, or a review is overdue",
-        _ => return Ok(Exit::Done),
+    let message = if strict && is_unreadable {
+        "an action may be late; the warnings say what cannot be read"
+    } else if strict && (is_late || is_overdue) {
+        "an action is late, or a review is overdue"
+    } else {
+        return Ok(Exit::Done);
     };
     Err(Failure::new(Exit::InvalidPlan, message))
 }

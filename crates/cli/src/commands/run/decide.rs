@@ -316,10 +316,7 @@ async fn decide_all(
         }
     }
     output::print(&DecidedRuns { runs: answers }, output)?;
-    match refused.is_empty() {
-        true => Ok(Exit::Done),
-        false => Err(Failure::refused(refused.join("\n"))),
-    }
+    if refused.is_empty() { Ok(Exit::Done) } else { Err(Failure::refused(refused.join("\n"))) }
 }
 
 /// A canceled or undone run may still wait for running steps or for a person. Prints what to do next in that case.
@@ -327,11 +324,12 @@ fn print_next_steps(run: &RunView, format: Format) {
     if format != Format::Table || run.has_ended() {
         return;
     }
-    match run.needs_operator {
-        true => advice(run).iter().for_each(stderr::print_line),
-        false => {
-            stderr::print_line(format!("it has not ended yet; follow it with: baton run watch {}", run.run))
+    if run.needs_operator {
+        for line in advice(run) {
+            stderr::print_line(line);
         }
+    } else {
+        stderr::print_line(format!("it has not ended yet; follow it with: baton run watch {}", run.run));
     }
 }
 
