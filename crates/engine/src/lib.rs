@@ -4,61 +4,74 @@
 //! no clock, no randomness and no logging: time arrives with each batch as a [`Stamp`], identity with each command, and
 //! all members that apply the same log hold the same state.
 //!
+//! `apply` hands each command to the folder of its feature. That folder has the feature's part of the [`State`] and its
+//! rules. The lifecycle of runs calls a feature at a few named places, and knows nothing else of it.
+//!
 //! | folder | decides or holds |
 //! |---|---|
-//! | [`log`] | what the log and the timeline can say: commands, events, rejections |
-//! | [`state`] | what every coordinator holds: runs, steps, agents, locks, plans |
-//! | [`index`] | derived data that makes the state fast; neither stored nor compared |
-//! | [`apply`] | what each command checks and changes, one file per command |
-//! | [`schedule`] | what happens next in a run: grants, retries, doubts, undos, ends |
-//! | [`effect`] | what agents and the leader should be doing now, read off the state |
-//! | [`leader`] | the leader's rules beside the state: leases, sessions, contacts between regions, outages |
-//! | [`view`] | what people are shown: summaries, choices, durations |
+//! | [`log`] | the vocabulary of the log and the timeline: commands, events, rejections |
+//! | [`run`] | the lifecycle of runs and steps: starts, reports, decisions, scheduling, views |
+//! | [`agents`] | agents, their sessions and leases, and the choice of an agent |
+//! | [`plans`] | registered plans, limits of size, retention |
+//! | [`regions`] | silence, isolation and the loss of regions |
+//! | `drills` | drills, their faults and checks, and their schedule |
+//! | `triggers` | alerts, triggers and notifications |
+//! | [`automations`] | the register of triggers, drills, datasets and receivers |
+//! | [`data`] | datasets, their copies and their loss |
+//! | [`readiness`] | whether a plan would work now |
+//! | [`restore`] | epochs, and the reconciliation with agents after a restore |
+//! | [`access`] | roles, accounts and the audit |
+//! | [`cluster`] | terms, the cluster version, and requests that are applied once |
+//! | [`effect`] | the present work of agents and the leader, derived from the state |
+//! | [`legacy`] | sentences that older cluster versions stored, and the values that they mean |
 //!
 //! | question | where it is answered |
 //! |---|---|
-//! | Which commands exist, and from which cluster version? | `log/command`; their parts and answers in the folder of that name |
-//! | Which changes can a run make, and when? | `schedule/transition`; `settle` applies them after every command |
-//! | When are a step's `needs` met? | `mark_done` in `schedule/transition` |
-//! | May a step begin whose needs are met? | `schedule/grant`, `availability` |
-//! | Which agent gets a step? | `choose` in `state/agents`, among those that `schedule/wanted_agents` allows |
-//! | What if no agent is there? | `schedule/absence` |
-//! | How do fan-outs, child plans, barriers and approvals work? | `schedule/fan_out`, `child_plan`, `barrier`, `approvals` |
-//! | How is a run named, and when is a start refused? | `apply/start_run` |
-//! | How large may a command, a step and a run be? | `log/command/size`, `state/size`; `schedule/size`, `index/run_size` |
-//! | Who gets a lock? | `state/locks`; for a run `apply/start_run`, for a queued run or a step `schedule/limits` |
-//! | Which waiting run gets a free slot? | `schedule/wake` |
-//! | Where is a fencing token made? | `next_token` in `schedule/transition`; its upper bits in `state/epoch` |
-//! | Which environment variables does a step get? | `effect/environment` |
-//! | What follows when an attempt ends, or a step fails? | `apply/report`, `schedule/failure` |
-//! | What becomes of an attempt without an answer? | `schedule/doubt` |
-//! | In which order are steps undone or repeated? When does a run end? | `schedule/unwind`, `repeat`, `conclude` |
-//! | What does a person's decision do? | `apply/decide`, one file for each |
-//! | Which decisions is a person offered? Does a run need a person? | `view/choices`; `view/summary` |
-//! | What does a pause or a cancellation take back? | `schedule/cancel` |
-//! | When do the steps of `finally` start? | `apply/finally` |
-//! | Who may approve a step, or let a run go on without an approval? | `apply/decide/approve`; `state/bypass` |
-//! | When is a step attempted again, and when does it time out? | `schedule/retry`, `timeout`, `deadline` |
-//! | How long did a recovery take, and is its objective met? | `view/recovery`, `state/run_clock`; `schedule/objective` |
-//! | When does a step with `lasts` end? What ends a fault? | `schedule/lasting`, `apply/faults` |
-//! | Why is a repeated request done only once? | `apply_once` in `apply`, `state/requests` |
-//! | What happens when an agent joins, or its lease has expired? | `apply/join_agent`, `expire_agent` |
-//! | When does a lease expire? | `leader/leases` |
-//! | When does a region count as silent, and when is it isolated without a person? | `state/contacts`, `schedule/isolation` |
-//! | What follows when a person declares a region lost? | `apply/declare_lost` |
-//! | What fires a trigger? Why does a repeated alert fire only once? | `apply/automation/alert`; `silence` and `watch` beside it |
-//! | When does a trigger start a run, ask, or hold back? | `apply/automation/fire`, `held` |
-//! | When is a notification sent? | `apply/automation/notify` |
-//! | How are roles kept and changed? What is in the audit? | `state/access`, `apply/change_access`; `apply/audit` |
-//! | What must be checked to know that a plan would work, and what do the answers mean? | [`effect::readiness`] |
-//! | What would a copy of a dataset lose? When does its home move? | `view/data`, `state/datasets`, `apply/automation/dataset` |
-//! | When does a drill start, and what does it check while it runs? | `apply/automation/drill`, `schedule/drill_checks` |
-//! | When does a drill that succeeded not count? | `view/missed_fault` |
-//! | What does a step mean in its plan, item and direction? | `state/scope` |
-//! | What does a restored cluster ask its agents, and what follows from the answers? | `state/reconciliation`; `schedule/reconcile` |
-//! | Which runs leave the state, and which are deleted? | `state/archivable`, `retention` |
+//! | Which commands exist, and from which cluster version? | `log/command`; `log/command_version` |
 //! | From which cluster version does a rule apply? | [`baton_plan::since`] |
-//! | What must hold in every state? | [`invariants`]; `tests/interactions/*.txt` has examples as scripts |
+//! | Which changes can a run make, and when? | `run/schedule/transition`; `settle` applies them after every command |
+//! | When are a step's `needs` met? | `mark_done` in `run/schedule/transition` |
+//! | May a step begin whose needs are met? | `run/schedule/grant`, `availability` |
+//! | Which agent gets a step? | `choose` in `agents/state`, among those that `agents/wanted` allows |
+//! | What if no agent is there? | `run/schedule/absence`; `agents/missing` |
+//! | Why is a step waiting, skipped or stopped? | `run/reason` |
+//! | How do fan-outs, child plans, barriers and approvals work? | `run/schedule/fan_out`, `child_plan`, `barrier`, `approvals` |
+//! | How is a run named, and when is a start refused? | `run/start` |
+//! | How large may a command, a step and a run be? | `log/command_size`, `plans/size_limits`; `run/size`, `run/schedule/size` |
+//! | Who gets a lock? | `run/locks`; for a run `run/start`, for a queued run or a step `run/schedule/limits` |
+//! | Which waiting run gets a free slot? | `run/schedule/wake` |
+//! | Where is a fencing token made? | `next_token` in `run/schedule/transition`; its upper bits in `restore/epoch` |
+//! | Which environment variables does a step get? | `effect/environment` |
+//! | What follows when an attempt ends, or a step fails? | `run/reports/end`, `run/schedule/failure` |
+//! | What becomes of an attempt without an answer? | `run/schedule/doubt` |
+//! | In which order are steps undone or repeated? When does a run end? | `run/schedule/unwind`, `repeat`, `conclude` |
+//! | What does a person's decision do? | `run/decide`, one file for each |
+//! | Which decisions is a person offered? Does a run need a person? | `run/view/choices`; `run/view/summary` |
+//! | What does a pause or a cancellation take back? | `run/schedule/cancel` |
+//! | When do the steps of `finally` start, and under which id? | `run/finally`; `run/finally_id` |
+//! | Who may approve a step, or let a run go on without an approval? | `run/decide/approve`, `bypass` |
+//! | When is a step attempted again, and when does it time out? | `run/schedule/retry`, `timeout`, `deadline` |
+//! | How long did a recovery take, and is its objective met? | `run/view/recovery`, `run/clock`; `run/schedule/objective` |
+//! | When does a step with `lasts` end? What ends a fault? | `run/schedule/lasting`; `drills/faults` |
+//! | What does a step mean in its plan, item and direction? | `run/scope` |
+//! | Which runs leave the state, and which are deleted? | `run/archivable`; `plans/retention` |
+//! | Why is a repeated request done only once? | `cluster/once`, `cluster/requests` |
+//! | What happens when an agent joins, or its lease has expired? | `agents/join`, `agents/expire` |
+//! | When does a lease expire? | `agents/leases` |
+//! | When does a region count as silent, and when is it isolated without a person? | `regions/contacts`, `regions/isolation` |
+//! | Why is a region not isolated yet? | `regions/objection`, `regions/caveat` |
+//! | What follows when a person declares a region lost? | `regions/declare_lost` |
+//! | What fires a trigger? Why does a repeated alert fire only once? | `triggers/alerts`; `silence` and `watch` beside it |
+//! | When does a trigger start a run, ask, or hold back? | `triggers/fire`, `held` |
+//! | When is a notification sent? | `triggers/notify` |
+//! | How are roles kept and changed? What is in the audit? | `access/state`, `access/change`; `access/audit` |
+//! | What must be checked to know that a plan would work, and what do the answers mean? | `readiness/survey`, `readiness/judge` |
+//! | What would a copy of a dataset lose? When does its home move? | `data/copies`; `data/record` |
+//! | When does a drill start, and what does it check while it runs? | `drills/schedule`, `drills/checks` |
+//! | What does a drill do when a real run starts? | `drills/real_runs`, `drills/give_way` |
+//! | When does a drill that succeeded not count? | `drills/missed_fault` |
+//! | What does a restored cluster ask its agents, and what follows from the answers? | `restore/state`; `restore/reconcile` |
+//! | What must hold in every state? | [`invariants`]; `tests/laws` has the laws, and `tests/interactions` examples as scripts |
 
 pub mod access;
 pub mod agents;

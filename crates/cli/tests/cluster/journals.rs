@@ -63,7 +63,7 @@ fn a12_another_cluster_refuses_an_agent_and_its_steps_continue() {
     let (mut own, other) = (Cluster::start(&WEST, SHORT_LEASES), Cluster::start(&[], ""));
     let run = own.start_classes_and_wait();
     own.restart_agent_with("west-1", "--servers", &other.servers());
-    assert_run_blocked(&other, "west-1 came and was turned away: its journal belongs to the cluster");
+    assert_run_blocked(&other, "west-1 was refused: its journal belongs to the cluster");
     own.release("go");
     own.restart_agent_with("west-1", "--servers", &own.servers());
     own.assert_classes_succeeded(&run);

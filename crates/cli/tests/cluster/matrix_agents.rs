@@ -160,7 +160,7 @@ fn a09_a_copied_agent_is_refused_while_the_first_lives_and_while_its_steps_are_u
     let shown = cluster.wait_for_classes(&run, ["running", "in_doubt", "in_doubt", "in_doubt"]);
     assert!(text(&shown["steps"][3], "reason").contains("fell silent"), "{shown}");
     cluster.wait_until("the copy to be refused again", || {
-        cluster.log("agent-copy").contains("from another place")
+        cluster.log("agent-copy").contains("from another host")
     });
     cluster.start_agent("west-1");
     cluster.release("go");

@@ -77,7 +77,7 @@ impl Frame {
 /// One execution of a plan version.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
-    /// The plan's name and a number; after a restore, with the epoch in between. For `finally`, see `apply/finally`.
+    /// The plan's name and a number; after a restore, with the epoch in between. For `finally`, see `run/finally_id`.
     pub id: String,
     /// Its position in the order of all starts.
     pub number: u64,

@@ -514,6 +514,9 @@ fn every_event(version: u32) -> Vec<Event> {
         events.push(event!(DataMoved, data: s("orders"), from: s("east"), to: s("west"), loss_ms: Some(400), objective_ms: Some(5000)));
         events.push(event!(StepReady, step, lasts_ms: 9));
     }
+    if version >= 4 {
+        events.push(event!(FinallyRefused, plan: s("finally:site"), reason));
+    }
     events
 }
 
