@@ -11,7 +11,7 @@ mod text;
 use baton_plan::stored::NEWEST;
 use serde::{Deserialize, Serialize};
 
-pub use generate::{generate, generate_in};
+pub use generate::{FIRST_SEED_WITH_UPGRADES, generate, generate_in};
 
 /// A complete schedule.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct Script {
 pub struct Setting {
     /// The seed for everything that the script does not fix.
     pub seed: u64,
-    /// The cluster version. Members and agents behave like the releases of that version.
+    /// The cluster version at the start. Members and agents behave like the releases of the current version.
     #[serde(default = "newest")]
     pub cluster_version: u32,
     /// The number of coordinators.
@@ -273,6 +273,8 @@ pub enum Op {
     Restore { region: String },
     /// The capacity of a resource is set. Without `units`, the plans decide it again.
     SetCapacity { resource: String, units: Option<u32> },
+    /// The cluster version is raised, unless it is the newest.
+    Upgrade,
 }
 
 /// How a person resolves a step.

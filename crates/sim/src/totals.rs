@@ -21,6 +21,8 @@ pub struct Totals {
     pub once_repeated: u64,
     pub runs: u64,
     pub doubts: u64,
+    /// Runs that were active when the cluster version was raised.
+    pub upgraded_runs: u64,
 }
 
 impl Totals {
@@ -36,6 +38,7 @@ impl Totals {
         self.once_repeated += other.once_repeated;
         self.runs += other.runs;
         self.doubts += other.doubts;
+        self.upgraded_runs += other.upgraded_runs;
     }
 }
 

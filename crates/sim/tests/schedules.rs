@@ -4,6 +4,7 @@ use std::path::Path;
 use std::{fs, thread};
 
 use baton_plan::stored::NEWEST;
+use baton_sim::script::FIRST_SEED_WITH_UPGRADES;
 use baton_sim::{Script, Summary, generate, play, play_range, shrink};
 
 const SCHEDULES: u64 = 10_000;
@@ -41,6 +42,15 @@ fn no_law_is_broken_with_lasts_or_finally() {
         }
         assert_eq!(summary.totals.schedules, 500);
     }
+}
+
+#[test]
+fn no_law_is_broken_when_the_version_is_raised_during_runs() {
+    let summary = play_range(FIRST_SEED_WITH_UPGRADES..FIRST_SEED_WITH_UPGRADES + 500, None, 1);
+    if let Some((seed, violation)) = summary.violations.first() {
+        panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
+    }
+    assert!(summary.totals.upgraded_runs >= 250, "only {} runs were upgraded", summary.totals.upgraded_runs);
 }
 
 /// A seed always gives the same trace, byte for byte.

@@ -8,7 +8,11 @@ use crate::world::{Client, World};
 
 /// Checks an answer that a client has received.
 pub(crate) fn check_answer(world: &mut World, client: usize, answer: &Answer) {
-    let Client { id, answer: before, .. } = &world.clients[client];
+    let Client { id, command, answer: before, .. } = &world.clients[client];
+    // It has no request id, and therefore no receipt.
+    if matches!(command, Command::RaiseVersion { .. }) {
+        return;
+    }
     let receipt = world.applied_log.state.requests.receipt(id).map(|receipt| receipt.answer);
     let what = match before {
         _ if receipt.as_ref() != Some(answer) => {

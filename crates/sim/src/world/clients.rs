@@ -6,6 +6,7 @@ use baton_engine::step::{Direction, Status};
 use baton_engine::{Command, Rejection, Reply, scope};
 use baton_plan::plan::Plan;
 use baton_plan::problem;
+use baton_plan::stored::NEWEST;
 
 use super::proposal::{Caller, ProposalResult};
 use super::{Order, ScheduledEvent, World};
@@ -181,6 +182,9 @@ impl World {
             Op::Restore { region } => Command::RestoreRegion { request, region: region.clone(), reason },
             Op::SetCapacity { resource, units } => {
                 Command::SetCapacity { request, resource: resource.clone(), capacity: *units, reason }
+            }
+            Op::Upgrade => {
+                Command::RaiseVersion { to: NEWEST.min(self.applied_log.state.rules().version() + 1) }
             }
             other => {
                 let Some((run, decision)) = self.pick_decision(other) else { return };

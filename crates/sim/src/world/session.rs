@@ -5,7 +5,6 @@ use baton_engine::agents::leases::{Renewal, ReplacedLease};
 use baton_engine::agents::session::{Dispatcher, join_command, stop_abandoned};
 use baton_engine::command::{AttemptKey, Join};
 use baton_engine::{Command, Effect, Rejection};
-use baton_plan::since::Rules;
 
 use super::convert::{assignment_down, key_down, key_up, recount_up, report_up};
 use super::proposal::{Caller, ProposalResult};
@@ -139,6 +138,7 @@ impl World {
         }
         ids.into_iter().for_each(|other| self.close_session(member, other));
         let recount = self.leader_state(member).reconciliation.wants(&join.instance);
+        let dispatcher = Dispatcher::new(self.leader_state(member).rules().version());
         let Some(leader) = self.members[member].leader_term.as_mut() else { return };
         let session = Session {
             place,
@@ -147,7 +147,7 @@ impl World {
             stage: Stage::Greeted,
             must_recount: recount,
             waiting: Vec::new(),
-            dispatcher: Dispatcher::new(self.script.world.cluster_version),
+            dispatcher,
         };
         leader.sessions.insert(id, session);
         let term = leader.term;
@@ -269,7 +269,7 @@ impl World {
             Up::Goodbye => {
                 let instance = self.session(member, id).map(|session| session.join.instance.clone());
                 self.close_session(member, id);
-                let notes = Rules::of(self.script.world.cluster_version).doubts_silence()
+                let notes = self.leader_state(member).rules().doubts_silence()
                     && !self.is_sabotaged(Sabotage::ForgetGoodbyes);
                 if let Some(instance) = instance.filter(|_| notes) {
                     self.propose(member, Command::StopAgent { instance }, Caller::Nobody);

@@ -154,7 +154,11 @@ impl World {
                 leader_term.stale_state = Some(self.applied_log.state.clone());
             }
         }
+        let version = self.applied_log.state.rules().version();
         let replies = entry.batch.as_ref().map(|batch| self.applied_log.state.apply(index as u64, batch));
+        if self.applied_log.state.rules().version() != version {
+            self.totals.upgraded_runs += self.applied_log.state.active.len() as u64;
+        }
         self.applied_log.entries.push(Arc::clone(&entry));
         self.applied_log.replies.push(replies.unwrap_or_default());
         if let Some(batch) = &entry.batch {
