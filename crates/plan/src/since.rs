@@ -177,4 +177,6 @@ changes! {
     WHOLE_CHILD_PLANS = 4 => runs_whole_child_plans;
     /// A registered drill has the objective of its plan, and counts for that plan. An undo cannot miss an objective.
     CREDITED_DRILLS = 4 => credits_drills;
+    /// A plan that was escalated while it failed does the steps of the new mode when it is retried.
+    ESCALATED_RETRIES = 4 => escalates_retries;
 }

@@ -22,13 +22,10 @@ impl State {
         if !before.reconciles_finally() && self.rules().reconciles_finally() {
             self.reconciliation.finally_named_from = Some(at.index);
         }
-        if self.rules() != before {
-            // A member that restarts builds its indexes under the new rules, and all others must agree with it.
+        // New rules can change steps that wait, and members differ in when they would look at those again.
+        if self.rules() != before && self.rules().types_causes() {
             self.rebuild_indexes();
-            // New rules can change steps that wait, and members differ in when they would look at those again.
-            if self.rules().types_causes() {
-                self.continue_active_runs(at);
-            }
+            self.continue_active_runs(at);
         }
         Ok(Answer::Done)
     }

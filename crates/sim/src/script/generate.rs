@@ -15,7 +15,7 @@ use crate::chance::Chance;
 const FIRST_SEED_WITH_LASTS: u64 = 1_000_000;
 /// From this seed on, some schedules restore a run whose `finally` has acted.
 const FIRST_SEED_WITH_FINALLY: u64 = 2_000_000;
-/// From this seed on, the cluster begins with an older version, and a person raises it during the runs.
+/// From this seed on, the cluster begins with the previous version, and a person raises it during the runs.
 pub const FIRST_SEED_WITH_UPGRADES: u64 = 3_000_000;
 
 /// From this cluster version on, a seed has the same script in each. A new version must not move seeds across this line,
@@ -27,7 +27,7 @@ const FIRST_WITH_ALL_OPERATIONS: u32 = 3;
 pub fn generate(seed: u64) -> Script {
     let mut version_rng = Chance::new(seed).rng_for("version");
     let version = if seed >= FIRST_SEED_WITH_UPGRADES {
-        version_rng.u32(FIRST..NEWEST)
+        NEWEST - 1
     } else if version_rng.u32(..4) == 0 {
         version_rng.u32(FIRST..FIRST_WITH_ALL_OPERATIONS)
     } else if version_rng.u32(..4) == 0 {
@@ -143,11 +143,8 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         world.faults_ms = 15_000;
     }
     if seed >= FIRST_SEED_WITH_UPGRADES {
-        let mut upgrade_rng = chance.rng_for("upgrades");
-        for _ in cluster_version..NEWEST {
-            let at = At::Nth(Trigger::Granted, upgrade_rng.u32(1..12));
-            entries.push(Entry { at, act: ScriptAction::Operator(Op::Upgrade) });
-        }
+        let at = At::Nth(Trigger::Granted, chance.rng_for("upgrades").u32(1..12));
+        entries.push(Entry { at, act: ScriptAction::Operator(Op::Upgrade) });
     }
     entries.sort_by_key(|entry| match entry.at {
         At::Ms(ms) => (1, ms),

@@ -59,7 +59,10 @@ impl Transition<'_> {
                 self.succeed(index, Some(format!("overridden by {}", decision.operator_and_reason()).into()));
             }
             (Action::Gate(_), Choice::Decline) => self.decline(index, decision),
-            _ => return Err(decision.refused(&format!("it is {kind}"))),
+            _ => {
+                let refusal = decision.refused(&format!("it is {kind}"));
+                return Err(name_earlier_decision(self.run, decision.step, refusal));
+            }
         }
         Ok(())
     }

@@ -108,7 +108,7 @@ impl Transition<'_> {
     }
 
     /// Whether only the earlier mode left the step out. What a person skipped stays so.
-    fn was_skipped_by_mode(&self, index: StepIndex) -> bool {
+    pub(crate) fn was_skipped_by_mode(&self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
         let step = self.step(index);
         let by_condition =
@@ -125,7 +125,7 @@ impl Transition<'_> {
     }
 
     /// Does a step that the earlier mode left out. If something that needs it has begun, the step would come too late.
-    fn reopen_skipped(&mut self, index: StepIndex) {
+    pub(crate) fn reopen_skipped(&mut self, index: StepIndex) {
         let has_begun = |index: StepIndex| {
             let state = &self.run.steps[index];
             !matches!(state.status, Status::Waiting | Status::Skipped | Status::Canceled)

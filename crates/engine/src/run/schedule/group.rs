@@ -84,7 +84,7 @@ impl Transition<'_> {
 
     /// Lets the failed and canceled steps among these start over.
     pub(crate) fn reopen_members(&mut self, members: std::ops::Range<StepIndex>) {
-        for member in members {
+        for member in members.clone() {
             let state = &self.run.steps[member];
             // What is repeated with its branch begins when nothing of it is left to undo.
             if !matches!(state.status, Status::Failed | Status::Canceled)
@@ -94,6 +94,12 @@ impl Transition<'_> {
                 continue;
             }
             if !state.members.is_empty() { self.reopen_group(member) } else { self.start_over(member) }
+        }
+        // An escalation begins nothing in a plan that is failing, so it takes effect now.
+        for member in members {
+            if self.rules.escalates_retries() && self.was_skipped_by_mode(member) {
+                self.reopen_skipped(member);
+            }
         }
     }
 
