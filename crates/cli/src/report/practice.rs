@@ -63,7 +63,9 @@ impl Practice {
         took.sort_unstable();
         let objective_ms = plan.recovery.rto_ms();
         // A run that a person undid without a failure does not count.
-        let judged: Vec<_> = counted.filter(|run| run.recovery.over || has_failed(run)).collect();
+        let judged: Vec<_> = counted
+            .filter(|run| has_failed(run) || run.recovery.over && run.status() != RunStatus::Undone)
+            .collect();
         let meets = |run: &RunView| {
             run.recovery.over && objective_ms.is_some_and(|most_ms| run.recovery.elapsed_ms <= most_ms)
         };
@@ -174,7 +176,7 @@ mod tests {
         let plan = baton_plan::check(plan).unwrap().plan;
         let run = |status: &str, since_outage_ms| RunView {
             status: status.into(),
-            recovery: Recovery { elapsed_ms: 1000, since_outage_ms, over: status == "succeeded", stop: None },
+            recovery: Recovery { elapsed_ms: 1000, since_outage_ms, over: status != "failed", stop: None },
             steps: Vec::new(),
             ..running()
         };

@@ -127,6 +127,11 @@ impl Run {
         Some((scope::version(self, plans, 0).step(Drill::PLAN_STEP)?, plan))
     }
 
+    /// The plan as its steps know it. For a registered drill, that is the plan that it drills.
+    pub(crate) fn started_plan(&self) -> &str {
+        self.drilled.as_ref().unwrap_or(&self.plan)
+    }
+
     /// Whether this cancellation of a drill came from the recovery that it expects. The start of that run ends the step
     /// `expect` in the same log entry.
     pub fn was_canceled_for_expected_recovery(&self, cancel: &TimelineEntry) -> bool {

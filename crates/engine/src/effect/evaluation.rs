@@ -131,7 +131,7 @@ fn facts(scope: &RunScope<'_>, subject: Subject, rules: Rules) -> Facts {
         run: [
             text("id", &run.id),
             text("mode", mode_word(mode(run, index))),
-            text("plan", &run.plan),
+            text("plan", run.started_plan()),
             text("operator", &run.operator),
             text("drill", if run.drill { "true" } else { "false" }),
             text(

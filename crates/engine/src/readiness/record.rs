@@ -39,11 +39,7 @@ impl State {
     /// Remembers when a plan was last practised, and whether it met its objective.
     pub(crate) fn note_outcome(&mut self, run: &Run, at: Moment) {
         if run.objective == Objective::Missed {
-            self.readiness
-                .plans
-                .entry(run.drilled.as_ref().unwrap_or(&run.plan).clone())
-                .or_default()
-                .missed += 1;
+            self.readiness.plans.entry(run.started_plan().to_owned()).or_default().missed += 1;
         }
         if run.status != RunStatus::Succeeded
             || run.kind().is_internal()

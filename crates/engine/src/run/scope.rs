@@ -260,7 +260,7 @@ fn run_field(run: &Run, mode: Mode, field: RunField) -> String {
         RunField::Id => run.id.clone(),
         RunField::Mode => mode_word(mode).into(),
         RunField::Drill => run.drill.to_string(),
-        RunField::Plan => run.plan.clone(),
+        RunField::Plan => run.started_plan().to_owned(),
         RunField::Operator => run.operator.clone(),
         RunField::Status | RunField::Reason | RunField::Failed => String::new(),
     }

@@ -2,11 +2,11 @@
 
 use baton_plan::plan::StepIndex;
 
-use crate::log::{Event, RunStatus};
+use crate::log::{Event, Moment, RunStatus};
 use crate::plans::versions::Plans;
 use crate::run::forecast::Objective;
 use crate::run::scope;
-use crate::run::state::Run;
+use crate::run::state::{Heading, Run};
 
 /// The duration of a recovery.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +53,7 @@ impl Run {
             let is_done = |event: &Event| matches!(event, Event::StepSucceeded { step, .. } | Event::StepSkipped { step, .. } if step == stop);
             self.timeline.iter().rfind(|entry| is_done(&entry.event)).map(|entry| entry.at)
         });
+        let stopped = stopped.or_else(|| self.success_before_undo());
         let until_ms = stopped.or(self.ended).map_or(now_ms, |at| at.stamp.time_ms);
         let outages_ms = self.outages_ms(stopped.map_or(u64::MAX, |at| at.index));
         let elapsed =
@@ -62,5 +63,15 @@ impl Run {
             is_over: stopped.is_some() || stop.is_none() && self.status == RunStatus::Succeeded,
             stop,
         }
+    }
+
+    /// When a run succeeded that is undone later. The undo does not change how long the recovery took.
+    fn success_before_undo(&self) -> Option<Moment> {
+        if self.objective.is_open() || self.heading() != Heading::Unwinding {
+            return None;
+        }
+        let is_success =
+            |event: &Event| matches!(event, Event::RunEnded { status: RunStatus::Succeeded, .. });
+        self.timeline.iter().rfind(|entry| is_success(&entry.event)).map(|entry| entry.at)
     }
 }
