@@ -74,8 +74,7 @@ fn require<W, V: FromWire<W>>(field: Option<W>, what: &str) -> Result<V, Error> 
     field.map(view).ok_or_else(|| Error::Other(text()))
 }
 
-pub(crate) fn plan_list(mut answer: api::ListPlansResponse) -> PlanList {
-    answer.plans.retain(|plan| !legacy::is_internal_plan(&plan.name));
+pub(crate) fn plan_list(answer: api::ListPlansResponse) -> PlanList {
     view(answer)
 }
 

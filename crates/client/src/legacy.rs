@@ -87,10 +87,10 @@ mod tests {
     }
 
     #[test]
-    fn internal_plans_are_not_listed() {
+    fn the_plan_of_a_registered_drill_is_listed() {
         let plans =
             ["drill:cut", "shop"].map(|name| api::PlanSummary { name: name.into(), ..Default::default() });
         let list = convert::plan_list(api::ListPlansResponse { plans: plans.into(), ..Default::default() });
-        assert_eq!(list.plans.iter().map(|plan| &plan.plan).collect::<Vec<_>>(), ["shop"]);
+        assert_eq!(list.plans.iter().map(|plan| &plan.plan).collect::<Vec<_>>(), ["drill:cut", "shop"]);
     }
 }

@@ -129,11 +129,12 @@ fn a_drill_passes_if_it_makes_way_for_the_recovery_that_it_expects() {
     assert_eq!(verdict_after(&["drill", "stop", "it"]), "stopped");
     assert_eq!(verdict_after(&["signal", "send", "Down"]), "passed");
 
-    for command in [&["plan", "list"][..], &["ready"], &["report", "objectives"]] {
-        let list = cluster.baton(&[command, &["-o", "json"]].concat()).json();
-        let mut plans = list["plans"].as_array().expect("plans").iter();
-        assert!(plans.all(|one| one["plan"] == "cut" || one["plan"] == "shop"), "{list:#}");
-    }
+    let lists_drill = |command: &[&str]| {
+        let list = cluster.json(command);
+        list["plans"].as_array().expect("plans").iter().any(|one| one["plan"] == "drill:it")
+    };
+    assert!(lists_drill(&["plan", "list"]), "released programs find a drill's plan there");
+    assert!(!lists_drill(&["ready"]));
 }
 
 #[test]

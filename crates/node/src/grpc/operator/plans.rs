@@ -75,7 +75,7 @@ impl OperatorService {
     pub(super) async fn handle_list_plans(&self, request: ListPlansRequest) -> Handled<ListPlansResponse> {
         let revision = self.revision(request.stale).await?;
         self.cluster.read(|state| {
-            let plans = state.plans.iter().filter(|(name, _)| PlanKind::of(name) == PlanKind::Registered);
+            let plans = state.plans.iter().filter(|(name, _)| !PlanKind::of(name).is_internal());
             let readiness = &state.readiness;
             let newest = plans.filter_map(|(name, history)| {
                 Some(view::plan(history, history.version(None)?, readiness.plans.get(name)))
