@@ -12,7 +12,7 @@ use serde_json::Value;
 
 /// Where a work can be written.
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Place {
+enum WorkPosition {
     Steps,
     Finally,
     Undo,
@@ -21,23 +21,33 @@ enum Place {
     InModeInFinally,
 }
 
-const PLACES: [Place; 6] =
-    [Place::Steps, Place::Finally, Place::Undo, Place::InMode, Place::UndoInFinally, Place::InModeInFinally];
+const PLACES: [WorkPosition; 6] = [
+    WorkPosition::Steps,
+    WorkPosition::Finally,
+    WorkPosition::Undo,
+    WorkPosition::InMode,
+    WorkPosition::UndoInFinally,
+    WorkPosition::InModeInFinally,
+];
 
 /// A plan in which the step `it` does this work. Step `maybe` can fail, and step `login` has the secret `TOKEN`.
-fn source(place: Place, work: &str) -> String {
-    let it = match place {
-        Place::Steps | Place::Finally => work.to_owned(),
-        Place::Undo | Place::UndoInFinally => {
+fn source(position: WorkPosition, work: &str) -> String {
+    let it = match position {
+        WorkPosition::Steps | WorkPosition::Finally => work.to_owned(),
+        WorkPosition::Undo | WorkPosition::UndoInFinally => {
             format!("command: [true], idempotent: true, timeout: 1m, undo: {{{work}}}")
         }
-        Place::InMode | Place::InModeInFinally => format!("noop: {{}}, inMode: {{ungraceful: {{{work}}}}}"),
+        WorkPosition::InMode | WorkPosition::InModeInFinally => {
+            format!("noop: {{}}, inMode: {{ungraceful: {{{work}}}}}")
+        }
     };
     let steps = format!("{{name: maybe, optional: true, noop: {{}}}}, {{name: it, needs: [maybe], {it}}}");
     let login =
         "{name: login, idempotent: true, timeout: 1m, command: {run: x, secrets: {TOKEN: 'env:TOKEN'}}}";
-    let sections = match place {
-        Place::Steps | Place::Undo | Place::InMode => format!("steps: [{login}, {steps}]"),
+    let sections = match position {
+        WorkPosition::Steps | WorkPosition::Undo | WorkPosition::InMode => {
+            format!("steps: [{login}, {steps}]")
+        }
         _ => format!("steps: [{login}], finally: [{steps}]"),
     };
     format!(
@@ -46,8 +56,8 @@ fn source(place: Place, work: &str) -> String {
     )
 }
 
-fn checked(place: Place, work: &str) -> Checked {
-    check(&source(place, work)).unwrap_or_else(|problems| panic!("{place:?}, {work}: {problems:#?}"))
+fn checked(position: WorkPosition, work: &str) -> Checked {
+    check(&source(position, work)).unwrap_or_else(|problems| panic!("{position:?}, {work}: {problems:#?}"))
 }
 
 /// The keys of a work that is valid in every place.
@@ -81,13 +91,13 @@ fn works() -> impl Strategy<Value = String> {
 }
 
 /// The codes of the findings about `it`, without those that do not apply in this place.
-fn findings(checked: &Checked, place: Place) -> BTreeSet<&'static str> {
-    let exempt: &[&str] = match place {
-        Place::Steps | Place::InMode => &[],
+fn findings(checked: &Checked, position: WorkPosition) -> BTreeSet<&'static str> {
+    let exempt: &[&str] = match position {
+        WorkPosition::Steps | WorkPosition::InMode => &[],
         // `finally` is not on the critical path, and is not undone with the run.
-        Place::Finally | Place::InModeInFinally => &["B202", "B204"],
+        WorkPosition::Finally | WorkPosition::InModeInFinally => &["B202", "B204"],
         // The step itself has the estimate and the undo. An undo promotes only after the new primary was undone.
-        Place::Undo | Place::UndoInFinally => &["B101", "B202", "B204"],
+        WorkPosition::Undo | WorkPosition::UndoInFinally => &["B101", "B202", "B204"],
     };
     let of_step = checked.findings.iter().filter(|finding| finding.step.as_deref() == Some("it"));
     of_step.map(|finding| finding.code).filter(|code| !exempt.contains(code)).collect()
@@ -116,14 +126,14 @@ proptest! {
 
     #[test]
     fn a_work_means_the_same_in_every_place(work in works(), other in works()) {
-        let (model, other_model) = (checked(Place::Steps, &work), checked(Place::Steps, &other));
+        let (model, other_model) = (checked(WorkPosition::Steps, &work), checked(WorkPosition::Steps, &other));
         let growth = |old: &Plan, new: &Plan| size_and_secrets(new).0.wrapping_sub(size_and_secrets(old).0);
-        for place in PLACES {
-            let (here, other_here) = (checked(place, &work), checked(place, &other));
-            prop_assert_eq!(findings(&here, place), findings(&model, place), "{:?}", place);
-            prop_assert_eq!(size_and_secrets(&here.plan).1, size_and_secrets(&model.plan).1, "{:?}", place);
-            prop_assert_eq!(growth(&here.plan, &other_here.plan), growth(&model.plan, &other_model.plan), "{:?}", place);
-            prop_assert_eq!(changes(&here.plan, &other_here.plan), changes(&model.plan, &other_model.plan), "{:?}", place);
+        for position in PLACES {
+            let (here, other_here) = (checked(position, &work), checked(position, &other));
+            prop_assert_eq!(findings(&here, position), findings(&model, position), "{:?}", position);
+            prop_assert_eq!(size_and_secrets(&here.plan).1, size_and_secrets(&model.plan).1, "{:?}", position);
+            prop_assert_eq!(growth(&here.plan, &other_here.plan), growth(&model.plan, &other_model.plan), "{:?}", position);
+            prop_assert_eq!(changes(&here.plan, &other_here.plan), changes(&model.plan, &other_model.plan), "{:?}", position);
         }
     }
 }
@@ -131,8 +141,8 @@ proptest! {
 /// The roles that a registration needs come from this list.
 #[test]
 fn a_child_plan_is_listed_or_refused_in_every_place() {
-    let children = PLACES.map(|place| {
-        let plan = check(&source(place, "plan: pay")).ok()?.plan;
+    let children = PLACES.map(|position| {
+        let plan = check(&source(position, "plan: pay")).ok()?.plan;
         Some(plan.child_plans().cloned().collect::<Vec<_>>().join(" "))
     });
     assert_eq!(children.each_ref().map(Option::as_deref), [Some("pay"), Some("pay"), None, None, None, None]);
@@ -140,12 +150,12 @@ fn a_child_plan_is_listed_or_refused_in_every_place() {
 
 #[test]
 fn finally_has_the_warnings_of_steps() {
-    let warnings = |place| {
-        let warnings = checked(place, "command: x, idempotent: true, timeout: 1s, estimate: 1m").warnings;
+    let warnings = |position| {
+        let warnings = checked(position, "command: x, idempotent: true, timeout: 1s, estimate: 1m").warnings;
         warnings.into_iter().map(|warning| warning.message).collect::<Vec<_>>()
     };
-    assert_eq!(warnings(Place::Steps).len(), 1);
-    assert_eq!(warnings(Place::Finally), warnings(Place::Steps));
+    assert_eq!(warnings(WorkPosition::Steps).len(), 1);
+    assert_eq!(warnings(WorkPosition::Finally), warnings(WorkPosition::Steps));
 }
 
 #[test]

@@ -6,8 +6,8 @@ use baton_client::view::{Direction, RunStatus, RunView, StepStatus, StepView};
 use owo_colors::OwoColorize;
 
 use crate::render::{
-    Look, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, approval_progress, is_notable, printable, reason_suffix,
-    remaining_effects, run_badge, span,
+    MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, StatusStyle, approval_progress, is_notable, printable,
+    reason_suffix, remaining_effects, run_badge, span,
 };
 
 /// The changes from `known` to `next`; the whole state if nothing was known.
@@ -39,7 +39,7 @@ pub(crate) fn changes(known: Option<&RunView>, next: &RunView) -> Vec<String> {
     for ((parent, status), count) in alike {
         if count > MAX_SIMILAR_STEPS {
             let of = parent.as_ref().map(|parent| format!(" of {}", printable(parent))).unwrap_or_default();
-            let (glyph, colour) = StepStatus::from_name(status).look();
+            let (glyph, colour) = StepStatus::from_name(status).glyph_and_colour();
             let word = format!("{glyph} {} more{of}", count - MAX_SIMILAR_STEPS);
             lines.push(format!("{} {status}", word.style(colour)));
         }

@@ -4,7 +4,7 @@ use baton_client::view::{RunView, StepStatus, StepView};
 use owo_colors::{OwoColorize, Style};
 
 use super::changes::lost_notice;
-use crate::render::{Branch, Look, objective_warning, printable, span, status_details, tree};
+use crate::render::{Branch, StatusStyle, objective_warning, printable, span, status_details, tree};
 
 /// The size of the terminal.
 #[derive(Debug, Clone, Copy)]

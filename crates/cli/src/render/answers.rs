@@ -5,7 +5,7 @@ use owo_colors::OwoColorize;
 use serde::Serialize;
 
 use super::reason::approval_count;
-use super::{Look, printable, reason_suffix};
+use super::{StatusStyle, printable, reason_suffix};
 use crate::output::Data;
 
 impl Data for StartedRun {

@@ -3,7 +3,7 @@
 use baton_client::view::{Direction, RunStatus, RunView, StepStatus, StepView};
 use owo_colors::Style;
 
-use super::{Look, printable};
+use super::{StatusStyle, printable};
 
 /// The number of steps that are named.
 const MAX_NAMES: usize = 20;
@@ -38,5 +38,5 @@ pub(crate) fn remaining_effects(run: &RunView) -> Option<String> {
 /// The glyph and colour of a run. An undone run with remaining effects does not look successful.
 pub(crate) fn run_badge(run: &RunView) -> (&'static str, Style) {
     let has_remains = run.status() == RunStatus::Undone && !run.steps_without_undo().is_empty();
-    if has_remains { RunStatus::Canceled.look() } else { run.status().look() }
+    if has_remains { RunStatus::Canceled.glyph_and_colour() } else { run.status().glyph_and_colour() }
 }

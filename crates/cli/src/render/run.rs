@@ -9,8 +9,8 @@ use owo_colors::{OwoColorize, Style};
 use super::reason::{describe_lock, status_details};
 use super::tree::{Line, fold};
 use super::{
-    Branch, Cell, Look, Table, advice, footprint, forecast, format_promotion, printable, reason_suffix,
-    remaining_effects, remaining_time, run_badge, span, tree,
+    Branch, Cell, StatusStyle, Table, advice, footprint, forecast, format_promotion, printable,
+    reason_suffix, remaining_effects, remaining_time, run_badge, span, tree,
 };
 use crate::output::Data;
 

@@ -2,7 +2,7 @@
 
 use baton_client::view::{RunList, RunSummary};
 
-use super::{Cell, Look, Table, or_dash};
+use super::{Cell, StatusStyle, Table, or_dash};
 use crate::output::Data;
 
 /// The status, and whether it is a drill.

@@ -6,20 +6,20 @@ use owo_colors::Style;
 use crate::output::terminal::is_terminal_control;
 
 /// How a status is shown: a glyph for terminals without colour, and a colour.
-pub(crate) trait Look: Copy {
-    fn look(self) -> (&'static str, Style);
+pub(crate) trait StatusStyle: Copy {
+    fn glyph_and_colour(self) -> (&'static str, Style);
 
     fn glyph(self) -> &'static str {
-        self.look().0
+        self.glyph_and_colour().0
     }
 
     fn colour(self) -> Style {
-        self.look().1
+        self.glyph_and_colour().1
     }
 }
 
-impl Look for StepStatus {
-    fn look(self) -> (&'static str, Style) {
+impl StatusStyle for StepStatus {
+    fn glyph_and_colour(self) -> (&'static str, Style) {
         match self {
             Self::Succeeded | Self::Undone => ("✓", Style::new().green()),
             Self::Failed | Self::UndoFailed => ("✗", Style::new().red()),
@@ -34,8 +34,8 @@ impl Look for StepStatus {
     }
 }
 
-impl Look for RunStatus {
-    fn look(self) -> (&'static str, Style) {
+impl StatusStyle for RunStatus {
+    fn glyph_and_colour(self) -> (&'static str, Style) {
         let like = match self {
             Self::Succeeded | Self::Undone => StepStatus::Succeeded,
             Self::Failed => StepStatus::Failed,
@@ -45,7 +45,7 @@ impl Look for RunStatus {
             Self::Canceled => StepStatus::Canceled,
             _ => StepStatus::Other,
         };
-        like.look()
+        like.glyph_and_colour()
     }
 }
 

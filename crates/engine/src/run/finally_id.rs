@@ -51,10 +51,10 @@ pub(crate) fn followed(id: &str) -> Option<&str> {
 
 /// Whether two runs of `finally` follow the same plan of the same run, at any of its ends.
 pub(crate) fn are_related(one: &str, other: &str) -> bool {
-    fn places(id: &str) -> impl Iterator<Item = Option<&str>> {
+    fn plan_path(id: &str) -> impl Iterator<Item = Option<&str>> {
         id.split('~').map(|part| part.split('.').next())
     }
-    places(one).eq(places(other))
+    plan_path(one).eq(plan_path(other))
 }
 
 /// What the ids that cluster version 2 gave to all runs of one plan's `finally` have in common. `None` for any other run.

@@ -6,17 +6,17 @@ mod world;
 
 use baton_engine::readiness::Scenario;
 use generate::Case;
-use world::{Observed, Way, World};
+use world::{Observed, StartedAs, World};
 
 const SEEDS: u64 = 400;
 
 /// Plays every case both ways, and returns what the plans did by themselves.
-fn compare(alone: Way, other: Way, adjust: impl Fn(&mut Observed)) -> Vec<Observed> {
+fn compare(alone: StartedAs, other: StartedAs, adjust: impl Fn(&mut Observed)) -> Vec<Observed> {
     let mut observed = Vec::new();
     let mut differences = Vec::new();
     for seed in 0..SEEDS {
         let case = Case::new(seed);
-        let [mut expected, mut actual] = [alone, other].map(|way| World::play(&case, way));
+        let [mut expected, mut actual] = [alone, other].map(|started_as| World::play(&case, started_as));
         adjust(&mut expected);
         adjust(&mut actual);
         if expected != actual {
@@ -47,7 +47,7 @@ fn assert_covered(observed: &[Observed], parts: &[&str]) {
 #[test]
 fn a_plan_does_the_same_by_itself_and_as_the_only_child_of_another() {
     // The objective of a child plan does not apply, and `plan check` says so.
-    let observed = compare(Way::Alone, Way::Child, |observed| observed.record = None);
+    let observed = compare(StartedAs::Alone, StartedAs::Child, |observed| observed.record = None);
     let ends = ["tidy succeeded", "tidy failed", "tidy undone", "tidy canceled"];
     assert_covered(&observed, &ends);
     assert_covered(&observed, &["probe power-off", "isolate region", "in_doubt", "undo s", "shop-lock"]);
@@ -55,13 +55,13 @@ fn a_plan_does_the_same_by_itself_and_as_the_only_child_of_another() {
 
 #[test]
 fn a_registered_drill_does_the_same_as_a_drill_of_its_plan() {
-    let observed = compare(Way::Drill, Way::RegisteredDrill, |_| ());
+    let observed = compare(StartedAs::Drill, StartedAs::RegisteredDrill, |_| ());
     assert_covered(&observed, &["tidy succeeded", "tidy failed", "missed: 1", "last_drill_ms: Some"]);
 }
 
 #[test]
 fn restarts_of_agents_and_coordinators_change_nothing() {
-    let observed = compare(Way::Alone, Way::WithRestarts, |_| ());
+    let observed = compare(StartedAs::Alone, StartedAs::WithRestarts, |_| ());
     assert_covered(&observed, &["probe power-off", "in_doubt", "undo s"]);
 }
 

@@ -20,7 +20,7 @@ const ROUNDS: u64 = 60;
 
 /// How the plan is started.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Way {
+pub(crate) enum StartedAs {
     Alone,
     Child,
     Drill,
@@ -101,14 +101,14 @@ impl World {
             .unwrap();
     }
 
-    pub(crate) fn play(case: &Case, way: Way) -> Observed {
+    pub(crate) fn play(case: &Case, started_as: StartedAs) -> Observed {
         let mut world = World { seed: case.seed, ..World::new() };
-        let id = world.start(case, way);
+        let id = world.start(case, started_as);
         world.observed.locks =
             world.state.locks.by_name.keys().filter(|name| name.contains("lock")).cloned().collect();
         for round in 0..ROUNDS {
             world.round = round;
-            if way == Way::WithRestarts && round < 20 {
+            if started_as == StartedAs::WithRestarts && round < 20 {
                 world.restart();
             }
             if case.silence == Some(round) {
@@ -128,16 +128,16 @@ impl World {
         world.finish(&id)
     }
 
-    fn start(&mut self, case: &Case, way: Way) -> String {
+    fn start(&mut self, case: &Case, started_as: StartedAs) -> String {
         self.register("shop", &case.spec);
         self.register("parent", "steps: [{name: child, plan: shop}]");
         let source = document("Drill", "weekly", "plan: shop\nsteady: {region: north, command: [steady]}");
         let automation = Box::new(baton_plan::check_automation(&source, baton_plan::builtin()).unwrap());
         self.apply(Command::RegisterAutomation { request: self.request(), automation, source }).unwrap();
-        let plan = match way {
-            Way::Child => "parent",
-            Way::RegisteredDrill => "drill:weekly",
-            Way::Alone | Way::Drill | Way::WithRestarts => "shop",
+        let plan = match started_as {
+            StartedAs::Child => "parent",
+            StartedAs::RegisteredDrill => "drill:weekly",
+            StartedAs::Alone | StartedAs::Drill | StartedAs::WithRestarts => "shop",
         };
         let started = self.apply(Command::StartRun {
             request: self.request(),
@@ -145,13 +145,13 @@ impl World {
             version: None,
             params: BTreeMap::new(),
             mode: case.mode,
-            drill: matches!(way, Way::Drill | Way::RegisteredDrill),
+            drill: matches!(started_as, StartedAs::Drill | StartedAs::RegisteredDrill),
             queue: false,
             salt: "salt".into(),
             not_before_wall_ms: 0,
         });
         // The check before the plan takes longer than any objective.
-        self.wait(if way == Way::RegisteredDrill { 9000 } else { 0 });
+        self.wait(if started_as == StartedAs::RegisteredDrill { 9000 } else { 0 });
         self.check_steady_state();
         let Ok(Answer::Started { run }) = started else { panic!("{started:?}") };
         run
