@@ -1,6 +1,6 @@
 //! Injects faults, with one file for each nemesis. A nemesis has a list of faults, which the suite calls cards. A card
 //! has one target, and fires at once or in a given state of the system ("begun, and not ended"). It names the rows of
-//! `engine/README.md`'s matrix that it tests. [`repair()`] reverts an installed fault.
+//! `engine/matrix.md` that it tests. [`repair()`] reverts an installed fault.
 
 mod clock;
 mod context;

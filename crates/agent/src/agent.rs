@@ -244,6 +244,9 @@ impl Agent {
     /// Handles the attempts that an earlier agent started.
     fn inspect_started(&mut self) {
         for token in self.ledger.unsettled() {
+            if let Some(assignment) = self.platform.assignment(token) {
+                self.ledger.restore_limit(&assignment);
+            }
             match self.platform.inspect(token) {
                 Ok(seen) => self.handle(Event::Inspected { token, seen }),
                 Err(error) => {

@@ -38,6 +38,9 @@ impl fmt::Display for Key {
 /// attempt.
 pub(crate) const ENDS_WITHOUT_CONTACT: &str = "BATON_ENDS_WITHOUT_CONTACT_MS";
 
+/// Set for an idempotent attempt that must ask to begin, because its conditions may change. It is not passed to the step.
+pub(crate) const ASKS_TO_BEGIN: &str = "BATON_ASKS_TO_BEGIN";
+
 /// The token of all queries. It is older than that of any attempt, so a query never raises a target's fence.
 pub(crate) const QUERY_TOKEN: u64 = 0;
 
@@ -56,6 +59,11 @@ pub struct Assignment {
 }
 
 impl Assignment {
+    /// After how many milliseconds without contact the agent ends the attempt.
+    pub(crate) fn ends_unheard_ms(&self) -> Option<u64> {
+        self.environment.get(ENDS_WITHOUT_CONTACT)?.parse().ok()
+    }
+
     /// Whether it belongs to a query, and not to an attempt of a step.
     pub(crate) fn is_query(&self) -> bool {
         self.key.token == QUERY_TOKEN

@@ -18,7 +18,7 @@ mod tests;
 
 use baton_storage::sabotage::{self, Bug};
 
-use crate::attempt::{Action, Assignment, Cause, Key, Outcome, Report};
+use crate::attempt::{ASKS_TO_BEGIN, Action, Assignment, Cause, Key, Outcome, Report};
 use crate::journal::{Fact, Facts, Newest, Owner, Started};
 use attempts::{Attempt, Attempts};
 use stage::{Stage, action_hash};
@@ -58,6 +58,13 @@ impl Ledger {
     pub fn unsettled(&self) -> Vec<u64> {
         let attempts = self.attempts.all().filter(|attempt| attempt.is_running());
         attempts.map(|attempt| attempt.key.token).collect()
+    }
+
+    /// Takes from its stored assignment when an attempt that an earlier agent started is ended without contact.
+    pub fn restore_limit(&mut self, assignment: &Assignment) {
+        if let Some(attempt) = self.attempts.get_mut(assignment.key.token) {
+            attempt.ends_unheard_ms = assignment.ends_unheard_ms();
+        }
     }
 
     /// Journaled attempts without an acknowledgement, for Hello.
@@ -130,8 +137,12 @@ impl Ledger {
         if attempt.probe {
             self.attempts.set_stage(key.token, Stage::Running { boot: self.boot.clone() });
             self.decisions.push(Decision::Start(assignment));
-        } else if !attempt.idempotent && !sabotage::planted(Bug::SkipBeginGate) {
-            self.journal_begin_request(&key);
+        } else if (!attempt.idempotent || assignment.environment.contains_key(ASKS_TO_BEGIN))
+            && !sabotage::planted(Bug::SkipBeginGate)
+        {
+            if !assignment.idempotent {
+                self.journal_begin_request(&key);
+            }
             self.attempts.set_stage(key.token, Stage::Asking(assignment));
             self.decisions.push(Decision::AskBegin(key));
         } else if assignment.action == Action::Noop {

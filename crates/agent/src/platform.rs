@@ -40,6 +40,11 @@ pub trait Platform: Send + Sync {
     /// If a file operation fails.
     fn inspect(&self, token: u64) -> io::Result<AttemptFiles>;
 
+    /// The assignment with which an attempt was started, if it is still stored.
+    fn assignment(&self, _token: u64) -> Option<Assignment> {
+        None
+    }
+
     /// Starts the attempt's supervisor. [`Event::Inspected`] follows when the attempt is over.
     fn start(&self, assignment: Assignment);
 
@@ -149,6 +154,10 @@ impl Platform for LocalPlatform {
 
     fn inspect(&self, token: u64) -> io::Result<AttemptFiles> {
         self.launcher.attempt_dir(token).inspect()
+    }
+
+    fn assignment(&self, token: u64) -> Option<Assignment> {
+        self.launcher.attempt_dir(token).assignment().ok()
     }
 
     fn start(&self, assignment: Assignment) {

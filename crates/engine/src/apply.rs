@@ -14,6 +14,8 @@ impl State {
         for command in &batch.commands {
             replies.push(self.audited(at, command, |state| state.apply_command(at, batch.term, command)));
             self.spread_isolations(at);
+            self.review_guards(at, command);
+            self.spread_isolations(at);
         }
         if self.rules().has_automations() {
             self.react(at);
@@ -55,9 +57,11 @@ impl State {
         self.end_forbidden_faults(at);
         // A trigger may start a run that ends at once, and that run may have a `finally`.
         self.follow_watches(at);
+        self.offer_locks(at);
         self.follow_promotions(at);
         self.follow_expected_runs(at);
         self.follow_ended_runs(at);
+        self.spread_isolations(at);
         self.notify_about_runs(at);
         self.free_held_starts(at);
         self.end_forbidden_faults(at);
@@ -82,7 +86,13 @@ impl State {
             }
             Command::RegisterPlan { request, plan, source } => {
                 self.apply_once(at, request, &("register", source), |state| {
-                    state.register_plan(at, request, plan, source)
+                    let reply = state.register_plan(at, request, plan, source);
+                    if state.rules().rechecks_automations()
+                        && matches!(reply, Ok(Answer::Registered { unchanged: false, .. }))
+                    {
+                        state.report_misfits(at, &plan.name);
+                    }
+                    reply
                 })
             }
             Command::RegisterTemplate { request, template, source } => {

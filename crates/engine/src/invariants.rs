@@ -82,7 +82,9 @@ pub fn needs_are_respected(run: &Run, plans: &Plans) -> Result<(), Violation> {
         let counts = |attempt: &Attempt| attempt.begun.is_some() || attempt.is_under_way();
         let began = state.attempts.iter().any(counts) || !state.members.is_empty();
         // A region that falls silent on the way can make an isolation necessary that was left out before.
-        let isolates = |need: &usize| run.unattended && scope::step(run, plans, *need).isolates.0.is_some();
+        let saw_silence =
+            || run.timeline.iter().any(|entry| matches!(entry.event, Event::RegionSilent { .. }));
+        let isolates = |need: &usize| saw_silence() && scope::step(run, plans, *need).isolates.0.is_some();
         // A step with `lasts` is no longer done if its process ends too early.
         let was_runnable = |need: usize| run.steps[need].attempts.iter().any(|attempt| attempt.is_ready());
         let too_early = needs(run, plans, index)

@@ -11,6 +11,7 @@
 //! |---|---|
 //! | [`log`] | the vocabulary of the log and the timeline: commands, events, rejections |
 //! | [`run`] | the lifecycle of runs and steps: starts, reports, decisions, scheduling, views |
+//! | `guard` | whether a step, a trigger or a late run may begin now |
 //! | [`agents`] | agents, their sessions and leases, and the choice of an agent |
 //! | [`plans`] | registered plans, limits of size, retention |
 //! | [`regions`] | silence, isolation and the loss of regions |
@@ -31,7 +32,7 @@
 //! | From which cluster version does a rule apply? | [`baton_plan::since`] |
 //! | Which changes can a run make, and when? | `run/schedule/transition`; `settle` applies them after every command |
 //! | When are a step's `needs` met? | `mark_done` in `run/schedule/transition` |
-//! | May a step begin whose needs are met? | `run/schedule/grant`, `availability` |
+//! | May a step begin whose needs are met? | `run/schedule/grant`, `availability`; `guard/verdict` |
 //! | Which agent gets a step? | `choose` in `agents/state`, among those that `agents/wanted` allows |
 //! | What if no agent is there? | `run/schedule/absence`; `agents/missing` |
 //! | Why is a step waiting, skipped or stopped? | `run/reason` |
@@ -58,7 +59,7 @@
 //! | Why is a repeated request done only once? | `cluster/once`, `cluster/requests` |
 //! | What happens when an agent joins, or its lease has expired? | `agents/join`, `agents/expire` |
 //! | When does a lease expire? | `agents/leases` |
-//! | When does a region count as silent, and when is it isolated without a person? | `regions/contacts`, `regions/isolation` |
+//! | When does a region count as silent, and when is it isolated without a person? | `regions/contacts`, `guard/isolation` |
 //! | Why is a region not isolated yet? | `regions/objection`, `regions/caveat` |
 //! | What follows when a person declares a region lost? | `regions/declare_lost` |
 //! | What fires a trigger? Why does a repeated alert fire only once? | `triggers/alerts`; `silence` and `watch` beside it |
@@ -82,6 +83,7 @@ pub mod data;
 mod derived;
 mod drills;
 pub mod effect;
+mod guard;
 pub mod invariants;
 pub mod legacy;
 pub mod log;
@@ -98,6 +100,7 @@ mod wording;
 pub use access::{audit, name_matching};
 pub use cluster::requests;
 pub use effect::{Effect, Evaluation};
+pub use guard::recent_work::RecentWork;
 pub use log::command::{Answer, Batch, Command, Reply};
 pub use log::rejection::Rejection;
 pub use log::stamp::Stamp;

@@ -6,7 +6,7 @@ pub mod contact_table;
 pub mod contacts;
 pub(crate) mod declare_lost;
 pub(crate) mod isolating;
-pub(crate) mod isolation;
+pub(crate) mod legacy;
 pub(crate) mod objection;
 pub(crate) mod observe;
 pub(crate) mod silence;

@@ -8,6 +8,7 @@ pub(crate) mod finally;
 pub(crate) mod finally_id;
 pub mod forecast;
 pub(crate) mod forecast_copy;
+pub(crate) mod foresee;
 pub(crate) mod index;
 pub(crate) mod legacy;
 pub mod locks;

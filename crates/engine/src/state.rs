@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use baton_plan::plan::StepIndex;
 use baton_plan::since::Rules;
+use baton_plan::stored::since_4;
 use baton_plan::stored::{FormatVersion, since_2, since_3};
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +15,7 @@ use crate::agents::state::Agents;
 use crate::automations::state::Automations;
 use crate::cluster::requests::Requests;
 use crate::derived::Derived;
+use crate::guard::recent_work::RecentWork;
 use crate::log::{AttemptKey, Rejection, Stamp};
 use crate::plans::retention::Retention;
 use crate::plans::versions::{PlanVersion, Plans, TemplateVersion};
@@ -102,6 +104,9 @@ pub struct State {
     /// For how long ended runs are kept.
     #[serde(with = "since_3")]
     pub retention: Retention,
+    /// What runs have done lately.
+    #[serde(with = "since_4")]
+    pub recent_work: RecentWork,
     /// Runs that the last entry changed.
     #[serde(skip)]
     pub touched: Derived<BTreeSet<String>>,

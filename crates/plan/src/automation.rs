@@ -359,10 +359,12 @@ pub enum NotificationEvent {
     NotReady,
     /// A copy of a dataset is too far behind, or could not take over. Since cluster version 3.
     CopyBehind,
+    /// A region that was silent or isolated is heard again. Since cluster version 4.
+    RegionReturned,
 }
 
 impl NotificationEvent {
-    /// The words in files.
+    /// The words in files up to cluster version 3.
     pub const WORDS: [(&str, NotificationEvent); 13] = [
         ("needs_person", NotificationEvent::NeedsPerson),
         ("in_doubt", NotificationEvent::InDoubt),
@@ -379,9 +381,14 @@ impl NotificationEvent {
         ("copy_behind", NotificationEvent::CopyBehind),
     ];
 
+    /// All words in files.
+    pub fn words() -> impl Iterator<Item = (&'static str, NotificationEvent)> {
+        Self::WORDS.into_iter().chain([("region_returned", NotificationEvent::RegionReturned)])
+    }
+
     /// The word in files.
     pub fn word(self) -> &'static str {
-        Self::WORDS.into_iter().find(|(_, event)| *event == self).map_or("", |(word, _)| word)
+        Self::words().find(|(_, event)| *event == self).map_or("", |(word, _)| word)
     }
 }
 

@@ -179,4 +179,15 @@ changes! {
     CREDITED_DRILLS = 4 => credits_drills;
     /// A plan that was escalated while it failed does the steps of the new mode when it is retried.
     ESCALATED_RETRIES = 4 => escalates_retries;
+    /// The guard judges every step when it is about to begin. Triggers and late starts ask if their work may be done.
+    GUARDS = 4 => guards_steps;
+    /// A fan-out that cannot succeed any more starts no further item.
+    HALTED_FAN_OUTS = 4 => halts_fan_outs;
+
+    // Cluster version 4: the cluster.
+
+    /// Triggers and drills are checked again when they fire or their plans change, and their times follow a corrected clock.
+    RECHECKED_AUTOMATIONS = 4 => rechecks_automations;
+    /// People are notified when a region returns.
+    RETURN_NOTIFICATIONS = 4 => notifies_returns;
 }

@@ -1,4 +1,4 @@
-//! Counts the rows of the matrix (crates/engine/README.md) and other situations that schedules produced.
+//! Counts the rows of the matrix (crates/engine/matrix.md) and other situations that schedules produced.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -11,7 +11,7 @@ mod text;
 use baton_plan::stored::NEWEST;
 use serde::{Deserialize, Serialize};
 
-pub use generate::{FIRST_SEED_WITH_UPGRADES, generate, generate_in};
+pub use generate::{FIRST_SEED_WITH_BUSY_PEOPLE, FIRST_SEED_WITH_UPGRADES, generate, generate_in};
 
 /// A complete schedule.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -275,6 +275,10 @@ pub enum Op {
     SetCapacity { resource: String, units: Option<u32> },
     /// The cluster version is raised, unless it is the newest.
     Upgrade,
+    /// A plan is started for a later time.
+    StartLater { plan: String, ungraceful: bool, after_ms: u32 },
+    /// An agent is drained. It takes steps again once the faults are over.
+    Drain { pick: u64 },
 }
 
 /// How a person resolves a step.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::{fs, thread};
 
 use baton_plan::stored::NEWEST;
-use baton_sim::script::FIRST_SEED_WITH_UPGRADES;
+use baton_sim::script::{FIRST_SEED_WITH_BUSY_PEOPLE, FIRST_SEED_WITH_UPGRADES};
 use baton_sim::{Script, Summary, generate, play, play_range, shrink};
 
 const SCHEDULES: u64 = 10_000;
@@ -51,6 +51,15 @@ fn no_law_is_broken_when_the_version_is_raised_during_runs() {
         panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
     }
     assert!(summary.totals.upgraded_runs >= 250, "only {} runs were upgraded", summary.totals.upgraded_runs);
+}
+
+#[test]
+fn no_law_is_broken_when_people_decide_at_any_moment() {
+    let summary = play_range(FIRST_SEED_WITH_BUSY_PEOPLE..FIRST_SEED_WITH_BUSY_PEOPLE + 500, None, 1);
+    if let Some((seed, violation)) = summary.violations.first() {
+        panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
+    }
+    assert_eq!(summary.totals.schedules, 500);
 }
 
 /// A seed always gives the same trace, byte for byte.

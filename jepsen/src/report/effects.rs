@@ -7,7 +7,7 @@ use super::draw::escape_html;
 use crate::checker::Evidence;
 use crate::witness::{Key, WitnessLine};
 
-/// Rows of `engine/README.md`'s matrix.
+/// Rows of `engine/matrix.md`.
 const ROWS: [(&str, usize); 8] =
     [("M", 7), ("A", 10), ("P", 5), ("Z", 5), ("G", 4), ("C", 6), ("T", 1), ("U", 2)];
 

@@ -6,7 +6,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use super::Decision;
 use super::stage::{Stage, action_hash};
-use crate::attempt::{Action, Assignment, ENDS_WITHOUT_CONTACT, Key, StepOfRun};
+use crate::attempt::{Action, Assignment, Key, StepOfRun};
 use crate::journal::{Open, Started};
 
 /// One attempt. Only [`Attempts::set_stage`] changes its stage, and with it the index.
@@ -197,7 +197,7 @@ impl Attempt {
             idempotent: assignment.idempotent,
             action_hash: Some(action_hash(&assignment)),
             has_folder: false,
-            ends_unheard_ms: assignment.environment.get(ENDS_WITHOUT_CONTACT).and_then(|ms| ms.parse().ok()),
+            ends_unheard_ms: assignment.ends_unheard_ms(),
             ..Attempt::new(assignment.key.clone(), Stage::Waiting(assignment))
         }
     }

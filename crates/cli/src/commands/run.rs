@@ -138,7 +138,7 @@ pub(crate) enum Command {
     /// with `retry`, `skip` or `resolve`.
     ///
     /// Exits with 7 if there is nothing to undo, because none of the executed steps has an `undo`.
-    Undo(decide::RunDecisionArgs),
+    Undo(decide::UndoArgs),
     /// Switch an active run from graceful to ungraceful
     ///
     /// From now on, the run and its child plans treat the old side as unreachable. Steps that have not started run in
@@ -170,7 +170,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Pause(arguments) => arguments.into_request(DecisionKind::Pause),
         Command::Resume(arguments) => arguments.into_request(DecisionKind::Resume),
         Command::Cancel(arguments) => arguments.into_request(),
-        Command::Undo(arguments) => arguments.into_request(DecisionKind::Undo),
+        Command::Undo(arguments) => arguments.into_request(),
         Command::Escalate(arguments) => arguments.into_request(),
     };
     decide::run(decided).await

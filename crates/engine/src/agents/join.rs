@@ -44,6 +44,7 @@ impl State {
             JoinKind::New => self.attempts_of_journal(join)?,
             JoinKind::Returned | JoinKind::NewJournal | JoinKind::Copy => Vec::new(),
         };
+        self.note_heard(at, &join.region);
         let (before, held) = self.store_agent(kind, join, at);
         self.agents.turned_away.remove(&name);
         self.agents.change(&name, |agent| {

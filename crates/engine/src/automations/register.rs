@@ -61,6 +61,7 @@ impl State {
         let unchanged =
             known.as_ref().is_some_and(|known| known.source == source && known.automation == *automation);
         if !unchanged {
+            let kept_due = known.as_ref().and_then(|known| self.unchanged_start(known, automation));
             let known = known.map(|known| (known.has_fired, known.firings.clone(), known.disabled.clone()));
             // A region that returned before the trigger was registered does not fire it.
             let awaited = automation.awaited_return();
@@ -70,7 +71,9 @@ impl State {
             let source = source.to_owned();
             let operator = request.operator.clone();
             let due_wall_ms = match &automation {
-                Automation::Drill(drill) => drill.next_start_ms(at.stamp.wall_ms).unwrap_or(0),
+                Automation::Drill(drill) => {
+                    kept_due.or_else(|| drill.next_start_ms(at.stamp.wall_ms)).unwrap_or(0)
+                }
                 _ => 0,
             };
             let salt = request.id.clone();
@@ -86,6 +89,9 @@ impl State {
                 salt,
                 held_reports: Default::default(),
                 heard_again_ms: Default::default(),
+                held_page: None,
+                is_silence_reported: false,
+                watch_from_ms: 0,
             };
             self.automations.by_name.insert(place, Arc::new(one));
         }

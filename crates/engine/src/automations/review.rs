@@ -20,5 +20,8 @@ impl State {
             self.report_held_starts(at);
             self.try_held_starts(at);
         }
+        if self.rules().guards_steps() {
+            self.report_stalled_triggers(at);
+        }
     }
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use baton_plan::Automation;
 use baton_plan::automation::{Drill, Kind, Trigger, When};
 use baton_plan::stored::since_3;
+use baton_plan::stored::since_4;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -15,6 +16,7 @@ use crate::data::state::DatasetState;
 use crate::log::{Moment, Signal};
 use crate::plans::kind::PlanKind;
 use crate::triggers::alerts::{Alerts, Labels};
+use crate::triggers::held_starts::Condition;
 use crate::triggers::held_starts::HeldStarts;
 
 /// How many firings of a trigger, and how many signals, are kept.
@@ -78,7 +80,7 @@ pub struct Registered {
     pub disabled: Option<DisabledBy>,
     /// A trigger for a silent region has fired, and the region was not heard since.
     pub(crate) has_fired: bool,
-    /// The wall time at which a drill, or the watch of a trigger, begins next; 0 if none does.
+    /// The wall time at which a drill begins next; 0 if none does. Before cluster version 4, also the watch of a trigger.
     pub due_wall_ms: i64,
     /// What it did, oldest first.
     pub firings: VecDeque<Firing>,
@@ -90,6 +92,24 @@ pub struct Registered {
     /// When the region of a trigger was heard again last, in cluster time.
     #[serde(with = "since_3")]
     pub(crate) heard_again_ms: Option<u64>,
+    /// The call for a person that follows a held start.
+    #[serde(with = "since_4")]
+    pub(crate) held_page: Option<HeldPage>,
+    /// A person was called because its region does not answer and does not count as silent.
+    #[serde(with = "since_4")]
+    pub(crate) is_silence_reported: bool,
+    /// The cluster time at which the watch of a trigger begins next.
+    #[serde(with = "since_4")]
+    pub(crate) watch_from_ms: u64,
+}
+
+/// A call for a person, unless the start that was held back happens before.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct HeldPage {
+    pub(crate) condition: Condition,
+    pub(crate) reason: String,
+    /// When it is sent, in cluster time.
+    pub(crate) due_ms: u64,
 }
 
 /// How many starts were held back within an hour.

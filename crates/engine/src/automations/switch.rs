@@ -63,6 +63,9 @@ impl State {
         }
         let disabled_by = DisabledBy { operator: request.operator.clone(), reason: reason.to_owned(), at };
         self.automations.off = off.then_some(disabled_by);
+        if !off {
+            self.free_starts_for_automation(at);
+        }
         Ok(Answer::Done)
     }
 }

@@ -22,6 +22,9 @@ impl State {
         if !before.reconciles_finally() && self.rules().reconciles_finally() {
             self.reconciliation.finally_named_from = Some(at.index);
         }
+        if !before.guards_steps() && self.rules().guards_steps() {
+            self.adopt_confirmations();
+        }
         // New rules can change steps that wait, and members differ in when they would look at those again.
         if self.rules() != before && self.rules().types_causes() {
             self.rebuild_indexes();

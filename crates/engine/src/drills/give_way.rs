@@ -42,6 +42,9 @@ impl Transition<'_> {
         let left: BTreeSet<_> =
             open.iter().chain(&undoing).filter(stays).map(|index| self.name(*index)).collect();
         let mut why = self.run.frames[0].reason.clone().unwrap_or_default();
+        if !self.run.drill {
+            why += "; it gave its locks to a recovery";
+        }
         if !left.is_empty() {
             why = format!("{why}; not undone: {}", listed(&Vec::from_iter(left), ", "));
         }
@@ -53,7 +56,12 @@ impl Transition<'_> {
             let is_unknown = self.run.steps[index].current().is_some();
             self.end_attempt(index, Outcome::Unknown, None);
             let but = if is_unknown { "; whether this happened is not known" } else { "" };
-            self.fail(index, format!("{}{but}", Phrase::StoppedForRealRun.text(self.rules)));
+            let why = if self.run.drill {
+                Phrase::StoppedForRealRun.text(self.rules)
+            } else {
+                "the run gave its locks to a recovery"
+            };
+            self.fail(index, format!("{why}{but}"));
         }
         undoing.into_iter().for_each(|index| self.end_undo(index));
     }

@@ -30,7 +30,7 @@ impl State {
             Err(deleted) if has_checks => return Err(deleted),
             _ => return Ok(None),
         };
-        if let Some(hours) = drill.between.0.filter(|_| !drill.may_start_at(at.stamp.wall_ms)) {
+        if let Some(hours) = drill.between.0.filter(|_| !self.is_within_hours(drill, at.stamp.wall_ms)) {
             return Err(Rejection::Refused(format!(
                 "drill `{name}` may only start {hours} {}; start it then, or change `between` in its file",
                 drill.time_zone.0.name()

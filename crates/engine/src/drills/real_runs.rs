@@ -1,12 +1,12 @@
 //! Real runs go first: they stop the drills in their way, and no drill begins beside them.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::log::{Moment, Rejection};
 use crate::plans::kind::PlanKind;
-use crate::regions::isolating;
+use crate::run::foresee;
 use crate::run::locks::Owner;
+use crate::run::locks::lock_of_drill;
 use crate::run::state::Run;
 use crate::sabotage;
 use crate::sabotage::Bug;
@@ -44,8 +44,13 @@ impl State {
     /// Refuses to continue a failed drill that a real run has ended, or forbids.
     pub(crate) fn check_drill_may_continue(&self, at: Moment, run: &Run) -> Result<(), Rejection> {
         if run.yields_to_real_run.is_some() {
+            let why = if run.drill {
+                "it is a drill that ended for a real run"
+            } else {
+                "it gave its locks to a recovery"
+            };
             return Err(Rejection::Refused(format!(
-                "run `{}` cannot continue: it is a drill that ended for a real run; start a new one",
+                "run `{}` cannot continue: {why}; start a new one",
                 run.id
             )));
         }
@@ -94,7 +99,7 @@ impl State {
     /// there.
     pub(crate) fn notify_drills(&mut self, at: Moment, id: &str) {
         let Some(run) = self.runs.get(id).filter(|run| !run.awaits_drills.is_empty()) else { return };
-        let regions: BTreeSet<_> = isolating::isolated_regions(run, &self.plans).collect();
+        let regions = foresee::isolated_regions(run, &self.plans, self.rules());
         for drill in self.active_ids(|drill| run.awaits_drills.contains(&lock_of_drill(&drill.id))) {
             self.transition_and_wake(at, &drill, |transition| {
                 transition.run.yields_to_real_run.get_or_insert_default().extend(regions.clone());
@@ -102,28 +107,43 @@ impl State {
         }
     }
 
-    /// A real run goes first: stops the drills of its plans, and those that hold its locks. Returns them: it must wait until
-    /// they have ended, because they still undo what they did.
-    fn stop_drills_for(&mut self, at: Moment, real: &Run) -> Vec<String> {
-        let plan = &real.plan;
-        let locks = &real.locks;
-        let is_drill = |owner: &Owner| self.runs.get(&owner.run).is_some_and(|run| run.drill);
+    /// The drills of a real run's plans, and the runs that hold its locks and give way.
+    fn drills_in_the_way(&self, real: &Run) -> Vec<String> {
+        let gives_way =
+            |owner: &Owner| self.runs.get(&owner.run).is_some_and(|run| self.gives_way(run, real));
         // Another real run holds a lock too, so this run does not begin, and the drills may continue.
-        let is_held = self.locks.blocker(self.rules(), locks, is_drill).is_some();
-        if is_held || sabotage::planted(Bug::StubbornDrill) {
+        if self.locks.blocker(self.rules(), &real.locks, gives_way).is_some()
+            || sabotage::planted(Bug::StubbornDrill)
+        {
             return Vec::new();
         }
         let holders: Vec<_> =
-            locks.iter().filter_map(|lock| Some(&self.locks.by_name.get(lock)?.owner.run)).collect();
-        let in_the_way = |run: &&Arc<Run>| {
-            let shares_plan = if self.rules().waits_for_drills() {
-                self.shares_plan(run, real)
-            } else {
-                carries_out_plan(run, plan)
+            real.locks.iter().filter_map(|lock| Some(&self.locks.by_name.get(lock)?.owner.run)).collect();
+        self.active_ids(|run| {
+            let shares_plan = || {
+                if self.rules().waits_for_drills() {
+                    self.shares_plan(run, real)
+                } else {
+                    carries_out_plan(run, &real.plan)
+                }
             };
-            run.drill && (shares_plan || holders.contains(&&run.id)) && self.active.contains(&run.id)
-        };
-        let drills: Vec<_> = self.runs.values().filter(in_the_way).map(|run| run.id.clone()).collect();
+            self.gives_way(run, real) && (holders.contains(&&run.id) || shares_plan())
+        })
+    }
+
+    /// The locks for which a real run must wait if it is continued now.
+    pub(crate) fn locks_of_drills_in_the_way(&self, real: &Run) -> Vec<String> {
+        if real.drill || !self.rules().guards_steps() {
+            return Vec::new();
+        }
+        self.drills_in_the_way(real).iter().map(|drill| lock_of_drill(drill)).collect()
+    }
+
+    /// A real run goes first: stops the drills in its way. Returns them: it must wait until they have ended, because they
+    /// still undo what they did.
+    fn stop_drills_for(&mut self, at: Moment, real: &Run) -> Vec<String> {
+        let plan = &real.plan;
+        let drills = self.drills_in_the_way(real);
         if self.rules().waits_for_drills() {
             for drill in &drills {
                 self.transition(at, drill, |transition| {
@@ -146,9 +166,4 @@ impl State {
 /// Whether a drill carries out this plan, by itself or as a child plan.
 fn carries_out_plan(drill: &Run, plan: &str) -> bool {
     drill.plan == plan || drill.pins.contains_key(plan)
-}
-
-/// The lock that a drill holds until it has ended, and undone what it did.
-fn lock_of_drill(run: &str) -> String {
-    format!("drill {run}")
 }

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use baton_plan::Automation;
 use baton_plan::automation::{Drill, Kind, NotificationEvent};
 
+use crate::automations::state::Registered;
 use crate::automations::state::{Firing, FiringResult};
 use crate::log::{Answer, Mode, Moment, Rejection, Request};
 use crate::plans::kind::PlanKind;
+use crate::plans::retention::DAY_MS;
 use crate::run::start::Start;
 use crate::state::State;
 use crate::triggers::notify::NotificationMessage;
@@ -51,23 +53,60 @@ impl State {
                 acts.join(", ")
             )));
         }
-        Ok(())
+        self.require_harmless(drill)
     }
 
     /// Starts the drills whose time has come. Returns when to look again, in cluster time.
     pub(crate) fn begin_due_drills(&mut self, at: Moment) -> Option<u64> {
         let wall_ms = at.stamp.wall_ms;
         let due = self.automations.enabled(Kind::Drill).filter(|(_, one)| one.due_wall_ms > 0);
-        let due: Vec<_> = due.map(|(name, one)| (name.clone(), one.due_wall_ms)).collect();
+        let due: Vec<_> = due.map(|(name, one)| (name.clone(), self.next_start(one, wall_ms))).collect();
         let mut next: Option<i64> = None;
         for (name, mut due_ms) in due {
             if due_ms <= wall_ms {
                 due_ms = self.begin_drill(at, &name);
+            } else if self.automations.get(Kind::Drill, &name).is_some_and(|one| one.due_wall_ms != due_ms)
+                && let Some(one) = self.automations.get_mut(Kind::Drill, &name)
+            {
+                one.due_wall_ms = due_ms;
             }
             next = Some(next.map_or(due_ms, |next_ms| next_ms.min(due_ms)));
         }
         let wait_ms = next.map(|next_ms| u64::try_from(next_ms - wall_ms).unwrap_or(0).clamp(1, RECHECK_MS));
         wait_ms.map(|wait_ms| at.stamp.time_ms + wait_ms)
+    }
+
+    /// When a drill starts next. A time that was computed from a wrong clock gives way to the schedule.
+    fn next_start(&self, one: &Registered, wall_ms: i64) -> i64 {
+        let Some(drill) = one.drill().filter(|_| self.rules().rechecks_automations()) else {
+            return one.due_wall_ms;
+        };
+        // A clock that was put back a little must not repeat the last start.
+        let last = one
+            .firings
+            .back()
+            .map(|firing| firing.at.stamp.wall_ms)
+            .filter(|last_ms| last_ms - wall_ms < DAY_MS.cast_signed());
+        let scheduled = drill.next_start_ms(last.map_or(wall_ms, |last_ms| last_ms.max(wall_ms)));
+        scheduled.map_or(one.due_wall_ms, |scheduled_ms| scheduled_ms.min(one.due_wall_ms))
+    }
+
+    /// The next start of a drill that is registered again with the same times.
+    pub(crate) fn unchanged_start(&self, known: &Registered, automation: &Automation) -> Option<i64> {
+        let (old, Automation::Drill(new)) = (known.drill()?, automation) else { return None };
+        let has_same_times =
+            (&old.schedule, &old.between, &old.time_zone) == (&new.schedule, &new.between, &new.time_zone);
+        (self.rules().rechecks_automations() && has_same_times).then_some(known.due_wall_ms)
+    }
+
+    /// Whether `between` lets a drill start. If summer time skips its hours, it starts when the clocks change.
+    pub(super) fn is_within_hours(&self, drill: &Drill, wall_ms: i64) -> bool {
+        let is_scheduled = || {
+            drill
+                .next_start_ms(wall_ms - MISSED_AFTER_MS)
+                .is_some_and(|start_ms| start_ms <= wall_ms && !drill.may_start_at(start_ms))
+        };
+        drill.may_start_at(wall_ms) || self.rules().rechecks_automations() && is_scheduled()
     }
 
     /// Starts one drill, or says why not. Returns the wall time of the next.
@@ -76,7 +115,7 @@ impl State {
         let Automation::Drill(drill) = &one.automation else { return i64::MAX };
         let wall_ms = at.stamp.wall_ms;
         let patience_ms = drill.between.0.map_or(MISSED_AFTER_MS, |hours| hours.length_ms());
-        let is_missed = wall_ms - one.due_wall_ms > patience_ms || !drill.may_start_at(wall_ms);
+        let is_missed = wall_ms - one.due_wall_ms > patience_ms || !self.is_within_hours(drill, wall_ms);
         let result = match self.automations.off_reason() {
             _ if is_missed => FiringResult::Held(Phrase::NoLeader.text(self.rules()).into()),
             Some(reason) => FiringResult::Held(reason),
@@ -108,6 +147,9 @@ impl State {
     fn start_drill(&mut self, at: Moment, name: &str, drill: &Drill) -> FiringResult {
         if let Some(run) = self.active_runs().find(|run| run.plan == drill.target && !run.drill) {
             return FiringResult::Held(format!("{} is a real run of the plan", run.id));
+        }
+        if let Err(refusal) = self.require_harmless(drill) {
+            return FiringResult::Held(refusal.to_string());
         }
         let request = Request::new(&format!("drill-{name}-{}", at.index), &format!("drill {name}"));
         let plan = PlanKind::Drill.plan(name);

@@ -8,6 +8,7 @@ use baton_plan::size;
 use crate::effect::environment::environment;
 use crate::effect::orders::{AgentAction, Assignment, Effect};
 use crate::effect::render;
+use crate::guard::verdict;
 use crate::log::AttemptKey;
 use crate::plans::size_limits::MAX_BYTES_BEFORE_LIMITS;
 use crate::run::schedule::deadline::deadline_ms;
@@ -85,6 +86,13 @@ impl State {
             if action == AgentAction::Noop { BTreeMap::new() } else { environment(&scope, attempt) };
         if let Some(ms) = self.longest_without_contact_ms(&scope) {
             environment.insert("BATON_ENDS_WITHOUT_CONTACT_MS".into(), ms.to_string());
+        }
+        if work.idempotent
+            && action != AgentAction::Noop
+            && self.rules().guards_steps()
+            && verdict::can_change(run, &self.plans, index)
+        {
+            environment.insert("BATON_ASKS_TO_BEGIN".into(), "true".into());
         }
         Some(Effect::Assign(Assignment {
             key,

@@ -7,6 +7,7 @@ use baton_plan::plan::{Action, StepIndex};
 use baton_plan::since::Rules;
 
 use crate::effect::orders::Evaluation;
+use crate::guard::way;
 use crate::log::{RunStatus, Subject};
 use crate::plans::versions::Plans;
 use crate::regions::isolating;
@@ -27,7 +28,7 @@ impl State {
     /// The run, the step and the purpose of all expressions that must be evaluated.
     pub fn pending_evaluations(&self) -> impl Iterator<Item = (&str, StepIndex, Subject)> {
         self.awaiting_evaluation.iter().flat_map(|id| {
-            let pending = pending_expressions(&self.runs[id], &self.plans);
+            let pending = pending_expressions(&self.runs[id], &self.plans, self.rules());
             pending.map(|(index, subject, _)| (id.as_str(), index, subject))
         })
     }
@@ -52,17 +53,23 @@ impl State {
 }
 
 /// Whether the run has an expression that must be evaluated.
-pub(crate) fn needs_evaluation(run: &Run, plans: &Plans) -> bool {
-    !run.status.has_ended() && pending_expressions(run, plans).next().is_some()
+pub(crate) fn needs_evaluation(run: &Run, plans: &Plans, rules: Rules) -> bool {
+    !run.status.has_ended() && pending_expressions(run, plans, rules).next().is_some()
 }
 
 /// The expressions of a run that must be evaluated.
 fn pending_expressions<'a>(
     run: &'a Run,
     plans: &'a Plans,
+    rules: Rules,
 ) -> impl Iterator<Item = (StepIndex, Subject, Expression)> + 'a {
-    let going = run.status == RunStatus::Running && !run.queued;
-    let runnable = run.dirty_steps.without_value(&run.runnable).filter(move |_| going);
+    let may_begin = move |index: &StepIndex| {
+        !run.queued || rules.guards_steps() && way::leads_to_isolation(run, plans, *index)
+    };
+    let runnable = run
+        .dirty_steps
+        .without_value(&run.runnable)
+        .filter(move |index| run.status == RunStatus::Running && may_begin(index));
     let before = runnable.filter_map(|index| pending_when_or_gate(run, plans, index));
     before.chain(run.dirty_steps.open(&run.open).filter_map(|index| pending_success(run, plans, index)))
 }

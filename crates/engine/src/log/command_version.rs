@@ -23,6 +23,9 @@ impl Command {
                 | AccessChange::SetProvider(_) => since::ACCESS_CONTROL,
             },
             Command::RegisterAutomation { automation, .. } => match &**automation {
+                Automation::Notification(one) if one.on.contains(&NotificationEvent::RegionReturned) => {
+                    since::RETURN_NOTIFICATIONS
+                }
                 _ if automation.awaited_return().is_some() => since::LASTING_CONDITIONS,
                 Automation::Notification(one) if one.on.contains(&NotificationEvent::NotReady) => {
                     since::READINESS

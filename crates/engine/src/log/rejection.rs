@@ -1,4 +1,4 @@
-//! Rejections of commands. A rejected command has changed nothing.
+//! Rejections of commands. A rejected command has changed nothing, but the guard takes back an attempt that it refuses.
 
 use std::fmt;
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use baton_plan::automation;
 use baton_plan::graph::Graph;
 use baton_plan::native::Kind;
 use baton_plan::params::is_region;
@@ -17,6 +18,7 @@ use crate::agents::state::Agent;
 use crate::agents::wanted::WantedAgents;
 use crate::effect::orders::Call;
 use crate::effect::query::Query;
+use crate::guard::automations::Misfit;
 use crate::log::Rejection;
 use crate::plans::size_limits::{SizeLimits, check_start};
 use crate::readiness::inspection;
@@ -48,6 +50,11 @@ impl State {
             let problem =
                 held.map(|lock| Problem::new(lock.text(&name), format!("baton run show {}", lock.owner.run)));
             survey.problems.extend(problem);
+        }
+        for Misfit { kind, what, next, .. } in self.misfits(&version.plan.name) {
+            let list =
+                if kind == automation::Kind::Trigger { &mut survey.problems } else { &mut survey.warnings };
+            list.push(Problem::new(what, next));
         }
         let mut walk =
             Walk { state: self, survey, agents: BTreeMap::new(), seen: BTreeSet::new(), nodes: 0, bytes: 0 };

@@ -83,6 +83,13 @@ impl Transition<'_> {
         asked_at > joined_at && !self.agents.has_live_in(&region)
     }
 
+    /// Takes the answer of a probe that the guard asked about an isolation that had succeeded earlier.
+    pub(crate) fn renew_isolation(&mut self, index: StepIndex) {
+        if self.isolates(index).is_some_and(|region| self.isolation_holds(index, &region)) {
+            self.record_isolation(index);
+        }
+    }
+
     pub(crate) fn ask_again_later(&mut self, index: StepIndex) {
         self.drop_probing(index);
         let until_ms = self.now_ms() + REPROBE_MS;

@@ -156,7 +156,7 @@ impl ContactTable {
         std::iter::once((self.region.clone(), self.own_contacts(now))).chain(others).collect()
     }
 
-    /// The coordinators that fell silent together with their region. `None` if this member has never heard one there.
+    /// The coordinators that fell silent together with their region. `None` if this member cannot tell yet, because it has never heard one there.
     pub(super) fn silent_coordinators(
         &self,
         region: &str,
@@ -164,8 +164,11 @@ impl ContactTable {
     ) -> Option<SilentCoordinators> {
         let members = || self.members.values().filter(|member| member.region == region);
         let heard = || members().filter(|member| member.last_answer.is_some());
-        heard().next()?;
-        let last_sign = members().map(|member| member.unanswered).min()?.min(agent_silence);
+        let shortest = members().map(|member| member.unanswered).min()?;
+        let last_sign = shortest.min(agent_silence);
+        if heard().next().is_none() && shortest <= last_sign + RECENT {
+            return None;
+        }
         let recent = heard().filter(|member| member.unanswered <= last_sign + RECENT);
         let (stopped, vanished) = recent.partition::<Vec<_>, _>(|member| member.stopped.is_some());
         let count = |members: Vec<_>| u32::try_from(members.len()).unwrap_or(u32::MAX);
@@ -186,12 +189,15 @@ impl ContactTable {
     /// The regions that this member does not hear, each with a successor that does.
     pub fn heard_by_successors(&self, now: Duration) -> BTreeMap<String, u64> {
         let successors = self.successors(now);
-        let missing = self.own_contacts(now).into_iter().filter(|contact| !contact.heard);
-        let with_successor = missing.filter_map(|RegionContact { region, .. }| {
-            let (id, _) = successors.iter().find(|(_, heard)| heard.contains(&*region))?;
-            Some((region, *id))
-        });
-        with_successor.collect()
+        let own = self.own_contacts(now);
+        let is_heard =
+            |region: &str| region == self.region || own.iter().any(|own| own.heard && own.region == region);
+        let with_successor =
+            successors.iter().rev().flat_map(|(id, heard)| heard.iter().map(move |region| (*region, *id)));
+        with_successor
+            .filter(|(region, _)| !is_heard(region))
+            .map(|(region, id)| (region.to_owned(), id))
+            .collect()
     }
 }
 

@@ -32,9 +32,14 @@ pub fn next_command(
     let reports = table.reports(now);
     let mut updates = merge(&reports);
     add_agent_contact(&mut updates, &reports, member_regions, state, now_ms);
-    for (region, update) in updates.iter_mut().filter(|(_, update)| update.heard_by.is_empty()) {
+    for (region, update) in &mut updates {
         let recorded = state.contacts.by_region.get(region).map(|known| known.coordinators);
-        let recorded = recorded.filter(|recorded| *recorded != SilentCoordinators::default());
+        // Older cluster versions count coordinators only while nobody hears their region.
+        if !state.rules().guards_steps() && !update.heard_by.is_empty() {
+            continue;
+        }
+        let recorded = recorded
+            .filter(|recorded| state.rules().guards_steps() || *recorded != SilentCoordinators::default());
         let silent = table.silent_coordinators(region, agent_silence(state, region, now_ms)).or(recorded);
         // A leader that has just started may not have heard anybody there yet.
         let vanished = u32::from(member_regions.contains(region));

@@ -1,25 +1,37 @@
 //! The steps of a run that isolate a region, and the rules for silence that apply to them.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use baton_plan::plan::{RegionLoss, StepIndex};
 use baton_plan::since::Rules;
 use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::plans::size_limits::MAX_BYTES_BEFORE_LIMITS;
+use crate::plans::versions::PlanVersion;
 use crate::plans::versions::Plans;
 use crate::run::scope;
 use crate::run::scope::{OuterScope, RunScope};
 use crate::run::state::Run;
 
+/// The versions of the run's plan and of all its child plans.
+fn versions<'a>(run: &'a Run, plans: &'a Plans) -> impl Iterator<Item = &'a Arc<PlanVersion>> {
+    let all = run.pins.iter().chain([(&run.plan, &run.version)]);
+    all.filter_map(|(name, version)| plans.get(name)?.version(Some(*version)))
+}
+
+/// Whether any plan of the run has a step that isolates a region.
+pub(crate) fn can_isolate(run: &Run, plans: &Plans) -> bool {
+    versions(run, plans).any(|version| !version.isolating.is_empty())
+}
+
 /// The steps that isolate a region, in order, with the items of fan-outs.
-pub(super) fn isolating_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
+pub(crate) fn isolating_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
     let mut steps = Vec::new();
-    let names = run.pins.keys().chain([&run.plan]);
-    let isolates = |name: &String| plans[name].versions.iter().any(|one| !one.isolating.is_empty());
-    let isolating: BTreeSet<_> = names.filter(|name| isolates(name)).collect();
-    let frames = run.frames.iter().enumerate();
-    for (number, frame) in frames.filter(|(_, frame)| isolating.contains(&frame.plan)) {
+    if !can_isolate(run, plans) || run.steps.is_empty() {
+        return steps;
+    }
+    for (number, frame) in run.frames.iter().enumerate() {
         for definition in &scope::version(run, plans, number).isolating {
             let index = frame.first + definition;
             let fans_out = scope::step(run, plans, index).for_each.is_some();
@@ -56,11 +68,9 @@ pub(crate) fn region_loss(run: &Run, plans: &Plans, frame: usize) -> Option<Regi
 
 /// Whether any plan of the run has a `regionLoss` that applies.
 pub(crate) fn watches_regions(run: &Run, plans: &Plans, rules: Rules) -> bool {
-    let children = run.pins.iter().filter(|_| rules.runs_whole_child_plans());
-    let mut all = children
-        .chain([(&run.plan, &run.version)])
-        .filter_map(|(name, version)| plans.get(name)?.version(Some(*version)));
-    all.any(|version| version.plan.region_loss.0.is_some())
+    let applies =
+        |version: &&Arc<PlanVersion>| rules.runs_whole_child_plans() || version.plan.name == run.plan;
+    versions(run, plans).filter(applies).any(|version| version.plan.region_loss.0.is_some())
 }
 
 /// The regions that the run can isolate without a person, each with the rule for its silence.

@@ -27,6 +27,12 @@ pub enum Objection {
     OtherBeingIsolated(String),
     /// The run still needs this other region, which has no live agent.
     OtherAbsent(String),
+    /// The run still needs this other region, whose live agents take no steps.
+    OtherDrained(String),
+    /// A trigger started the run, and automation is off now.
+    AutomationOff,
+    /// The alert for which a trigger started the run does not fire any more.
+    AlertOver,
 }
 
 /// Why a silent region might not be lost.
@@ -56,6 +62,12 @@ impl fmt::Display for Objection {
             Objection::Caveat(cause) => write!(f, "it is silent, but {cause}"),
             Objection::OtherIsolated(other) => write!(f, "region {other} is isolated already"),
             Objection::OtherBeingIsolated(other) => write!(f, "region {other} is being isolated already"),
+            Objection::AutomationOff => f.write_str("a trigger started the run, and automation is off now"),
+            Objection::AlertOver => f.write_str("the alert that started the run does not fire any more"),
+            Objection::OtherDrained(other) => write!(
+                f,
+                "every agent in {other} is drained or being stopped, and the run needs {other} afterwards"
+            ),
             Objection::OtherAbsent(other) => {
                 write!(f, "no agent in {other} is live, which the run needs afterwards")
             }

@@ -16,6 +16,9 @@ impl State {
     pub(crate) fn observe_regions(&mut self, at: Moment, seen: &BTreeMap<String, ContactUpdate>) -> Reply {
         let mut heard_again = Vec::new();
         for (region, update) in seen {
+            if !update.heard_by.is_empty() {
+                self.note_heard(at, region);
+            }
             let since_ms = self.contacts.led_since_ms;
             let contact = self.contacts.by_region.entry(region.clone()).or_default();
             if contact.heard_by.is_empty() && !update.heard_by.is_empty() {
@@ -84,18 +87,29 @@ impl State {
         self.wake_waiting_runs(at, WakeScope::Anything);
     }
 
-    /// Makes unattended runs check again whether they may isolate a region.
-    pub(crate) fn review_isolations(&mut self, at: Moment) {
-        if !self.rules().scopes_isolations() {
-            return;
+    /// Notes that a region is heard now. If it was silent, what probes and people have said about it lapses.
+    pub(crate) fn note_heard(&mut self, at: Moment, region: &str) {
+        if self.rules().guards_steps() && !self.answers(region) {
+            self.contacts.heard_again.insert(region.to_owned(), at.index);
         }
-        for id in self.active_ids(|run| run.unattended) {
-            self.transition_and_wake(at, &id, |_| ());
+    }
+
+    /// Ends the isolations whose undo the last command has begun.
+    fn end_undone_isolations(&mut self, at: Moment) {
+        while let Some((region, run)) = self.contacts.undone.pop() {
+            let is_own = |lost: &Lost| lost.isolated_by.as_ref().is_some_and(|by| by.run == run);
+            let is_shared = self.lost.get(&region).is_some_and(is_own) && self.lost.remove(&region).is_some();
+            if self.contacts.isolated.remove(&(region.clone(), run.clone())).is_some() || is_shared {
+                self.contacts.note_return(at, &region, Some(&run));
+                self.judge_silence(&region);
+                self.transition_all(at, |transition| transition.run.dirty_steps.forget());
+            }
         }
     }
 
     /// Tells runs of the regions that the last command has proven to be isolated.
     pub(crate) fn spread_isolations(&mut self, at: Moment) {
+        self.end_undone_isolations(at);
         while let Some((isolation, stops_machines)) = self.contacts.confirmed.pop() {
             let region = isolation.region.clone();
             let run = isolation.run.clone();
@@ -103,6 +117,7 @@ impl State {
                 continue;
             }
             self.forget_return(&region);
+            self.expect_return(&region);
             let reason = format!("step {} of {} isolated it", isolation.step, isolation.run);
             let lost = Lost { operator: SYSTEM_OPERATOR.into(), reason, at, isolated_by: Some(isolation) };
             if stops_machines {

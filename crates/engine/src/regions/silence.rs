@@ -12,7 +12,7 @@ use crate::run::step::Status;
 
 /// How long after its agents' leases a region may be found silent. Coordinators must notice it, and may have to elect a
 /// leader first.
-pub(super) const NOTICED_WITHIN_MS: u64 = 10_000;
+pub(crate) const NOTICED_WITHIN_MS: u64 = 10_000;
 
 impl Transition<'_> {
     /// The rule for when a region counts as silent for a step.
@@ -104,6 +104,11 @@ impl Transition<'_> {
 
     /// Forgets the silence of a region for the frames for which it is over, and for the run once it is over for all.
     fn note_if_heard(&mut self, region: String) {
+        // A silence is counted anew after a restore, and when its observers change.
+        if self.rules.guards_steps() && !self.contacts.is_heard(&region) && !self.agents.has_live_in(&region)
+        {
+            return;
+        }
         let is_silent = |(frame, loss): &(usize, RegionLoss)| {
             self.is_silent(&region, Some(*loss)) || self.is_isolated_by_other_plan(&region, *frame)
         };
@@ -179,7 +184,7 @@ impl Transition<'_> {
             return;
         }
         if within.map_or(self.run.mode, |step| scope::mode(self.run, step)) == Mode::Graceful {
-            self.run.unattended = true;
+            self.run.set_confirmation(None, self.rules);
             self.escalate(
                 within,
                 SYSTEM_OPERATOR,
@@ -190,7 +195,7 @@ impl Transition<'_> {
             if self.run.steps[index].status != Status::Skipped {
                 continue;
             }
-            self.run.unattended = true;
+            self.run.set_confirmation(None, self.rules);
             self.take_back_skip(index);
         }
     }
@@ -204,7 +209,7 @@ impl Transition<'_> {
     }
 
     /// The regions of the steps that are under way, or have still to begin.
-    pub(super) fn regions_in_use(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn regions_in_use(&self) -> impl Iterator<Item = String> {
         let left = (0..self.run.steps.len()).filter(|index| !self.run.steps[*index].status.is_settled());
         left.filter_map(|index| standing::region(self.run, self.plans, index))
     }

@@ -146,7 +146,6 @@ impl State {
 
     /// Whether somebody in the region is heard.
     pub(crate) fn answers(&self, region: &str) -> bool {
-        let contact = self.contacts.by_region.get(region);
-        contact.is_some_and(|contact| !contact.heard_by.is_empty()) || self.agents.has_live_in(region)
+        self.contacts.is_heard(region) || self.agents.has_live_in(region)
     }
 }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::RegionLoss;
+use baton_plan::stored::since_4;
 use baton_plan::stored::{since_2, since_3};
 use serde::{Deserialize, Serialize};
 
@@ -139,6 +140,15 @@ pub struct Contacts {
     /// Regions that were isolated or declared lost, and are not any more, until that happens to them again.
     #[serde(with = "since_3")]
     pub returned: BTreeMap<String, Return>,
+    /// By region: the log entry in which it was last heard after a silence.
+    #[serde(with = "since_4")]
+    pub(crate) heard_again: BTreeMap<String, u64>,
+    /// The silent regions that people were notified of, until they are heard again.
+    #[serde(with = "since_4")]
+    pub(crate) reported_silent: BTreeSet<String>,
+    /// The region and the run of each isolation whose undo the command under way has begun.
+    #[serde(skip)]
+    pub(crate) undone: Vec<(String, String)>,
     /// Isolations that the command under way has confirmed, and whether all machines of the region are off. No run has heard
     /// of them yet.
     #[serde(skip)]
@@ -160,6 +170,16 @@ impl Contacts {
         let known = self.returned.entry(region.to_owned()).or_default();
         known.since_ms = Some(at.stamp.time_ms);
         known.runs.extend(run.map(str::to_owned));
+    }
+
+    /// Whether a coordinator hears the region.
+    pub(crate) fn is_heard(&self, region: &str) -> bool {
+        self.by_region.get(region).is_some_and(|contact| !contact.heard_by.is_empty())
+    }
+
+    /// Forgets all silences, because a backup does not know whether they have lasted.
+    pub(crate) fn forget_silences(&mut self) {
+        self.by_region.values_mut().for_each(|contact| contact.unanswered.clear());
     }
 
     /// Why a silent region might not be lost.

@@ -28,6 +28,11 @@ impl State {
         self.reconciliation =
             Reconciliation { epoch, before, runs, unreported, evidence, blank, ..Reconciliation::default() };
         self.reconciliation.finally_named_from = named_from;
+        if self.rules().guards_steps() {
+            self.reconciliation.began = at;
+            self.reconciliation.unconfirmed = earlier.unconfirmed;
+            self.contacts.forget_silences();
+        }
         self.tokens = epoch::base(epoch);
         let waits_for: Vec<_> = self.reconciliation.unreported.keys().cloned().collect();
         self.transition_all(at, |transition| {

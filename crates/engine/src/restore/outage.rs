@@ -9,6 +9,8 @@ use crate::state::State;
 const MAX_IDLE_MS: u64 = 5000;
 /// Without an entry for this long, nobody has led for longer than an election takes.
 const OUTAGE_MS: i64 = 15_000;
+/// From cluster version 4 on, less than a minute without a leader changes no witness of a silence.
+const LONG_OUTAGE_MS: i64 = 60_000 + MAX_IDLE_MS.cast_signed();
 /// Data whose newest entry is older than this may be a copy.
 const OLD_DATA_MS: i64 = 600_000;
 /// By how much the wall clocks of coordinators may differ.
@@ -23,7 +25,9 @@ pub(crate) fn is_log_idle(state: &State, now_ms: u64) -> bool {
 /// been running. If the result is `None` without them, it is `None` with them too.
 pub fn detect(state: &State, now_wall_ms: i64, uptimes: &[Duration]) -> Option<Command> {
     let applies = state.rules().records_outages() && state.leader.term > 0;
-    judge(state.stamp.wall_ms, now_wall_ms, uptimes).filter(|_| applies)
+    let is_brief = state.rules().guards_steps()
+        && (0..=LONG_OUTAGE_MS).contains(&now_wall_ms.saturating_sub(state.stamp.wall_ms));
+    judge(state.stamp.wall_ms, now_wall_ms, uptimes).filter(|_| applies && !is_brief)
 }
 
 fn judge(newest_wall_ms: i64, now_wall_ms: i64, uptimes: &[Duration]) -> Option<Command> {

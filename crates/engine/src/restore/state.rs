@@ -4,8 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::stored::since_3;
+use baton_plan::stored::since_4;
 use serde::{Deserialize, Serialize};
 
+use crate::log::Moment;
 use crate::log::stamp::utc;
 use crate::log::{AgentInstance, AttemptResult};
 use crate::restore::epoch::base;
@@ -38,6 +40,9 @@ pub struct Reconciliation {
     /// epoch whose lost time came after it.
     #[serde(with = "since_3")]
     pub(crate) finally_named_from: Option<u64>,
+    /// When the epoch began.
+    #[serde(with = "since_4")]
+    pub(crate) began: Moment,
 }
 
 /// What the state knew when all coordinators started together.
@@ -77,7 +82,7 @@ impl Reconciliation {
         self.epoch > 0 && token > self.before && token <= base(self.epoch)
     }
 
-    pub(super) fn predates_epoch(&self, run: &Run) -> bool {
+    pub(crate) fn predates_epoch(&self, run: &Run) -> bool {
         self.epoch > 0 && origin(run) <= self.runs
     }
 

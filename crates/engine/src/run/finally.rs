@@ -59,6 +59,10 @@ impl State {
     fn start_finally(&mut self, at: Moment, id: &str, frame: usize) {
         let run = &self.runs[id];
         let Some(own) = self.finally_of(scope::version(run, &self.plans, frame)) else { return };
+        let was_stopped = matches!(ending(run, frame, false).0, RunStatus::Canceled | RunStatus::Undone);
+        if self.rules().guards_steps() && was_stopped && !run.has_begun(frame) {
+            return;
+        }
         let plan = &own.plan.name;
         let request = Request::new(&format!("{plan}/{id}/{}", at.index), &run.operator);
         let is_stable = self.rules().reconciles_finally();

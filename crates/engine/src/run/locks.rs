@@ -179,3 +179,8 @@ mod tests {
         assert_eq!(locks.blocker(Rules::of(2), &written, |_| false), None);
     }
 }
+
+/// The lock that a drill holds until it has ended, and undone what it did.
+pub(crate) fn lock_of_drill(run: &str) -> String {
+    format!("drill {run}")
+}

@@ -56,6 +56,10 @@ pub enum Reason {
     Superseded,
     /// Another run of `finally` made the attempt, with another `BATON_RUN` and `BATON_REQUEST_ID`.
     OtherIds,
+    /// The step relies on the isolation of this region by this step, which does not hold. True if the region answers.
+    NotIsolated(Box<(String, String, bool)>),
+    /// The step needs the process of this step, which has ended.
+    ProcessEnded(String),
 }
 
 impl From<String> for Reason {
@@ -89,7 +93,13 @@ impl fmt::Display for Reason {
                  else `baton cluster confirm-data restored`",
             ),
             Reason::Isolation(asked) => write!(f, "isolate region {}? {}", asked.0, asked.1),
-            Reason::IsolationUnneeded => f.write_str("no remaining step relies on the isolation"),
+            Reason::NotIsolated(about) => {
+    let (region, step, answers) = &**about;
+    let fact = if *answers { "answers" } else { "may still act" };
+    write!(f, "region {region} {fact}, so the isolation by {step} does not hold: two sides may be active at once")
+}
+Reason::ProcessEnded(step) => write!(f, "the process of {step} has ended, and this step needs it"),
+Reason::IsolationUnneeded => f.write_str("no remaining step relies on the isolation"),
             Reason::RealRun(run) => write!(f, "real run {run} began"),
             Reason::EvaluatingSuccess => f.write_str("evaluating `success`"),
             Reason::Decided(by) => write!(f, "decided by {}{}", by.0, reason_suffix(&by.1)),
@@ -102,5 +112,12 @@ impl fmt::Display for Reason {
             Reason::Superseded => f.write_str("another attempt followed it after the backup"),
             Reason::OtherIds => f.write_str("it ran after the backup, with the ids of another run of `finally`"),
         }
+    }
+}
+
+impl Reason {
+    /// Whether the guard warns that a condition of the step does not hold.
+    pub(crate) fn is_warning(&self) -> bool {
+        matches!(self, Reason::NotIsolated(_) | Reason::ProcessEnded(_))
     }
 }

@@ -60,6 +60,16 @@ pub(crate) fn needs<'a>(
     step(run, plans, index).needs.iter().map(move |need| first + need)
 }
 
+/// The steps with `lasts` that a step, or the step of its child plan, needs directly. Faults are not among them.
+pub(crate) fn needed_processes<'a>(
+    run: &'a Run,
+    plans: &'a Plans,
+    index: StepIndex,
+) -> impl Iterator<Item = StepIndex> + 'a {
+    let direct = run.chain(index).flat_map(move |step| needs(run, plans, step));
+    direct.filter(move |need| lasts_ms(run, plans, *need).is_some() && !work(run, plans, *need).is_fault())
+}
+
 /// A step's name in the run: `promote`, `restore[shard-1]`, `move-db/promote`.
 pub fn name(run: &Run, plans: &Plans, index: StepIndex) -> String {
     let origin = &run.steps[index].origin;
@@ -89,7 +99,7 @@ pub fn variant(run: &Run, plans: &Plans, index: StepIndex) -> Option<Setting> {
     variant.map(|variant| variant.setting)
 }
 
-fn mode_setting(run: &Run, index: StepIndex) -> Setting {
+pub(crate) fn mode_setting(run: &Run, index: StepIndex) -> Setting {
     match mode(run, index) {
         Mode::Graceful => Setting::Graceful,
         Mode::Ungraceful => Setting::Ungraceful,

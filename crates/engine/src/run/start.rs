@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use baton_plan::plan::Items;
+use baton_plan::reference::RunField;
 use baton_plan::since::Rules;
 use baton_plan::size::known_lengths;
 use baton_plan::{Plan, params};
@@ -106,7 +107,14 @@ impl State {
             check_fan_out_sizes(&version.plan, &run, self.rules()).map_err(Rejection::Invalid)?;
         }
         run.drill_checks = drill_checks;
-        run.unattended = start.trigger.is_some();
+        let followed = start
+            .follows
+            .get(RunField::Id.name())
+            .and_then(|id| self.runs.get(id))
+            .filter(|_| self.rules().guards_steps());
+        let confirmed_at =
+            followed.map_or(start.trigger.is_none().then_some(at.index), |followed| followed.confirmed_at);
+        run.set_confirmation(confirmed_at, self.rules());
         if self.rules().types_causes() {
             run.starter = start.trigger.map_or(Starter::Other, |name| Starter::Trigger(name.to_owned()));
         }
@@ -146,36 +154,20 @@ impl State {
         Ok(Answer::Started { run: id })
     }
 
-    /// Finds another operator's run that does the same work or holds a needed lock. Returns its id and the reason.
-    /// Drills do not count, because they are stopped for real runs.
-    pub(crate) fn run_in_the_way(
-        &self,
-        at: Moment,
-        start: &Start<'_>,
-        needs_locks: bool,
-    ) -> Option<(String, String)> {
+    /// The run that a start would create, without steps. Its locks are missing if a child plan is.
+    pub(crate) fn draft_run(&self, at: Moment, start: &Start<'_>) -> Option<Run> {
         let version = self.version_to_start(start).ok()?;
         let params = version.plan.resolve_params(start.params, self.rules().version()).ok()?;
-        let does_same = |run: &&Arc<Run>| {
-            let mut frames = run.frames.iter().filter(|frame| !frame.ended && frame.plan == start.plan);
-            !run.drill && run.operator != start.request.operator && frames.any(|frame| frame.params == params)
-        };
-        if let Some(run) = self.active_runs().find(does_same) {
-            return Some((run.id.clone(), format!("{} does the same for {}", run.id, run.operator)));
-        }
-        if !needs_locks {
-            return None;
-        }
         let mut run = new_run(at, start, &version, String::new(), params);
-        run.pins = self.pin_child_plans(&version.plan).ok()?;
-        let locks = self.locks_of(&run).ok()?;
-        let is_drill = |owner: &Owner| self.runs.get(&owner.run).is_some_and(|run| run.drill);
-        let (name, lock) = self.locks.blocker(self.rules(), &locks, is_drill)?;
-        Some((lock.owner.run.clone(), lock.text_with_age(name, at.stamp.time_ms)))
+        if let Ok(pins) = self.pin_child_plans(&version.plan) {
+            run.pins = pins;
+            run.locks = self.locks_of(&run).unwrap_or_default();
+        }
+        Some(run)
     }
 
     /// The newest versions of all child plans, including nested ones.
-    fn pin_child_plans(&self, plan: &Plan) -> Result<BTreeMap<String, u32>, Rejection> {
+    pub(crate) fn pin_child_plans(&self, plan: &Plan) -> Result<BTreeMap<String, u32>, Rejection> {
         let mut pins = BTreeMap::new();
         let mut open = vec![(plan, vec![plan.name.clone()])];
         while let Some((plan, path)) = open.pop() {

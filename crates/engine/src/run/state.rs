@@ -16,6 +16,7 @@ use crate::run::forecast::{Forecast, Objective};
 use crate::run::index::dirty_steps::DirtySteps;
 use crate::run::index::queue::Rank;
 use crate::run::locks::Owner;
+use crate::run::step::Absence;
 use crate::run::step::{Status as StepStatus, StepState};
 
 /// Which end the execution of a plan is heading for.
@@ -138,7 +139,7 @@ pub struct Run {
     /// Regions of the run that are silent.
     #[serde(with = "since_2")]
     pub silent: BTreeSet<String>,
-    /// Baton treats the old side as gone without having asked anybody.
+    /// Before cluster version 4: Baton treats the old side as gone without having asked anybody.
     #[serde(with = "since_2")]
     pub unattended: bool,
     /// One of its regions has nobody left, and may soon be silent for long enough to be isolated without a person.
@@ -165,10 +166,10 @@ pub struct Run {
     /// It does nothing, and waits only for what it holds itself.
     #[serde(with = "since_3")]
     pub(super) blocks_itself: bool,
-    /// Set in a drill that real runs wait for: the regions that those runs isolate.
+    /// Set in a drill, or another run that gives way to real runs: the regions that those runs isolate.
     #[serde(with = "since_3")]
     pub(crate) yields_to_real_run: Option<BTreeSet<String>>,
-    /// The locks of drills that it waits for. It does not take them.
+    /// The locks of the runs that give way to it. It waits for them, and does not take them.
     #[serde(with = "since_3")]
     pub(crate) awaits_drills: BTreeSet<String>,
     /// When the outage began, as far as the trigger that started the run knows.
@@ -195,6 +196,18 @@ pub struct Run {
     /// For a registered drill: the plan that it practises.
     #[serde(with = "since_4")]
     pub drilled: Option<String>,
+    /// The log entry in which a person confirmed its isolations, by starting or escalating it.
+    #[serde(with = "since_4")]
+    pub confirmed_at: Option<u64>,
+    /// The number of the alert for which a trigger started it.
+    #[serde(with = "since_4")]
+    pub(crate) alert: Option<u64>,
+    /// The number of the run of which people were told that it may have done the work of this one.
+    #[serde(with = "since_4")]
+    pub(crate) warned_of: Option<u64>,
+    /// It is a recovery, and no step runs or can begin.
+    #[serde(with = "since_4")]
+    pub(crate) stall: Option<Absence>,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: Derived<DirtySteps>,
@@ -204,6 +217,20 @@ impl Run {
     /// Whether it has begun, or is queued and waits neither for its time nor for a person.
     pub(crate) fn is_due(&self, wall_ms: i64) -> bool {
         !self.queued || self.status != RunStatus::Paused && self.not_before_wall_ms <= wall_ms
+    }
+
+    /// Notes the log entry in which a person confirmed its isolations, or that nobody has.
+    pub(crate) fn set_confirmation(&mut self, index: Option<u64>, rules: Rules) {
+        if rules.guards_steps() {
+            self.confirmed_at = index;
+        } else {
+            self.unattended = index.is_none();
+        }
+    }
+
+    /// Whether a step of a frame's plan, or of its child plans, has begun.
+    pub(crate) fn has_begun(&self, frame: usize) -> bool {
+        (0..self.steps.len()).any(|index| self.steps[index].has_begun() && self.is_within(index, frame))
     }
 
     /// The newest event of a step, whose sequence number is the number of the step's question. Approvals do not count,
@@ -269,7 +296,7 @@ impl Run {
     }
 
     /// Whether it is running, and heads for the end of its plan.
-    pub(super) fn is_on_course(&self) -> bool {
+    pub(crate) fn is_on_course(&self) -> bool {
         self.status == RunStatus::Running && self.heading() == Heading::Through
     }
 

@@ -313,13 +313,13 @@ pub struct Span {
     pub ended: Option<Stamp>,
 }
 
-/// A step waits because no available agent could do it.
+/// A step waits because no available agent could do it, or a recovery because no step can begin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Absence {
     /// Since which cluster time.
     pub since_ms: u64,
     /// It has waited long enough that the run needs a person.
-    pub(super) is_overdue: bool,
+    pub(crate) is_overdue: bool,
 }
 
 impl StepState {
@@ -351,6 +351,20 @@ impl StepState {
     /// Whether it has `lasts`, and its process is ready and still runs. For other steps it has succeeded.
     pub fn is_holding(&self) -> bool {
         self.status == Status::Running && self.current().is_some_and(|attempt| attempt.is_ready())
+    }
+
+    /// The attempt of a step with `lasts` whose process is ready and can be relied on.
+    pub(crate) fn running_process(&self) -> Option<&Attempt> {
+        self.current().filter(|attempt| self.is_holding() && !attempt.stopping && !attempt.lapsed)
+    }
+
+    /// Whether anything of the step has happened. For a group, ask its members.
+    pub(crate) fn has_begun(&self) -> bool {
+        let has_ended = matches!(self.status, Status::Succeeded | Status::Failed);
+        self.members.is_empty()
+            && (has_ended
+                || self.span.is_some()
+                || self.attempts.iter().any(|attempt| attempt.begun.is_some()))
     }
 
     /// Whether an attempt at doing the step may have taken effect although the step has no success to show for it. The

@@ -11,7 +11,10 @@ impl State {
         if !self.rules().takes_turns() {
             due.iter().for_each(|id| self.transition_and_wake(at, id, |_| ()));
         } else {
-            due.iter().for_each(|id| self.clear_drills_for(at, id));
+            for id in &due {
+                self.hold_repetition(at, id);
+                self.clear_drills_for(at, id);
+            }
             // All of them continue before any wakes others: see `apply`.
             self.wake_after(at, |state| due.iter().for_each(|id| state.transition(at, id, |_| ())));
         }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use baton_plan::stored::since_4;
 use serde::{Deserialize, Serialize};
 
 use crate::sabotage;
@@ -42,6 +43,9 @@ pub(crate) struct Alert {
     pub(crate) acted: BTreeMap<String, Option<String>>,
     /// When it began to fire, by its sender's clock if that is known.
     pub(crate) began_wall_ms: Option<i64>,
+    /// When Baton heard that it fires, in cluster time.
+    #[serde(with = "since_4")]
+    pub(crate) began_ms: Option<u64>,
 }
 
 /// What a message says about an alert.
@@ -104,9 +108,10 @@ impl Alerts {
         if begins { AlertUpdate::Begins(number) } else { AlertUpdate::Repeated }
     }
 
-    pub(super) fn set_beginning(&mut self, number: u64, wall_ms: i64) {
+    pub(super) fn set_beginning(&mut self, number: u64, wall_ms: i64, began_ms: Option<u64>) {
         if let Some(alert) = self.by_number.get_mut(&number) {
             alert.began_wall_ms = Some(wall_ms);
+            alert.began_ms = began_ms;
         }
     }
 

@@ -12,16 +12,16 @@ use baton_plan::signal_value::SignalValue;
 
 use crate::access::audit::AuditedCommand;
 use crate::automations::state::{Firing, FiringEnd, FiringResult, Registered};
+use crate::log::Stamp;
 use crate::log::{Answer, Mode, Moment, Rejection, Request};
 use crate::plans::retention::DAY_MS;
+use crate::run::locks::Owner;
 use crate::run::start::Start;
+use crate::run::state::Run;
 use crate::state::State;
 use crate::triggers::held_starts::{Again, Condition};
 use crate::triggers::notify::NotificationMessage;
 use crate::wording::Phrase;
-
-/// A run may have solved the problem, and an alert is resolved only some time later.
-pub(crate) const RESOLVED_WITHIN_MS: u64 = 600_000;
 
 /// What a trigger acts on.
 #[derive(Debug, Clone)]
@@ -32,6 +32,8 @@ pub(crate) struct Cause {
     pub(crate) labels: BTreeMap<String, String>,
     /// When the outage began, if it is one.
     pub(crate) began_wall_ms: Option<i64>,
+    /// The same in cluster time, as far as Baton saw it.
+    pub(crate) began_ms: Option<u64>,
 }
 
 /// Why a trigger starts nothing now.
@@ -43,6 +45,8 @@ pub(crate) struct Obstacle {
     /// The run that holds the start back.
     pub(crate) run: Option<String>,
     pub(crate) kind: ObstacleKind,
+    /// Nothing is being done about the condition, so a person must know.
+    needs_person: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,7 +61,7 @@ pub(crate) enum ObstacleKind {
 
 impl Obstacle {
     fn hold(reason: String) -> Obstacle {
-        Obstacle { reason, again: None, run: None, kind: ObstacleKind::Hold }
+        Obstacle { reason, again: None, run: None, kind: ObstacleKind::Hold, needs_person: true }
     }
 
     fn lasting(reason: String) -> Obstacle {
@@ -83,6 +87,9 @@ impl State {
             Ok(result) => result,
             Err(obstacle) => {
                 self.hold_back(at, name, condition, &obstacle, false);
+                if obstacle.needs_person {
+                    self.expect_start(at, name, condition, &obstacle.reason);
+                }
                 FiringResult::Held(obstacle.reason)
             }
         };
@@ -130,7 +137,7 @@ impl State {
         }
         match self.find_obstacle(at, trigger, one, &params) {
             Some(obstacle) => Err(obstacle),
-            None => self.start_or_ask(at, trigger, &cause.text, &params, asks),
+            None => self.start_or_ask(at, trigger, cause, &params, asks),
         }
     }
 
@@ -228,7 +235,8 @@ impl State {
         params: &BTreeMap<String, String>,
     ) -> Option<Obstacle> {
         if let Some(reason) = self.automations.off_reason() {
-            return Some(Obstacle { kind: ObstacleKind::Other, ..Obstacle::hold(reason) });
+            let again = self.rules().guards_steps().then_some(Again::WithAutomation);
+            return Some(Obstacle { again, kind: ObstacleKind::Other, ..Obstacle::hold(reason) });
         }
         let TriggerLimits { after_ms, per_day, at_once, unless_silent_percent, .. } = &trigger.hold;
         let is_alike = |firing: &&Firing| {
@@ -243,7 +251,7 @@ impl State {
             let reason = format!("it started {run} less than {} ago", format(*after_ms));
             let again = until(last, *after_ms);
             let run = Some(run.to_owned());
-            return Some(Obstacle { again, run, ..Obstacle::hold(reason) });
+            return Some(Obstacle { again, run, needs_person: false, ..Obstacle::hold(reason) });
         }
         let of_today: Vec<_> = runs.clone().filter(|firing| ago(firing) < DAY_MS).collect();
         if let Some(oldest) = of_today.len().checked_sub(*per_day as usize) {
@@ -255,7 +263,7 @@ impl State {
         if under_way.len() >= *at_once as usize {
             let again = Some(Again::After(operator(trigger)));
             let reason = format!("{} is still under way", under_way.join(", "));
-            return Some(Obstacle { again, ..Obstacle::hold(reason) });
+            return Some(Obstacle { again, needs_person: false, ..Obstacle::hold(reason) });
         }
         let contacts = &self.contacts.by_region;
         let regions: BTreeSet<_> = contacts.keys().map(String::as_str).chain(self.served()).collect();
@@ -269,65 +277,92 @@ impl State {
         None
     }
 
-    /// A run of the same plan with the same parameters that another trigger started, and that has just ended. Alerts and
-    /// silences often report one failure minutes apart.
-    fn recent_run_of_another(
+    /// Another operator's run that does the same work as this one, or that holds a lock that it needs.
+    fn run_in_the_way(&self, at: Moment, new: &Run, how: How) -> Option<Obstacle> {
+        let behind = |run: &str, reason: String, needs_person: bool| Obstacle {
+            reason,
+            again: Some(Again::After(run.to_owned())),
+            run: Some(run.to_owned()),
+            kind: ObstacleKind::Other,
+            needs_person,
+        };
+        let does_same = |run: &&Arc<Run>| {
+            let mut frames = run.frames.iter().filter(|frame| !frame.ended && frame.plan == new.plan);
+            // One open question about the same work is enough.
+            let counts = run.is_due(at.stamp.wall_ms) || how == How::Ask && self.is_open_question(&run.id);
+            run.operator != new.operator
+                && frames.any(|frame| frame.params == new.frames[0].params)
+                && (counts || !self.rules().guards_steps())
+                && !self.gives_way(run, new)
+        };
+        if let Some(run) = self.active_runs().find(does_same) {
+            return Some(behind(
+                &run.id,
+                format!("{} does the same for {}", run.id, run.operator),
+                !run.is_on_course(),
+            ));
+        }
+        // A run that only asks whether to begin holds no locks.
+        let gives_way = |owner: &Owner| {
+            how != How::Run || self.runs.get(&owner.run).is_some_and(|run| self.gives_way(run, new))
+        };
+        let (name, lock) = self.locks.blocker(self.rules(), &new.locks, gives_way)?;
+        Some(behind(&lock.owner.run, lock.text_with_age(name, at.stamp.time_ms), true))
+    }
+
+    /// Why another run may have done the work of a trigger, as the end of a sentence.
+    fn earlier_work(
         &self,
         at: Moment,
         trigger: &Trigger,
-        params: &BTreeMap<String, String>,
-    ) -> Option<&str> {
-        let starts_same_plan = |one: &&Arc<Registered>| {
-            matches!(&one.automation, Automation::Trigger(other)
-                if other.then.plan == trigger.then.plan && other.about.name != trigger.about.name)
-        };
-        let is_recent = |firing: &&Firing| match firing.ended {
-            Some(FiringEnd::Done(at_ms)) => at.stamp.time_ms < at_ms + RESOLVED_WITHIN_MS,
-            _ => false,
-        };
-        let firings = self.automations.by_name.values().filter(starts_same_plan).flat_map(|one| &one.firings);
-        firings.filter(is_recent).find(|firing| firing.params == *params)?.result.run()
+        cause: &Cause,
+        start: &Start<'_>,
+    ) -> Option<String> {
+        if !self.rules().guards_steps() {
+            let run = self.recent_run_of_another(at, trigger, start.params)?;
+            return Some(format!(", but {run} has just run with the same parameters"));
+        }
+        let began = cause
+            .began_wall_ms
+            .map(|wall_ms| Stamp { time_ms: cause.began_ms.unwrap_or(at.stamp.time_ms), wall_ms });
+        let doubt = self.doubt_about_work(at, trigger, &self.draft_run(at, start)?, began)?;
+        Some(format!(", but {doubt}, so the work may be done"))
     }
 
     fn start_or_ask(
         &mut self,
         at: Moment,
         trigger: &Trigger,
-        cause: &str,
+        cause: &Cause,
         params: &BTreeMap<String, String>,
         asks: bool,
     ) -> Result<FiringResult, Obstacle> {
         let name = &trigger.about.name;
         let request = Request::new(&format!("trigger-{name}-{}", at.index), &operator(trigger));
+        let salt = self.automations.salt(Kind::Trigger, name, at);
+        let mode = if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful };
+        let start =
+            Start { mode, trigger: Some(name), ..Start::new(&request, &trigger.then.plan, params, &salt) };
+        if self.rules().has_lasting_conditions()
+            && let Some(obstacle) =
+                self.draft_run(at, &start).and_then(|new| self.run_in_the_way(at, &new, trigger.then.start))
+        {
+            return Err(obstacle);
+        }
         let caveat = match &trigger.when {
             When::Region { region, witnesses, .. } => self.contacts.caveat(region, witnesses.0),
             When::Signal { .. } | When::Probe { .. } | When::Returned { .. } => None,
         };
-        let but = match caveat {
-            _ if let Some(run) = self.recent_run_of_another(at, trigger, params) => {
-                Some(format!(", but {run} has just run with the same parameters"))
-            }
+        let but = self.earlier_work(at, trigger, cause, &start).or_else(|| match caveat {
             _ if asks => {
                 Some(format!(", {}, so the work may be done", Phrase::StartDelayed.text(self.rules())))
             }
             Some(caveat) => Some(format!(", but {}", caveat.reason)),
             None => (trigger.then.start == How::Ask).then(String::new),
-        };
-        let question = but.map(|but| format!("trigger {name} asks whether to begin: {cause}{but}"));
+        });
+        let question = but.map(|but| format!("trigger {name} asks whether to begin: {}{but}", cause.text));
         let asked = question.is_some();
-        let salt = self.automations.salt(Kind::Trigger, name, at);
-        let mode = if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful };
-        let start = Start::new(&request, &trigger.then.plan, params, &salt);
-        let start = Start { mode, queue: asked, trigger: Some(name), question, ..start };
-        if self.rules().has_lasting_conditions() {
-            // A run that only asks whether to begin holds no locks.
-            let needs_locks = trigger.then.start == How::Run;
-            if let Some((run, reason)) = self.run_in_the_way(at, &start, needs_locks) {
-                let again = Some(Again::After(run.clone()));
-                let run = Some(run);
-                return Err(Obstacle { reason, again, run, kind: ObstacleKind::Other });
-            }
-        }
+        let start = Start { queue: asked, question, ..start };
         match self.start_run(at, &start) {
             Ok(Answer::Started { run }) if asked => Ok(FiringResult::Asked(run)),
             Ok(Answer::Started { run }) => Ok(FiringResult::Started(run)),

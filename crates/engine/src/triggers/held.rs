@@ -6,13 +6,14 @@ use baton_plan::Automation;
 use baton_plan::automation::{Kind, NotificationEvent, When};
 
 use crate::automations::state::{FiringEnd, FiringResult, HeldReports, Registered, matches_signal};
+use crate::guard::repeated_work::RESOLVED_WITHIN_MS;
 use crate::log::{Event, Moment, RunStatus, SYSTEM_OPERATOR};
 use crate::run::state::Run;
 use crate::sabotage;
 use crate::sabotage::Bug;
 use crate::state::State;
 use crate::triggers::alerts::REMEMBERED_MS;
-use crate::triggers::fire::{Cause, Obstacle, ObstacleKind, RESOLVED_WITHIN_MS};
+use crate::triggers::fire::{Cause, Obstacle, ObstacleKind};
 use crate::triggers::held_starts::{Again, Condition, HeldStart};
 use crate::triggers::notify::NotificationMessage;
 
@@ -60,7 +61,9 @@ impl State {
             }
             Condition::Silence => false,
         };
-        let asks = asks || is_event || obstacle.kind == ObstacleKind::Other;
+        // What another run has done is judged when the start is tried again.
+        let is_judged_later = self.rules().guards_steps() && obstacle.run.is_some();
+        let asks = asks || is_event || obstacle.kind == ObstacleKind::Other && !is_judged_later;
         self.automations.held_starts.keep(trigger, condition, HeldStart { again, asks });
         self.wake_for_held_starts();
     }
@@ -102,6 +105,30 @@ impl State {
         self.wake_for_held_starts();
     }
 
+    /// Schedules the starts that waited until automation is on.
+    pub(crate) fn free_starts_for_automation(&mut self, at: Moment) {
+        for (trigger, condition, start) in self.automations.held_starts.take_for_automation() {
+            self.automations.held_starts.keep(
+                &trigger,
+                condition,
+                HeldStart { again: Again::At(at.stamp.time_ms), ..start },
+            );
+            self.wake_for_held_starts();
+        }
+    }
+
+    /// Tries the starts again that wait for a run, because that run may give way now.
+    pub(crate) fn try_starts_held_by(&mut self, at: Moment, run: &str) {
+        for (trigger, condition, start) in self.automations.held_starts.take_after(run) {
+            self.automations.held_starts.keep(
+                &trigger,
+                condition,
+                HeldStart { again: Again::At(at.stamp.time_ms), ..start },
+            );
+        }
+        self.try_held_starts(at);
+    }
+
     /// Records in the firing how its run ended, because the run itself will be archived.
     fn note_end(&mut self, at: Moment, id: &str) {
         let Some(run) = self.runs.get(id) else { return };
@@ -132,11 +159,13 @@ impl State {
         let runs = triggers.flat_map(|(_, one)| &one.firings).filter_map(|firing| firing.result.run());
         let is_same = |run: &Run| run.plan == done.plan && run.frames[0].params == done.frames[0].params;
         let open = runs.filter(|run| self.is_open_question(run) && is_same(&self.runs[*run]));
+        let number = self.rules().guards_steps().then_some(done.number);
         for question in open.map(str::to_owned).collect::<Vec<_>>() {
             self.transition_and_wake(at, &question, |transition| {
                 let asked = transition.run.plain_question(DONE_MEANWHILE);
                 let reason = format!("{asked}{DONE_MEANWHILE}{id} has done the same");
                 transition.run.reason = Some(reason.clone());
+                transition.run.warned_of = number;
                 transition.record(Event::RunPaused { reason });
             });
         }
@@ -151,7 +180,7 @@ impl State {
 
     /// Whether a run only asks whether to begin, and nobody has answered.
     pub(super) fn is_open_question(&self, run: &str) -> bool {
-        let is_question = |run: &Arc<Run>| run.queued && run.status == RunStatus::Paused;
+        let is_question = |run: &Arc<Run>| run.queued && run.status == RunStatus::Paused && !run.has_begun(0);
         self.active.contains(run) && self.runs.get(run).is_some_and(is_question)
     }
 
@@ -169,7 +198,11 @@ impl State {
         let Some(params) = cause.and_then(|cause| trigger.params(&cause.labels).ok()) else { return true };
         match one.firings.iter().find(|firing| firing.result.run() == Some(run)) {
             Some(firing) => trigger.hold.counts(&firing.params, &params),
-            None => self.runs.get(run).is_none_or(|run| trigger.hold.counts(&run.frames[0].params, &params)),
+            None => self.runs.get(run).is_none_or(|run| {
+                let did_the_work = run.plan == trigger.then.plan && run.status == RunStatus::Succeeded;
+                (did_the_work || !self.rules().guards_steps())
+                    && trigger.hold.counts(&run.frames[0].params, &params)
+            }),
         }
     }
 
@@ -206,13 +239,23 @@ impl State {
 
     /// Remembers that a trigger has acted on an alert, so that it does so once.
     pub(super) fn note_acted(&mut self, name: &str, condition: Condition, result: &FiringResult) {
-        if let (Condition::Alert(number), false) = (condition, matches!(result, FiringResult::Held(_))) {
-            self.automations.alerts.note(number, name, result.run());
+        if matches!(result, FiringResult::Held(_)) {
+            return;
+        }
+        if let Some(one) = self.automations.get_mut(Kind::Trigger, name) {
+            one.held_page.take_if(|page| page.condition == condition);
+        }
+        let Condition::Alert(number) = condition else { return };
+        self.automations.alerts.note(number, name, result.run());
+        if self.rules().guards_steps()
+            && let Some(run) = result.run().and_then(|run| self.runs.get_mut(run))
+        {
+            Arc::make_mut(run).alert = Some(number);
         }
     }
 
     /// What a trigger acts on, if that still holds.
-    fn lasting_cause(
+    pub(crate) fn lasting_cause(
         &self,
         at: Moment,
         one: &Registered,
@@ -233,6 +276,7 @@ impl State {
                     text: alert.cause.clone(),
                     labels,
                     began_wall_ms: alert.began_wall_ms,
+                    began_ms: alert.began_ms,
                 })
             }
             _ => None,

@@ -22,6 +22,8 @@ pub(crate) enum Again {
     At(u64),
     /// After the end of this run.
     After(String),
+    /// When automation is turned on.
+    WithAutomation,
 }
 
 /// A start that was held back.
@@ -71,6 +73,11 @@ impl HeldStarts {
     pub(super) fn take_after(&mut self, run: &str) -> Vec<(String, Condition, HeldStart)> {
         let after = Again::After(run.to_owned());
         self.take(&after, &after)
+    }
+
+    /// Those that wait until automation is turned on. They are taken out.
+    pub(super) fn take_for_automation(&mut self) -> Vec<(String, Condition, HeldStart)> {
+        self.take(&Again::WithAutomation, &Again::WithAutomation)
     }
 
     fn take(&mut self, from: &Again, to: &Again) -> Vec<(String, Condition, HeldStart)> {

@@ -1,9 +1,16 @@
 //! Triggers in older cluster versions: version 2 knew no lasting alerts, and before version 4 only the texts of a run told
 //! of its trigger.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use baton_plan::Automation;
+use baton_plan::automation::Trigger;
 
 use crate::automations::state::ReceivedSignal;
+use crate::automations::state::{Firing, FiringEnd, Registered};
+use crate::guard::repeated_work::RESOLVED_WITHIN_MS;
 use crate::log::{ALERTMANAGER, Answer, Event, Moment, Reply, Signal};
 use crate::run::state::{Run, Starter};
 use crate::state::State;
@@ -21,11 +28,31 @@ impl State {
         self.stop_drills_by_signal(at, &signal.labels, &BTreeSet::new());
         let labels = signal.labels.clone();
         let began_wall_ms = Some(at.stamp.wall_ms);
-        let cause = Cause { text: cause(signal), labels, began_wall_ms };
+        let cause = Cause { text: cause(signal), labels, began_wall_ms, began_ms: None };
         for name in self.triggers_matching(&signal.labels) {
             self.fire(at, &name, &cause);
         }
         Ok(Answer::Done)
+    }
+
+    /// A run of the same plan with the same parameters that another trigger started, and that has just ended. Alerts and
+    /// silences often report one failure minutes apart.
+    pub(super) fn recent_run_of_another(
+        &self,
+        at: Moment,
+        trigger: &Trigger,
+        params: &BTreeMap<String, String>,
+    ) -> Option<&str> {
+        let starts_same_plan = |one: &&Arc<Registered>| {
+            matches!(&one.automation, Automation::Trigger(other)
+                if other.then.plan == trigger.then.plan && other.about.name != trigger.about.name)
+        };
+        let is_recent = |firing: &&Firing| match firing.ended {
+            Some(FiringEnd::Done(at_ms)) => at.stamp.time_ms < at_ms + RESOLVED_WITHIN_MS,
+            _ => false,
+        };
+        let firings = self.automations.by_name.values().filter(starts_same_plan).flat_map(|one| &one.firings);
+        firings.filter(is_recent).find(|firing| firing.params == *params)?.result.run()
     }
 
     /// Called when the version is raised to lasting alerts. Alerts that already fire start nothing.

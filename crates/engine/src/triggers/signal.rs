@@ -33,6 +33,7 @@ impl State {
         }
         let now_ms = at.stamp.time_ms;
         let cause = cause(signal);
+        let began_ms = self.rules().guards_steps().then_some(now_ms);
         let alerts = &mut self.automations.alerts;
         if signal.resolved {
             let over = alerts.resolve(now_ms, &signal.labels, &cause, since_wall_ms);
@@ -47,14 +48,18 @@ impl State {
             AlertUpdate::Begins(number) => {
                 let now_wall_ms = at.stamp.wall_ms;
                 let since_wall_ms = since_wall_ms.filter(|since| (1..now_wall_ms).contains(since));
-                alerts.set_beginning(number, since_wall_ms.unwrap_or(now_wall_ms));
+                alerts.set_beginning(number, since_wall_ms.unwrap_or(now_wall_ms), began_ms);
                 self.begin_alert(at, (number, spared_plans), &signal.labels, &cause, is_repeated);
             }
             AlertUpdate::TooMany => {
                 for name in self.triggers_matching(&signal.labels) {
                     let why = "more alerts fire than Baton keeps".to_owned();
-                    let cause =
-                        Cause { text: cause.clone(), labels: signal.labels.clone(), began_wall_ms: None };
+                    let cause = Cause {
+                        text: cause.clone(),
+                        labels: signal.labels.clone(),
+                        began_wall_ms: None,
+                        began_ms: None,
+                    };
                     self.note_firing(at, &name, &cause, FiringResult::Held(why));
                 }
             }
@@ -81,6 +86,7 @@ impl State {
             }
             let alert = self.automations.alerts.firing(number, at.stamp.time_ms);
             let began_wall_ms = alert.and_then(|alert| alert.began_wall_ms);
+            let began_ms = alert.and_then(|alert| alert.began_ms);
             if alert.is_none_or(|alert| alert.acted.contains_key(&name)) {
                 continue;
             }
@@ -89,7 +95,7 @@ impl State {
                 self.ask_later(at, &name, Condition::Alert(number));
                 continue;
             }
-            let cause = Cause { text: cause.to_owned(), labels: labels.clone(), began_wall_ms };
+            let cause = Cause { text: cause.to_owned(), labels: labels.clone(), began_wall_ms, began_ms };
             self.fire_or_hold(at, &name, Condition::Alert(number), &cause);
         }
     }

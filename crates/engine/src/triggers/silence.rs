@@ -71,8 +71,31 @@ impl State {
         let signal =
             Signal { name: REGION_SILENT.into(), labels, source: SYSTEM_OPERATOR.into(), resolved: false };
         self.automations.keep(ReceivedSignal { at, signal });
+        self.expect_return(&region);
         let message = NotificationMessage::of(NotificationEvent::RegionSilent, &region);
         self.notify(at, &NotificationMessage { region, reason, next: "baton region list".into(), ..message });
+    }
+
+    /// Notes that people must be notified when the region is heard again.
+    pub(crate) fn expect_return(&mut self, region: &str) {
+        if self.rules().notifies_returns() {
+            self.contacts.reported_silent.insert(region.to_owned());
+        }
+    }
+
+    /// Notifies people of the regions that were silent or isolated, and are heard again.
+    pub(crate) fn report_returns(&mut self, at: Moment) {
+        let has_returned = |region: &&String| self.contacts.heard_again.get(*region) == Some(&at.index);
+        for region in Vec::from_iter(self.contacts.reported_silent.iter().filter(has_returned).cloned()) {
+            self.contacts.reported_silent.remove(&region);
+            let message =
+                NotificationMessage::of(NotificationEvent::RegionReturned, &format!("{region}/{}", at.index));
+            let reason = format!("region {region} answers again");
+            self.notify(
+                at,
+                &NotificationMessage { region, reason, next: "baton region list".into(), ..message },
+            );
+        }
     }
 
     /// Fires a trigger whose condition has begun, or withdraws the question of one whose condition has ended.
@@ -100,11 +123,17 @@ impl State {
     pub(crate) fn cause_of(&self, at: Moment, trigger: &str, region: &str) -> Cause {
         if self.is_about_return(trigger) {
             let labels = BTreeMap::from([("region".to_owned(), region.to_owned())]);
-            return Cause { text: format!("region {region} has returned"), labels, began_wall_ms: None };
+            return Cause {
+                text: format!("region {region} has returned"),
+                labels,
+                began_wall_ms: None,
+                began_ms: None,
+            };
         }
         let labels = self.labels_of_silence(at, region);
-        let began_ms = self.silence_began_ms(at, region);
-        Cause { text: format!("region {region} is silent"), labels, began_wall_ms: Some(began_ms) }
+        let began_wall_ms = Some(self.silence_began_ms(at, region));
+        let began_ms = self.contacts.by_region.get(region).and_then(|contact| contact.silent_since(1));
+        Cause { text: format!("region {region} is silent"), labels, began_wall_ms, began_ms }
     }
 
     /// Whether the condition that fired a trigger is over, so that it may fire again. A silence does not end when fewer

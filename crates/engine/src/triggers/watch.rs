@@ -7,6 +7,7 @@ use baton_plan::Automation;
 use baton_plan::automation::{Kind, When};
 use baton_plan::plan::Action;
 
+use crate::automations::state::Registered;
 use crate::log::{Moment, Request, SYSTEM_OPERATOR};
 use crate::plans::kind::PlanKind;
 use crate::run::start::Start;
@@ -27,13 +28,13 @@ impl State {
     pub(crate) fn begin_watches(&mut self, at: Moment) -> Option<u64> {
         let watched = self.automations.enabled(Kind::Trigger).filter_map(|(name, one)| {
             let When::Probe { from, .. } = &one.trigger()?.when else { return None };
-            Some((name.clone(), from.clone(), one.due_wall_ms))
+            Some((name.clone(), from.clone(), self.pause_left_ms(at, one)))
         });
         let watched: Vec<_> = watched.collect();
         let mut next: Option<u64> = None;
-        for (name, from, due_wall_ms) in watched {
+        for (name, from, wait_ms) in watched {
             let plan = PlanKind::Watch.plan(&name);
-            let wait_ms = u64::try_from(due_wall_ms - at.stamp.wall_ms).unwrap_or(0);
+
             let under_way =
                 self.active_runs().find(|run| run.plan == plan && run.heading() == Heading::Through);
             match under_way.map(|run| regions_where_probe_holds(run).is_empty()) {
@@ -74,12 +75,8 @@ impl State {
             let agreed = held.len() >= *agree as usize;
             let pause_ms =
                 if agreed { trigger.hold.after_ms.max(WATCH_INTERVAL_MS) } else { AGREE_WITHIN_MS };
-            if !held.is_empty() && (agreed || one.due_wall_ms <= at.stamp.wall_ms) {
-                let one = self.automations.get_mut(Kind::Trigger, &name);
-                let due_wall_ms = at.stamp.wall_ms.saturating_add_unsigned(pause_ms);
-                if let Some(one) = one {
-                    one.due_wall_ms = due_wall_ms;
-                }
+            if !held.is_empty() && (agreed || self.pause_left_ms(at, &one) == 0) {
+                self.pause_watch(at, &name, pause_ms);
             }
             if agreed {
                 self.end_watch(at, &name);
@@ -89,9 +86,37 @@ impl State {
                     _ => 0,
                 };
                 let began_wall_ms = Some(at.stamp.wall_ms.saturating_sub_unsigned(held_ms));
-                self.fire(at, &name, &Cause { text, labels: BTreeMap::new(), began_wall_ms });
+                self.fire(
+                    at,
+                    &name,
+                    &Cause {
+                        text,
+                        labels: BTreeMap::new(),
+                        began_wall_ms,
+                        began_ms: Some(at.stamp.time_ms.saturating_sub(held_ms)),
+                    },
+                );
             }
             self.review_automations(at);
+        }
+    }
+
+    /// How long the watch of a trigger still pauses.
+    fn pause_left_ms(&self, at: Moment, one: &Registered) -> u64 {
+        if self.rules().rechecks_automations() {
+            one.watch_from_ms.saturating_sub(at.stamp.time_ms)
+        } else {
+            u64::try_from(one.due_wall_ms - at.stamp.wall_ms).unwrap_or(0)
+        }
+    }
+
+    fn pause_watch(&mut self, at: Moment, name: &str, pause_ms: u64) {
+        let uses_cluster_time = self.rules().rechecks_automations();
+        let Some(one) = self.automations.get_mut(Kind::Trigger, name) else { return };
+        if uses_cluster_time {
+            one.watch_from_ms = at.stamp.time_ms.saturating_add(pause_ms);
+        } else {
+            one.due_wall_ms = at.stamp.wall_ms.saturating_add_unsigned(pause_ms);
         }
     }
 

@@ -12,11 +12,11 @@ use baton_engine::{Answer, Batch, Command, Rejection, Stamp, State, invariants};
 use baton_plan::stored::NEWEST;
 
 /// One engine, and what the script knows of the world around it. A cluster begins with the newest version.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Script {
-    state: State,
+    pub(crate) state: State,
     index: u64,
-    time_ms: u64,
+    pub(crate) time_ms: u64,
     /// How far the leader's wall clock has been turned.
     turned_ms: i64,
     term: u64,
@@ -28,7 +28,7 @@ pub(crate) struct Script {
     question: Option<u64>,
     joins: BTreeMap<String, Join>,
     seen: BTreeMap<String, usize>,
-    backup: Option<State>,
+    pub(crate) backup: Option<State>,
 }
 
 impl Script {
@@ -82,6 +82,12 @@ impl Script {
                     Answer::Decided { .. } | Answer::Begun | Answer::Recorded | Answer::Done => {}
                 }
                 if lines.is_empty() { vec!["ok".into()] } else { lines }
+            }
+            // The guard has taken the attempt back.
+            Err(rejection @ Rejection::NotCurrent(_)) if before.runs != self.state.runs => {
+                let mut lines = self.news();
+                lines.push(format!("{}: {rejection}", kind(&rejection)));
+                lines
             }
             Err(rejection) => {
                 assert_eq!(before.runs, self.state.runs, "a rejected command changes nothing");

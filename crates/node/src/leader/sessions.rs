@@ -52,6 +52,13 @@ impl Sessions {
     pub(crate) fn release(&self, agent: &str) -> String {
         self.0.get(agent).map(|connected| connected.release.clone()).unwrap_or_default()
     }
+
+    /// Whether an agent has connected to this leader with a release before 0.3, which says nothing when it is stopped.
+    pub(crate) fn cannot_announce_stop(&self, agent: &str) -> bool {
+        self.0
+            .get(agent)
+            .is_some_and(|connected| connected.release.is_empty() || connected.release.starts_with("0.2."))
+    }
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::time::Duration;
 use baton_engine::Command;
 use baton_engine::access::{AccessChange, Administrator};
 use baton_engine::agents::leases::{LeaseConfig, Leases, Renewal, ReplacedLease};
+use baton_engine::command::SilentCoordinators;
 use baton_engine::command::{AdminAction, AgentChange, AgentInstance, Request};
 use baton_storage::log::random_id;
 use tokio::sync::watch;
@@ -201,8 +202,25 @@ impl LeaderTerm {
     }
 }
 
+/// Whether an agent that has fallen silent could not have announced a stop, and no coordinator in its region could either.
+fn may_have_been_stopped(leader_term: &LeaderTerm, instance: &AgentInstance) -> bool {
+    let is_old = leader_term.sessions().cannot_announce_stop(&instance.agent);
+    is_old
+        && leader_term.cluster.read(|state| {
+            let contact = state
+                .agents
+                .instance(instance)
+                .and_then(|agent| state.contacts.by_region.get(&agent.join.region));
+            state.rules().doubts_silence()
+                && contact.is_some_and(|contact| contact.coordinators == SilentCoordinators::default())
+        })
+}
+
 /// Proposes an agent's expiry until the outcome is known, or this coordinator does not lead.
 async fn expire(leader_term: Arc<LeaderTerm>, instance: AgentInstance) {
+    if may_have_been_stopped(&leader_term, &instance) {
+        let _ = leader_term.proposer.propose(Command::StopAgent { instance: instance.clone() }).await;
+    }
     while let Err(ProposeError::Unknown(_)) =
         leader_term.proposer.propose(Command::ExpireAgent { instance: instance.clone() }).await
     {

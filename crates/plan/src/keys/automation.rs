@@ -280,6 +280,7 @@ pub(crate) static NOTIFICATION_SPEC: Object = Object {
                 "objective_missed",
                 "not_ready",
                 "copy_behind",
+                "region_returned",
             ]),
             "The events that it reports.",
         ),

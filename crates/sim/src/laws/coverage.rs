@@ -1,4 +1,4 @@
-//! Marks which rows of the failure matrix (crates/engine/README.md) a schedule covered. This is not a law.
+//! Marks which rows of the failure matrix (crates/engine/matrix.md) a schedule covered. This is not a law.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -17,6 +17,8 @@ const FIRST_SEED_WITH_LASTS: u64 = 1_000_000;
 const FIRST_SEED_WITH_FINALLY: u64 = 2_000_000;
 /// From this seed on, the cluster begins with the previous version, and a person raises it during the runs.
 pub const FIRST_SEED_WITH_UPGRADES: u64 = 3_000_000;
+/// From this seed on, the cluster has the newest version and loses a region, and people decide at any moment.
+pub const FIRST_SEED_WITH_BUSY_PEOPLE: u64 = 4_000_000;
 
 /// From this cluster version on, a seed has the same script in each. A new version must not move seeds across this line,
 /// because tests rely on their scripts.
@@ -26,7 +28,9 @@ const FIRST_WITH_ALL_OPERATIONS: u32 = 3;
 /// have the newest version.
 pub fn generate(seed: u64) -> Script {
     let mut version_rng = Chance::new(seed).rng_for("version");
-    let version = if seed >= FIRST_SEED_WITH_UPGRADES {
+    let version = if seed >= FIRST_SEED_WITH_BUSY_PEOPLE {
+        NEWEST
+    } else if seed >= FIRST_SEED_WITH_UPGRADES {
         NEWEST - 1
     } else if version_rng.u32(..4) == 0 {
         version_rng.u32(FIRST..FIRST_WITH_ALL_OPERATIONS)
@@ -74,7 +78,7 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         plans::make_lasting(&mut chance.rng_for("lasts"), &mut plans);
     }
     let mut isolation_rng = chance.rng_for("isolation");
-    if isolation_rng.u32(..5) == 0
+    if (isolation_rng.u32(..5) == 0 || seed >= FIRST_SEED_WITH_BUSY_PEOPLE)
         && regions.len() > 1
         && Rules::of(cluster_version).has_placement()
         && hurts_agents
@@ -130,7 +134,7 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         entries.extend(signals);
     }
     let mut finally_rng = chance.rng_for("finally");
-    if seed >= FIRST_SEED_WITH_FINALLY
+    if (FIRST_SEED_WITH_FINALLY..FIRST_SEED_WITH_BUSY_PEOPLE).contains(&seed)
         && finally_rng.u32(..6) == 0
         && Rules::of(cluster_version).reconciles_finally()
         && hurts_agents
@@ -142,7 +146,10 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         plans.push(plan);
         world.faults_ms = 15_000;
     }
-    if seed >= FIRST_SEED_WITH_UPGRADES {
+    if seed >= FIRST_SEED_WITH_BUSY_PEOPLE {
+        let own = plans::last_top_level(&mut plans).map(|plan| plan.name.clone()).unwrap_or_default();
+        entries.extend(operators::busy_people(&mut chance.rng_for("people"), &world, &own));
+    } else if seed >= FIRST_SEED_WITH_UPGRADES {
         let at = At::Nth(Trigger::Granted, chance.rng_for("upgrades").u32(1..12));
         entries.push(Entry { at, act: ScriptAction::Operator(Op::Upgrade) });
     }

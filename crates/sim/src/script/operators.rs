@@ -63,6 +63,24 @@ fn repetitions(world: &Setting) -> Vec<Entry> {
     (0..4).map(|_| Entry::operator(late_ms(&mut rng, world), Op::Repeat { pick: rng.u64(..1000) })).collect()
 }
 
+/// People retry, undo, queue, delay and drain at any moment of the faults.
+pub(super) fn busy_people(rng: &mut Rng, world: &Setting, plan: &str) -> Vec<Entry> {
+    let decide = |_| {
+        let (pick, plan, ungraceful) = (rng.u64(..1000), plan.to_owned(), rng.bool());
+        let op = match rng.u32(..7) {
+            0 => Op::Reopen { pick },
+            1 => Op::Retry { pick },
+            2 => Op::Undo { pick },
+            3 => Op::Approve { pick },
+            4 => Op::Drain { pick },
+            5 => Op::StartLater { plan, ungraceful, after_ms: rng.u32(1000..20_000) },
+            _ => Op::Start { plan, ungraceful, drill: rng.bool(), queue: true },
+        };
+        Entry::operator(rng.u64(1500..world.faults_ms), op)
+    };
+    (0..8).map(decide).collect()
+}
+
 /// A time during the faults, or soon after them.
 fn late_ms(rng: &mut Rng, world: &Setting) -> u64 {
     rng.u64(1500..world.faults_ms + 4000)

@@ -1,5 +1,6 @@
 //! People and their clients. A client repeats a request under the same id until it gets an answer.
 
+use baton_engine::command::AgentChange;
 use baton_engine::command::{ALERTMANAGER, Choice, Decision, Mode, Request, Resolution, Signal};
 use baton_engine::run::Status as RunStatus;
 use baton_engine::step::{Direction, Status};
@@ -173,6 +174,22 @@ impl World {
                 salt: "salt".into(),
                 not_before_wall_ms: Default::default(),
             },
+            Op::StartLater { plan, ungraceful, after_ms } => Command::StartRun {
+                request,
+                plan: plan.clone(),
+                version: None,
+                params: Default::default(),
+                mode: if *ungraceful { Mode::Ungraceful } else { Mode::Graceful },
+                drill: false,
+                queue: true,
+                salt: "salt".into(),
+                not_before_wall_ms: self.applied_log.state.stamp.wall_ms + i64::from(*after_ms),
+            },
+            Op::Drain { pick } => {
+                let agents: Vec<_> = self.applied_log.state.agents.by_name.keys().collect();
+                let Some(agent) = pick_fitting(&agents, *pick, |_| true) else { return };
+                Command::ChangeAgent { request, agent: agent.clone(), change: AgentChange::Drain, reason }
+            }
             Op::Register { plan } => return self.register_again(plan),
             Op::Automate { file } => return self.automate(file),
             Op::DeclareLost { region, truly } => {

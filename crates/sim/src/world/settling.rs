@@ -1,6 +1,7 @@
 //! After the faults, the world heals. Then people decide according to what the target saw, and every run must end.
 
 use baton_engine::Command;
+use baton_engine::command::AgentChange;
 use baton_engine::command::{Choice, Decision, Resolution};
 use baton_engine::run::{Run, Status as RunStatus};
 use baton_engine::scope;
@@ -28,6 +29,12 @@ impl World {
             // A declaration that a region is lost may have been committed late.
             SchedulePhase::Healing if !self.applied_log.state.lost.is_empty() && self.all_are_answered() => {
                 self.restore_regions()
+            }
+            SchedulePhase::Healing
+                if self.all_are_answered()
+                    && self.applied_log.state.agents.by_name.values().any(|agent| agent.drained) =>
+            {
+                self.resume_agents()
             }
             SchedulePhase::Healing if self.is_at_rest() => self.enter_phase(SchedulePhase::Settling),
             SchedulePhase::Healing if elapsed_ms > HEALING_TIMEOUT_MS => {
@@ -103,6 +110,20 @@ impl World {
         run.why(&state.plans).is_some() && (run.needs_operator() || queued)
     }
 
+    fn resume_agents(&mut self) {
+        let drained = self.applied_log.state.agents.by_name.iter().filter(|(_, agent)| agent.drained);
+        let drained: Vec<String> = drained.map(|(name, _)| name.clone()).collect();
+        for agent in drained {
+            let request = self.new_request("cy");
+            self.submit_command(Command::ChangeAgent {
+                request,
+                agent,
+                change: AgentChange::Resume,
+                reason: String::new(),
+            });
+        }
+    }
+
     fn give_capacities_back(&mut self) {
         let set =
             self.applied_log.state.resources.by_name.iter().filter(|(_, resource)| resource.set.is_some());
@@ -154,6 +175,10 @@ impl World {
         for run in runs {
             if run.status == RunStatus::Paused && run.paused_by.is_none() {
                 self.decide(&run.id, Decision::Resume);
+            }
+            // A wall clock that has jumped can delay a start by an hour.
+            if run.queued && run.not_before_wall_ms > self.applied_log.state.stamp.wall_ms + 60_000 {
+                self.decide(&run.id, Decision::Cancel { undo: false });
             }
             for index in 0..run.steps.len() {
                 let name = scope::name(&run, &self.applied_log.state.plans, index);

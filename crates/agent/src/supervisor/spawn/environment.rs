@@ -8,6 +8,7 @@ use std::{env, fs, io};
 use baton_storage::sabotage::{self, Bug};
 
 use super::limits;
+use crate::attempt::ASKS_TO_BEGIN;
 use crate::attempt::{Assignment, ENDS_WITHOUT_CONTACT};
 use crate::attempt_dir::AttemptDir;
 use crate::secret::{KnownSources, Secrets};
@@ -44,6 +45,7 @@ impl Environment {
         let mut given = assignment.environment.clone();
         let withheld = withheld(given.remove(NAMED_SECRETS), home);
         given.remove(ENDS_WITHOUT_CONTACT);
+        given.remove(ASKS_TO_BEGIN);
         let all = given.clone();
         let left_out = match limits::size_of_variables(&given) > limits::MAX_TEXT_LEN {
             true => limits::leave_out(&mut given, room_for_variables(argv, secrets)),

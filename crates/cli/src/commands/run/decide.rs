@@ -35,6 +35,16 @@ pub(crate) struct RunDecisionArgs {
     terms: DecisionArgs,
 }
 
+/// Flags of `baton run undo`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct UndoArgs {
+    /// Confirm the warning of this number, that another recovery has run since
+    #[arg(long, value_name = "N", requires = "run")]
+    question: Option<u64>,
+    #[command(flatten)]
+    of_run: RunDecisionArgs,
+}
+
 /// Flags of `baton run cancel`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct CancelArgs {
@@ -70,8 +80,8 @@ pub(crate) struct RetryArgs {
     /// The step's name, as `baton run show` prints it; if omitted, everything that failed in an ended run is retried
     #[arg(requires = "run")]
     step: Option<String>,
-    /// Refuse if this question of the step is out of date; `baton run show` prints its number
-    #[arg(long, value_name = "N", requires = "step")]
+    /// Refuse if this question of the step is out of date; without a step, confirm the warning of this number
+    #[arg(long, value_name = "N", requires = "run")]
     question: Option<u64>,
     /// Also repeat the steps that only this step depends on, from the first step of its branch
     #[arg(long, requires = "step")]
@@ -191,6 +201,12 @@ impl DecisionRequest {
 impl RunDecisionArgs {
     pub(super) fn into_request(self, decision: DecisionKind) -> DecisionRequest {
         DecisionRequest::new(Runs::of(self.which), decision, self.reason, self.terms)
+    }
+}
+
+impl UndoArgs {
+    pub(super) fn into_request(self) -> DecisionRequest {
+        DecisionRequest { question: self.question, ..self.of_run.into_request(DecisionKind::Undo) }
     }
 }
 

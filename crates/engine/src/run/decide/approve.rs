@@ -13,9 +13,8 @@ use crate::run::step::Status;
 impl Transition<'_> {
     /// Takes a person's answer to an approval, to manual work, or to a gate that does not hold.
     pub(crate) fn answer(&mut self, index: StepIndex, decision: &StepDecision<'_>) -> Result<(), Rejection> {
-        let asked = self.run.steps[index].status == Status::AwaitingApproval;
-        if asked && self.isolates(index).is_some() {
-            return self.answer_isolation(index, decision);
+        if self.is_asked_by_guard(index) {
+            return self.answer_guard(index, decision);
         }
         let action = &self.work(index).action;
         let kind = match action {

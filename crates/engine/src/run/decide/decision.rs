@@ -47,13 +47,22 @@ impl State {
         }
     }
 
-    /// Refuses the answer to a question that is out of date.
+    /// Refuses the answer to a question that is out of date, and a decision that must answer a warning and does not.
     pub(crate) fn check_question(
         &self,
         id: &str,
         decision: &Decision,
         number: Option<u64>,
     ) -> Result<(), Rejection> {
+        match (decision, self.runs.get(id)) {
+            (Decision::Undo, Some(run)) if run.status != RunStatus::Undone => {
+                self.require_no_later_recovery(run, "undo", number)?
+            }
+            (Decision::Reopen, Some(run)) if run.status == RunStatus::Failed => {
+                self.require_no_later_recovery(run, "retry", number)?
+            }
+            _ => {}
+        }
         let (Decision::Step { step, choice }, Some(number)) = (decision, number) else { return Ok(()) };
         let run = self.run(id)?;
         let name = scope::find(run, &self.plans, step).map(|index| scope::name(run, &self.plans, index));
@@ -75,6 +84,7 @@ impl State {
         let repeats = matches!(decision.choice, Choice::Repeat { .. });
         let reopens = repeats && run.status == RunStatus::Failed;
         if reopens {
+            self.require_no_later_recovery(run, "retry", None)?;
             self.check_reopenable(at, run)?;
         } else if run.status.has_ended() {
             let why = run.reason.as_deref().map(|reason| format!(" ({reason})")).unwrap_or_default();
@@ -95,10 +105,11 @@ impl State {
         if needs_reason && decision.reason.trim().is_empty() {
             return Err(Rejection::Invalid("a decision needs a reason; give it with `--reason`".into()));
         }
+        let awaits_drills = if reopens { self.locks_of_drills_in_the_way(run) } else { Vec::new() };
         self.transition_and_wake(at, decision.run, |transition| {
             let done = match decision.choice {
                 Choice::Repeat { despite_effects } => {
-                    transition.decide_repeat(index, decision, despite_effects)
+                    transition.decide_repeat(index, decision, despite_effects, awaits_drills)
                 }
                 // The refusal of an answer names an earlier one itself.
                 Choice::Approve | Choice::Decline | Choice::Finish | Choice::Override => {
@@ -113,6 +124,9 @@ impl State {
             transition.continue_run(decision);
             Ok(())
         })?;
+        if reopens {
+            self.clear_drills_for(at, decision.run);
+        }
         decided(decision.run)
     }
 }
@@ -195,6 +209,9 @@ impl Transition<'_> {
         let failed = &self.run.steps[parent];
         if failed.status == Status::Failed && !failed.done && self.is_going_forward(parent) {
             self.set_status(parent, Status::Running, None);
+        }
+        if self.rules.halts_fan_outs() && self.run.steps[parent].status == Status::Running {
+            self.resume_items(parent);
         }
     }
 

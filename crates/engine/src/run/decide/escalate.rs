@@ -47,6 +47,9 @@ impl State {
             )));
         }
         self.transition_and_wake(at, id, |transition| {
+            if index.is_none() && transition.rules.guards_steps() {
+                transition.run.confirmed_at = Some(at.index);
+            }
             transition.escalate(index, &request.operator, reason.to_owned())
         });
         decided(id)

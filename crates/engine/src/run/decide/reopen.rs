@@ -24,7 +24,9 @@ impl State {
             )));
         }
         self.check_reopenable(at, run)?;
-        self.transition_and_wake(at, id, |transition| transition.reopen(request, reason));
+        let awaits_drills = self.locks_of_drills_in_the_way(run);
+        self.transition_and_wake(at, id, |transition| transition.reopen(request, reason, awaits_drills));
+        self.clear_drills_for(at, id);
         decided(id)
     }
 
@@ -32,6 +34,9 @@ impl State {
     pub(super) fn check_reopenable(&self, at: Moment, run: &Run) -> Result<(), Rejection> {
         self.check_drill_may_continue(at, run)?;
         require_no_failed_undo(run, &self.plans)?;
+        if !self.locks_of_drills_in_the_way(run).is_empty() {
+            return Ok(());
+        }
         self.require_free_locks(at, run, "continue")
     }
 
@@ -47,10 +52,14 @@ impl State {
 
 impl Transition<'_> {
     /// Lets a failed run continue. What is done stays done; what failed, was canceled or was undone starts over.
-    pub(crate) fn reopen(&mut self, request: &Request, reason: &str) {
-        let locks = self.run.locks.clone();
-        let owner = self.owner(None);
-        self.locks.take(&locks, &owner, None, self.at);
+    pub(crate) fn reopen(&mut self, request: &Request, reason: &str, awaits_drills: Vec<String>) {
+        if awaits_drills.is_empty() {
+            let owner = self.owner(None);
+            self.locks.take(&self.run.locks, &owner, None, self.at);
+        } else {
+            self.run.queued = true;
+            self.run.awaits_drills = awaits_drills.into_iter().collect();
+        }
         self.run.status = RunStatus::Running;
         (self.run.ended, self.run.reason, self.run.paused_by) = (None, None, None);
         self.record(Event::RunResumed { operator: request.operator.clone(), reason: reason.to_owned() });

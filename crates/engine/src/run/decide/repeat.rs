@@ -17,6 +17,7 @@ impl Transition<'_> {
         index: StepIndex,
         decision: &StepDecision<'_>,
         despite_effects: bool,
+        awaits_drills: Vec<String>,
     ) -> Result<(), Rejection> {
         let has_ended = self.run.status.has_ended();
         let state = &self.run.steps[index];
@@ -58,7 +59,7 @@ impl Transition<'_> {
         self.record_decision(index, decision);
         self.repeat(&branch);
         if has_ended {
-            self.reopen(decision.request, decision.reason);
+            self.reopen(decision.request, decision.reason, awaits_drills);
         }
         Ok(())
     }

@@ -56,6 +56,9 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         let unwinding =
             state.unwind && state.direction == Direction::Do && resolution == Resolution::Succeeded;
+        if resolution == Resolution::Succeeded {
+            self.accept_isolation(index, decision);
+        }
         self.apply_resolution(index, resolution, decision.recorded_reason());
         if unwinding {
             self.await_undo(index);
@@ -68,11 +71,11 @@ impl Transition<'_> {
     pub(super) fn can_contradict(&self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
         let work = self.work(index);
-        let region = state.region.as_deref().unwrap_or_default();
+
         self.rules.probes_resolutions()
             && !work.idempotent
             && work.probe.is_some()
             && !state.lacks_outputs()
-            && self.available().agent_for_step(index, region, 0).is_some()
+            && self.probe_agent(index).is_some()
     }
 }

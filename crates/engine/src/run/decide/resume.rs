@@ -23,6 +23,11 @@ impl State {
                 run.status_text()
             )));
         }
+        if let Some(other) = self.run_doing_the_same(run) {
+            return Err(Rejection::Refused(format!(
+                "run `{id}` cannot begin: {other} does the same work; wait for its end with `baton run wait {other}`"
+            )));
+        }
         self.clear_drills_for(at, id);
         self.transition_and_wake(at, id, |transition| {
             if let Some(index) = transition.undecided_failure() {

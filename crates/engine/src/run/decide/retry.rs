@@ -24,7 +24,13 @@ impl Transition<'_> {
             (Status::Failed, Direction::Do) => self.retry_failed(index, decision),
             (Status::UndoFailed, _) => {
                 self.require_open_undo(index, decision)?;
+                if state.reason.as_ref().is_some_and(|reason| reason.cause().is_warning()) {
+                    self.accept_warning(index, decision);
+                }
                 self.attempt_or_ask(index, decision)
+            }
+            _ if self.rules.guards_steps() && self.is_asked_by_guard(index) => {
+                self.retry_condition(index, decision)
             }
             (Status::Waiting | Status::Undoing, _) if state.not_before_ms > self.now_ms() => {
                 self.record_decision(index, decision);

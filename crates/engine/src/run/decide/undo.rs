@@ -35,6 +35,10 @@ impl State {
                 let owner = transition.owner(None);
                 transition.locks.take(&transition.run.locks, &owner, None, at);
             }
+            // The run that it gave way to has ended.
+            if transition.rules.guards_steps() && transition.run.status.has_ended() {
+                transition.run.yields_to_real_run = None;
+            }
             transition.unwind_frame(0, why);
         });
         decided(id)

@@ -1,6 +1,11 @@
 //! Decides whether an agent may begin an attempt.
 
+use baton_plan::plan::StepIndex;
+
+use crate::guard::verdict::Verdict;
 use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Rejection, Reply};
+use crate::run::schedule::transition::Transition;
+use crate::run::step::Status;
 use crate::state::State;
 
 impl State {
@@ -22,18 +27,46 @@ impl State {
                 key.attempt, key.step
             )));
         };
-        if attempt.begun.is_none() {
-            let step = key.step.clone();
-            let agent = instance.agent.clone();
-            let direction = state.direction;
-            let event = Event::StepBegun { step, attempt: key.attempt, token: key.token, agent, direction };
-            self.transition(at, &key.run, |transition| {
-                if let Some(attempt) = transition.attempt(index) {
-                    attempt.begun = Some(at);
-                }
-                transition.record(event);
-            });
+        // An attempt can count as begun before its agent has asked: an idempotent one, because older agents do not ask, and
+        // any that is older than a restore. An agent that asks has not started it.
+        let is_assumed = |begun: Moment| {
+            attempt.idempotent && begun == attempt.granted || begun.index <= self.reconciliation.began.index
+        };
+        if attempt.begun.is_some_and(|begun| !(self.rules().guards_steps() && is_assumed(begun))) {
+            return Ok(Answer::Begun);
         }
+        if self.rules().guards_steps() {
+            self.transition_and_wake(at, &key.run, |transition| transition.begin(index, key))
+        } else {
+            self.transition(at, &key.run, |transition| transition.begin(index, key))
+        }
+    }
+}
+
+impl Transition<'_> {
+    /// Records the start of the newest attempt, or takes it back if the guard objects now.
+    fn begin(&mut self, index: StepIndex, key: &AttemptKey) -> Reply {
+        let is_allowed = !self.rules.guards_steps() || self.guard(index) == Verdict::Go;
+        let at = self.at;
+        let Some(attempt) = self.attempt(index) else { return Ok(Answer::Begun) };
+        attempt.begun = is_allowed.then_some(at);
+        let agent = attempt.instance.agent.clone();
+        if !is_allowed {
+            let why = "one of its conditions has changed since it was granted";
+            self.withdraw(index, why);
+            if self.run.steps[index].status == Status::Waiting && !self.is_going_forward(index) {
+                self.cancel_step(index);
+            }
+            return Err(Rejection::NotCurrent(format!("step `{}` must not begin: {why}", key.step)));
+        }
+        let direction = self.direction(index);
+        self.record(Event::StepBegun {
+            step: key.step.clone(),
+            attempt: key.attempt,
+            token: key.token,
+            agent,
+            direction,
+        });
         Ok(Answer::Begun)
     }
 }

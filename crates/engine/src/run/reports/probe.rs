@@ -31,6 +31,7 @@ impl State {
             let attempt = key.attempt;
             let reason = reason.to_owned();
             transition.record(Event::ProbeAnswered { step, attempt, answer, reason, direction });
+            transition.renew_isolation(index);
         });
         Ok(Answer::Recorded)
     }

@@ -8,6 +8,7 @@ use crate::access::name_matching;
 use crate::effect::environment::find_output_conflict;
 use crate::effect::render;
 use crate::effect::render::why_missing;
+use crate::guard::verdict::Verdict;
 use crate::log::{AgentInstance, Direction, Event};
 use crate::plans::kind::PlanKind;
 use crate::run::schedule::blocker::Blocker;
@@ -18,7 +19,7 @@ use crate::run::step::Attempt;
 
 impl Transition<'_> {
     /// Grants the step, or its undo, to an agent of its region.
-    pub(super) fn grant_to_agent(&mut self, index: StepIndex) -> Result<(), Blocker> {
+    pub(crate) fn grant_to_agent(&mut self, index: StepIndex) -> Result<(), Blocker> {
         match self.region(index) {
             Err(reason) => self.fail(index, reason),
             Ok(None) => self.succeed(index, None),
@@ -44,6 +45,12 @@ impl Transition<'_> {
             return Ok(());
         }
         let instance = self.choose_free_agent(index, region)?;
+        // The guard comes last, because members differ in how often they look at a step that waits for its turn.
+        let verdict = self.guard(index);
+        if verdict != Verdict::Go {
+            self.available().locks_to_take(index)?;
+            return self.obey(index, verdict).map(drop);
+        }
         self.lock(index)?;
         if let Err(reason) = self.require_room(index, 0) {
             self.fail(index, reason);

@@ -13,6 +13,7 @@ use crate::agents::state::{Agent, Agents};
 use crate::agents::wanted::WantedAgents;
 use crate::effect::render::why_missing;
 use crate::log::Direction;
+use crate::log::Outcome;
 use crate::plans::kind::PlanKind;
 use crate::plans::size_limits::SizeLimits;
 use crate::plans::versions::Plans;
@@ -25,6 +26,7 @@ use crate::run::schedule::blocker::Blocker;
 use crate::run::scope;
 use crate::run::scope::{LockScope, OuterScope, RunScope};
 use crate::run::state::Run;
+use crate::run::step::Attempt;
 use crate::run::step::Status;
 use crate::state::State;
 
@@ -47,7 +49,33 @@ impl State {
         let blocker = state
             .has_reason(&Reason::Turn)
             .then(|| self.with_availability(run, |available| available.blocker(index)));
-        blocker.flatten().map(|blocker| blocker.reason().to_string()).or_else(|| state.reason_text())
+        let reason =
+            blocker.flatten().map(|blocker| blocker.reason().to_string()).or_else(|| state.reason_text());
+        let is_given_up = |attempt: &&Attempt| {
+            attempt.outcome == Some(Outcome::Unknown)
+                && attempt.begun.is_some()
+                && !attempt.gone
+                && !attempt.had_no_effect
+                && !attempt.idempotent
+        };
+        let given_up = state
+            .attempts
+            .iter()
+            .filter(|_| state.status.is_settled() && state.status != Status::Succeeded)
+            .filter(is_given_up);
+        let warnings = given_up
+            .filter(|attempt| {
+                self.agents
+                    .instance(&attempt.instance)
+                    .is_some_and(|agent| !agent.live && !self.lost_for(run).contains_key(&agent.join.region))
+            })
+            .map(|attempt| {
+                format!(
+                    "attempt {} on {} was given up, and may still act",
+                    attempt.number, attempt.instance.agent
+                )
+            });
+        reason.into_iter().chain(warnings).reduce(|all, more| format!("{all}; {more}"))
     }
 
     /// Reads what the steps of a run could be given now.
@@ -138,7 +166,7 @@ impl<'a> Availability<'a> {
 
     /// An agent that may do the step: of its region, and with the labels or the name that the plan wants.
     pub(crate) fn agent_for_step(&self, index: StepIndex, region: &str, slots: u32) -> Option<&'a Agent> {
-        let Some(wanted) = self.wanted_agents(index) else { return self.agent_for(region, slots) };
+        let Some(wanted) = self.wanted_agents(index, region) else { return self.agent_for(region, slots) };
         let is_lost = self.lost.contains_key(region);
         let right = |agent: &&Agent| {
             let place = &agent.join.region;
@@ -149,8 +177,17 @@ impl<'a> Availability<'a> {
         right.max_by_key(|agent| (agent.free_slots(), Reverse(&agent.join.instance.agent)))
     }
 
-    fn wanted_agents(&self, index: StepIndex) -> Option<WantedAgents> {
-        let choice = scope::step(self.run, self.plans, index).agents.0.as_deref()?;
+    /// The agents that the plan wants for a step. Otherwise the agent in its region with a process that it needs.
+    fn wanted_agents(&self, index: StepIndex, region: &str) -> Option<WantedAgents> {
+        let Some(choice) = scope::step(self.run, self.plans, index).agents.0.as_deref() else {
+            let processes =
+                scope::needed_processes(self.run, self.plans, index).map(|process| &self.run.steps[process]);
+            let mut there = processes
+                .filter(|process| self.rules.guards_steps() && process.region.as_deref() == Some(region));
+            return there.find_map(|process| {
+                Some(WantedAgents::Name(process.running_process()?.instance.agent.clone()))
+            });
+        };
         let scope = RunScope { run: self.run, plans: self.plans, index };
         // A missing value was detected earlier, when the step's other references were filled in.
         let fill = |template: &Template| template.render(&OuterScope(&scope)).unwrap_or_default();
@@ -159,7 +196,7 @@ impl<'a> Availability<'a> {
 
     /// The reason why no available agent may do the step.
     pub(crate) fn no_agent_for_step(&self, index: StepIndex, region: &str) -> NoAgent {
-        match self.wanted_agents(index) {
+        match self.wanted_agents(index, region) {
             Some(wanted) if self.agent_for(region, 0).is_some() => {
                 NoAgent::new(region, NoAgentCause::NoneFits { wanted: wanted.to_string() })
             }

@@ -39,6 +39,8 @@ pub(crate) enum Blocker {
     },
     /// After a restore, an agent that may have done it has not reported yet, or a person must confirm the data.
     Reconciling(Reason),
+    /// A condition of the guard does not hold yet.
+    Guard(Reason),
 }
 
 impl Blocker {
@@ -53,7 +55,7 @@ impl Blocker {
             Blocker::Drained(region) => format!("every agent in {region} is drained or being stopped").into(),
             Blocker::NoAgent(missing) => Reason::NoAgent(Box::new(missing.clone())),
             Blocker::Held { who, .. } => format!("it waits: {who}").into(),
-            Blocker::Reconciling(reason) => reason.clone(),
+            Blocker::Reconciling(reason) | Blocker::Guard(reason) => reason.clone(),
         }
     }
 
@@ -93,7 +95,8 @@ impl Blocker {
             Blocker::Busy(_) | Blocker::Drained(_) => Lack::Slot,
             Blocker::Held { lacks, .. } => lacks.clone(),
             Blocker::NoAgent(NoAgent { cause: NoAgentCause::NoneFits { .. }, .. })
-            | Blocker::Reconciling(_) => return None,
+            | Blocker::Reconciling(_)
+            | Blocker::Guard(_) => return None,
             Blocker::NoAgent(missing) => Lack::Agent(missing.clone()),
         })
     }
@@ -102,7 +105,11 @@ impl Blocker {
     pub(super) fn is_scarcity(&self) -> bool {
         matches!(
             self,
-            Blocker::Busy(_) | Blocker::Drained(_) | Blocker::Held { .. } | Blocker::Reconciling(_)
+            Blocker::Busy(_)
+                | Blocker::Drained(_)
+                | Blocker::Held { .. }
+                | Blocker::Reconciling(_)
+                | Blocker::Guard(_)
         ) || self.is_absence()
     }
 }

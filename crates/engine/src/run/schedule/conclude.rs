@@ -119,6 +119,15 @@ impl Transition<'_> {
         }
         let reason = self.run.reason.clone();
         self.record(Event::RunEnded { status, reason });
+        if self.rules.guards_steps() {
+            for index in self.isolating_steps() {
+                if self.run.steps[index].probing.as_ref().is_some_and(|asked| asked.answer.is_none()) {
+                    self.drop_probing(index);
+                }
+            }
+            self.run.queued = false;
+            self.record_work();
+        }
         let owner = self.owner(None);
         self.locks.release(&self.run.locks, &owner);
     }

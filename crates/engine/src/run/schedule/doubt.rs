@@ -6,6 +6,7 @@
 use baton_plan::plan::{StepIndex, Work};
 
 use crate::legacy::Worded;
+use crate::log::AgentInstance;
 use crate::log::{Direction, Event, Outcome, ProbeAnswer, Resolution};
 use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
@@ -187,15 +188,31 @@ impl Transition<'_> {
 
     /// Asks the probe, or leaves the step in doubt if no agent can ask it.
     pub(crate) fn ask_probe(&mut self, index: StepIndex) {
-        let region = self.run.steps[index].region.clone().unwrap_or_default();
-        let Some(agent) = self.available().agent_for_step(index, &region, 0) else {
+        if self.probe_agent(index).is_none() {
+            let region = self.run.steps[index].region.clone().unwrap_or_default();
             let known = self.run.steps[index].attempt().map(describe_evidence).unwrap_or_default();
             let nobody = Reason::NoAgent(Box::new(self.available().no_agent_for_step(index, &region)))
                 .sentence(self.rules);
             self.leave_in_doubt(index, format!("{known}, and nobody can ask its probe: {nobody}"));
             return;
+        }
+        self.send_probe(index);
+        let asking = match self.direction(index) {
+            Direction::Do => "asking its probe whether it happened",
+            Direction::Undo => "asking its probe whether it was undone",
         };
-        let instance = agent.join.instance.clone();
+        self.set_status(index, Status::Probing, Some(asking.into()));
+    }
+
+    /// An agent that can ask the step's probe.
+    pub(crate) fn probe_agent(&self, index: StepIndex) -> Option<AgentInstance> {
+        let region = self.run.steps[index].region.as_deref().unwrap_or_default();
+        Some(self.available().agent_for_step(index, region, 0)?.join.instance.clone())
+    }
+
+    /// Gives the probe to an agent, if one can ask it. The step's status stays.
+    pub(crate) fn send_probe(&mut self, index: StepIndex) {
+        let Some(instance) = self.probe_agent(index) else { return };
         let token = self.next_token();
         let asked_at = self.at.index;
         let state = &self.run.steps[index];
@@ -207,11 +224,6 @@ impl Transition<'_> {
             Probing { token, instance: instance.clone(), asked_after_end: gone, answer: None, asked_at };
         self.state(index).probing = Some(Box::new(question));
         self.agents.hold(&instance, token, &self.run.id, index, self.at.index);
-        let asking = match self.direction(index) {
-            Direction::Do => "asking its probe whether it happened",
-            Direction::Undo => "asking its probe whether it was undone",
-        };
-        self.set_status(index, Status::Probing, Some(asking.into()));
         let step = self.name(index);
         let direction = self.direction(index);
         self.record(Event::ProbeAsked { step, attempt: number, token, agent: instance.agent, direction });

@@ -34,8 +34,8 @@ impl Transition<'_> {
         let goes_on = optional && !is_item;
         self.record(Event::StepFailed { step: step.clone(), reason: text.clone(), optional: goes_on });
         // The failure of an item is judged when its whole fan-out ends.
-        if is_item {
-            return;
+        if let Some(fan_out) = self.run.steps[index].origin.parent.filter(|_| is_item) {
+            return self.halt_items(fan_out);
         }
         if optional {
             self.run.exceptions += 1;

@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use baton_plan::plan::OnFailure;
 use baton_plan::plan::{Items, StepIndex};
 use baton_plan::reference::Template;
 use baton_plan::{params, size};
 
 use crate::effect::render::why_missing;
 use crate::log::Event;
+use crate::plans::kind::PlanKind;
 use crate::run::reason::Reason;
 use crate::run::schedule::group::MAX_NODES;
 use crate::run::schedule::transition::Transition;
+use crate::run::scope;
 use crate::run::scope::{OuterScope, RunScope};
 use crate::run::state::Heading;
 use crate::run::step::{Origin, Status};
@@ -20,6 +23,8 @@ const MAX_ITEM_BYTES: usize = 200;
 
 /// The most output of a fan-out in total, bytes. It is sent along with each step that needs the fan-out.
 const MAX_OUTPUT_BYTES: usize = 8 << 20;
+
+const HALTED: &str = "too many other items have failed";
 
 /// The first item that occurs twice in the list.
 pub(crate) fn first_duplicate(items: &[String]) -> Option<&String> {
@@ -97,6 +102,55 @@ impl Transition<'_> {
             ));
         }
         Ok(items)
+    }
+
+    /// Whether so many items have failed that the fan-out must fail, and its policy then starts nothing new.
+    fn is_halted(&self, index: StepIndex) -> bool {
+        let step = self.step(index);
+        if !self.rules.halts_fan_outs()
+            || step.on_failure == OnFailure::Continue
+            || scope::is_optional(self.run, self.plans, index)
+            || self.run.kind() == PlanKind::Watch
+        {
+            return false;
+        }
+        let items = &self.run.steps[self.run.steps[index].members.clone()];
+        let all = items.iter().filter(|item| item.when != Some(false)).count();
+        let failed = items.iter().filter(|item| item.status == Status::Failed).count();
+        let wanted = step.for_each.as_ref().and_then(|each| each.at_least);
+        all - failed < wanted.map_or(all, |wanted| self.number(index, wanted, all) as usize)
+    }
+
+    /// Cancels the items that have not begun, if the fan-out cannot succeed any more.
+    pub(super) fn halt_items(&mut self, index: StepIndex) {
+        if !self.is_halted(index) {
+            return;
+        }
+        for item in self.run.steps[index].members.clone() {
+            let state = &self.run.steps[item];
+            if state.has_begun() || !state.members.is_empty() || state.status.is_settled() {
+                continue;
+            }
+            if state.attempt().is_some_and(|attempt| attempt.is_under_way()) {
+                self.withdraw(item, HALTED);
+            }
+            self.cancel_step(item);
+            if self.run.steps[item].status == Status::Canceled {
+                self.set_reason(item, HALTED);
+            }
+        }
+    }
+
+    /// Lets the canceled items begin after all, if a decision has made it possible for the fan-out to succeed.
+    pub(crate) fn resume_items(&mut self, index: StepIndex) {
+        if self.is_going_forward(index) && !self.is_halted(index) {
+            for item in self.run.steps[index].members.clone() {
+                if self.run.steps[item].status == Status::Canceled && self.run.steps[item].members.is_empty()
+                {
+                    self.start_over(item);
+                }
+            }
+        }
     }
 
     /// Ends a fan-out when all of its members have ended.

@@ -2,7 +2,6 @@
 
 use baton_plan::plan::{Action, StepIndex};
 
-use crate::regions::isolation::IsolationCheck;
 use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
@@ -32,11 +31,12 @@ impl<'a> Transition<'a> {
         if !self.is_agent_checked_first(index) {
             self.available().check_fan_out_limit(index)?;
         }
-        if self.check_isolation(index)? == IsolationCheck::Settled {
+        if !self.admit_isolation(index)? {
             return Ok(());
         }
         match &self.work(index).action {
             Action::Approval(approval) => self.ask_people(index, &approval.message, approval.timeout_ms),
+            Action::Manual(_) if !self.obey(index, self.guard(index))? => {}
             Action::Manual(manual) => self.ask_people(index, &manual.instructions, manual.timeout_ms),
             Action::Gate(gate) => self.pass_gate(index, gate)?,
             Action::Barrier(_) => self.succeed(index, None),

@@ -127,6 +127,11 @@ impl Transition<'_> {
         // A tunnel or a lock stays for the steps that still run or are undone. A fault does not, and neither does
         // anything that a real run waits for.
         let ends_at_once = self.work(index).is_fault() || self.run.yields_to_real_run.is_some();
+        let is_undone = |dependent: StepIndex| self.run.steps[dependent].status == Status::Undoing;
+        if self.rules.guards_steps() && !self.work(index).is_fault() && self.dependents(index).any(is_undone)
+        {
+            return true;
+        }
         if !self.run.steps[index].is_holding()
             || self.dependents(index).next().is_none()
             || ends_at_once && !is_going_forward

@@ -25,12 +25,13 @@ impl Transition<'_> {
             return false;
         }
         // A run that ends before it has begun needs no locks.
-        if self.rules.takes_turns() && self.run.heading() != Heading::Through {
+        let went_ahead = || self.rules.guards_steps() && self.run.has_begun(0);
+        if self.rules.takes_turns() && self.run.heading() != Heading::Through && !went_ahead() {
             self.run.queued = false;
             return false;
         }
         // A person has not agreed yet that it begins.
-        if self.run.unattended && self.run.status == RunStatus::Paused {
+        if (self.run.unattended || self.rules.guards_steps()) && self.run.status == RunStatus::Paused {
             return false;
         }
         if self.rules.records_outages() {
@@ -55,6 +56,9 @@ impl Transition<'_> {
                 self.run.reason = Some(format!("it waits: {}", lock.text(name)));
             }
             return true;
+        }
+        if going && self.ask_about_late_start() {
+            return false;
         }
         self.locks.take(&self.run.locks, &owner, None, self.at);
         (self.run.queued, self.run.awaits_drills) = (false, BTreeSet::new());

@@ -27,6 +27,7 @@ impl Transition<'_> {
     fn check_open_step(&mut self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
         if state.status == Status::AwaitingApproval {
+            self.review_question(index);
             self.check_approval_deadline(index);
         } else if !state.members.is_empty() || self.is_group(index) {
             if self.fans_out(index) && state.status == Status::Running {

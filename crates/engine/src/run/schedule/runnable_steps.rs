@@ -3,6 +3,7 @@
 use baton_plan::plan::StepIndex;
 use baton_plan::since::Rules;
 
+use crate::guard::way;
 use crate::log::{Event, RunStatus};
 use crate::run::index::queue::{Lack, Rank, Shortage};
 use crate::run::reason::Reason;
@@ -41,13 +42,14 @@ impl Transition<'_> {
     }
 
     fn begins_steps(&self) -> bool {
-        self.run.status == RunStatus::Running && !self.run.queued
+        self.run.status == RunStatus::Running && (!self.run.queued || self.may_go_ahead())
     }
 
     /// Tries to grant a step. True if it lacks something that others can release.
     fn try_to_grant(&mut self, rank: Rank) -> bool {
         let index = rank.1;
-        if self.run.steps[index].status != Status::Waiting || !self.is_going_forward(index) {
+        let awaits_locks = self.run.queued && !way::leads_to_isolation(self.run, self.plans, index);
+        if self.run.steps[index].status != Status::Waiting || !self.is_going_forward(index) || awaits_locks {
             return false;
         }
         let before_ms = self.run.alarm_ms.take();
@@ -142,7 +144,9 @@ impl Transition<'_> {
             _ if waits_for_turn => Reason::Turn,
             _ => blocker.reason(),
         };
-        let cannot_begin = blocker.is_absence() || blocker.is_caused_by_own_run() && !waits_for_turn;
+        let cannot_begin = blocker.is_absence()
+            || matches!(blocker, Blocker::Guard(_))
+            || blocker.is_caused_by_own_run() && !waits_for_turn;
         if self.run.steps[index].cannot_begin != cannot_begin {
             self.state(index).cannot_begin = cannot_begin;
         }

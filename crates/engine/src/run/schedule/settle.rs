@@ -30,6 +30,7 @@ impl Transition<'_> {
             self.update_stuck();
             self.end_drill_in_the_way();
             self.conclude();
+            self.note_stall();
             if before == self.progress() {
                 return is_blocked && !self.run.status.has_ended();
             }

@@ -6,7 +6,10 @@ use baton_plan::plan::{Retry, Step, StepIndex, Work};
 use baton_plan::since::Rules;
 
 use crate::agents::state::Agents;
+use crate::automations::state::Automations;
+use crate::guard::recent_work::RecentWork;
 use crate::legacy::{Recorded, Worded};
+use crate::log::ProbeAnswer;
 use crate::log::{AgentInstance, Direction, Event, Moment, Outcome};
 use crate::plans::versions::{PlanVersion, Plans};
 use crate::regions::state::{Contacts, LostRegions};
@@ -19,6 +22,7 @@ use crate::run::schedule::availability::Availability;
 use crate::run::schedule::pass::Pass;
 use crate::run::scope;
 use crate::run::state::{Heading, Run};
+use crate::run::step::Probing;
 use crate::run::step::{Attempt, Status, StepState};
 
 /// The parts of the state that are borrowed while one run changes.
@@ -39,6 +43,10 @@ pub(crate) struct Transition<'a> {
     pub(crate) reconciliation: &'a mut Reconciliation,
     /// Which regions the coordinators hear.
     pub(crate) contacts: &'a mut Contacts,
+    /// Triggers, and the alerts that fire.
+    pub(crate) automations: &'a Automations,
+    /// What runs have done lately.
+    pub(crate) recent_work: &'a mut RecentWork,
     /// The last token granted; the next is one more.
     pub(crate) tokens: &'a mut u64,
     /// The changes that apply in the cluster's version.
@@ -177,6 +185,9 @@ impl<'a> Transition<'a> {
             // A step with `lasts` was done only as long as its process ran.
             self.mark_left_to_do(index);
         }
+        if self.run.steps[index].status == Status::Succeeded {
+            self.drop_probing(index);
+        }
         let rank = self.rank(index);
         let waiting = self.run.steps[index].status == Status::Waiting;
         let variant = waiting.then(|| scope::variant(self.run, self.plans, index));
@@ -279,7 +290,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Takes back [`Self::mark_done`]. Steps that need this one, and have not begun, wait for it again.
-    pub(super) fn mark_left_to_do(&mut self, index: StepIndex) {
+    pub(crate) fn mark_left_to_do(&mut self, index: StepIndex) {
         if !std::mem::replace(&mut self.state(index).done, false) {
             return;
         }
@@ -292,11 +303,20 @@ impl<'a> Transition<'a> {
 
     /// Ends a step, or its undo, with success.
     pub(crate) fn succeed(&mut self, index: StepIndex, reason: Option<Reason>) {
+        let confirms = |asked: &&Probing| {
+            asked.answer == Some(ProbeAnswer::Happened)
+                && self.rules.guards_steps()
+                && self.isolates(index).is_some()
+                && self.proves_isolation(index)
+        };
+        // The guard judges by this answer whether the isolation still holds.
+        let proof = self.run.steps[index].probing.as_deref().filter(confirms).cloned();
         self.release_step(index);
         if self.direction(index) == Direction::Undo {
             return self.mark_undone(index, reason);
         }
         self.set_status(index, Status::Succeeded, reason);
+        self.state(index).probing = proof.map(Box::new);
         self.record(Event::StepSucceeded {
             step: self.name(index),
             reason: self.run.steps[index].reason_text(),

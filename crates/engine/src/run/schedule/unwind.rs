@@ -203,6 +203,10 @@ impl Transition<'_> {
             }
             return;
         }
+        if let Some(region) = self.isolates(index).filter(|_| self.rules.guards_steps()) {
+            self.drop_probing(index);
+            self.contacts.undone.push((region, self.run.id.clone()));
+        }
         let state = self.state(index);
         state.direction = Direction::Undo;
         (state.failures, state.losses, state.not_before_ms) = (0, 0, 0);

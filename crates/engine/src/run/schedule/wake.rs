@@ -106,6 +106,8 @@ impl State {
             resources: &mut self.resources,
             reconciliation: &mut self.reconciliation,
             contacts: &mut self.contacts,
+            automations: &self.automations,
+            recent_work: &mut self.recent_work,
             tokens: &mut self.tokens,
             rules,
             at,
@@ -113,7 +115,7 @@ impl State {
         };
         act(&mut transition);
         let is_blocked = transition.settle();
-        let needs_evaluation = evaluation::needs_evaluation(transition.run, transition.plans);
+        let needs_evaluation = evaluation::needs_evaluation(transition.run, transition.plans, rules);
         let alarm = run.alarm_ms;
         let ended = run.status.has_ended();
         self.slot_waiters.update(run.number, || is_blocked.then(|| slot_waiter(run, rules)));

@@ -10,6 +10,7 @@ use crate::regions::standing;
 use crate::regions::standing::Standing;
 use crate::run::decide::bypass::bypassed_approvals;
 use crate::run::locks::format_age;
+use crate::run::reason::Reason;
 use crate::run::schedule::availability::Availability;
 use crate::run::schedule::doubt::must_probe_first;
 use crate::run::scope;
@@ -342,8 +343,15 @@ impl StepAdvisor<'_> {
         choices
     }
 
+    /// The guard's warning, if that is why the step waits for a person.
+    fn warning(&self) -> Option<Reason> {
+        Some(self.step().reason.as_ref()?.cause().into_owned()).filter(Reason::is_warning)
+    }
+
     fn undo_failed_choices(&self) -> Vec<ChoiceText> {
-        let retry = if must_probe_first(self.work(), self.step()) {
+        let retry = if self.warning().is_some() {
+            "the undo is attempted without that process, now"
+        } else if must_probe_first(self.work(), self.step()) {
             "its probe is asked first; if it says that it was not undone, the undo is attempted again"
         } else {
             "the undo is attempted again, now"
@@ -367,6 +375,19 @@ impl StepAdvisor<'_> {
 
     fn describe_question(&self, question: String) -> (String, Vec<ChoiceText>) {
         let no = self.failure_consequence();
+        if let Some(warning) = self.warning() {
+            let again = if matches!(warning, Reason::ProcessEnded(_)) {
+                "the process is started again, and this step follows"
+            } else {
+                "the probe of the isolation is asked again; if it confirms, the step begins"
+            };
+            let choices = vec![
+                self.choice(Choice::Approve, format!("the step begins anyway. BEWARE: {warning}")),
+                self.choice(Choice::Retry, again),
+                self.choice(Choice::Decline, format!("the step fails: {no}")),
+            ];
+            return (question, choices);
+        }
         let until = self.step().deadline_ms.map(|deadline_ms| {
             format!(" The time for it ends in {}.", format_age(deadline_ms.saturating_sub(self.now_ms)))
         });

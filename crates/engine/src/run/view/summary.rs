@@ -10,6 +10,7 @@ use crate::run::reason::Reason;
 use crate::run::scope;
 use crate::run::state::{Heading, Run};
 use crate::run::step::Status;
+use crate::run::step::StepState;
 use crate::state::State;
 
 /// A run as one line of a list.
@@ -80,7 +81,7 @@ impl Run {
         if self.status.has_ended() {
             return false;
         }
-        if self.needs_data_confirmation() {
+        if self.needs_data_confirmation() || self.stall.is_some_and(|stall| stall.is_overdue) {
             return true;
         }
         match self.status {
@@ -121,6 +122,11 @@ impl Run {
 
     /// Whether a step is with an agent, or waits for a point in time.
     pub(crate) fn is_working(&self) -> bool {
+        self.is_working_apart_from(|_| false)
+    }
+
+    /// The same, if some steps do not count.
+    pub(crate) fn is_working_apart_from(&self, is_left_out: fn(&StepState) -> bool) -> bool {
         // Usually one of the steps with an attempt is, so the others need not be searched.
         self.dirty_steps.attempted(&self.open).iter().chain(&self.open).any(|index| {
             let state = &self.steps[*index];
@@ -128,6 +134,7 @@ impl Run {
             state.members.is_empty()
                 && !(lapsed && state.status != Status::Probing)
                 && !state.idle
+                && !is_left_out(state)
                 && matches!(state.status, Status::Running | Status::Probing | Status::Undoing)
         })
     }
@@ -181,7 +188,7 @@ impl Run {
 
     /// What keeps a run from moving at all, such as a missing agent, lock or resource. A run never waits silently (P7).
     fn waits_for(&self, plans: &Plans, reason: impl Fn(StepIndex) -> Option<String>) -> Option<String> {
-        if self.is_working() && !self.needs_data_confirmation() {
+        if self.is_working() && !self.needs_data_confirmation() && self.stall.is_none() {
             return None;
         }
         let waits = |index: &StepIndex| {

@@ -13,6 +13,7 @@ use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
 use baton_identity::invitation::digest_of;
 use baton_plan::Automation;
+use baton_plan::automation::NotificationEvent;
 use baton_plan::automation::{Kind, When};
 use baton_plan::plan::ParamKind;
 use baton_plan::since;
@@ -54,6 +55,11 @@ impl OperatorService {
         if automation.concerns_data() {
             let refusal = "this cluster has no datasets yet: upgrade all members, then run `baton cluster upgrade finalize`";
             self.require_version(since::DATASETS, refusal)?;
+        }
+        if matches!(&automation, Automation::Notification(one) if one.on.contains(&NotificationEvent::RegionReturned))
+        {
+            let refusal = "this cluster does not report `region_returned` yet: upgrade all members, then run `baton cluster upgrade finalize`";
+            self.require_version(since::RETURN_NOTIFICATIONS, refusal)?;
         }
         if let Automation::Drill(drill) = &automation {
             let refusal = "the drill has keys that this cluster does not support yet: upgrade all members, then run \

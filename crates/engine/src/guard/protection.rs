@@ -1,0 +1,163 @@
+//! Guard rule 1: a step that depends on an isolation begins only while that isolation holds.
+
+use std::collections::BTreeSet;
+
+use baton_plan::plan::{Action, StepIndex};
+
+use crate::guard::verdict::Verdict;
+use crate::log::{Direction, ProbeAnswer};
+use crate::plans::versions::Plans;
+use crate::regions::{isolating, standing};
+use crate::run::reason::Reason;
+use crate::run::schedule::blocker::Blocker;
+use crate::run::schedule::transition::Transition;
+use crate::run::scope;
+use crate::run::state::Run;
+use crate::run::step::{Signoff, Status};
+
+impl Transition<'_> {
+    /// Objects if an isolation that protects the step does not hold.
+    pub(super) fn judge_protection(&self, index: StepIndex) -> Option<Verdict> {
+        let acts = matches!(self.work(index).action, Action::Command(_) | Action::Manual(_));
+        if !acts || self.run.drill || self.direction(index) == Direction::Undo {
+            return None;
+        }
+        self.lapsed_isolations(index).next().map(|(isolation, region)| self.verdict_about(isolation, region))
+    }
+
+    /// The isolating steps that protect a step and do not hold, each with its region.
+    pub(super) fn lapsed_isolations(&self, index: StepIndex) -> impl Iterator<Item = (StepIndex, String)> {
+        let imposing =
+            self.isolating_steps().into_iter().filter(move |other| *other != index && self.imposes(*other));
+        let with_region = imposing.filter_map(|isolation| Some((isolation, self.isolates(isolation)?)));
+        with_region.filter(move |(isolation, region)| {
+            !self.is_satisfied(*isolation, region) && self.protects(*isolation, region, index)
+        })
+    }
+
+    /// Whether other steps rely on an isolating step. They do not if it was skipped, or if the run went on without it.
+    fn imposes(&self, isolation: StepIndex) -> bool {
+        let state = &self.run.steps[isolation];
+        let is_given_up = |step: StepIndex| {
+            let state = &self.run.steps[step];
+            state.status == Status::Skipped || state.done && state.status == Status::Failed
+        };
+        let has_probe = state.status != Status::Succeeded || self.work(isolation).probe.is_some();
+        let is_left_out = state.origin.item.is_some() && state.status != Status::Succeeded;
+        has_probe
+            && !is_left_out
+            && !self.is_group(isolation)
+            && !self.run.is_replaced(isolation)
+            && !self.run.chain(isolation).any(is_given_up)
+    }
+
+    /// Whether the isolation holds, or a person has taken the responsibility for it.
+    fn is_satisfied(&self, isolation: StepIndex, region: &str) -> bool {
+        let since = self.facts_known_from(region);
+        let accepts =
+            |said: &Signoff| said.at.index > since && matches!(*said.reason.cause(), Reason::NotIsolated(_));
+        self.isolation_holds(isolation, region)
+            || self.lost.get(region).is_some_and(|lost| lost.isolated_by.is_none())
+            || self.run.steps[isolation].approvals.iter().any(accepts)
+    }
+
+    /// Whether the probe has confirmed the isolation, and the region was not heard since.
+    pub(crate) fn isolation_holds(&self, isolation: StepIndex, region: &str) -> bool {
+        let state = &self.run.steps[isolation];
+        let confirms = state.probing.as_ref().is_some_and(|asked| {
+            asked.answer == Some(ProbeAnswer::Happened) && asked.asked_at > self.facts_known_from(region)
+        });
+        state.status == Status::Succeeded && confirms && self.proves_isolation(isolation)
+    }
+
+    /// The log index of a region's last return, or of the last restore. What probes and people said before has lapsed.
+    pub(super) fn facts_known_from(&self, region: &str) -> u64 {
+        let returned = self.contacts.heard_again.get(region).copied().unwrap_or(0);
+        returned.max(self.reconciliation.began.index)
+    }
+
+    fn protects(&self, isolation: StepIndex, region: &str, index: StepIndex) -> bool {
+        let is_there = standing::region(self.run, self.plans, index).as_deref() == Some(region);
+        !is_there
+            && self.isolates(index).as_deref() != Some(region)
+            && !self.has_promoted(isolation, index)
+            && depends_on(self.run, self.plans, index, isolation)
+    }
+
+    /// Whether all promotions have succeeded in the nearest plan that has any: around the isolation, or else around the step.
+    fn has_promoted(&self, isolation: StepIndex, index: StepIndex) -> bool {
+        let around = |step: StepIndex| self.run.frames_around(self.run.steps[step].origin.frame);
+        let mut frames = around(isolation).chain(around(index));
+        frames.find(|frame| !self.version(*frame).plan.data.0.is_empty()).is_some_and(|frame| {
+            let first = self.run.frames[frame].first;
+            let mut promotions = self.version(frame).plan.data.0.iter().map(|data| data.step);
+            promotions
+                .all(|step| step.is_some_and(|step| self.run.steps[first + step].status == Status::Succeeded))
+        })
+    }
+
+    fn verdict_about(&self, isolation: StepIndex, region: String) -> Verdict {
+        let state = &self.run.steps[isolation];
+        let is_asked = state.probing.as_ref().is_some_and(|asked| asked.answer.is_none());
+        if !state.status.is_settled() || is_asked {
+            return Verdict::Wait(self.awaits_isolation(isolation));
+        }
+        let joined = self.contacts.joined.get(&region).copied().unwrap_or(0);
+        let is_answer_old = state
+            .probing
+            .as_ref()
+            .is_none_or(|asked| asked.asked_at <= joined.max(self.facts_known_from(&region)));
+        let is_live = self.agents.has_live_in(&region);
+        if state.status == Status::Succeeded
+            && is_answer_old
+            && !is_live
+            && self.probe_agent(isolation).is_some()
+        {
+            return Verdict::Probe(isolation);
+        }
+        let answers = is_live || self.contacts.is_heard(&region);
+        Verdict::Ask {
+            question: Reason::NotIsolated(Box::new((region, self.name(isolation), answers))),
+            about: isolation,
+        }
+    }
+
+    pub(super) fn awaits_isolation(&self, isolation: StepIndex) -> Blocker {
+        Blocker::Guard(
+            format!("it waits until the isolation by {} is confirmed", self.name(isolation)).into(),
+        )
+    }
+}
+
+/// Whether a step depends on another one, directly or through other steps and child plans. A barrier passes on only
+/// the steps that are done.
+fn depends_on(run: &Run, plans: &Plans, index: StepIndex, other: StepIndex) -> bool {
+    let targets: BTreeSet<_> = run.chain(other).collect();
+    let mut open: Vec<_> = run.chain(index).collect();
+    let mut seen = BTreeSet::new();
+    while let Some(step) = open.pop() {
+        let is_barrier = matches!(scope::step(run, plans, step).work.action, Action::Barrier(_));
+        for need in scope::needs(run, plans, step).filter(|need| !is_barrier || run.steps[*need].done) {
+            if targets.contains(&need) {
+                return true;
+            }
+            if seen.insert(need) {
+                open.push(need);
+            }
+        }
+    }
+    false
+}
+
+/// Whether a step that depends on an isolating step may have taken effect, and is not undone.
+pub(super) fn may_have_promoted(run: &Run, plans: &Plans) -> bool {
+    let isolations = isolating::isolating_steps(run, plans);
+    let stands = |index: &StepIndex| {
+        let state = &run.steps[*index];
+        let is_begun =
+            state.attempt().is_some_and(|attempt| attempt.is_under_way() && attempt.begun.is_some());
+        state.status != Status::Undone && (is_begun || state.may_have_acted())
+    };
+    let mut standing = (0..run.steps.len()).filter(stands);
+    standing.any(|index| isolations.iter().any(|isolation| depends_on(run, plans, index, *isolation)))
+}

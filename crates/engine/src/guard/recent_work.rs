@@ -1,0 +1,89 @@
+//! What runs have done lately. The runs themselves leave the state when they end.
+//!
+//! Stored in the snapshot since cluster version 4: append only.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::log::Moment;
+
+/// How many ended runs are remembered.
+const MAX_RUNS: usize = 1000;
+
+/// The digests of the values of parameters, by name.
+pub(super) type Params = BTreeMap<String, u64>;
+
+/// What a run works on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Work {
+    pub(crate) run: String,
+    pub(super) number: u64,
+    pub(super) trigger: Option<String>,
+    /// Its own plan, and then those child plans that triggers start.
+    pub(super) plans: Vec<(String, Params)>,
+    /// The names of all its child plans.
+    pub(super) children: BTreeSet<String>,
+    pub(super) locks: BTreeSet<String>,
+    /// The regions that it can isolate.
+    pub(super) old_sides: BTreeSet<String>,
+    pub(super) ended: Moment,
+    pub(super) is_undone: bool,
+}
+
+impl Work {
+    pub(super) fn shares_lock(&self, other: &Work) -> bool {
+        !self.locks.is_disjoint(&other.locks)
+    }
+
+    pub(super) fn shares_old_side(&self, other: &Work) -> bool {
+        !self.old_sides.is_disjoint(&other.old_sides)
+    }
+
+    /// Whether the other run has carried out this one's plan with the same values of the parameters that `count`.
+    pub(super) fn shares_plan(&self, other: &Work, counts: impl Fn(&str) -> bool) -> bool {
+        let (plan, params) = &self.plans[0];
+        let agrees = |theirs: &Params| {
+            params.iter().all(|(name, value)| !counts(name) || theirs.get(name) == Some(value))
+        };
+        other.plans.iter().any(|(name, theirs)| name == plan && agrees(theirs))
+    }
+
+    /// Whether both work on the same thing. Their locks tell, or else their plans and the parameters that `count`.
+    pub(super) fn is_related(&self, other: &Work, counts: impl Fn(&str) -> bool) -> bool {
+        if !self.locks.is_empty() && !other.locks.is_empty() {
+            return self.shares_lock(other);
+        }
+        self.shares_plan(other, counts)
+            || self.children.contains(&other.plans[0].0) && self.shares_old_side(other)
+    }
+
+    /// Whether the other run makes this one unnecessary: it leaves the same region, or a trigger did exactly the same.
+    pub(super) fn repeats(&self, other: &Work) -> bool {
+        self.shares_old_side(other) || other.trigger.is_some() && self.shares_plan(other, |_| true)
+    }
+}
+
+/// The runs that have ended last and have left an effect, as far as later runs could repeat them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RecentWork(VecDeque<Arc<Work>>);
+
+impl RecentWork {
+    /// The newest first.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Work> {
+        self.0.iter().rev().map(|work| &**work)
+    }
+
+    pub(super) fn forget(&mut self, number: u64) {
+        self.0.retain(|work| work.number != number);
+    }
+
+    pub(super) fn keep(&mut self, work: Work) {
+        self.0.push_back(Arc::new(work));
+        if self.0.len() > MAX_RUNS {
+            self.0.pop_front();
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Judges waiting runs again when a fact changes that the guard reads.
+
+use crate::log::{Command, Moment};
+use crate::regions::isolating;
+use crate::run::state::Run;
+use crate::state::State;
+
+impl State {
+    /// Lets the runs that can isolate a region follow a command that changed regions, agents, alerts or automation.
+    pub(crate) fn review_guards(&mut self, at: Moment, command: &Command) {
+        let changes_facts = matches!(
+            command,
+            Command::ObserveRegions { .. }
+                | Command::JoinAgent(_)
+                | Command::ExpireAgent { .. }
+                | Command::StopAgent { .. }
+                | Command::ChangeAgent { .. }
+                | Command::SwitchAutomation { .. }
+                | Command::ReceiveSignal { .. }
+        );
+        if changes_facts && self.rules().guards_steps() {
+            for id in self.active_ids(|run| isolating::can_isolate(run, &self.plans)) {
+                self.transition_and_wake(at, &id, |_| ());
+            }
+            self.report_returns(at);
+        }
+    }
+
+    /// Offers the locks of runs whose undo waits for a silent region to the queued runs and the held starts.
+    pub(crate) fn offer_locks(&mut self, at: Moment) {
+        if !self.rules().guards_steps()
+            || self.contacts.by_region.values().all(|contact| !contact.heard_by.is_empty())
+        {
+            return;
+        }
+        let waiting = self.active_ids(|run| {
+            !run.drill
+                && run.yields_to_real_run.is_none()
+                && self.silent_regions_of_undos(run).next().is_some()
+        });
+        for holder in waiting {
+            let goes_first = |run: &Run| {
+                run.queued && run.is_due(at.stamp.wall_ms) && self.gives_way(&self.runs[&holder], run)
+            };
+            for id in self.active_ids(goes_first) {
+                self.clear_drills_for(at, &id);
+                self.transition_and_wake(at, &id, |_| ());
+            }
+            self.try_starts_held_by(at, &holder);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Guard rule 6: drills, and runs whose undo waits for a silent region, give way to a recovery. Its isolation does not wait for them.
+
+use baton_plan::plan::Step;
+use baton_plan::plan::StepIndex;
+
+use crate::access::name_matching;
+use crate::guard::protection::may_have_promoted;
+use crate::plans::versions::Plans;
+use crate::run::locks::{Owner, lock_of_drill};
+use crate::run::schedule::transition::Transition;
+use crate::run::state::{Heading, Run};
+use crate::run::{foresee, scope};
+use crate::state::State;
+
+impl State {
+    /// Whether a run ends early so that a real run can begin. Any other run than a drill must hold a lock of the real run,
+    /// have promoted nothing, and wait for a silent region that the real run can isolate.
+    pub(crate) fn gives_way(&self, holder: &Run, real: &Run) -> bool {
+        if holder.drill {
+            return true;
+        }
+        let is_needed = |lock: &String| {
+            real.locks.iter().any(|own| name_matching::normalize(own) == name_matching::normalize(lock))
+        };
+        if !self.rules().guards_steps() || holder.queued || !holder.locks.iter().any(is_needed) {
+            return false;
+        }
+        let mut silent = self.silent_regions_of_undos(holder);
+        silent.any(|region| foresee::isolated_regions(real, &self.plans, self.rules()).contains(region))
+            && !may_have_promoted(holder, &self.plans)
+    }
+
+    /// The silent regions for which a run waits while it is undone.
+    pub(super) fn silent_regions_of_undos<'a>(&'a self, run: &'a Run) -> impl Iterator<Item = &'a String> {
+        let open = run.open.iter().take_while(|_| run.heading() == Heading::Unwinding);
+        open.filter_map(|index| run.steps[*index].region.as_ref()).filter(|region| !self.answers(region))
+    }
+}
+
+impl Transition<'_> {
+    /// Whether a queued run may isolate a region already: the region is silent, and only runs that give way hold its locks.
+    pub(crate) fn may_go_ahead(&self) -> bool {
+        if !self.rules.guards_steps()
+            || self.run.awaits_drills.is_empty()
+            || !self.run.is_due(self.at.stamp.wall_ms)
+        {
+            return false;
+        }
+        let gives_way = |holder: &Owner| self.run.awaits_drills.contains(&lock_of_drill(&holder.run));
+        let is_silent = |region: &String| !self.contacts.is_heard(region) && !self.agents.has_live_in(region);
+        self.locks.blocker(self.rules, &self.run.awaited_locks(), gives_way).is_none()
+            && foresee::isolated_regions(self.run, self.plans, self.rules).iter().any(is_silent)
+    }
+}
+
+/// Whether a step of a run that waits for drills isolates a region, or is needed by one that does.
+pub(crate) fn leads_to_isolation(run: &Run, plans: &Plans, index: StepIndex) -> bool {
+    let isolates = |step: &Step| {
+        step.runs_in(scope::mode_setting(run, index), false) && foresee::can_isolate(run, plans, step)
+    };
+    let is_needed = |step: StepIndex| {
+        let origin = &run.steps[step].origin;
+        let version = scope::version(run, plans, origin.frame);
+        let mut isolations = version.plan.steps.iter().enumerate().filter(|(_, other)| isolates(other));
+        isolations.any(|(isolation, _)| version.graph.is_upstream(origin.definition, isolation))
+    };
+    !run.awaits_drills.is_empty()
+        && (isolates(scope::step(run, plans, index)) || run.chain(index).any(is_needed))
+}
