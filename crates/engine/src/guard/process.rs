@@ -10,6 +10,9 @@ use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::step::{Signoff, Status};
 
+/// A process that ends before any step has used it would otherwise be started without end.
+const MAX_UNUSED_STARTS: usize = 2;
+
 impl Transition<'_> {
     /// Objects if a process that the step needs does not run.
     pub(super) fn judge_processes(&self, index: StepIndex) -> Option<Verdict> {
@@ -30,15 +33,23 @@ impl Transition<'_> {
         if state.status.is_open() {
             return Some(Verdict::Wait(self.awaits_process(process)));
         }
-        // A process that was started again in vain would be started without end.
-        let is_unused =
-            || self.run.steps.iter().flat_map(|step| step.attempt()).all(|other| other.token <= newest.token);
-        let may_restart = self.work(process).idempotent && !(state.attempts.len() > 1 && is_unused());
+        let may_restart = self.work(process).idempotent && self.unused_starts(process) < MAX_UNUSED_STARTS;
         Some(if may_restart || state.status == Status::Waiting {
             Verdict::Restart(process)
         } else {
             Verdict::Ask { question: Reason::ProcessEnded(self.name(process)), about: process }
         })
+    }
+
+    /// How often a process was started since a step that needs it last began.
+    fn unused_starts(&self, process: StepIndex) -> usize {
+        let needs_it = |index: &StepIndex| {
+            scope::needed_processes(self.run, self.plans, *index).any(|need| need == process)
+        };
+        let attempts =
+            (0..self.run.steps.len()).filter(needs_it).flat_map(|index| &self.run.steps[index].attempts);
+        let used = attempts.filter(|attempt| attempt.begun.is_some()).map(|attempt| attempt.token).max();
+        self.run.steps[process].attempts.iter().filter(|attempt| Some(attempt.token) > used).count()
     }
 
     pub(super) fn awaits_process(&self, process: StepIndex) -> Blocker {

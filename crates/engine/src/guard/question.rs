@@ -38,6 +38,10 @@ impl Transition<'_> {
                         format!("it waits for the answer to {}", self.name(*other)).into(),
                     ));
                 }
+                // An earlier attempt must not count as under way while the step asks.
+                if self.rules.guards_steps() && self.run.steps[index].current().is_some() {
+                    self.state(index).idle = true;
+                }
                 self.await_people(index, question, None);
             }
         }
@@ -61,24 +65,29 @@ impl Transition<'_> {
         {
             return;
         }
-        let question =
-            if let Verdict::Ask { question, .. } = self.guard(index) { Some(question) } else { None };
-        self.update_question(index, question);
+        match self.guard(index) {
+            Verdict::Ask { question, .. } => self.update_question(index, Some(question)),
+            Verdict::Go => self.update_question(index, None),
+            Verdict::Wait(_) | Verdict::Probe(_) | Verdict::Restart(_) => {
+                self.withdraw_question(index, "its condition is checked again")
+            }
+        }
     }
 
     /// Replaces the step's question, or withdraws it.
     pub(crate) fn update_question(&mut self, index: StepIndex, question: Option<Reason>) {
         match question {
-            None => {
-                self.set_status(index, Status::Waiting, None);
-                let reason = Phrase::ObjectionGone.text(self.rules).into();
-                self.record(Event::QuestionWithdrawn { step: self.name(index), reason });
-            }
+            None => self.withdraw_question(index, Phrase::ObjectionGone.text(self.rules)),
             Some(question) if !self.run.steps[index].has_reason(&question) => {
                 self.await_people(index, question, None)
             }
             Some(_) => {}
         }
+    }
+
+    fn withdraw_question(&mut self, index: StepIndex, reason: &str) {
+        self.set_status(index, Status::Waiting, None);
+        self.record(Event::QuestionWithdrawn { step: self.name(index), reason: reason.to_owned() });
     }
 
     /// Takes a person's answer to the guard. It counts for what was asked: another objection is another question.
@@ -133,7 +142,9 @@ impl Transition<'_> {
     ) -> Result<(), Rejection> {
         match self.guard(index) {
             Verdict::Ask { question: Reason::ProcessEnded(_), about } => {
-                self.record_decision(about, decision); self.set_status(index, Status::Waiting, None); let _ = self.restart_process(about);
+                self.record_decision(about, decision);
+                self.set_status(index, Status::Waiting, None);
+                let _ = self.restart_process(about);
             }
             Verdict::Ask { question: Reason::NotIsolated(_), about }
                 if self.run.steps[about].status == Status::Succeeded =>

@@ -70,7 +70,10 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         let undecided = !matches!(state.status, Status::Waiting | Status::Running);
         // Silence must not unblock dependent steps, because it does not prove that nothing happens in the region.
-        let releases = self.region_loss(index).is_some() && self.dependents(index).next().is_some();
+        let is_needed = |step: StepIndex| {
+            (step == index || self.rules.guards_steps()) && self.dependents(step).next().is_some()
+        };
+        let releases = self.region_loss(index).is_some() && self.run.chain(index).any(is_needed);
         if undecided || releases || !scope::is_optional(self.run, self.plans, index) {
             return;
         }
