@@ -85,8 +85,14 @@ pub fn needs_are_respected(run: &Run, plans: &Plans) -> Result<(), Violation> {
         let saw_silence =
             || run.timeline.iter().any(|entry| matches!(entry.event, Event::RegionSilent { .. }));
         let isolates = |need: &usize| saw_silence() && scope::step(run, plans, *need).isolates.0.is_some();
-        // A step with `lasts` is no longer done if its process ends too early.
-        let was_runnable = |need: usize| run.steps[need].attempts.iter().any(|attempt| attempt.is_ready());
+        // A step with `lasts` is no longer done if its process ends too early, or is started again.
+        let was_runnable = |need: usize| {
+            let lasts = scope::step(run, plans, need).lasts_ms.0.is_some();
+            run.steps[need]
+                .attempts
+                .iter()
+                .any(|attempt| attempt.is_ready() || lasts && attempt.outcome == Some(Outcome::Succeeded))
+        };
         let too_early = needs(run, plans, index)
             .any(|need| !run.steps[need].done && !isolates(&need) && !was_runnable(need));
         if too_early && began && !is_to_be_repeated(run, state) {

@@ -147,7 +147,12 @@ fn a_step_fails_if_outputs_make_it_too_large() {
 fn steps_fail_once_their_run_is_full() {
     let mut cluster = Cluster::new(SIZE_LIMITS);
     let ask = format!("needs: [a], {EACH}, approval: {{message: '{}'}}", "${steps.a.outputs.k}".repeat(100));
-    cluster.start(30, &format!("  steps:\n    - {{name: a, {WORK}}}\n    - {{name: b, {ask}}}\n")).unwrap();
+    cluster
+        .start(
+            30,
+            &format!("  steps:\n    - {{name: a, {WORK}}}\n    - {{name: b, onFailure: continue, {ask}}}\n"),
+        )
+        .unwrap();
     cluster.report(|_| output(16_000));
     assert_eq!(cluster.run().steps_in(Status::AwaitingApproval).count(), 20);
     cluster.assert_failed(31, "more than 64 MiB");
@@ -158,7 +163,9 @@ fn child_plans_count_with_their_parameters_and_outputs() {
     let (noop, call) = ("  steps:\n    - {name: a, wait: 1h}\n", "plan: {name: child}");
     let mut cluster = Cluster::new(SIZE_LIMITS);
     cluster.register("child", 1, &format!("    q: {{type: string, default: '${{params.p}}'}}\n{noop}"));
-    cluster.start(600, &format!("  steps:\n    - {{name: a, {EACH}, {call}}}\n")).unwrap();
+    cluster
+        .start(600, &format!("  steps:\n    - {{name: a, onFailure: continue, {EACH}, {call}}}\n"))
+        .unwrap();
     cluster.assert_failed(600, "more than 64 MiB");
 
     let mut cluster = Cluster::new(SIZE_LIMITS);

@@ -33,12 +33,20 @@ impl Transition<'_> {
         if state.status.is_open() {
             return Some(Verdict::Wait(self.awaits_process(process)));
         }
-        let may_restart = self.work(process).idempotent && self.unused_starts(process) < MAX_UNUSED_STARTS;
+        let may_restart = self.work(process).idempotent
+            && self.leaves_room(process)
+            && self.unused_starts(process) < MAX_UNUSED_STARTS;
         Some(if may_restart || state.status == Status::Waiting {
             Verdict::Restart(process)
         } else {
             Verdict::Ask { question: Reason::ProcessEnded(self.name(process)), about: process }
         })
+    }
+
+    /// Whether the limits of its plans let any other step run beside a process.
+    fn leaves_room(&self, process: StepIndex) -> bool {
+        let mut frames = self.run.frames_around(self.run.steps[process].origin.frame);
+        frames.all(|frame| scope::limits(self.run, self.plans, frame).parallel != Some(1))
     }
 
     /// How often a process was started since a step that needs it last began.

@@ -154,6 +154,11 @@ impl Locks {
     }
 }
 
+/// The lock that a drill holds until it has ended, and undone what it did.
+pub(crate) fn lock_of_drill(run: &str) -> String {
+    format!("drill {run}")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -178,9 +183,4 @@ mod tests {
         locks.release(&shop, &owner("a"));
         assert_eq!(locks.blocker(Rules::of(2), &written, |_| false), None);
     }
-}
-
-/// The lock that a drill holds until it has ended, and undone what it did.
-pub(crate) fn lock_of_drill(run: &str) -> String {
-    format!("drill {run}")
 }

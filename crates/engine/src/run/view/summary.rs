@@ -131,8 +131,9 @@ impl Run {
         self.dirty_steps.attempted(&self.open).iter().chain(&self.open).any(|index| {
             let state = &self.steps[*index];
             let lapsed = state.current().is_some_and(|attempt| attempt.lapsed && attempt.is_under_way());
+            let is_silent = lapsed && state.status != Status::Probing;
             state.members.is_empty()
-                && !(lapsed && state.status != Status::Probing)
+                && !is_silent
                 && !state.idle
                 && !is_left_out(state)
                 && matches!(state.status, Status::Running | Status::Probing | Status::Undoing)
