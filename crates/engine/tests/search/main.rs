@@ -74,6 +74,7 @@ impl Model for Search {
 }
 
 /// Every harm with its disturbances and its script.
+#[expect(clippy::disallowed_macros, reason = "a test, which reports its depth and its states")]
 fn search(setting: Setting, disturbances: usize) -> BTreeMap<(Harm, Vec<String>), String> {
     let search = Search { setting, disturbances, found: Default::default() };
     let checker = search.checker().spawn_dfs().join();
