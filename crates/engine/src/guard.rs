@@ -8,13 +8,14 @@
 //! | `isolation` | rules 3 and 4: whether a region may be isolated |
 //! | `question` | carries out a verdict, and takes a person's answer |
 //! | `recent_work`, `repeated_work` | rule 5: whether another run has done the work |
-//! | `way` | rule 6: which runs give way to a recovery, and which of its steps do not wait for them |
+//! | `precedence` | rule 6: which runs give way to a recovery, and which of its steps do not wait for them |
 //! | `stall` | rule 7: when a recovery that cannot continue needs a person |
 //! | `automations` | rule 8: whether triggers and scheduled drills still fit their plans |
 //! | `review` | when runs are judged again |
 
 pub(crate) mod automations;
 pub(crate) mod isolation;
+pub(crate) mod precedence;
 pub(crate) mod process;
 pub(crate) mod protection;
 pub(crate) mod question;
@@ -23,4 +24,3 @@ pub(crate) mod repeated_work;
 pub(crate) mod review;
 pub(crate) mod stall;
 pub(crate) mod verdict;
-pub(crate) mod way;

@@ -381,14 +381,14 @@ impl NotificationEvent {
         ("copy_behind", NotificationEvent::CopyBehind),
     ];
 
-    /// All words in files.
-    pub fn words() -> impl Iterator<Item = (&'static str, NotificationEvent)> {
+    /// Every event, with its word in files.
+    pub fn keywords() -> impl Iterator<Item = (&'static str, NotificationEvent)> {
         Self::WORDS.into_iter().chain([("region_returned", NotificationEvent::RegionReturned)])
     }
 
     /// The word in files.
     pub fn word(self) -> &'static str {
-        Self::words().find(|(_, event)| *event == self).map_or("", |(word, _)| word)
+        Self::keywords().find(|(_, event)| *event == self).map_or("", |(word, _)| word)
     }
 }
 

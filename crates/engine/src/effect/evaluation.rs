@@ -7,7 +7,7 @@ use baton_plan::plan::{Action, StepIndex};
 use baton_plan::since::Rules;
 
 use crate::effect::orders::Evaluation;
-use crate::guard::way;
+use crate::guard::precedence;
 use crate::log::{RunStatus, Subject};
 use crate::plans::versions::Plans;
 use crate::regions::isolating;
@@ -64,7 +64,7 @@ fn pending_expressions<'a>(
     rules: Rules,
 ) -> impl Iterator<Item = (StepIndex, Subject, Expression)> + 'a {
     let may_begin = move |index: &StepIndex| {
-        !run.queued || rules.guards_steps() && way::leads_to_isolation(run, plans, *index)
+        !run.queued || rules.guards_steps() && precedence::leads_to_isolation(run, plans, *index)
     };
     let runnable = run
         .dirty_steps

@@ -25,9 +25,9 @@ impl Transition<'_> {
     fn judge_process(&self, process: StepIndex) -> Option<Verdict> {
         let state = &self.run.steps[process];
         let newest = state.attempt()?;
-        let is_given_up = state.status == Status::Skipped || state.status == Status::Failed && state.done;
         let accepts = |said: &Signoff| said.at.index > newest.granted.index;
-        if state.running_process().is_some() || is_given_up || state.approvals.iter().any(accepts) {
+        if state.running_process().is_some() || state.is_passed_over() || state.approvals.iter().any(accepts)
+        {
             return None;
         }
         if state.status.is_open() {

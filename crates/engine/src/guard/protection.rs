@@ -22,33 +22,25 @@ impl Transition<'_> {
         if !acts || self.run.drill || self.direction(index) == Direction::Undo {
             return None;
         }
-        self.lapsed_isolations(index).next().map(|(isolation, region)| self.verdict_about(isolation, region))
-    }
-
-    /// The isolating steps that protect a step and do not hold, each with its region.
-    pub(super) fn lapsed_isolations(&self, index: StepIndex) -> impl Iterator<Item = (StepIndex, String)> {
         let imposing =
-            self.isolating_steps().into_iter().filter(move |other| *other != index && self.imposes(*other));
-        let with_region = imposing.filter_map(|isolation| Some((isolation, self.isolates(isolation)?)));
-        with_region.filter(move |(isolation, region)| {
+            self.isolating_steps().into_iter().filter(|other| *other != index && self.imposes(*other));
+        let mut with_region = imposing.filter_map(|isolation| Some((isolation, self.isolates(isolation)?)));
+        let (isolation, region) = with_region.find(|(isolation, region)| {
             !self.is_satisfied(*isolation, region) && self.protects(*isolation, region, index)
-        })
+        })?;
+        Some(self.verdict_about(isolation, region))
     }
 
     /// Whether other steps rely on an isolating step. They do not if it was skipped, or if the run went on without it.
     fn imposes(&self, isolation: StepIndex) -> bool {
         let state = &self.run.steps[isolation];
-        let is_given_up = |step: StepIndex| {
-            let state = &self.run.steps[step];
-            state.status == Status::Skipped || state.done && state.status == Status::Failed
-        };
         let has_probe = state.status != Status::Succeeded || self.work(isolation).probe.is_some();
         let is_left_out = state.origin.item.is_some() && state.status != Status::Succeeded;
         has_probe
             && !is_left_out
             && !self.is_group(isolation)
             && !self.run.is_replaced(isolation)
-            && !self.run.chain(isolation).any(is_given_up)
+            && !self.run.chain(isolation).any(|step| self.run.steps[step].is_passed_over())
     }
 
     /// Whether the isolation holds, or a person has taken the responsibility for it.
@@ -107,15 +99,14 @@ impl Transition<'_> {
             .probing
             .as_ref()
             .is_none_or(|asked| asked.asked_at <= joined.max(self.facts_known_from(&region)));
-        let is_live = self.agents.has_live_in(&region);
         if state.status == Status::Succeeded
             && is_answer_old
-            && !is_live
+            && !self.agents.has_live_in(&region)
             && self.probe_agent(isolation).is_some()
         {
             return Verdict::Probe(isolation);
         }
-        let answers = is_live || self.contacts.is_heard(&region);
+        let answers = self.region_answers(&region);
         Verdict::Ask {
             question: Reason::NotIsolated(Box::new((region, self.name(isolation), answers))),
             about: isolation,

@@ -17,7 +17,7 @@ pub(super) type Params = BTreeMap<String, u64>;
 
 /// What a run works on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Work {
+pub(crate) struct RunWork {
     pub(crate) run: String,
     pub(super) number: u64,
     pub(super) trigger: Option<String>,
@@ -32,17 +32,17 @@ pub(crate) struct Work {
     pub(super) is_undone: bool,
 }
 
-impl Work {
-    pub(super) fn shares_lock(&self, other: &Work) -> bool {
+impl RunWork {
+    pub(super) fn shares_lock(&self, other: &RunWork) -> bool {
         !self.locks.is_disjoint(&other.locks)
     }
 
-    pub(super) fn shares_old_side(&self, other: &Work) -> bool {
+    pub(super) fn shares_old_side(&self, other: &RunWork) -> bool {
         !self.old_sides.is_disjoint(&other.old_sides)
     }
 
     /// Whether the other run has carried out this one's plan with the same values of the parameters that `count`.
-    pub(super) fn shares_plan(&self, other: &Work, counts: impl Fn(&str) -> bool) -> bool {
+    pub(super) fn shares_plan(&self, other: &RunWork, counts: impl Fn(&str) -> bool) -> bool {
         let (plan, params) = &self.plans[0];
         let agrees = |theirs: &Params| {
             params.iter().all(|(name, value)| !counts(name) || theirs.get(name) == Some(value))
@@ -51,7 +51,7 @@ impl Work {
     }
 
     /// Whether both work on the same thing. Their locks tell, or else their plans and the parameters that `count`.
-    pub(super) fn is_related(&self, other: &Work, counts: impl Fn(&str) -> bool) -> bool {
+    pub(super) fn is_related(&self, other: &RunWork, counts: impl Fn(&str) -> bool) -> bool {
         if !self.locks.is_empty() && !other.locks.is_empty() {
             return self.shares_lock(other);
         }
@@ -60,7 +60,7 @@ impl Work {
     }
 
     /// Whether the other run makes this one unnecessary: it leaves the same region, or a trigger did exactly the same.
-    pub(super) fn repeats(&self, other: &Work) -> bool {
+    pub(super) fn repeats(&self, other: &RunWork) -> bool {
         self.shares_old_side(other) || other.trigger.is_some() && self.shares_plan(other, |_| true)
     }
 }
@@ -68,11 +68,11 @@ impl Work {
 /// The runs that have ended last and have left an effect, as far as later runs could repeat them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct RecentWork(VecDeque<Arc<Work>>);
+pub struct RecentWork(VecDeque<Arc<RunWork>>);
 
 impl RecentWork {
     /// The newest first.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Work> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &RunWork> {
         self.0.iter().rev().map(|work| &**work)
     }
 
@@ -80,7 +80,7 @@ impl RecentWork {
         self.0.retain(|work| work.number != number);
     }
 
-    pub(super) fn keep(&mut self, work: Work) {
+    pub(super) fn keep(&mut self, work: RunWork) {
         self.0.push_back(Arc::new(work));
         if self.0.len() > MAX_RUNS {
             self.0.pop_front();

@@ -6,7 +6,7 @@ use baton_plan::automation::{Kind, Trigger, When};
 use baton_plan::since::Rules;
 
 use crate::access::name_matching;
-use crate::guard::recent_work::{Params, Work};
+use crate::guard::recent_work::{Params, RunWork};
 use crate::log::{Moment, Rejection, RunStatus, Stamp, chain};
 use crate::plans::kind::PlanKind;
 use crate::plans::retention::DAY_MS;
@@ -24,12 +24,12 @@ pub(crate) const RESOLVED_WITHIN_MS: u64 = 600_000;
 const MAX_CHILD_PLANS: usize = 100;
 
 /// What a run works on. `is_kept` chooses the child plans that are described with their parameters.
-fn work_of(run: &Run, plans: &Plans, rules: Rules, is_kept: impl Fn(&str) -> bool) -> Work {
+fn work_of(run: &Run, plans: &Plans, rules: Rules, is_kept: impl Fn(&str) -> bool) -> RunWork {
     let digests = |frame: &Frame| -> Params {
         frame.params.iter().map(|(name, value)| (name.clone(), chain::json_digest(value))).collect()
     };
     let children = run.frames[1..].iter().filter(|frame| is_kept(&frame.plan)).take(MAX_CHILD_PLANS);
-    Work {
+    RunWork {
         run: run.id.clone(),
         number: run.number,
         trigger: run.trigger().map(str::to_owned),
@@ -84,8 +84,8 @@ impl Transition<'_> {
         true
     }
 
-    fn later_repetition(&self) -> Option<&Work> {
-        let is_later = |other: &&Work| other.ended.index >= self.run.started.index;
+    fn later_repetition(&self) -> Option<&RunWork> {
+        let is_later = |other: &&RunWork| other.ended.index >= self.run.started.index;
         let mut later = self
             .recent_work
             .iter()
@@ -94,7 +94,7 @@ impl Transition<'_> {
             .peekable();
         later.peek().filter(|_| is_real(self.run))?;
         let own = work_of(self.run, self.plans, self.rules, |_| false);
-        let is_alike = |other: &&Work| !other.old_sides.is_empty() || own.shares_plan(other, |_| false);
+        let is_alike = |other: &&RunWork| !other.old_sides.is_empty() || own.shares_plan(other, |_| false);
         // After a failover and its way back, only the way back counts.
         later
             .filter(is_alike)
@@ -116,13 +116,13 @@ impl State {
             return Some("that began before the cluster was restored".into());
         }
         let own = work_of(run, &self.plans, self.rules(), |_| false);
-        let is_foreign = |other: &&Work| other.trigger.as_ref() != Some(&trigger.about.name);
+        let is_foreign = |other: &&RunWork| other.trigger.as_ref() != Some(&trigger.about.name);
         let counts = |name: &str| trigger.hold.per.0.iter().any(|per| per == name);
         // The start of an alert comes from its sender, and some send a constant.
         let began_wall_ms = began
             .map(|began| began.wall_ms)
             .filter(|wall_ms| at.stamp.wall_ms - wall_ms < DAY_MS.cast_signed());
-        let has_ended_since = |other: &&Work| {
+        let has_ended_since = |other: &&RunWork| {
             let ended = other.ended.stamp;
             began.is_some_and(|began| ended.time_ms > began.time_ms)
                 || began_wall_ms.is_some_and(|wall_ms| ended.wall_ms > wall_ms)
@@ -191,7 +191,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let Some(ended) = run.ended.filter(|_| self.rules().guards_steps()) else { return Ok(()) };
         let own = work_of(run, &self.plans, self.rules(), |_| false);
-        let conflicts = |other: &&Work| {
+        let conflicts = |other: &&RunWork| {
             let are_recoveries = !own.old_sides.is_empty() && !other.old_sides.is_empty();
             (are_recoveries || run.yields_to_real_run.is_some())
                 && other.number != run.number

@@ -20,6 +20,11 @@ impl Transition<'_> {
         isolating::region_loss(self.run, self.plans, isolating::watcher(self.run, index, self.rules))
     }
 
+    /// Whether somebody in the region is heard.
+    pub(crate) fn region_answers(&self, region: &str) -> bool {
+        self.contacts.is_heard(region) || self.agents.has_live_in(region)
+    }
+
     /// Whether the region has been silent for as long as this rule requires.
     pub(crate) fn is_silent(&self, region: &str, loss: Option<RegionLoss>) -> bool {
         let from_ms = loss.and_then(|loss| self.contacts.silent_from(region, loss));
@@ -105,8 +110,7 @@ impl Transition<'_> {
     /// Forgets the silence of a region for the frames for which it is over, and for the run once it is over for all.
     fn note_if_heard(&mut self, region: String) {
         // A silence is counted anew after a restore, and when its observers change.
-        if self.rules.guards_steps() && !self.contacts.is_heard(&region) && !self.agents.has_live_in(&region)
-        {
+        if self.rules.guards_steps() && !self.region_answers(&region) {
             return;
         }
         let is_silent = |(frame, loss): &(usize, RegionLoss)| {

@@ -94,12 +94,12 @@ impl fmt::Display for Reason {
             ),
             Reason::Isolation(asked) => write!(f, "isolate region {}? {}", asked.0, asked.1),
             Reason::NotIsolated(about) => {
-    let (region, step, answers) = &**about;
-    let fact = if *answers { "answers" } else { "may still act" };
-    write!(f, "region {region} {fact}, so the isolation by {step} does not hold: two sides may be active at once")
-}
-Reason::ProcessEnded(step) => write!(f, "the process of {step} has ended, and this step needs it"),
-Reason::IsolationUnneeded => f.write_str("no remaining step relies on the isolation"),
+                let (region, step, answers) = &**about;
+                let fact = if *answers { "answers" } else { "may still act" };
+                write!(f, "region {region} {fact}, so the isolation by {step} does not hold: two sides may be active at once")
+            }
+            Reason::ProcessEnded(step) => write!(f, "the process of {step} has ended, and this step needs it"),
+            Reason::IsolationUnneeded => f.write_str("no remaining step relies on the isolation"),
             Reason::RealRun(run) => write!(f, "real run {run} began"),
             Reason::EvaluatingSuccess => f.write_str("evaluating `success`"),
             Reason::Decided(by) => write!(f, "decided by {}{}", by.0, reason_suffix(&by.1)),

@@ -413,6 +413,11 @@ impl StepState {
     pub fn current(&self) -> Option<&Attempt> {
         self.attempts.last().filter(|attempt| attempt.direction == self.direction)
     }
+
+    /// Whether the run went on without the step: it was skipped, or its failure was accepted.
+    pub(crate) fn is_passed_over(&self) -> bool {
+        self.status == Status::Skipped || self.status == Status::Failed && self.done
+    }
 }
 
 #[cfg(test)]

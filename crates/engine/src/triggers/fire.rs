@@ -12,8 +12,7 @@ use baton_plan::signal_value::SignalValue;
 
 use crate::access::audit::AuditedCommand;
 use crate::automations::state::{Firing, FiringEnd, FiringResult, Registered};
-use crate::log::Stamp;
-use crate::log::{Answer, Mode, Moment, Rejection, Request};
+use crate::log::{Answer, Mode, Moment, Rejection, Request, Stamp};
 use crate::plans::retention::DAY_MS;
 use crate::run::locks::Owner;
 use crate::run::start::Start;

@@ -84,10 +84,10 @@ impl Transition<'_> {
 
     /// Refuses the decision if no live agent can ask the step's probe.
     fn check_probe_agent(&self, index: StepIndex, decision: &StepDecision<'_>) -> Result<(), Rejection> {
-        let region = self.run.steps[index].region.as_deref().unwrap_or_default();
-        if self.available().agent_for_step(index, region, 0).is_some() {
+        if self.probe_agent(index).is_some() {
             return Ok(());
         }
+        let region = self.run.steps[index].region.as_deref().unwrap_or_default();
         let nobody = self.available().no_agent_for_step(index, region);
         Err(decision.refused(&format!("nobody can ask its probe: {nobody}")))
     }

@@ -3,7 +3,7 @@
 use baton_plan::plan::StepIndex;
 use baton_plan::since::Rules;
 
-use crate::guard::way;
+use crate::guard::precedence;
 use crate::log::{Event, RunStatus};
 use crate::run::index::queue::{Lack, Rank, Shortage};
 use crate::run::reason::Reason;
@@ -48,7 +48,7 @@ impl Transition<'_> {
     /// Tries to grant a step. True if it lacks something that others can release.
     fn try_to_grant(&mut self, rank: Rank) -> bool {
         let index = rank.1;
-        let awaits_locks = self.run.queued && !way::leads_to_isolation(self.run, self.plans, index);
+        let awaits_locks = self.run.queued && !precedence::leads_to_isolation(self.run, self.plans, index);
         if self.run.steps[index].status != Status::Waiting || !self.is_going_forward(index) || awaits_locks {
             return false;
         }

@@ -23,7 +23,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     let fields = spec.fields(&NOTIFICATION_SPEC)?;
     let on = fields.get("on").map(|field| {
         let items = lists::read_limited_list(&field, "write `on: [needs_person, failed]`");
-        let words = Vec::from_iter(NotificationEvent::words());
+        let words = Vec::from_iter(NotificationEvent::keywords());
         items.into_iter().filter_map(|item| read_keyword(item, &words)).collect()
     });
     let plans = fields.get("plans");

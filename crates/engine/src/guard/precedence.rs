@@ -1,7 +1,6 @@
 //! Guard rule 6: drills, and runs whose undo waits for a silent region, give way to a recovery. Its isolation does not wait for them.
 
-use baton_plan::plan::Step;
-use baton_plan::plan::StepIndex;
+use baton_plan::plan::{Step, StepIndex};
 
 use crate::access::name_matching;
 use crate::guard::protection::may_have_promoted;
@@ -47,9 +46,10 @@ impl Transition<'_> {
             return false;
         }
         let gives_way = |holder: &Owner| self.run.awaits_drills.contains(&lock_of_drill(&holder.run));
-        let is_silent = |region: &String| !self.contacts.is_heard(region) && !self.agents.has_live_in(region);
         self.locks.blocker(self.rules, &self.run.awaited_locks(), gives_way).is_none()
-            && foresee::isolated_regions(self.run, self.plans, self.rules).iter().any(is_silent)
+            && foresee::isolated_regions(self.run, self.plans, self.rules)
+                .iter()
+                .any(|region| !self.region_answers(region))
     }
 }
 
