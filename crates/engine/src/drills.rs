@@ -1,5 +1,6 @@
 //! Drills: schedules, checks, faults, and giving way to real runs.
 
+pub(crate) mod afterwards;
 pub(crate) mod alerts;
 pub(crate) mod checks;
 pub(crate) mod faults;

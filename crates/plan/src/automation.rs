@@ -4,7 +4,7 @@
 
 pub(crate) mod about;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -275,6 +275,12 @@ pub struct Drill {
     pub check_interval_ms: Since<3, Option<u64>>,
     /// The plan that a trigger must start during the drill.
     pub expected_plan: Since<3, Option<String>>,
+    /// Whether what it did is undone when it ends.
+    #[serde(default)]
+    pub undoes_afterwards: Since<4, bool>,
+    /// The dates in its time zone on which the schedule starts nothing, as `2027-12-24`.
+    #[serde(default)]
+    pub except: Since<4, BTreeSet<String>>,
 }
 
 impl Drill {
@@ -289,6 +295,9 @@ impl Drill {
 
     /// The oldest cluster version that can run the drill.
     pub fn needs_version(&self) -> u32 {
+        if self.undoes_afterwards.0 || !self.except.0.is_empty() {
+            return since::RESTORING_DRILLS;
+        }
         let is_new = self.schedule.as_ref().is_some_and(|schedule| schedule.monthly.0.is_some())
             || self.time_zone.0 != TimeZone::default()
             || self.between.0.is_some()
@@ -300,7 +309,17 @@ impl Drill {
 
     /// Its next scheduled start after this time, in milliseconds since 1970.
     pub fn next_start_ms(&self, wall_ms: i64) -> Option<i64> {
-        self.schedule.as_ref().map(|schedule| schedule.after_in(&self.time_zone.0, wall_ms))
+        let schedule = self.schedule.as_ref()?;
+        let mut start_ms = schedule.after_in(&self.time_zone.0, wall_ms);
+        while self.is_excepted(start_ms) {
+            start_ms = schedule.after_in(&self.time_zone.0, start_ms);
+        }
+        Some(start_ms)
+    }
+
+    /// Whether `except` has the date of this time.
+    pub fn is_excepted(&self, wall_ms: i64) -> bool {
+        self.time_zone.0.date_at(wall_ms).is_some_and(|date| self.except.0.contains(&date.to_string()))
     }
 
     /// Whether `between` allows a start at this time.

@@ -193,6 +193,12 @@ impl TimeZone {
         u32::try_from(self.local_ms(wall_ms).rem_euclid(DAY_MS) / MINUTE_MS).unwrap_or(0)
     }
 
+    /// The date in the zone at this time. `None` after the year 9999.
+    pub(crate) fn date_at(&self, wall_ms: i64) -> Option<Date> {
+        Timestamp::from_millisecond(wall_ms).ok()?;
+        Some(Offset::UTC.to_datetime(Timestamp::from_millisecond(self.local_ms(wall_ms)).ok()?).date())
+    }
+
     fn local_ms(&self, wall_ms: i64) -> i64 {
         let current = self.offsets.iter().rfind(|(from, _)| from * 1000 <= wall_ms).or(self.offsets.first());
         wall_ms + current.map_or(0, |(_, offset)| i64::from(*offset) * 1000)

@@ -183,6 +183,14 @@ changes! {
     GUARDS = 4 => guards_steps;
     /// A fan-out that cannot succeed any more starts no further item.
     HALTED_FAN_OUTS = 4 => halts_fan_outs;
+    /// A default can choose a parameter by the value of another one.
+    CHOSEN_DEFAULTS = 4 => chooses_defaults;
+    /// An ungraceful run does not wait for the absent agent of an optional step that only stops something.
+    ABANDONED_STOPS = 4 => abandons_stops;
+    /// A promotion loses nothing if a step beside the copy has proven that.
+    PROVEN_COPIES = 4 => accepts_proven_copies;
+    /// Drills have `afterwards` and `except`.
+    RESTORING_DRILLS = 4;
 
     // Cluster version 4: the cluster.
 

@@ -145,7 +145,13 @@ fn misses_from(
 
 fn step_history(step: &baton_plan::plan::Step, runs: &[RunView]) -> StepHistory {
     let name = &step.name;
-    let done = |run: &&RunView| run.step(name).is_some_and(|step| step.status() == StepStatus::Succeeded);
+    let done = |run: &&RunView| {
+        // A drill with `afterwards: undo` succeeds after it has undone its steps.
+        let is_restored =
+            |status| status == StepStatus::Undone && run.drill && run.status() == RunStatus::Succeeded;
+        run.step(name)
+            .is_some_and(|step| step.status() == StepStatus::Succeeded || is_restored(step.status()))
+    };
     let done: Vec<_> = runs.iter().filter(|run| !(run.drill && step.has_stand_in())).filter(done).collect();
     let last = |drill| done.iter().find(|run| run.drill == drill).and_then(|run| run.ended_at);
     let took: Vec<_> =

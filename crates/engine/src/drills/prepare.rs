@@ -6,7 +6,7 @@ use baton_plan::automation::{Drill, Kind};
 use baton_plan::plan::StepIndex;
 use baton_plan::{Automation, Plan};
 
-use crate::drills::state::DrillChecks;
+use crate::drills::state::{Afterwards, DrillChecks};
 use crate::log::{Event, Moment, Rejection, RunStatus, TimelineEntry};
 use crate::plans::kind::PlanKind;
 use crate::plans::versions::Plans;
@@ -47,8 +47,9 @@ impl State {
             )));
         }
         let interval_ms = drill.check_interval_ms.0;
-        let checks = DrillChecks { interval_ms, expected_plan, recovery: None, outcome: None };
-        Ok(has_checks.then(|| Box::new(checks)))
+        let afterwards = if drill.undoes_afterwards.0 { Afterwards::Undo } else { Afterwards::Keep };
+        let checks = DrillChecks { interval_ms, expected_plan, recovery: None, outcome: None, afterwards };
+        Ok((has_checks || drill.undoes_afterwards.0).then(|| Box::new(checks)))
     }
 
     /// Adds a value for each parameter of a drill that has `oneOf` and is not given. The runs take all combinations in turn.

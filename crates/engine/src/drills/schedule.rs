@@ -94,8 +94,8 @@ impl State {
     /// The next start of a drill that is registered again with the same times.
     pub(crate) fn unchanged_start(&self, known: &Registered, automation: &Automation) -> Option<i64> {
         let (old, Automation::Drill(new)) = (known.drill()?, automation) else { return None };
-        let has_same_times =
-            (&old.schedule, &old.between, &old.time_zone) == (&new.schedule, &new.between, &new.time_zone);
+        let has_same_times = (&old.schedule, &old.between, &old.time_zone, &old.except)
+            == (&new.schedule, &new.between, &new.time_zone, &new.except);
         (self.rules().rechecks_automations() && has_same_times).then_some(known.due_wall_ms)
     }
 
@@ -115,14 +115,19 @@ impl State {
         let Automation::Drill(drill) = &one.automation else { return i64::MAX };
         let wall_ms = at.stamp.wall_ms;
         let patience_ms = drill.between.0.map_or(MISSED_AFTER_MS, |hours| hours.length_ms());
-        let is_missed = wall_ms - one.due_wall_ms > patience_ms || !self.is_within_hours(drill, wall_ms);
+        let is_missed = wall_ms - one.due_wall_ms > patience_ms
+            || !self.is_within_hours(drill, wall_ms)
+            || drill.is_excepted(wall_ms);
         let result = match self.automations.off_reason() {
             _ if is_missed => FiringResult::Held(Phrase::NoLeader.text(self.rules()).into()),
             Some(reason) => FiringResult::Held(reason),
             None => self.start_drill(at, name, drill),
         };
         let retry_ms = wall_ms + RETRY_INTERVAL_MS;
-        let has_time = !is_missed && drill.between.0.is_some() && drill.may_start_at(retry_ms);
+        let has_time = !is_missed
+            && drill.between.0.is_some()
+            && drill.may_start_at(retry_ms)
+            && !drill.is_excepted(retry_ms);
         if let FiringResult::Held(why) = &result {
             if has_time && let Some(one) = self.automations.get_mut(Kind::Drill, name) {
                 one.due_wall_ms = retry_ms;

@@ -123,6 +123,12 @@ pub(crate) static DRILL: Object = Object {
     ],
 };
 
+const EXCEPT: Key = key(
+    "except",
+    Texts,
+    "Dates on which the schedule starts nothing, such as `[2027-12-24]`, in the drill's time zone.",
+);
+
 pub(crate) static DRILL_SPEC: Object = Object {
     name: "a drill",
     doc: "What is drilled, when, and how it is judged.",
@@ -148,6 +154,12 @@ pub(crate) static DRILL_SPEC: Object = Object {
             "timeZone",
             Text,
             "The time zone of `schedule` and `between`, such as Europe/Berlin. Default: UTC.",
+        ),
+        EXCEPT,
+        key(
+            "afterwards",
+            Word(&["keep", "undo"]),
+            "`undo` undoes the steps of the plan when the drill has passed or failed. Default: keep.",
         ),
         key(
             "expect",
@@ -181,6 +193,7 @@ pub(crate) static SCHEDULE: Object = Object {
             "Days of the week. A monthly or quarterly drill starts only on the earliest of them in its `week`. Default: every day.",
         ),
         key("at", Text, "The time of day, such as \"03:00\". Default: the start of `between`."),
+        EXCEPT,
     ],
 };
 

@@ -44,6 +44,7 @@ impl Transition<'_> {
         let status = match self.run.frames[frame].heading {
             Heading::Canceling => RunStatus::Canceled,
             Heading::Failing => RunStatus::Failed,
+            Heading::Unwinding if frame == 0 => self.end_restoring(),
             Heading::Unwinding => RunStatus::Undone,
             Heading::Through
                 if self.run.status == RunStatus::Paused && !(waiting.is_empty() && failed.is_none()) =>
@@ -62,7 +63,9 @@ impl Transition<'_> {
                 }
             },
         };
-        self.end_frame(frame, status);
+        if !(frame == 0 && status == RunStatus::Succeeded && self.begin_restoring()) {
+            self.end_frame(frame, status);
+        }
     }
 
     /// Whether a waiting step can still begin. A failure before it can make that impossible.

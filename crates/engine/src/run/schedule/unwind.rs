@@ -194,6 +194,7 @@ impl Transition<'_> {
             if !self.run.steps[index].attempts.is_empty()
                 && !self.is_lasting(index)
                 && !self.is_steady_check(index)
+                && !(self.is_restoring() && self.run.steps[index].origin.frame == 0)
             {
                 let text = match self.run.steps[index].status {
                     Status::Succeeded => "it has no undo: its effect stays",

@@ -60,8 +60,8 @@ fn disabled_by(word: &DisabledBy) -> api::AutomationWord {
 fn automation(state: &State, one: &Registered) -> api::AutomationView {
     let (kind, about) = (one.automation.kind(), one.automation.about().clone());
     let (mut when, then) = describe_automation(&one.automation);
-    if let Automation::Drill(Drill { schedule: Some(schedule), .. }) = &one.automation
-        && schedule.monthly.0.is_some()
+    if let Automation::Drill(Drill { schedule: Some(schedule), except, .. }) = &one.automation
+        && (schedule.monthly.0.is_some() || !except.0.is_empty())
         && one.disabled.is_none()
     {
         when = format!("{when}; next: {}", utc(one.due_wall_ms));

@@ -39,7 +39,10 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     let modes = [("graceful", true), ("ungraceful", false)];
     let graceful = fields.get("mode").map(|field| read_keyword(field, &modes));
     let between = fields.get("between").map(schedule::between);
-    let schedule = fields.get("schedule").map(|field| schedule::schedule(field, between));
+    let mut except = fields.get("except").map(schedule::dates).unwrap_or_default();
+    let schedule = fields.get("schedule").map(|field| schedule::schedule(field, between, &mut except));
+    let undoes =
+        fields.get("afterwards").and_then(|field| read_keyword(field, &[("keep", false), ("undo", true)]));
     let time_zone = fields.get("timeZone").and_then(schedule::time_zone);
     let stop_when = fields.get("stopWhen").and_then(stop_when);
     let check_interval_ms = fields.get("steady").and_then(check_interval_ms);
@@ -63,6 +66,8 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
         between: Since(between.flatten()),
         check_interval_ms: Since(check_interval_ms),
         expected_plan: Since(expected_plan),
+        undoes_afterwards: Since(undoes.unwrap_or(false)),
+        except: Since(except),
     })
 }
 
@@ -110,6 +115,7 @@ pub(super) fn as_plan(document: &Node) -> Node {
     let undo = || nodes.text_entry("onFailure", "undo");
     let steady = || [vec![nodes.idempotent()], nodes.copy_entries(&CHECK_KEYS, Some("steady"))].concat();
     let is_steady = nodes.child_node("steady").is_some();
+    let restores = || (nodes.child_node("afterwards").and_then(Node::text) == Some("undo")).then(undo);
     let first: &[&str] = if is_steady { &["steady-before"] } else { &[] };
     let (mut steps, mut last) = (Vec::new(), vec![Drill::PLAN_STEP]);
     if is_steady {
@@ -122,7 +128,8 @@ pub(super) fn as_plan(document: &Node) -> Node {
     let (declared, values) = params(&nodes);
     let child =
         nodes.child_node("plan").map(|plan| nodes.entry("name", plan.clone())).into_iter().chain(values);
-    steps.push(step(Drill::PLAN_STEP, first, vec![nodes.entry("plan", nodes.map(child.collect()))]));
+    let child = nodes.entry("plan", nodes.map(child.collect()));
+    steps.push(step(Drill::PLAN_STEP, first, [child].into_iter().chain(restores()).collect()));
     let within = nodes.child_node("expect").and_then(|expect| expect.child_node("within"));
     if let Some(within) = within.and_then(Node::text) {
         // `read` reports a wrong duration.
@@ -133,7 +140,7 @@ pub(super) fn as_plan(document: &Node) -> Node {
         last.push(Drill::RECOVERY_STEP);
     }
     if is_steady {
-        steps.push(step("steady-after", &last, steady()));
+        steps.push(step("steady-after", &last, steady().into_iter().chain(restores()).collect()));
     }
     let mut spec = vec![nodes.entry("steps", nodes.list(steps))];
     if !declared.is_empty() {

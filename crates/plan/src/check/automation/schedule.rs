@@ -1,4 +1,8 @@
-//! Reads when a drill starts: `schedule`, `between` and `timeZone`.
+//! Reads when a drill starts: `schedule`, `between`, `except` and `timeZone`.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::Date;
 
 use crate::check::field::Field;
 use crate::check::fields::Fields;
@@ -16,9 +20,14 @@ enum Period {
     Quarter,
 }
 
-/// `between` is `None` if the file lacks that key, and `Some(None)` if its value is wrong.
-pub(super) fn schedule(field: Field<'_>, between: Option<Option<Hours>>) -> Option<Schedule> {
+/// `between` is `None` if the file lacks that key, and `Some(None)` if its value is wrong. Adds its own dates to `except`.
+pub(super) fn schedule(
+    field: Field<'_>,
+    between: Option<Option<Hours>>,
+    except: &mut BTreeSet<String>,
+) -> Option<Schedule> {
     let fields = field.fields(&SCHEDULE)?;
+    except.extend(fields.get("except").map(dates).unwrap_or_default());
     let days = fields.get("days").map(|field| {
         let items = lists::read_limited_list(&field, "write `days: [monday]`");
         items.into_iter().filter_map(|item| read_keyword(item, &Schedule::DAYS)).collect()
@@ -70,6 +79,16 @@ pub(super) fn between(field: Field<'_>) -> Option<Hours> {
         return field.refuse("the two times are the same, so the drill could never start", example);
     }
     Some(hours)
+}
+
+pub(super) fn dates(field: Field<'_>) -> BTreeSet<String> {
+    let date = |item: Field<'_>| {
+        let text = read_scalar(item)?;
+        let is_date = text.parse::<Date>().is_ok_and(|date| date.to_string() == text);
+        let help = "write the year, the month and the day, such as 2027-12-24";
+        if is_date { Some(text) } else { item.refuse(format!("`{}` is not a date", shortened(&text)), help) }
+    };
+    lists::read_limited_list(&field, "write `except: [2027-12-24]`").into_iter().filter_map(date).collect()
 }
 
 pub(super) fn time_zone(field: Field<'_>) -> Option<TimeZone> {
