@@ -141,6 +141,7 @@ fn review_section(reviewer: &mut Reviewer<'_>) {
 /// The rules about the recovery as a whole, such as its duration, its undo and its locks. `finally` is no part of it.
 fn review_recovery(reviewer: &mut Reviewer<'_>) {
     safety::review_locks(reviewer);
+    safety::review_unknown_promotions(reviewer);
     completeness::review(reviewer);
     shape::review_regions(reviewer);
     shape::review_resources(reviewer);

@@ -22,14 +22,16 @@ pub(super) fn read(field: Field<'_>, steps: Option<&[Step]>) -> Vec<RecoveredDat
             false => all.push(data),
         }
     }
-    all
+    let names: Vec<_> = all.iter().map(|data| data.name.as_str()).collect();
+    let choose = |data: &RecoveredData| RecoveredData {
+        name: data.name.clone(),
+        step: data.step.or_else(|| promoting_step(steps?, &data.name, &names)),
+    };
+    all.iter().map(choose).collect()
 }
 
 fn entry(item: Field<'_>, steps: Option<&[Step]>) -> Option<RecoveredData> {
-    let by_default = |name: String| {
-        let step = steps.and_then(|steps| promoting_step(steps, &name));
-        RecoveredData { name, step }
-    };
+    let by_default = |name: String| RecoveredData { name, step: None };
     if !item.is_mapping() {
         return read_name(item).map(by_default);
     }

@@ -82,7 +82,7 @@ pub(crate) static RECOVERED_DATA: Object = Object {
         key(
             "step",
             Name,
-            "The step that promotes the copy. Default: the step whose name or template says so, or else the end of the run.",
+            "The step that promotes the copy. Default: the only step whose template promotes, or that activates a service, or the step `promote`. `baton plan show` prints the choice.",
         ),
     ],
 };

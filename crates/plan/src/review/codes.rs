@@ -42,6 +42,7 @@ pub(super) const PLACE: &str = "B107";
 pub(super) const HIDDEN_SECRET: &str = "B108";
 pub(super) const UNSYNCHRONIZED: &str = "B109";
 pub(super) const SLOW_COPY: &str = "B110";
+pub(super) const UNKNOWN_PROMOTION: &str = "B111";
 pub(super) const TIMEOUT: &str = "B201";
 pub(super) const ESTIMATE: &str = "B202";
 pub(super) const OWNER: &str = "B203";
@@ -51,7 +52,7 @@ pub(super) const UNREACHABLE: &str = "B302";
 pub(super) const SLOW_JOIN: &str = "B303";
 pub(super) const NEVER_DRAWN: &str = "B304";
 
-const CODES: [Code; 18] = [
+const CODES: [Code; 19] = [
     code(
         UNFENCED,
         Damage,
@@ -82,6 +83,7 @@ const CODES: [Code; 18] = [
     code(HIDDEN_SECRET, Delay, "a shell text that reads a variable which only other steps get, as a secret"),
     code(UNSYNCHRONIZED, Damage, "a recovery point objective of 0 without a synchronous copy"),
     code(SLOW_COPY, Damage, "a plan that can lose more than the objective of its data allows"),
+    code(UNKNOWN_PROMOTION, Damage, "a dataset of which it is not clear which step promotes its copy"),
     code(TIMEOUT, Unclear, "a step without an explicit timeout"),
     code(ESTIMATE, Unclear, "a step without an estimate"),
     code(OWNER, Unclear, "steps without an owner"),

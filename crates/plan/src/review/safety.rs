@@ -1,6 +1,6 @@
 //! Finds dangerous plans: promotions without a fence, doubts that nothing can resolve, and runs without a lock.
 
-use super::codes::{DOUBTFUL, UNFENCED, UNLOCKED};
+use super::codes::{DOUBTFUL, UNFENCED, UNKNOWN_PROMOTION, UNLOCKED};
 use super::{Reviewer, Subject, is_by_agent};
 use crate::native::FieldValue;
 use crate::plan::{Action, Command, Role, Step, StepIndex, StepPart, Work};
@@ -76,20 +76,51 @@ pub(super) fn review_promotions_without_fence(reviewer: &mut Reviewer<'_>) {
     }
 }
 
-/// The step that promotes a copy of a dataset, judged by names. A step that is named after the dataset comes first, then one that
-/// is not idempotent, then the last one.
-pub(crate) fn promoting_step(steps: &[Step], data: &str) -> Option<StepIndex> {
-    let promotes = |step: &Step| {
-        let template = step.uses.as_ref().map_or("", |uses| &uses.name);
-        let is_named = name_has_prefix(step, &PROMOTION_WORDS)
-            || PROMOTION_WORDS.iter().any(|word| template.contains(word));
-        let acts = matches!(step.work.action, Action::Command(_) | Action::Manual(_));
-        acts && !is_read_only(step)
-            && (is_named || !step.work.idempotent && work_contains_word(&step.work, &PROMOTION_WORDS))
+/// The step that promotes a copy of `data`, which is one of the plan's `datasets`. `None` unless one step stands out.
+pub(crate) fn promoting_step(steps: &[Step], data: &str, datasets: &[&str]) -> Option<StepIndex> {
+    let is_own = |step: &Step| name_has_prefix(step, &[data]);
+    let only = |promotes: fn(&Step) -> bool| {
+        let candidates = steps.iter().enumerate().filter(|(_, step)| promotes(step));
+        let mut candidates: Vec<_> =
+            candidates.filter(|(_, step)| is_own(step) || !name_has_prefix(step, datasets)).collect();
+        if candidates.iter().any(|(_, step)| is_own(step)) {
+            candidates.retain(|(_, step)| is_own(step));
+        }
+        if let [only] = candidates[..] { Some(only) } else { None }
     };
-    let candidates = steps.iter().enumerate().filter(|(_, step)| promotes(step));
-    let best = candidates.max_by_key(|(_, step)| (name_has_prefix(step, &[data]), !step.work.idempotent));
-    best.map(|(index, _)| index)
+    let certain = only(uses_promoting_template).or_else(|| only(|step| step.name == "promote"));
+    certain
+        .or_else(|| only(sounds_like_promotion).filter(|(_, step)| !step.work.idempotent))
+        .map(|(index, _)| index)
+}
+
+/// Among other people's templates, one called `failover` may as well move traffic or send a message.
+fn uses_promoting_template(step: &Step) -> bool {
+    step.uses.as_ref().is_some_and(|uses| {
+        let is_built_in_failover = uses.version == 0 && uses.name.ends_with("-failover");
+        uses.name.split('-').any(|word| word == "promote")
+            || is_built_in_failover && !uses.name.contains("-test-")
+    })
+}
+
+fn sounds_like_promotion(step: &Step) -> bool {
+    let template = step.uses.as_ref().map_or("", |uses| &uses.name);
+    let is_named =
+        name_has_prefix(step, &PROMOTION_WORDS) || PROMOTION_WORDS.iter().any(|word| template.contains(word));
+    let acts = matches!(step.work.action, Action::Command(_) | Action::Manual(_));
+    acts && !is_read_only(step)
+        && (is_named || !step.work.idempotent && work_contains_word(&step.work, &PROMOTION_WORDS))
+}
+
+pub(super) fn review_unknown_promotions(reviewer: &mut Reviewer<'_>) {
+    let plan = reviewer.plan;
+    for name in plan.data.0.iter().filter(|data| data.step.is_none()).map(|data| &data.name) {
+        let message = format!(
+            "it is not clear which step promotes a copy of `{name}`, so its home moves only when the whole plan succeeds"
+        );
+        let help = format!("name the step: `data: [{{name: {name}, step: STEP}}]`");
+        reviewer.add_finding(UNKNOWN_PROMOTION, None, message, &help);
+    }
 }
 
 /// Whether the step only reads, judged by its name.

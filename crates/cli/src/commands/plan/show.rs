@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use baton_plan::plan::{Action, Plan, Step, Work};
+use baton_plan::plan::{Action, Plan, RecoveredData, Step, Work};
 use serde::Serialize;
 
 use super::runbook::{Runbook, ScenarioArgs, text};
@@ -64,6 +64,11 @@ impl Data for PlanDetails {
         line("rto", plan.recovery.rto_ms().map(written));
         line("clock stops", plan.recovery.stop().map(|stop| plan.steps[stop].name.clone()));
         line("rpo", plan.rpo_ms.map(written));
+        let promotion = |data: &RecoveredData| match data.step {
+            Some(step) => format!("{} (promoted by {})", data.name, plan.steps[step].name),
+            None => format!("{} (moves when the plan succeeds)", data.name),
+        };
+        line("data", join_names(plan.data.0.iter().map(promotion)));
         line("params", join_names(plan.params.iter().map(|param| param.name.clone())));
         line("locks", join_names(plan.locks.iter().map(ToString::to_string)));
         let resources = plan.resources.iter().map(|one| format!("{} {}", one.name, one.capacity));
