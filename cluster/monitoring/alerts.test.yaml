@@ -254,6 +254,22 @@ tests:
               summary: "The certificate of east-1 expires in less than 14 days, and was not renewed."
               action: "Its log says why; `baton cert show DIR` says until when it is valid."
               runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batoncertificateexpires"
+  - name: one service keeps a problem, and another has one only while it moves
+    interval: 1m
+    input_series:
+      - {series: 'baton_service_problems{instance="a", service="shop"}', values: "0 1x10"}
+      - {series: 'baton_service_problems{instance="b", service="shop"}', values: "0 1x10"}
+      - {series: 'baton_service_problems{instance="a", service="web"}', values: "0x5 1x5"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: BatonServiceHasProblems, exp_alerts: []}
+      - eval_time: 8m
+        alertname: BatonServiceHasProblems
+        exp_alerts:
+          - exp_labels: {severity: page, service: shop}
+            exp_annotations:
+              summary: "Service shop is outside of its limits, or Baton does not know where it is active."
+              action: "`baton service show shop` has the cause."
+              runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonservicehasproblems"
   - name: a copy falls behind
     interval: 1m
     input_series:

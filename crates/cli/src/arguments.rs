@@ -11,7 +11,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::commands::{
     access, agent, audit, automation, cert, cluster, completion, console, data, dev, drill, lock, login,
-    notification, plan, ready, region, report, resource, run, server, signal, trigger,
+    notification, plan, ready, region, report, resource, run, server, service, signal, trigger,
 };
 use crate::demo;
 use crate::failure::{Exit, Failure};
@@ -82,6 +82,9 @@ pub(crate) enum Command {
     /// List regions, declare one lost, or restore it
     #[command(subcommand)]
     Region(region::Command),
+    /// Manage services, and see where they are active
+    #[command(subcommand)]
+    Service(service::Command),
     /// Manage datasets, and see what their copies would lose
     #[command(subcommand)]
     Data(data::Command),
@@ -139,6 +142,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Run(command) => run::run(command).await,
         Command::Region(command) => region::run(command).await,
         Command::Trigger(command) => trigger::run(command).await,
+        Command::Service(command) => service::run(command).await,
         Command::Data(command) => data::run(command).await,
         Command::Notification(command) => notification::run(command).await,
         Command::Automation(command) => automation::run(command).await,

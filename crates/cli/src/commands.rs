@@ -23,6 +23,7 @@ pub(crate) mod report;
 pub(crate) mod resource;
 pub(crate) mod run;
 pub(crate) mod server;
+pub(crate) mod service;
 pub(crate) mod signal;
 pub(crate) mod trigger;
 

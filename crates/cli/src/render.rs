@@ -18,6 +18,7 @@ mod remaining_effects;
 mod remaining_time;
 mod run;
 mod runs;
+mod services;
 mod shared;
 mod span;
 mod status;
@@ -38,6 +39,7 @@ pub(crate) use members::{
 pub(crate) use reason::{approval_progress, status_details};
 pub(crate) use remaining_effects::{has_undone_effects, join_names, remaining_effects, run_badge};
 pub(crate) use remaining_time::{forecast, objective_warning, percentiles, remaining_time};
+pub(crate) use services::{ServiceSet, limit_warning};
 pub(crate) use span::{percent, span};
 pub(crate) use status::{StatusStyle, printable, reason_suffix};
 pub(crate) use tree::{Branch, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, is_notable, status_label, tree};

@@ -8,6 +8,7 @@ mod members;
 mod plans;
 mod readiness;
 mod runs;
+mod services;
 mod shared;
 mod status;
 

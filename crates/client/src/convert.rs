@@ -11,7 +11,7 @@ use baton_api as api;
 
 use crate::view::{
     Cancellation, Chance, Choice, Danger, Dataset, DatasetList, DecisionResult, Doubt, Objectives, Plan,
-    PlanList, RunKind, RunSummary, RunView, Template, Time, Verdict,
+    PlanList, RunKind, RunSummary, RunView, Service, ServiceLimits, ServiceList, Template, Time, Verdict,
 };
 use crate::{DecisionKind, Error, legacy};
 
@@ -107,6 +107,37 @@ fn dataset(file: api::AutomationView) -> Option<Dataset> {
         copies: view(wire.copies),
         source: file.source,
     })
+}
+
+pub(crate) fn service_list(answer: api::ListAutomationsResponse) -> ServiceList {
+    let services = answer.automations.into_iter().filter_map(service).collect();
+    ServiceList { services, revision: answer.revision }
+}
+
+fn service(file: api::AutomationView) -> Option<Service> {
+    let wire = file.service?;
+    let mut service = Service {
+        name: file.name,
+        generation: wire.generation,
+        changed_by: view(wire.changed_by),
+        changed_at: view(wire.changed_at_ms),
+        problems: view(wire.problems),
+        limits: ServiceLimits { at_most: wire.at_most, at_least: wire.at_least },
+        defaults: wire.defaults,
+        plans: wire.plans,
+        data: wire.data,
+        owner: view(file.owner),
+        description: view(file.description),
+        source: file.source,
+        ..Service::default()
+    };
+    for api::ServiceRegionView { region, state, reason, silent, if_lost } in wire.regions {
+        service.reasons.extend((!reason.is_empty()).then(|| (region.clone(), reason)));
+        service.silent.extend(silent.then(|| region.clone()));
+        service.if_lost.extend(if_lost.map(|recovery| (region.clone(), view(recovery))));
+        service.regions.insert(region, state);
+    }
+    Some(service)
 }
 
 pub(crate) fn run(wire: api::RunView) -> Result<RunView, Error> {

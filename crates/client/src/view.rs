@@ -13,6 +13,7 @@ mod output;
 mod plan;
 mod readiness;
 mod run;
+mod service;
 mod shared;
 mod status;
 mod step;
@@ -32,17 +33,18 @@ pub use output::{OutputLine, OutputPiece};
 pub use plan::{
     LastSuccess, Plan, PlanList, PlanSummary, Registration, Template, TemplateList, TemplateSummary,
 };
-pub use readiness::{DataLoss, PlanReadiness, ReadinessList, ReadinessProblem};
+pub use readiness::{DataLoss, PlanReadiness, ReadinessList, ReadinessProblem, ServiceReadiness};
 pub use run::{
     Cancellation, Chance, DecisionResult, Forecast, ObjectiveStatus, Objectives, Recovery, RunList,
     RunSummary, RunView, StartedRun,
 };
+pub use service::{Service, ServiceDetails, ServiceLimits, ServiceList};
 pub use shared::{
     ChangeResult, Holder, Lock, LockList, LossDeclaration, Region, RegionList, Resource, ResourceList,
 };
 pub use status::{
     AgentStatus, AutomationChange, AutomationKind, Direction, EventKind, FiringResult, MemberRole, Mode,
-    Outcome, RegionStatus, RunKind, RunStatus, StepKind, StepStatus,
+    Outcome, RegionStatus, RunKind, RunStatus, ServiceState, StepKind, StepStatus,
 };
 pub use step::{Approval, AttemptView, Choice, Danger, Doubt, StepView};
 pub use time::{DurationRange, Time};

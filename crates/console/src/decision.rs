@@ -9,7 +9,7 @@ pub(crate) fn label(decision: DecisionKind, status: Option<StepStatus>) -> &'sta
         Approve => "Approve",
         Decline => "Decline",
         Finish => "Mark as done",
-        Override => "Override the gate",
+        Override => "Override",
         Skip => "Skip the step",
         Retry if status == Some(StepStatus::InDoubt) => "Run the probe again",
         Retry => "Retry",
@@ -41,6 +41,13 @@ pub(crate) fn parse<'a>(choice: &str, step: &'a str) -> Option<(DecisionKind, Op
     };
     // The question of a failed step also offers to end the run.
     Some((decision, Some(step).filter(|step| !step.is_empty() && !decision.is_about_run())))
+}
+
+/// The warning in the refusal of an undo or a retry after a later recovery, and the number that confirms it. The cluster
+/// sends both only as text.
+pub(crate) fn parse_warning(refusal: &str) -> Option<(&str, u64)> {
+    let (warning, advice) = refusal.split_once("; look at that run")?;
+    Some((warning, advice.rsplit_once("--question ")?.1.trim_end_matches('`').parse().ok()?))
 }
 
 #[cfg(test)]

@@ -17,6 +17,8 @@ pub(crate) use feed::{PageUpdate, PageVersion, Subscription};
 
 /// How long a feed stays after the last browser has left. People reload pages and follow links.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause after a poll is at least this many times as long as the poll, so large pages cannot overload a coordinator.
+pub(crate) const PAUSE_FACTOR: u32 = 20;
 
 pub(crate) struct Feeds {
     client: Client,

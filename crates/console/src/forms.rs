@@ -78,8 +78,14 @@ pub(crate) async fn decide(
         let question = fields.get("question").map(|number| number.trim().parse()).transpose();
         let question =
             question.map_err(|_| Error::Usage("the form is invalid; reload the page".to_owned()))?;
-        let result = client.send_decision(decision, &run, step, question, reason, &origin).await?;
-        Ok(format!("{}?at={}", address::run(&run), result.revision))
+        let result = client.send_decision(decision, &run, step, question, reason, &origin).await;
+        // Only a decision about the whole run can confirm this warning.
+        if let (Err(Error::Refused(refusal)), None) = (&result, step)
+            && let Some((warning, number)) = decision::parse_warning(refusal)
+        {
+            return Err(Notice::Warning(warning.to_owned(), number));
+        }
+        Ok(format!("{}?at={}", address::run(&run), result?.revision))
     };
     let result = result.await;
     respond(&app, (PageId::Run(run), step), fields, result).await
@@ -95,6 +101,8 @@ pub(crate) async fn start(
         let choice = START_CHOICES.iter().find(|choice| choice.value == field(&fields, "choice"));
         let choice = choice.ok_or_else(missing_choice_error)?;
         let params = fields.iter().filter_map(|(name, value)| Some((name.strip_prefix("param.")?, value)));
+        let params = params
+            .filter(|(name, value)| !value.is_empty() || !fields.contains_key(&format!("derived.{name}")));
         let start = Start {
             plan: plan.clone(),
             params: params.map(|(name, value)| (name.to_owned(), value.clone())).collect(),

@@ -15,9 +15,10 @@
 //! | In which order do steps run, and which path is the longest? | `dependencies`, which is pure |
 //! | Which word and colour does a status have? | `badge` |
 //! | Where are the navigation bar and the cards? | `pages::layout` |
+//! | Which services come first, and what does a default from a service stand for? | `pages::services` |
 //! | Is a plan shown as ready, and has it succeeded recently? | `pages::readiness`, `pages::track_record` |
 //! | Where does a step go in a graph, and when are steps folded? | `pages::graph` |
-//! | How often is a page fetched, and what does it show without a leader? | `feeds::source`, `PageId::poll_interval` |
+//! | How often is a page fetched, and what does it show without a leader? | `feeds::source`, `PageId::poll_interval`, `pages::outlook` |
 //! | How does a change reach the browser? | `feeds` fetches it, `rendered_page` finds the changed parts, `live` sends them |
 //! | Who may open the pages, and who may decide? | `guard` |
 //! | As whom does the HTTP interface act on this port? | `http` |

@@ -29,6 +29,7 @@ impl Question<'_> {
         let Some(step) = self.step else { return "The run is paused".to_owned() };
         match (&step.approval, step.status()) {
             (Some(approval), StepStatus::AwaitingApproval) => approval.message.clone(),
+            (None, StepStatus::AwaitingApproval) => format!("{} needs a decision", step.step),
             (_, StepStatus::InDoubt) if step.direction() == Direction::Undo => {
                 format!("Was {} undone?", step.step)
             }

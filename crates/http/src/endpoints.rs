@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use baton_client::view::{
     ClusterStatus, DecisionResult, EventList, PlanList, ReadinessList, RegionList, RunList, RunView,
-    StartedRun,
+    ServiceDetails, ServiceList, StartedRun,
 };
 use baton_client::{Error, Filter, Search, Start, StartOptions};
 use baton_plan::CheckReport;
@@ -41,6 +41,9 @@ pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
         Operation { max_body_bytes: 2 * baton_plan::MAX_BYTES, ..check.post(check_plan) },
         route("/ready", "getReadiness", "Check whether plans would work now", "baton plan list")
             .get(get_readiness),
+        route("/services", "listServices", "List services, and where they are active", "baton service list")
+            .get(list_services),
+        route("/services/{service}", "getService", "Show a service", "baton service list").get(get_service),
         route("/regions", "listRegions", "List regions", "baton region list").get(list_regions),
         route("/cluster", "getCluster", "Show members and agents", "baton cluster status").get(get_cluster),
     ]
@@ -123,6 +126,14 @@ async fn check_plan(call: Call, request: CheckRequest) -> HandlerResult<CheckRep
 async fn get_readiness(call: Call, query: ReadyQuery) -> HandlerResult<ReadinessList> {
     let (plan, if_lost, stale) = (query.plan.as_deref(), query.if_lost.as_deref(), query.stale);
     Ok(Response::new(call.client(stale)?.get_readiness(plan, BTreeMap::new(), if_lost, stale).await?))
+}
+
+async fn list_services(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<ServiceList> {
+    Ok(Response::new(call.client(stale)?.list_services(stale).await?))
+}
+
+async fn get_service(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<ServiceDetails> {
+    Ok(Response::new(call.client(stale)?.get_service(&call.name, stale).await?))
 }
 
 async fn list_regions(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<RegionList> {

@@ -16,7 +16,7 @@ const ERROR_RESPONSES: [(&str, &str); 10] = [
     ("400", "The query, the body or a header is malformed."),
     ("401", "The key of the console is missing or wrong."),
     ("403", "The caller lacks a certificate or a role, or is a page of another site."),
-    ("404", "The run, the step or the plan does not exist."),
+    ("404", "The run, the step, the plan or the service does not exist."),
     ("409", "The present state does not allow it, or the idempotency key was used for another request."),
     ("422", "The fields conflict with the plan, the run or each other."),
     ("4XX", "The body is too large (413), too slow (408) or not JSON (415)."),

@@ -10,7 +10,7 @@ use baton_engine::data::{CopyRef, CopyStatus};
 use baton_engine::forecast::Objective;
 use baton_engine::log::run_status::RunStatus;
 use baton_engine::plans::PlanKind;
-use baton_engine::readiness::PlanSuccesses;
+use baton_engine::readiness::{PlanSuccesses, Scenario};
 use baton_engine::step::Status;
 use baton_identity::credentials::Credentials;
 use baton_observe::{Check, Metric, Observed, Sample};
@@ -116,6 +116,7 @@ impl Observed for Observation {
         if self.cluster.cannot_write().is_none() && self.cluster.has_majority() {
             metrics.extend(self.cluster.read(state_metrics));
             metrics.extend(self.cluster.read(copy_metrics));
+            metrics.extend(self.cluster.read(service_metrics));
         }
         metrics
     }
@@ -136,6 +137,26 @@ fn count(number: u64) -> f64 {
 
 fn sample(labels: Vec<(&'static str, String)>, number: u64) -> Sample {
     Sample { labels, value: count(number) }
+}
+
+/// Where services are active. A region in which that is unknown has no sample, so sums count only what is certain.
+fn service_metrics(state: &State) -> Vec<Metric> {
+    let (mut active, mut problems) = (Vec::new(), Vec::new());
+    for (name, status) in state.service_names().filter_map(|name| Some((name, state.service_status(name)?))) {
+        let service = || ("service", name.to_owned());
+        problems.push(sample(vec![service()], status.problems.len() as u64));
+        active.extend(status.regions.into_iter().filter_map(|one| {
+            Some(sample(vec![service(), ("region", one.region)], u64::from(one.is_active?)))
+        }));
+    }
+    vec![
+        Metric::gauges(
+            "service_active",
+            "Whether a service is active in a region; absent if unknown",
+            active,
+        ),
+        Metric::gauges("service_problems", "How many problems a service has", problems),
+    ]
 }
 
 /// What the log says about the copies of datasets. An unknown value has no sample.
@@ -226,9 +247,9 @@ fn state_metrics(state: &State) -> Vec<Metric> {
             "plan_ready",
             "Whether the last check found that a plan would work now; 0 also if something could not be checked",
             of_plans(&|plan, _| {
-                let result = plan.ready_interval_ms().and(state.readiness.results.get(&plan.name))?;
-                let is_current = result.version as usize == state.plans.get(&plan.name)?.versions.len();
-                is_current.then_some(u64::from(result.ready == Some(true)))
+                let result =
+                    plan.ready_interval_ms().and(state.recorded_check(&Scenario::regular(&plan.name)))?;
+                Some(u64::from(result.ready == Some(true)))
             }),
         ),
         Metric::gauges(

@@ -1,5 +1,5 @@
 //! `baton automation …`: turns triggers and scheduled drills on or off. Also has the subcommands that `trigger`,
-//! `notification`, `drill` and `data` share.
+//! `notification`, `drill`, `data` and `service` share.
 
 use baton_client::Client;
 use clap::Subcommand;

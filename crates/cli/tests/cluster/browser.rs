@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::support::chromium::Chromium;
 use crate::support::{Cluster, SLOW_ELECTIONS};
 
-const READABILITY_CHECK: &str = include_str!("support/readable.js");
+pub(crate) const READABILITY_CHECK: &str = include_str!("support/readable.js");
 
 #[test]
 fn two_people_approve_in_a_role_and_the_page_updates() {

@@ -9,10 +9,10 @@ use rustix::process::Signal;
 use crate::support::{Cluster, SLOW_ELECTIONS, send};
 
 /// An HTTP response.
-struct Page {
-    status: u16,
+pub(crate) struct Page {
+    pub(crate) status: u16,
     head: String,
-    text: String,
+    pub(crate) text: String,
 }
 
 fn request(address: &str, method: &str, path: &str, headers: &str, body: &str) -> Option<Page> {
@@ -36,12 +36,12 @@ pub(crate) fn page_status(address: &str, path: &str, key: &str) -> u16 {
     request(address, "GET", path, &format!("Cookie: baton-console={key}\r\n"), "").expect("a page").status
 }
 
-fn get(address: &str, path: &str) -> Page {
+pub(crate) fn get(address: &str, path: &str) -> Page {
     request(address, "GET", path, "", "").expect("a page")
 }
 
 /// Submits a form as the console's own page does.
-fn post(address: &str, path: &str, body: &str) -> Page {
+pub(crate) fn post(address: &str, path: &str, body: &str) -> Page {
     request(address, "POST", path, &format!("Origin: http://{address}\r\n"), body).expect("a response")
 }
 

@@ -18,7 +18,7 @@ fn http_get(address: &str, path: &str) -> Option<(u16, String)> {
     Some((status, body.to_owned()))
 }
 
-fn metrics(address: &str) -> String {
+pub(crate) fn metrics(address: &str) -> String {
     http_get(address, "/metrics").map(|(_, text)| text).unwrap_or_default()
 }
 

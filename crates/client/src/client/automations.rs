@@ -28,6 +28,7 @@ impl Client {
             kind: kind.to_owned(),
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(register_automation)).await;
+        let answer = self.explain_unknown_kind(kind, answer).await;
         let api::RegisterAutomationResponse { kind, name, unchanged, revision, warnings, .. } =
             answer.map_err(Error::usage_as_invalid_plan)?;
         let status = if unchanged { "unchanged" } else { "registered" }.into();
@@ -81,7 +82,8 @@ impl Client {
             change: change.to_owned(),
             reason: reason.to_owned(),
         };
-        let answer = self.ask(Some(&origin.request_id), request, rpc!(change_automation)).await?;
+        let answer = self.ask(Some(&origin.request_id), request, rpc!(change_automation)).await;
+        let answer = self.explain_unknown_kind(kind, answer).await?;
         let (kind, name, status) = (kind.into(), Some(name.into()), format!("{change}d"));
         Ok(AutomationChanged { kind, name, status, revision: answer.revision, warnings: Vec::new() })
     }

@@ -82,8 +82,11 @@ named_enums! {
     /// The status of a region.
     RegionStatus { Live, Silent, Isolated, Lost }
 
+    /// The state of a service in one region.
+    ServiceState { Active, Inactive, Unknown }
+
     /// The kind of a registered automation.
-    AutomationKind { Trigger, Notification, Drill, Dataset }
+    AutomationKind { Trigger, Notification, Drill, Dataset, Service }
 
     /// What has happened to an automation, or to the switch of all.
     AutomationChange { Registered, Unchanged, Enabled, Disabled, Deleted, Off, On }
@@ -100,7 +103,7 @@ named_enums! {
         TimeOver, Escalated, RegionLost, PeopleAsked, StepApproved, PatienceEnded, StepFannedOut,
         ChildBegan, UnwindingBegan, BranchUnwinding, RepetitionBegan, UndoBegan, StepUndone, UndoFailed,
         RunStuck, RunUnstuck, AttemptLost, RegionRestored, CapacitySet, EpochBegan, EvidenceHeard,
-        AttemptAdopted, RegionSilent, RegionHeard, RegionIsolated, RegionReturned, FinallyBegan, FinallyRefused, DataMoved,
+        AttemptAdopted, RegionSilent, RegionHeard, RegionIsolated, RegionReturned, FinallyBegan, FinallyRefused, ServiceChanged, DataMoved,
         ObjectiveMissed, ObjectiveAtRisk, QuestionWithdrawn, StepReady,
     }
 }

@@ -214,6 +214,7 @@ impl Operator for Fake {
         register_automation(RegisterAutomationRequest) -> RegisterAutomationResponse;
         list_automations(ListAutomationsRequest) -> ListAutomationsResponse;
         change_automation(ChangeAutomationRequest) -> ChangeAutomationResponse;
+        set_service(SetServiceRequest) -> SetServiceResponse;
         switch_automation(SwitchAutomationRequest) -> SwitchAutomationResponse;
         send_signal(SendSignalRequest) -> SendSignalResponse;
         test_trigger(TestTriggerRequest) -> TestTriggerResponse;

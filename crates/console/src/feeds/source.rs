@@ -6,11 +6,10 @@ use baton_client::view::Event;
 use baton_client::{Client, Error, WatchEvent};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::PAUSE_FACTOR;
 use super::feed::Feed;
 use crate::pages::{PageData, PageId, run};
 
-/// The pause after a poll is at least this many times as long as the poll, so large pages cannot overload a coordinator.
-const PAUSE_FACTOR: u32 = 20;
 /// A new leader answers within this time. After it, the page says that there is none.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(1500);
 /// An ended run is polled, because a person can reopen it.
@@ -26,12 +25,16 @@ pub(super) async fn follow(client: &Client, page: &PageId, feed: &Feed) {
     loop {
         let began = Instant::now();
         let before = feed.latest();
+        let is_first = before.is_none();
         match (PageData::fetch(client, page, before.as_ref().map(|before| &before.data)).await, before) {
             (Ok(data), _) => feed.publish(data),
             (Err(_), Some(before)) => feed.publish(before.data.clone().into_stale()),
             (Err(error), None) => feed.fail(error),
         }
-        sleep(page.poll_interval().max(began.elapsed() * PAUSE_FACTOR)).await;
+        // The first fetch also reads what later ones reuse.
+        let pause =
+            if is_first && feed.latest().is_some() { Duration::ZERO } else { began.elapsed() * PAUSE_FACTOR };
+        sleep(page.poll_interval().max(pause)).await;
     }
 }
 

@@ -38,6 +38,8 @@ pub(crate) enum Notice {
     Hint(String),
     /// The request was not sent, because these regions must be confirmed by name.
     Dangers(Vec<Danger>),
+    /// The request was refused, until it is sent again with this number as `question`.
+    Warning(String, u64),
 }
 
 impl From<Error> for Notice {
@@ -53,6 +55,10 @@ impl Notice {
             @match self {
                 Notice::Refusal(why) => p class="alert" id="notice" role="alert" tabindex="-1" autofocus { b { "The request failed: " } (why) (more) },
                 Notice::Hint(text) => p class="hint" id="notice" tabindex="-1" autofocus { (text) },
+                Notice::Warning(text, number) => div class="alert" id="notice" role="alert" tabindex="-1" autofocus {
+                    p { b { "Nothing has been done yet: " } (text) "." }
+                    label { input type="checkbox" name="question" value=(number); " I have looked at that run, and want to continue" }
+                },
                 Notice::Dangers(dangers) => div class="alert" id="notice" role="alert" tabindex="-1" autofocus {
                     @for Danger { region, text } in dangers {
                         p { b { "Nothing has been done yet: " } (text) "." }
@@ -183,10 +189,14 @@ impl Form<'_> {
 
 fn render_param(param: &OutlinedParam, input: Option<&String>) -> Markup {
     let suggestions = format!("choices-{}", param.name);
+    // Only the cluster can work out a default that refers to other values.
+    let formula = param.default.as_ref().filter(|default| default.contains("${"));
+    let value = input.or(param.default.as_ref().filter(|_| formula.is_none()));
     html! {
+        @if formula.is_some() { input type="hidden" name={ "derived." (param.name) }; }
         label {
             (param.name)
-            input type="text" name={ "param." (param.name) } value=[input.or(param.default.as_ref())] list=(suggestions) required[param.default.is_none()];
+            input type="text" name={ "param." (param.name) } value=[value] placeholder=[formula] list=(suggestions) required[param.default.is_none()];
             @if let Some(text) = &param.description { small { (text) } }
         }
         datalist id=(suggestions) { @for choice in param.choices.iter().take(MAX_SUGGESTIONS) { option value=(choice) {} } }

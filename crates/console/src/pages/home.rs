@@ -1,4 +1,4 @@
-//! The overview: open questions, active runs, and risks for the next outage.
+//! The overview: open questions, services, active runs, and risks for the next outage.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,14 +10,17 @@ use baton_client::view::{
 use baton_client::{Client, Error};
 use futures::future::try_join_all;
 use maud::{Markup, html};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::cluster::fetch_status;
 use super::layout::{Card, render_risk, stale_warning};
+use super::outlook::Outlook;
 use super::page_clock::{PageClock, date_time, system_time_ms, time};
 use super::question;
 use super::readiness;
 use super::runs::{RunPage, RunQuery, duration_ms, run_link};
+use super::services;
 use super::table::Column::{Number, Short, Text};
 use super::table::table;
 use super::track_record::TrackRecord;
@@ -42,6 +45,7 @@ const MAX_BACKUP_AGE_MS: i64 = 86_400_000;
 pub(crate) struct Data {
     health: Arc<Health>,
     runs: Arc<Runs>,
+    outlook: watch::Receiver<Arc<Outlook>>,
 }
 
 #[derive(Debug, Clone)]
@@ -51,7 +55,6 @@ struct Health {
     status: ClusterStatus,
     regions: RegionList,
     plans: PlanList,
-    readiness: ReadinessList,
 }
 
 #[derive(Debug)]
@@ -69,9 +72,8 @@ impl Health {
         }
         let (status, regions, plans) =
             tokio::try_join!(fetch_status(client), client.list_regions(true), client.list_plans(true))?;
-        let readiness = readiness::fetch(client).await;
         let (fetched_at, fetched_ms) = (Instant::now(), system_time_ms());
-        Ok(Arc::new(Health { fetched_at, fetched_ms, status, regions, plans, readiness }))
+        Ok(Arc::new(Health { fetched_at, fetched_ms, status, regions, plans }))
     }
 }
 
@@ -111,7 +113,11 @@ impl Data {
             Health::fetch(client, before.map(|before| &before.health)),
             Runs::fetch(client, before.map(|before| &before.runs))
         )?;
-        Ok(Data { health, runs })
+        let outlook = match before {
+            Some(before) => before.outlook.clone(),
+            None => Outlook::follow(client).await,
+        };
+        Ok(Data { health, runs, outlook })
     }
 
     pub(super) fn into_stale(mut self) -> Data {
@@ -123,6 +129,8 @@ impl Data {
 
     pub(super) fn render(&self, clock: PageClock) -> RenderedPage {
         let (health, runs) = (&*self.health, &*self.runs);
+        let outlook = Arc::clone(&self.outlook.borrow());
+        let services = outlook.services.as_deref().unwrap_or_default();
         let mut questions: Vec<_> =
             runs.detailed.iter().flat_map(|(run, forecast)| open_questions(run, forecast)).collect();
         questions.sort_by_key(Question::urgency);
@@ -141,22 +149,31 @@ impl Data {
                 @for run in blocked { (render_blocked(run)) }
             }
         };
-        let lead = html! { section class="lead" id="lead" { h1 { (headline) } p { (render_leader(&health.status)) } } };
+        // On a phone, the services push the active runs out of sight.
+        let active = Some(runs.active.runs.len()).filter(|count| *count > 0 && !services.is_empty());
+        let lead = html! {
+            section class="lead" id="lead" {
+                h1 { (headline) }
+                @if let Some(count) = active { a href="#active" { (format::count(count, "active run")) } }
+                p { (render_leader(&health.status)) }
+            }
+        };
         let parts = vec![
             stale_warning(health.status.leader.is_none().then_some(health.fetched_ms)),
             Part::new("lead", lead),
             Part::new("questions", cards),
+            services::render(outlook.services.as_deref(), &health.regions),
             render_active(runs, clock),
-            readiness::render_by_region(&health.regions, &health.readiness),
+            readiness::render_by_region(&health.regions, &outlook.readiness, services),
             render_regions(&health.regions, clock),
             render_ended(&runs.ended),
-            render_risks(health),
+            render_risks(health, &outlook.readiness),
         ];
         let arrange = |parts: &[Markup]| {
-            let [stale, lead, questions, active, if_lost, regions, ended, risks] = parts else {
+            let [stale, lead, questions, services, active, if_lost, regions, ended, risks] = parts else {
                 return html! {};
             };
-            html! { (stale) (lead) (questions) (active) (if_lost) div class="half" { div class="stack" { (regions) (ended) } (risks) } }
+            html! { (stale) (lead) (questions) (services) (active) (if_lost) div class="half" { div class="stack" { (regions) (ended) } (risks) } }
         };
         RenderedPage { arrange, ..RenderedPage::new(if count == 0 { "Overview" } else { &headline }, parts) }
     }
@@ -277,11 +294,11 @@ fn render_regions(list: &RegionList, clock: PageClock) -> Part {
     Card::new("regions", "Regions").render(table(columns, list.regions.iter().map(row)))
 }
 
-fn render_risks(health: &Health) -> Part {
+fn render_risks(health: &Health, readiness: &ReadinessList) -> Part {
     let warnings =
         health.status.warnings.iter().map(|warning| render_risk("bad", html! { (warning) }, html! {}));
     let risks: Vec<_> = warnings
-        .chain(readiness_risks(&health.readiness))
+        .chain(readiness_risks(readiness))
         .chain(backup_risk(&health.plans))
         .chain(plan_risks(&health.plans))
         .collect();

@@ -2,8 +2,11 @@
 
 use std::sync::Arc;
 
-use baton_client::view::{Outline, OutlinedStep, PlanReadiness, PlanSummary, RunSummary, RunView};
+use baton_client::view::{
+    Outline, OutlinedParam, OutlinedStep, PlanReadiness, PlanSummary, RunSummary, RunView,
+};
 use baton_client::{Client, Error, Filter};
+use futures::future::join_all;
 use maud::{Markup, html};
 
 use super::form::{Draft, Fields, Form, FormOptions, Notice, Offer};
@@ -14,6 +17,7 @@ use super::plan_forecast;
 use super::readiness;
 use super::runs::{RunQuery, duration_ms, run_link};
 use super::scale::Scale;
+use super::services::resolve_default;
 use super::table::Column::{Number, Short, Text};
 use super::table::table;
 use super::track_record::TrackRecord;
@@ -91,6 +95,8 @@ pub(crate) fn draft_from(plan: &str, run: &RunView) -> Result<Draft, Error> {
 pub(crate) struct Data {
     plan: PlanSummary,
     file: Arc<PlanFile>,
+    /// With the present values of defaults that come from a service.
+    params: Vec<OutlinedParam>,
     runs: Vec<RunSummary>,
     /// `None` if the plan has no regular check, or the request failed.
     readiness: Option<PlanReadiness>,
@@ -126,7 +132,8 @@ impl Data {
         };
         // A request by name would report a plan without a regular check as "not checked yet" forever.
         let readiness = readiness::fetch(client).await.plans.into_iter().find(|checked| checked.plan == name);
-        Ok(Data { plan, file, runs, readiness })
+        let params = join_all(file.outline.params.iter().map(|param| resolve_default(client, param))).await;
+        Ok(Data { plan, file, params, runs, readiness })
     }
 
     /// The current summary with the known file, if the version is still the same.
@@ -167,7 +174,7 @@ impl Data {
     fn render_start(&self, forms: &FormOptions) -> Markup {
         let offers = START_CHOICES.iter().map(|choice| Offer::new(choice.value, choice.label, choice.effect));
         let form = Form::new(START_FORM, address::plan(&self.plan.plan), offers.collect());
-        let form = Form { params: &self.file.outline.params, omits_reason: true, ..form };
+        let form = Form { params: &self.params, omits_reason: true, ..form };
         html! { div class="card" id="start" { (form.render_collapsed(forms, html! { h2 { "Start a run or a drill" } })) } }
     }
 
@@ -273,7 +280,7 @@ mod tests {
         let plan = PlanSummary { plan: "shop".into(), plan_version: 1, steps, ..Default::default() };
         let source = outline.steps.iter().map(|step| format!("    - {{name: {}, command: x}}\n", step.name));
         let file = Arc::new(PlanFile { source: source.collect(), outline });
-        Data { plan, file, runs: Vec::new(), readiness: None }
+        Data { plan, file, params: Vec::new(), runs: Vec::new(), readiness: None }
     }
 
     fn page(steps: usize, needs: fn(usize) -> Vec<usize>) -> String {

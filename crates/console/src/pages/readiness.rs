@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::Client;
-use baton_client::view::{PlanReadiness, ReadinessList, RegionList};
+use baton_client::view::{PlanReadiness, ReadinessList, RegionList, Service};
 use maud::{Markup, html};
 
 use super::layout::{Card, render_risk};
@@ -23,11 +23,23 @@ pub(super) async fn fetch(client: &Client) -> ReadinessList {
     client.get_readiness(None, BTreeMap::new(), None, true).await.unwrap_or_default()
 }
 
-pub(super) fn render_by_region(regions: &RegionList, readiness: &ReadinessList) -> Part {
-    let assumed = readiness.plans.iter().filter_map(|plan| plan.if_lost.as_deref());
-    let names: BTreeSet<_> =
-        regions.regions.iter().map(|region| region.region.as_str()).chain(assumed).collect();
-    let rows = names.into_iter().flat_map(|region| region_rows(region, readiness));
+/// The plans for the loss of each region, without what the card of the services says already.
+pub(super) fn render_by_region(
+    regions: &RegionList,
+    readiness: &ReadinessList,
+    services: &[Service],
+) -> Part {
+    let recoveries = services.iter().flat_map(|service| service.if_lost.values());
+    let shown: BTreeSet<_> = recoveries.map(|plan| (&plan.plan, &plan.if_lost)).collect();
+    let plans: Vec<_> =
+        readiness.plans.iter().filter(|plan| !shown.contains(&(&plan.plan, &plan.if_lost))).collect();
+    let assumed = plans.iter().filter_map(|plan| plan.if_lost.as_deref());
+    let known = regions.regions.iter().filter(|_| services.is_empty()).map(|region| region.region.as_str());
+    let names: BTreeSet<_> = known.chain(assumed).collect();
+    if names.is_empty() {
+        return Part::new("if-lost", html! { div id="if-lost" {} });
+    }
+    let rows = names.into_iter().flat_map(|region| region_rows(region, &plans));
     let columns = [Text("Outage"), Text("Plan"), Short("Ready"), Number("Recovery time"), Text("Would lose")];
     let note = html! { small { "Run " code { "baton ready" } " to check now" } };
     Card::new("if-lost", "Readiness").note(note).render(table(columns, rows))
@@ -55,9 +67,9 @@ pub(super) fn render_for_plan(name: &str, readiness: Option<&PlanReadiness>) -> 
     })
 }
 
-fn region_rows(region: &str, readiness: &ReadinessList) -> Vec<[Markup; 5]> {
+fn region_rows(region: &str, plans: &[&PlanReadiness]) -> Vec<[Markup; 5]> {
     let plans: Vec<_> =
-        readiness.plans.iter().filter(|plan| plan.if_lost.as_deref() == Some(region)).collect();
+        plans.iter().copied().filter(|plan| plan.if_lost.as_deref() == Some(region)).collect();
     let remark = |text: String| [html! {}, html! { small { (text) } }, html! {}, html! {}, html! {}];
     let mut rows: Vec<_> = plans.iter().copied().take(MAX_PLANS).map(plan_row).collect();
     match plans.len() {
@@ -69,7 +81,7 @@ fn region_rows(region: &str, readiness: &ReadinessList) -> Vec<[Markup; 5]> {
     rows
 }
 
-fn plan_row(plan: &PlanReadiness) -> [Markup; 5] {
+pub(super) fn plan_row(plan: &PlanReadiness) -> [Markup; 5] {
     let badge = match plan.ready {
         Some(true) => Badge::new("done", "done", "yes"),
         Some(false) => Badge::new("bad", "risk", "no"),

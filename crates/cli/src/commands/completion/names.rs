@@ -1,9 +1,9 @@
-//! Finds the names that can complete a command line: runs, plans, steps, parameters and keys.
+//! Finds the names that can complete a command line: runs, plans, steps, services, parameters and keys.
 
 use std::time::Duration;
 
 use baton_client::{Client, Filter};
-use baton_plan::{PATTERNS, Plan, PlanPattern, builtin, check_bytes};
+use baton_plan::{KITS, Kit, PATTERNS, Plan, PlanPattern, builtin, check_bytes};
 use clap::{ArgMatches, FromArgMatches};
 
 use crate::arguments::connection::Connection;
@@ -78,8 +78,19 @@ impl<'a> Context<'a> {
                 let codes = codes.filter(|_| !prefix.is_empty());
                 baton_plan::key_paths(prefix).into_iter().chain(codes).collect()
             }
-            ("plan", "new", "pattern") => PATTERNS.iter().map(|pattern| pattern.name.to_owned()).collect(),
+            ("plan", "new", "pattern") => {
+                let kits = KITS.iter().map(|kit| kit.name).filter(|name| PlanPattern::find(name).is_err());
+                PATTERNS.iter().map(|pattern| pattern.name).chain(kits).map(str::to_owned).collect()
+            }
             ("plan", "template", "name") => builtin().names(),
+            ("service", _, "name") => {
+                let services = self.client()?.list_services(true).await.ok()?.services;
+                services.into_iter().map(|service| service.name).collect()
+            }
+            ("service", "set", "region") => {
+                let details = self.client()?.get_service(self.values("name").next()?, true).await.ok()?;
+                details.service.regions.into_keys().collect()
+            }
             (.., "params") => {
                 self.plan().await?.params.iter().map(|param| format!("{}=", param.name)).collect()
             }
@@ -110,7 +121,10 @@ impl<'a> Context<'a> {
     /// The plan or the pattern that the line names.
     async fn plan(&self) -> Option<Plan> {
         if let Some(pattern) = self.values("pattern").next() {
-            return PlanPattern::find(pattern).ok()?.plan().ok();
+            return match PlanPattern::find(pattern) {
+                Ok(pattern) => pattern.plan().ok(),
+                Err(_) => Kit::find(pattern)?.values().ok(),
+            };
         }
         match parse_plan_argument(self.values("plan").next()?) {
             // Reading stdin or a pipe would block the prompt.

@@ -114,6 +114,7 @@ impl Writer<'_> {
         lines.extend(step.for_each.iter().flat_map(|for_each| self.repetition(for_each)));
         let before_work = lines.len();
         lines.extend(self.work(work, ["Do", "Check that", "Caution"]));
+        lines.extend(self.service_changes(false));
         if let Some(lasts_ms) = step.lasts_ms.0.filter(|_| !work.is_fault()) {
             let lasts = prose(&self.plan.written_duration(lasts_ms));
             let text = format!(
@@ -129,6 +130,7 @@ impl Writer<'_> {
         }
         if let Some(undo) = step.undo.as_deref().filter(|undo| undo.action != Action::Noop) {
             lines.extend(self.work(undo, [UNDO, "After the undo, check that", "Caution with the undo"]));
+            lines.extend(self.service_changes(true));
         }
         lines.extend(step.estimate_ms.map(|ms| line("Takes about", duration::format(ms))));
         let works = [work].into_iter().chain(step.undo.as_deref());
@@ -170,6 +172,29 @@ impl Writer<'_> {
             }
         };
         Some(format!("In region {region}, on the host of {agent}"))
+    }
+
+    /// What the step or its undo does to services, and how the person tells Baton.
+    fn service_changes(&self, is_undo: bool) -> Vec<Line> {
+        let stands_in = self.scenario.drill && self.step.has_stand_in();
+        let changes = self.step.service_changes.0.iter().filter(|_| !stands_in).map(|change| {
+            let (label, state) = match (is_undo, change.activates) {
+                (false, true) => ("Activates", "active"),
+                (false, false) => ("Deactivates", "inactive"),
+                (true, true) => ("The undo deactivates", "inactive"),
+                (true, false) => ("The undo activates", "active"),
+            };
+            let (service, region) = (change.service.as_str(), self.scenario.fill(&change.region));
+            let text =
+                format!("Service {service} in region {}. Record it once Baton answers:", prose(&region));
+            let reason = format!("{}{} by hand", if is_undo { "undo of " } else { "" }, self.step.name);
+            code(
+                label,
+                text,
+                words(&["baton", "service", "set", service, &region, state, "--reason", &reason]),
+            )
+        });
+        changes.collect()
     }
 
     fn repetition(&self, for_each: &ForEach) -> Vec<Line> {

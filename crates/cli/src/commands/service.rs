@@ -1,0 +1,83 @@
+//! `baton service …`: services, and where they are active.
+
+use clap::{Subcommand, ValueEnum};
+
+use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
+use crate::commands::flags::{ChangeArgs, ReadArgs, parse_non_blank};
+use crate::failure::{Exit, Failure};
+use crate::output::{self, stderr};
+use crate::render::{ServiceSet, limit_warning};
+
+const KIND: &str = "service";
+
+/// Subcommands of `baton service`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Register a service, or replace the one with the same name
+    ///
+    /// `active` in the file counts only at the first registration.
+    Register(RegisterArgs),
+    /// List where each service is active, and its problems
+    List(ReadArgs),
+    /// Show a service, what would happen if an active region were lost, and its file
+    Show(ShowArgs),
+    /// Record that a service is active or inactive in a region, after a change by hand
+    ///
+    /// This starts and stops nothing. Baton relies on the record, so set `inactive` only if the service cannot start
+    /// there by itself.
+    Set(SetArgs),
+    /// Delete a service and its record; the service itself is not touched
+    Delete(NameArgs),
+}
+
+/// Flags of `baton service set`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct SetArgs {
+    /// The registered name
+    name: String,
+    /// One of the service's regions
+    region: String,
+    /// What is true there now
+    #[arg(value_enum, value_name = "active|inactive", hide_possible_values = true)]
+    state: State,
+    /// How you know; recorded with the change
+    #[arg(long, value_name = "TEXT", value_parser = parse_non_blank)]
+    reason: String,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+/// The states that a person can record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum State {
+    Active,
+    Inactive,
+}
+
+pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
+    match command {
+        Command::Register(arguments) => automation::register(KIND, arguments).await,
+        Command::List(ReadArgs { stale, connection, output }) => {
+            output::print(&connection.client()?.list_services(stale).await?, output)
+        }
+        Command::Show(ShowArgs { name, query }) => {
+            output::print(&query.connection.client()?.get_service(&name, false).await?, query.output)
+        }
+        Command::Set(arguments) => set(arguments).await,
+        Command::Delete(arguments) => automation::change(KIND, "delete", arguments).await,
+    }
+}
+
+async fn set(SetArgs { name, region, state, reason, change }: SetArgs) -> Result<Exit, Failure> {
+    let (client, origin) = (change.connection.client()?, change.request.origin()?);
+    let region = region.trim().to_lowercase();
+    client.set_service(&name, &region, state == State::Active, &reason, &origin).await?;
+    let details = client.get_service(&name, false).await;
+    let details = details.map_err(|error| Failure::from(error).hint("the change was recorded"))?;
+    let warning = limit_warning(&details.service);
+    let exit = output::print(&ServiceSet(details), change.output)?;
+    if let Some(warning) = warning {
+        stderr::notice(&warning, change.output.format);
+    }
+    Ok(exit)
+}

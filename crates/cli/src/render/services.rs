@@ -1,0 +1,148 @@
+//! Services, and where they are active.
+
+use std::fmt::Write as _;
+
+use baton_client::view::{Service, ServiceDetails, ServiceLimits, ServiceList, ServiceState};
+use owo_colors::Style;
+use serde::Serialize;
+
+use super::readiness::{finding, row};
+use super::{Cell, Table, or_dash, printable};
+use crate::output::Data;
+
+/// A service after `baton service set`.
+#[derive(Debug, Serialize)]
+pub(crate) struct ServiceSet(pub(crate) ServiceDetails);
+
+impl Data for ServiceList {
+    fn table(&self) -> String {
+        match self.services.is_empty() {
+            true => "there is no service; `baton service register FILE` adds one\n".to_owned(),
+            false => render_list(&self.services),
+        }
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.services.iter().map(|service| service.name.clone()).collect()
+    }
+}
+
+impl Data for ServiceSet {
+    fn table(&self) -> String {
+        render_list(std::slice::from_ref(&self.0.service))
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.0.names()
+    }
+}
+
+impl Data for ServiceDetails {
+    fn table(&self) -> String {
+        let service = &self.service;
+        let list = |names: &[String]| (!names.is_empty()).then(|| names.join(", "));
+        let change = service.changed_by.as_ref().zip(service.changed_at);
+        let fields = [
+            ("owner:", service.owner.clone()),
+            ("description:", service.description.clone()),
+            ("limits:", format_limits(service.limits)),
+            ("changed by:", change.map(|(who, at)| format!("{who}, at {at}"))),
+            ("generation:", Some(service.generation.to_string())),
+            ("plans:", list(&service.plans)),
+            ("data:", list(&service.data)),
+        ];
+        let mut head = format!("service {}\n", service.name);
+        for (name, value) in fields {
+            head.extend(value.map(|value| format!("{name:<13}{}\n", printable(&value))));
+        }
+        let source = service.source.trim_end().lines().map(|line| format!("{}\n", printable(line)));
+        let mut problems: Vec<_> = service.problems.iter().collect();
+        for problem in service.if_lost.values().flat_map(|recovery| &recovery.problems) {
+            problems.extend((!problems.contains(&problem)).then_some(problem));
+        }
+        let problems = problems.into_iter().map(|problem| finding("", problem, false));
+        join_paragraphs([head, render_regions(service), problems.collect(), source.collect()])
+    }
+
+    fn names(&self) -> Vec<String> {
+        vec![self.service.name.clone()]
+    }
+}
+
+/// A row for each service, and the problems below the table.
+fn render_list(services: &[Service]) -> String {
+    let mut table = Table::new(&["SERVICE", "ACTIVE", "INACTIVE", "UNKNOWN", "LIMITS", "CHANGED BY"]);
+    let mut problems = String::new();
+    for service in services {
+        let regions = |state| {
+            let regions = service.regions_in(state).into_iter().map(|region| format_region(service, region));
+            or_dash(Some(regions.collect::<Vec<_>>().join(", ")).filter(|text| !text.is_empty()))
+        };
+        let style = if service.problems.is_empty() { Style::new() } else { Style::new().red() };
+        let cells = [
+            service.name.clone(),
+            regions(ServiceState::Active),
+            regions(ServiceState::Inactive),
+            regions(ServiceState::Unknown),
+            or_dash(format_limits(service.limits)),
+            or_dash(service.changed_by.as_ref()),
+        ];
+        table.row(cells.map(|text| Cell::new(text, style)));
+        problems.extend(service.problems.iter().map(|problem| finding("", problem, false)));
+    }
+    join_paragraphs([table.text(), problems])
+}
+
+/// A row for each region, with the recovery from its loss, and the reasons below the table.
+fn render_regions(service: &Service) -> String {
+    let mut table = Table::new(&["REGION", "STATE", "PLAN IF LOST", "READY", "OVER IN", "WOULD LOSE"]);
+    for (region, state) in &service.regions {
+        let recovery = match service.if_lost.get(region) {
+            Some(recovery) => {
+                let [plan, _, ready, takes, losses, _] = row(recovery);
+                [if recovery.plan.is_empty() { Cell::from("none") } else { plan }, ready, takes, losses]
+            }
+            None => ["–"; 4].map(Cell::from),
+        };
+        table
+            .row([Cell::from(format_region(service, region)), Cell::from(state)].into_iter().chain(recovery));
+    }
+    let mut reasons = String::new();
+    for (region, reason) in &service.reasons {
+        let _ = writeln!(reasons, "{region}: {}", printable(reason));
+    }
+    join_paragraphs([table.text(), reasons])
+}
+
+fn join_paragraphs<const N: usize>(texts: [String; N]) -> String {
+    texts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n")
+}
+
+fn format_region(service: &Service, region: &str) -> String {
+    let is_silent = service.silent.iter().any(|silent| silent == region);
+    format!("{region}{}", if is_silent { " (silent)" } else { "" })
+}
+
+fn format_limits(limits: ServiceLimits) -> Option<String> {
+    match (limits.at_least, limits.at_most) {
+        (Some(least), Some(most)) => Some(format!("at least {least}, at most {most}")),
+        (Some(least), None) => Some(format!("at least {least}")),
+        (None, Some(most)) => Some(format!("at most {most}")),
+        (None, None) => None,
+    }
+}
+
+/// The warning about a service whose record is outside of its limits.
+pub(crate) fn limit_warning(service: &Service) -> Option<String> {
+    let active = service.regions_in(ServiceState::Active);
+    let possible = active.len() + service.regions_in(ServiceState::Unknown).len();
+    let serving =
+        active.iter().filter(|region| !service.silent.iter().any(|silent| silent == *region)).count();
+    let is_broken = service.limits.at_most.is_some_and(|most| possible > most as usize)
+        || service.limits.at_least.is_some_and(|least| serving < least as usize);
+    let limits = format_limits(service.limits).filter(|_| is_broken)?;
+    Some(format!(
+        "warning: the change is recorded, but {} is now outside of its limits ({limits})",
+        service.name
+    ))
+}

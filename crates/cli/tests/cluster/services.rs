@@ -1,0 +1,119 @@
+//! Services in the commands, the HTTP interface, the metrics and the console.
+
+use serde_json::json;
+
+use crate::browser::READABILITY_CHECK;
+use crate::console::{get, post};
+use crate::monitoring::metrics;
+use crate::support::chromium::Chromium;
+use crate::support::{Cluster, SLOW_ELECTIONS};
+
+const MOVE_SPEC: &str = r#"  params:
+    from: {type: region, default: "${services.shop.active}"}
+    to: {type: region, default: "${services.shop.standby}"}
+    host: {type: string, default: "${params.to}-1"}
+  steps:
+    - {name: fence, region: "${params.from}", deactivates: shop, idempotent: true, command: 'true'}
+    - {name: promote, needs: [fence], region: "${params.to}", activates: shop, idempotent: true, command: 'true'}
+"#;
+
+fn service_file(name: &str) -> String {
+    format!(
+        "apiVersion: baton/v1\nkind: Service\nmetadata: {{name: {name}}}\nspec:\n  regions: [east, west]\n  active: [east]\n  limits: {{atMost: 1}}\n"
+    )
+}
+
+#[test]
+fn commands_http_metrics_and_pages_agree_on_where_a_service_is_active() {
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SLOW_ELECTIONS);
+    let observed = cluster.observe_server(1);
+    let console = cluster.enable_console(2);
+    cluster.wait_until_ready();
+    let wrong = cluster.write("wrong.yaml", &service_file("shop").replace("[east]", "[south]"));
+    for command in [["plan", "check"], ["service", "register"]] {
+        cluster.baton(&[command[0], command[1], &wrong]).fails_with(3, "wrong.yaml:6");
+    }
+    cluster.register("service", "shop", &service_file("shop"));
+    assert!(
+        cluster
+            .baton(&["plan", "check", &cluster.file("shop.yaml")])
+            .success()
+            .stdout
+            .contains("service shop")
+    );
+    let regions = || cluster.json(&["service", "list"])["services"][0]["regions"].clone();
+    assert_eq!(regions(), json!({"east": "active", "west": "inactive"}));
+
+    cluster.plan("move", MOVE_SPEC);
+    let runbook = cluster.baton(&["plan", "runbook", "move", "--param", "to=west"]).success().stdout;
+    assert!(runbook.contains("baton service set shop west active"), "{runbook}");
+    let has_default = |text: &str| get(&console, "/plans/move").text.contains(text);
+    cluster.wait_until("the resolved default", || has_default(r#"name="param.from" value="east""#));
+    assert!(has_default(r#"name="derived.host""#) && has_default(r#"placeholder="${params.to}-1""#));
+    let start = "choice=graceful&operator=ana&param.from=east&param.to=west&param.host=&derived.host=";
+    assert_eq!(post(&console, "/plans/move", start).status, 303);
+    let run = "move-1";
+    assert_eq!(cluster.wait_for_run(run, "succeeded")["params"]["host"], "west-1");
+    let shown = cluster.json(&["service", "show", "shop"]);
+    assert_eq!(shown["regions"], json!({"east": "inactive", "west": "active"}));
+    assert_eq!((&shown["changed_by"], &shown["problems"]), (&json!(run), &json!([])));
+    for path in ["/api/v1/services", "/api/v1/services/shop"] {
+        let answer = get(cluster.address(1), path).text;
+        assert!(answer.contains(r#""regions":{"east":"inactive","west":"active"}"#), "{answer}");
+    }
+    assert_eq!(get(cluster.address(1), "/api/v1/services/nothing").status, 404);
+    let has_metric = |line: &str| cluster.wait_until(line, || metrics(&observed).contains(line));
+    has_metric(r#"baton_service_active{service="shop",region="west"} 1.0"#);
+    has_metric(r#"baton_service_active{service="shop",region="east"} 0.0"#);
+
+    let set =
+        |state| cluster.baton(&["service", "set", "shop", "east", state, "--reason", "by hand"]).success();
+    assert!(set("active").stderr.contains("outside of its limits (at most 1)"));
+    has_metric(r#"baton_service_problems{service="shop"} 1.0"#);
+    cluster.wait_until("the problem", || get(&console, "/").text.contains("1 with problems"));
+    cluster.wait_until("the missing default", || has_default("No single region is the active one"));
+    assert_eq!(set("inactive").stderr, "");
+
+    // The undo of the first move must be confirmed after a second one.
+    cluster.wait_for_run(&cluster.run("move"), "succeeded");
+    let (path, undo) = (format!("/runs/{run}"), "form=course-form&choice=undo&operator=ana");
+    let warning = post(&console, &path, undo).text;
+    let number = warning.split(r#"type="checkbox" name="question" value=""#).nth(1).expect(&warning);
+    let number = number.split('"').next().expect("a number");
+    assert_eq!(post(&console, &path, &format!("{undo}&question={number}")).status, 303);
+    cluster.wait_for_run(run, "undone");
+}
+
+#[test]
+fn a_limit_is_overridden_in_the_browser_and_its_service_comes_first() {
+    let Some(mut browser) = Chromium::open() else { return };
+    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let console = cluster.enable_console(1);
+    for name in ["a", "b", "c", "d", "e", "f", "shop"] {
+        cluster.register("service", name, &service_file(name));
+    }
+    let steps =
+        "  steps: [{name: promote, region: west, activates: shop, idempotent: true, command: 'true'}]\n";
+    let run = cluster.run_plan("second-writer", steps);
+    browser.navigate(&format!("http://{console}/"));
+    browser.wait_for_text("promote needs a decision");
+    browser.wait_until("document.querySelector('.question .links').textContent.includes('Decline')");
+    browser.click(".question a", "Override");
+    browser.wait_until(&format!("location.pathname === '/runs/{run}' && document.readyState === 'complete'"));
+    browser.click(".choice", "Override");
+    for (field, text) in [("operator", "ana"), ("reason", "east is powered off")] {
+        browser.click(&format!(".question [name={field}]"), "");
+        browser.type_text(text);
+    }
+    browser.press("Enter");
+    browser.wait_until("document.querySelector('h1 + .state')?.textContent === 'succeeded'");
+
+    browser.navigate(&format!("http://{console}/"));
+    browser.wait_until("document.querySelector('#services td b')?.textContent === 'shop'");
+    browser.click("#more-services summary", "more service");
+    for (width, theme) in [(1400, "light"), (390, "dark")] {
+        browser.emulate(width, theme);
+        assert_eq!(browser.evaluate(READABILITY_CHECK), json!([]), "{width} px");
+    }
+    browser.assert_no_errors();
+}

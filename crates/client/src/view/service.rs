@@ -1,0 +1,86 @@
+//! Services, and where they are active.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::{PlanReadiness, ReadinessProblem, ServiceState, Time};
+
+/// Services, sorted by name.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ServiceList {
+    /// The services.
+    pub services: Vec<Service>,
+    /// The log index of this state.
+    pub revision: u64,
+}
+
+/// One service that was requested by its name.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ServiceDetails {
+    /// The service.
+    #[serde(flatten)]
+    pub service: Service,
+    /// The log index of this state.
+    pub revision: u64,
+}
+
+/// Something that is active in some of its regions.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Service {
+    /// Its name.
+    pub name: String,
+    /// Its state in each of its regions.
+    #[schemars(with = "BTreeMap<String, ServiceState>")]
+    pub regions: BTreeMap<String, String>,
+    /// A number that rises with every change.
+    pub generation: u64,
+    /// The run or the person that changed it last.
+    pub changed_by: Option<String>,
+    /// When that was.
+    pub changed_at: Option<Time>,
+    /// What is wrong with it.
+    pub problems: Vec<ReadinessProblem>,
+    /// In how many regions it may be active.
+    pub limits: ServiceLimits,
+    /// Why a region is unknown, or inactive only for now.
+    pub reasons: BTreeMap<String, String>,
+    /// Its regions that do not answer.
+    pub silent: Vec<String>,
+    /// The recovery from the loss of each active region. `plan` is empty if no plan would move the service.
+    pub if_lost: BTreeMap<String, PlanReadiness>,
+    /// The regions that the defaults `active` and `standby` of parameters stand for, as far as they have a value.
+    pub defaults: BTreeMap<String, String>,
+    /// The plans that change it.
+    pub plans: Vec<String>,
+    /// The datasets whose home follows it.
+    pub data: Vec<String>,
+    /// The team that is responsible for it.
+    pub owner: Option<String>,
+    /// What it is.
+    pub description: Option<String>,
+    /// The text as registered.
+    pub source: String,
+}
+
+/// In how many regions a service may be active.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ServiceLimits {
+    /// The most regions. Unknown ones count.
+    pub at_most: Option<u32>,
+    /// The fewest regions. Only active ones that answer count.
+    pub at_least: Option<u32>,
+}
+
+impl Service {
+    /// The regions in which it has this state.
+    pub fn regions_in(&self, state: ServiceState) -> Vec<&str> {
+        let regions = self.regions.iter().filter(|(_, name)| ServiceState::from_name(name) == state);
+        regions.map(|(region, _)| region.as_str()).collect()
+    }
+}
