@@ -217,6 +217,24 @@ fn a_newcomer_gets_a_plan_without_a_cluster() {
 }
 
 #[test]
+fn a_kit_is_written_completely_or_not_at_all() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let run = |line: &str| run_in(&folder, line);
+    let files = || std::fs::read_dir(folder.path().join("orders")).map_or(0, Iterator::count);
+    let new = "plan new --from postgres orders --param primary-host=db.east --param standby-host=db.west";
+    assert_eq!(code(&run("plan new --from postgres orders")), 2);
+    assert_eq!(code(&run(&format!("{new} --param to=east"))), 2);
+    assert!(!folder.path().join("orders").exists());
+
+    std::fs::create_dir(folder.path().join("orders")).expect("a folder");
+    std::fs::write(folder.path().join("orders/west-lost.trigger.yaml"), "edited").expect("a file");
+    assert_eq!((code(&run(new)), files()), (7, 1));
+    assert!(stdout(&run(&format!("{new} --force"))).contains("baton service register orders/service.yaml"));
+    assert_eq!(files(), 7);
+    stdout(&run("plan check --strict orders/dataset.yaml orders/move.yaml orders/rebuild.yaml"));
+}
+
+#[test]
 fn bash_completes_names_and_stays_silent_without_a_cluster() {
     let complete = |line: &str| {
         let script = r#"source <("$0" completion bash); COMP_LINE=$1 COMP_POINT=${#1}; read -ra COMP_WORDS <<< "$1"; COMP_WORDS[0]=$0
@@ -228,7 +246,7 @@ fn bash_completes_names_and_stays_silent_without_a_cluster() {
         stdout(&output).trim().to_owned()
     };
     assert_eq!(complete("baton plan explain spec.steps.idem"), "spec.steps.idempotent");
-    assert_eq!(complete("baton plan new --from post"), "postgres-failover");
+    assert_eq!(complete("baton plan new --from post"), "postgres-failover postgres");
     assert_eq!(complete("baton plan new --from hot-standby --param stand"), "standby-host=");
     assert_eq!(complete("baton plan tablet"), "tabletop");
     assert_eq!(complete("baton run show sho"), "");

@@ -3,8 +3,9 @@
 //!
 //! Blocks marked `sh` are run. Blocks marked `console` are commands that cannot run here; [`NOT_RUN`] says why.
 
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::net::{Ipv4Addr, TcpStream};
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -29,6 +30,9 @@ const NOT_RUN: [(&str, &str, &str); 6] = [
 /// The hosts of the manual for operators. Each becomes a loopback address with folders of its own.
 const HOSTS: [&str; 4] = ["10.0.1.5", "10.0.2.5", "10.0.3.5", "10.0.3.6"];
 
+/// The hosts of the two databases. Tests that run side by side need addresses of their own.
+const DATABASE_HOSTS: [&str; 2] = ["127.0.1.10", "127.0.2.10"];
+
 /// How long a command or a condition may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -43,6 +47,27 @@ fn plans_and_runs() {
 }
 
 #[test]
+fn failing_over_postgres() {
+    if !Path::new("/usr/lib/postgresql/15/bin/initdb").exists() {
+        return eprintln!("skipped: PostgreSQL 15 is not installed");
+    }
+    let mut reader = Reader::new();
+    // Like /tmp, because root runs the databases as another user.
+    fs::set_permissions(reader.path(""), Permissions::from_mode(0o1777)).expect("permissions");
+    for heading in ["Start two databases and a cluster", "Register the kit", "Lose east, and fail over"] {
+        reader.follow_section("cluster/postgres.md", heading);
+    }
+    let mut blocks = blocks("cluster/postgres.md");
+    blocks.retain(|block| block.section == "Rebuild east, and move back");
+    let clean_up = blocks.split_off(blocks.len() - 1);
+    reader.run_blocks("cluster/postgres.md", blocks);
+    let output = reader.read("terminal");
+    assert!(output.contains(" second\n(2 rows)"), "{output}");
+    assert!(output.contains("lost nothing"), "{output}");
+    reader.run_blocks("cluster/postgres.md", clean_up);
+}
+
+#[test]
 fn operating_a_cluster() {
     let mut reader = Reader::new();
     reader.follow_section("cluster/install.md", "Start a cluster");
@@ -54,6 +79,33 @@ fn operating_a_cluster() {
         reader.follow_section("cluster/backup.md", heading);
     }
     reader.follow_section("cluster/runbooks/no-quorum.md", "If the majority is gone for good");
+}
+
+#[test]
+fn regions_leave_and_return_behind_haproxy() {
+    const PAGE: &str = "cluster/active-active.md";
+    let tools = ["/usr/sbin/haproxy", "/usr/bin/socat", "/usr/bin/curl"];
+    if let Some(missing) = tools.iter().find(|tool| !Path::new(tool).exists()) {
+        return eprintln!("skipped: {missing} is not installed");
+    }
+    let mut reader = Reader::new();
+    let mut blocks = blocks(PAGE);
+    for block in &mut blocks {
+        // The page's ports may be taken on 127.0.0.1, and each of these hosts gets an address of its own.
+        block.text =
+            block.text.replace("127.0.0.1:", &format!("{}:", HOSTS[0])).replace("watch=2", "watch=1");
+    }
+    reader.run_blocks(PAGE, blocks);
+    let check = "baton run show shop-leave-2 -o json > sick.json; baton service show shop -o json > shop.json
+        curl -s 'http://10.0.1.5:8080/[1-30]' | sort -u > answers";
+    reader.run(PAGE, check);
+    let json = |name| serde_json::from_str::<Value>(&reader.read(name)).expect("JSON");
+    let sick = json("sick.json");
+    let step = |name: &str| sick["steps"].as_array()?.iter().find(|step| step["step"] == name);
+    assert_eq!(step("watch-90").expect("the first stage")["status"], "failed", "{sick:#}");
+    let everywhere = serde_json::json!({"east": "active", "north": "active", "west": "active"});
+    assert_eq!(json("shop.json")["regions"], everywhere);
+    assert_eq!(reader.read("answers"), "east\nnorth\nwest\n");
 }
 
 /// A coordinator renews its certificate in place, and `ProtectSystem=strict` makes all other folders read-only.
@@ -130,7 +182,8 @@ impl Reader {
             self.until(place, "all members to be well", || self.is_well());
         }
         // A server or an agent comes last in its block, for it stays.
-        let stays = ["baton dev", "baton server", "baton agent --"].map(|command| script.rfind(command));
+        let stays = ["baton dev", "baton server", "baton agent --", "/usr/sbin/haproxy"]
+            .map(|command| script.rfind(command));
         let stays = stays.into_iter().flatten().find(|at| *at == 0 || script[..*at].ends_with('\n'));
         let Some(at) = stays else { return self.finish(place, &script) };
         if at > 0 {
@@ -165,6 +218,10 @@ impl Reader {
         for (host, number) in HOSTS.iter().zip(1..) {
             let own = format!("127.{}.{}.{number}", 1 + process / 250 % 250, 1 + process % 250);
             script = script.replace(&format!("{host}:"), &format!("{own}:"));
+        }
+        for (host, number) in DATABASE_HOSTS.iter().zip(101..) {
+            script = script
+                .replace(host, &format!("127.{}.{}.{number}", 1 + process / 250 % 250, 1 + process % 250));
         }
         let numbers = script.split(|letter: char| !letter.is_ascii_digit() && letter != '.');
         for address in numbers.filter_map(|word| word.parse::<Ipv4Addr>().ok()) {
@@ -220,6 +277,12 @@ impl Reader {
 impl Drop for Reader {
     fn drop(&mut self) {
         self.terminals.drain(..).for_each(end);
+        for region in ["east", "west"] {
+            let postmaster = self.read(&format!("databases/{region}/postmaster.pid"));
+            if let Some(pid) = postmaster.lines().next().and_then(|pid| Pid::from_raw(pid.parse().ok()?)) {
+                let _ = kill_process(pid, Signal::QUIT);
+            }
+        }
         // Steps outlive their agents. They are known by what they inherit.
         let mark = format!("BATON_AGENT_HOME={}", self.folder.path().display());
         for entry in fs::read_dir("/proc").expect("/proc").flatten() {

@@ -28,6 +28,7 @@ spec:
     password: {type: string, default: "", description: "Where the agent reads its password: `env:NAME` or `file:PATH`."}
     tls: {type: string, default: "", description: "Demands TLS: a PEM file with the server's authority, or `host` for those that the agent's host trusts."}
     since: {type: string, default: "", description: "The moment of the outage, such as `2026-11-21T10:00:00Z`."}
+    final: {type: string, default: "", description: "The final position of a primary that has stopped cleanly, from `postgres-stop`."}
     standby: {type: string, default: "", description: "Baton sets it when it asks the primary about a standby."}
   outputs:
     behind_ms: At most how far the replayed data is behind; `unknown` on a primary.
@@ -39,7 +40,8 @@ spec:
     home_host: The primary that the standby follows.
     home_port: Its port.
     home_standby: The received position, slot and name of the standby.
-    seconds: Seconds between the last replayed commit and the outage; 0 on a primary.
+    seconds: Seconds between the last replayed commit and the outage; 0 on a primary, and with `nothing_lost`.
+    nothing_lost: "`true` if the standby has received the record at `final`, else `false`."
     bytes: What was received and is not replayed yet; 0 on a primary.
     received: The last position that was received.
     replayed: The last position that was replayed.
@@ -55,7 +57,8 @@ spec:
       WITH own AS (SELECT pg_is_in_recovery() AS is_standby, $2::text <> '' AS is_asked, clock_timestamp() AS now,
       pg_last_wal_receive_lsn() AS received, pg_last_wal_replay_lsn() AS replayed,
       coalesce(pg_last_xact_replay_timestamp(), (SELECT checkpoint_time FROM pg_control_checkpoint())) AS replayed_at,
-      (SELECT setting FROM pg_settings WHERE name = 'primary_conninfo') AS conninfo),
+      (SELECT setting FROM pg_settings WHERE name = 'primary_conninfo') AS conninfo,
+      coalesce(greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - nullif($3, '')::pg_lsn BETWEEN 1 AND 1024, false) AS has_final),
       standby AS (SELECT greatest(replayed_at, CASE WHEN flushed_lsn >= latest_end_lsn THEN last_msg_send_time END) AS received_at,
       pg_is_wal_replay_paused() AS is_paused,
       coalesce(sender_host, substring(conninfo_text FROM '(?:^|\s)host\s*=\s*''?([^\s'',]+)')) AS host,
@@ -73,10 +76,10 @@ spec:
       WHERE CASE split_part($2, '|', 2) WHEN '' THEN application_name = split_part($2, '|', 3)
       ELSE pid = (SELECT active_pid FROM pg_replication_slots WHERE slot_name = split_part($2, '|', 2)) END) s
       WHERE is_asked AND NOT is_standby)
-      SELECT CASE WHEN NOT is_standby THEN 0 ELSE greatest(0, extract(epoch FROM
+      SELECT CASE WHEN NOT is_standby OR has_final THEN 0 ELSE greatest(0, extract(epoch FROM
       coalesce(nullif($1, '')::timestamptz, now) - replayed_at))::float8 END AS seconds,
       CASE WHEN NOT is_standby THEN 0 WHEN received IS NOT NULL THEN greatest(0, pg_wal_lsn_diff(received, replayed)) END::int8 AS bytes,
-      received, replayed,
+      received, replayed, has_final::text AS nothing_lost,
       CASE WHEN is_asked THEN CASE WHEN replay_lsn >= flushed THEN '0' END WHEN NOT is_standby THEN 'unknown'
       ELSE greatest(0, ceil(1000 * extract(epoch FROM now - CASE WHEN replayed >= received THEN received_at ELSE replayed_at END)))::text
       END AS behind_ms,
@@ -92,7 +95,7 @@ spec:
       WHEN senders = 0 THEN 'read the log of the standby, and check its primary_conninfo' END AS next,
       host AS home_host, CASE WHEN host IS NOT NULL THEN port END AS home_port, CASE WHEN host IS NOT NULL THEN identity END AS home_standby
       FROM own LEFT JOIN standby ON true LEFT JOIN home ON true
-    args: ["${params.since}", "${params.standby}"]
+    args: ["${params.since}", "${params.standby}", "${params.final}"]
     timeout: 10s
   timeout: 30s
   estimate: 1s

@@ -50,61 +50,80 @@ spec:
         workload: ${params.workload}
         replicas: ${params.replicas}
     - name: check-standby
-      description: Make sure that the other server answers and is a standby, before the primary is stopped.
+      description: Make sure that the standby can take over, before the primary is stopped.
       region: ${params.to}
+      elsewhere: false
       modes: [graceful, ungraceful, drill]
-      idempotent: true
-      postgres:
-        host: ${params.standby-host}
-        port: ${params.port}
-        database: postgres
-        user: ${params.user}
-        password: {secret: "${params.password}"}
-        tls: {ca: "${params.tls}"}
-        sql: SELECT CASE WHEN pg_is_in_recovery() THEN 'standby' ELSE 'primary' END
-        expect: standby
-      timeout: 30s
-      estimate: 1s
-    # accept B204: the old primary must not return as a primary; rebuild it with `postgres-rewind`
-    - name: fence
-      description: Stop the old primary, and keep it from starting as a primary again.
-      needs: [check-standby]
-      region: ${params.from}
-      agent: ${params.primary-agent}
-      modes: [graceful, ungraceful]
-      uses: postgres-fence
-      with: {data: "${params.primary-data}", bin: "${params.bin}", mode: fast}
-      # If the host is gone, the step fails after its timeout, and the next step asks a person.
-      optional: true
-      timeout: 1m
-    - name: confirm-fenced
-      needs: [fence]
-      when: steps.fence.status == "failed"
-      manual: The old primary in ${params.from} could not be stopped. Turn its host off, or cut it off from all clients.
-      timeout: 4h
-      estimate: 5m
-    # A dataset replaces this step, and shows the loss before an outage: `baton plan explain Dataset.spec`.
-    - name: lag
-      description: Measure how much data a promotion would lose.
-      needs: [confirm-fenced]
-      region: ${params.to}
-      modes: [graceful, ungraceful, drill]
-      uses: postgres-lag
+      uses: postgres-check-standby
       with: &database
         host: ${params.standby-host}
         port: ${params.port}
         user: ${params.user}
         password: ${params.password}
         tls: ${params.tls}
-    - name: accept-loss
-      description: A person must accept a loss above the objective. On a database without writes, idle time counts as lag.
-      needs: [lag]
-      gate: double(steps.lag.outputs.seconds) <= objectives.rpo
+    - name: fence
+      description: Stop the old primary, and keep it from starting as a primary again. Until the promotion, an undo starts it.
+      needs: [check-standby]
+      region: ${params.from}
+      agent: ${params.primary-agent}
+      modes: [graceful, ungraceful]
+      uses: postgres-stop
+      with: {data: "${params.primary-data}", bin: "${params.bin}"}
+      # If the host is gone, the next step asks a person.
+      optional: true
+    - name: confirm-fenced
+      needs: [fence]
+      modes: [graceful, ungraceful]
+      when: steps.fence.status != "succeeded"
+      manual: The old primary in ${params.from} could not be stopped. Turn its host off, or cut it off from all clients.
       timeout: 4h
+      estimate: 5m
+    # A dataset also shows the loss before an outage: `baton plan explain Dataset.spec`.
+    - name: lag
+      description: Measure how much data a promotion would lose.
+      needs: [confirm-fenced]
+      region: ${params.to}
+      modes: [graceful, ungraceful, drill]
+      uses: postgres-lag
+      with:
+        host: ${params.standby-host}
+        port: ${params.port}
+        user: ${params.user}
+        password: ${params.password}
+        tls: ${params.tls}
+        final: ${steps.fence.outputs.final:-}
+    - name: accept-loss
+      description: >-
+        A graceful move loses nothing, and an ungraceful one at most the objective. A person must accept more.
+        Without a clean stop, idle time counts as lag.
+      needs: [lag]
+      gate: >-
+        steps.lag.outputs.nothing_lost == "true" ||
+        (run.mode == "ungraceful" || steps.fence.status == "skipped") && double(steps.lag.outputs.seconds) <= objectives.rpo
+      timeout: 4h
+    - name: point-of-no-return
+      description: An undo of the run gets past this step only while the standby is one. Otherwise it would start a second primary.
+      needs: [accept-loss]
+      region: ${params.to}
+      modes: [graceful, ungraceful]
+      noop: {}
+      estimate: 10ms
+      undo:
+        idempotent: true
+        postgres:
+          host: ${params.standby-host}
+          port: ${params.port}
+          database: postgres
+          user: ${params.user}
+          password: {secret: "${params.password}"}
+          tls: {ca: "${params.tls}"}
+          sql: SELECT CASE WHEN pg_is_in_recovery() THEN 'standby' ELSE 'promoted' END
+          expect: standby
+        timeout: 30s
     # accept B204: a promotion cannot be undone
     - name: promote
       description: Make the standby the primary. This cannot be undone.
-      needs: [accept-loss]
+      needs: [point-of-no-return]
       region: ${params.to}
       modes: [graceful, ungraceful]
       uses: postgres-promote

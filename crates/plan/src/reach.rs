@@ -23,20 +23,23 @@ pub(crate) fn keep_in_region(plan: &mut Plan, written: &[StepSource]) {
     for (step, written) in steps.iter_mut().zip(written) {
         if reach(step, params) == Reach::OwnHost {
             step.elsewhere &= written.sets_elsewhere;
-            // An optional step fails without harm, and its exception stays visible.
-            step.only_stops.0 = !step.optional && only_stops(step);
+            // An optional step fails without harm, and its exception stays visible. `postgres-stop` has a long timeout, so it
+            // needs the mark to be given up early.
+            let is_slow = step.uses.as_ref().is_some_and(|uses| uses.name == "postgres-stop");
+            step.only_stops.0 = (!step.optional || is_slow) && only_stops(step);
         }
     }
 }
 
 /// Whether the step uses a built-in template that stops something, in every mode.
 fn only_stops(step: &Step) -> bool {
-    const TEMPLATES: [&str; 8] = [
+    const TEMPLATES: [&str; 9] = [
         "haproxy-drain",
         "haproxy-maint",
         "haproxy-wait-idle",
         "patroni-demote",
         "postgres-fence",
+        "postgres-stop",
         "postgres-stop-writes",
         "rabbitmq-drain",
         "rabbitmq-maint",
@@ -123,8 +126,11 @@ fn template_reach(name: &str, step: &Step, params: &[Param]) -> Option<Reach> {
         | "pgbackrest-check"
         | "pgbackrest-restore"
         | "postgres-fence"
+        | "postgres-rebuild"
+        | "postgres-rehearse"
         | "postgres-rewind"
         | "postgres-start-standby"
+        | "postgres-stop"
         | "systemd-restart"
         | "write-file" => Reach::OwnHost,
         "rabbitmq-depth" | "rabbitmq-drain" | "rabbitmq-maint" | "rabbitmq-resume" => {
@@ -133,9 +139,14 @@ fn template_reach(name: &str, step: &Step, params: &[Param]) -> Option<Reach> {
         // Only a connection with `@` leads to another host.
         "rman-restore" => own_if(!value("target").contains('@')),
         "haproxy-wait-idle" | "haproxy-weight" => socket_reach(&value("socket")),
+        "haproxy-shift" | "haproxy-watch" => {
+            value("balancers").split(',').map(|socket| socket_reach(socket.trim())).max()?
+        }
         "dns-weight" => address_reach(&value("server")),
         "members-joined" => address_reach(value("member").trim_start_matches("https://")),
-        "patroni-demote" | "patroni-promote" => url_reach(&value("url")),
+        "patroni-demote" | "patroni-promote" | "prometheus-query" | "prometheus-wait" => {
+            url_reach(&value("url"))
+        }
         "backup-check" | "backup-start" | "backup-wait" | "capacity-check" => Reach::Unknown,
         _ => return None,
     })

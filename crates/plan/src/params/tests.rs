@@ -118,3 +118,19 @@ spec:
     assert_eq!(values(&[("host", "pg")], NEWEST), "pg https://pg/ ${HOME}");
     assert_eq!(values(&[], FIRST), "db.${params.to}.example https://${params.host}/ ${HOME}");
 }
+
+#[test]
+fn a_default_chooses_a_parameter_by_the_value_of_another() {
+    let source = "{apiVersion: baton/v1, kind: Plan, metadata: {name: p}, spec: {steps: [{name: a, noop: {}}], params: {
+        to: {type: region}, port-east: {type: integer, default: 1}, port-west: {type: integer, default: 2},
+        port: {type: integer, default: '${params.port-${params.to}}'}}}}";
+    let plan = crate::check(source).unwrap().plan;
+    let port = |to: &str| {
+        let values = plan.resolve_params(&[("to".to_owned(), to.to_owned())].into(), NEWEST);
+        values.map_or_else(|problems| problems.join("\n"), |values| values["port"].clone())
+    };
+    assert_eq!([port("east"), port("west")], ["1", "2"]);
+    assert!(port("north").contains("`--param port=…`"));
+    assert_eq!(plan.resolve_params(&BTreeMap::new(), NEWEST).unwrap_err().len(), 1, "only `to` is missing");
+    assert_eq!(plan.needs_version(), crate::since::CHOSEN_DEFAULTS);
+}

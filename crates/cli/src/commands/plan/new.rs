@@ -1,10 +1,12 @@
-//! `baton plan new`: writes a plan file from a built-in pattern, or lists the patterns.
+//! `baton plan new`: writes a plan file from a built-in pattern or a directory from a kit, or lists both.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{ErrorKind, Write};
 
+use baton_plan::plan::Param;
 use baton_plan::shell::quoted;
-use baton_plan::{PATTERNS, Plan, PlanPattern};
+use baton_plan::{KITS, Kit, PATTERNS, Plan, PlanPattern};
 use serde::Serialize;
 
 use crate::arguments::file_name;
@@ -16,16 +18,16 @@ use crate::render::{Table, printable};
 /// Flags of `baton plan new`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct NewArgs {
-    /// The file to create; - is stdout
+    /// The file to create, or the directory for a kit; - is stdout
     #[arg(value_parser = file_name::parser())]
     file: Option<String>,
-    /// The pattern to start from; without it, the patterns are listed
+    /// The pattern or kit to start from; without it, they are listed
     #[arg(long = "from", value_name = "PATTERN", requires = "file")]
     pattern: Option<String>,
     /// The default of a parameter, or the plan's `name` or `owner`; may be repeated
     #[arg(long = "param", value_name = "K=V", value_parser = parse_key_value)]
     params: Vec<(String, String)>,
-    /// Replace the file if it exists
+    /// Replace files that exist
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -35,6 +37,14 @@ pub(crate) struct NewArgs {
 #[derive(Debug, Serialize)]
 struct PatternList {
     patterns: Vec<PatternSummary>,
+    kits: Vec<KitSummary>,
+}
+
+#[derive(Debug, Serialize)]
+struct KitSummary {
+    kit: &'static str,
+    description: &'static str,
+    params: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -53,6 +63,21 @@ struct NewPlan {
     params: Vec<NewParam>,
 }
 
+/// The files of a kit that were written, in the order in which they are registered.
+#[derive(Debug, Serialize)]
+struct NewKit {
+    directory: String,
+    kit: &'static str,
+    params: Vec<NewParam>,
+    files: Vec<NewFile>,
+}
+
+#[derive(Debug, Serialize)]
+struct NewFile {
+    file: String,
+    register: String,
+}
+
 #[derive(Debug, Serialize)]
 struct NewParam {
     name: String,
@@ -65,22 +90,31 @@ pub(crate) fn run(arguments: NewArgs) -> Result<Exit, Failure> {
     let (Some(pattern), Some(file)) = (pattern, &file) else {
         output::print(&list()?, output)?;
         let file = quoted(file.as_deref().unwrap_or("FILE"));
-        let next = format!("No file was written. Choose a pattern: baton plan new --from PATTERN {file}");
+        let next = format!(
+            "No file was written. Choose a pattern: baton plan new --from PATTERN {file}\nOr a kit: baton plan new --from KIT DIRECTORY"
+        );
         stderr::notice(&next, output.format);
         return Ok(Exit::Done);
     };
-    let pattern = PlanPattern::find(&pattern).map_err(|message| Failure::new(Exit::NotFound, message))?;
+    let kit = Kit::find(&pattern);
+    if let Some(kit) = kit.filter(|_| !names_a_file(file)) {
+        let values = with_name_and_owner(&given, file, kit.name)?;
+        return output::print(&write_kit(kit, file, &values, force)?, output);
+    }
+    let pattern = PlanPattern::find(&pattern).map_err(|message| match kit {
+        Some(_) => {
+            Failure::new(Exit::NotFound, format!("`{pattern}` is a kit of several files, not a pattern"))
+                .hint(format!("name a directory: baton plan new --from {pattern} DIRECTORY"))
+        }
+        None => {
+            Failure::new(Exit::NotFound, message).hint("list the patterns and kits with `baton plan new`")
+        }
+    })?;
     if file.to_ascii_lowercase().ends_with(".json") {
         let message = format!("cannot create {file}: a pattern is YAML with comments, not JSON");
         return Err(Failure::usage(message).hint("choose a name that ends with .yaml"));
     }
-    let mut values = collect_params(&given)?;
-    values.entry("name".to_owned()).or_insert_with(|| plan_name(file).unwrap_or_else(|| pattern.name.into()));
-    let variables = ["BATON_OPERATOR", "USER", "LOGNAME"].into_iter();
-    let mut users = variables.filter_map(|name| std::env::var(name).ok());
-    if let Some(user) = users.find(|user| !["", "root"].contains(&user.trim())) {
-        values.entry("owner".to_owned()).or_insert(user);
-    }
+    let values = with_name_and_owner(&given, file, pattern.name)?;
     let (text, checked) = pattern.fill(&values).map_err(|problems| Failure::usage(problems.join("\n")))?;
     if file == "-" {
         return output::print_text(&text);
@@ -90,13 +124,61 @@ pub(crate) fn run(arguments: NewArgs) -> Result<Exit, Failure> {
         stderr::notice("The plan has no owner yet. Replace `your-team` in the file.", output.format);
     }
     let Plan { name, params, .. } = checked.plan;
-    let params = params.into_iter().map(|param| NewParam {
-        name: param.name,
-        default: param.default,
-        description: param.description,
-    });
-    let params = params.collect();
+    let params = params.into_iter().map(NewParam::from).collect();
     output::print(&NewPlan { file: file.clone(), plan: name, pattern: pattern.name, params }, output)
+}
+
+/// Whether a pattern is meant, where a kit has the same name.
+fn names_a_file(name: &str) -> bool {
+    let path = file_name::path(name);
+    let extension = path.extension().unwrap_or_default().to_ascii_lowercase();
+    name == "-"
+        || ["yaml", "yml", "json"].iter().any(|known| extension == *known)
+        || path.metadata().is_ok_and(|found| !found.is_dir())
+}
+
+fn with_name_and_owner(
+    given: &[(String, String)],
+    file: &str,
+    fallback_name: &str,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let mut values = collect_params(given)?;
+    values
+        .entry("name".to_owned())
+        .or_insert_with(|| plan_name(file).unwrap_or_else(|| fallback_name.into()));
+    let variables = ["BATON_OPERATOR", "USER", "LOGNAME"].into_iter();
+    let mut users = variables.filter_map(|name| std::env::var(name).ok());
+    if let Some(user) = users.find(|user| !["", "root"].contains(&user.trim())) {
+        values.entry("owner".to_owned()).or_insert(user);
+    }
+    Ok(values)
+}
+
+/// Writes nothing if a value is wrong or one of the files exists.
+fn write_kit(
+    kit: Kit,
+    directory: &str,
+    values: &BTreeMap<String, String>,
+    force: bool,
+) -> Result<NewKit, Failure> {
+    let filled = kit.fill(values).map_err(|problems| Failure::usage(problems.join("\n")))?;
+    let place = |name: &str| format!("{}/{name}", directory.trim_end_matches('/'));
+    let mut places = filled.files.iter().map(|file| place(&file.name));
+    if let Some(file) = places.find(|file| !force && file_name::path(file).symlink_metadata().is_ok()) {
+        return Err(exists_already(&file));
+    }
+    std::fs::create_dir_all(file_name::path(directory)).map_err(io(format!("cannot create {directory}")))?;
+    let mut files = Vec::new();
+    for written in &filled.files {
+        let file = place(&written.name);
+        create(&file, &written.text, force)?;
+        files.push(NewFile {
+            register: format!("baton {} register {}", written.command, quoted(&file)),
+            file,
+        });
+    }
+    let params = filled.params.into_iter().map(NewParam::from).collect();
+    Ok(NewKit { directory: directory.to_owned(), kit: kit.name, params, files })
 }
 
 fn list() -> Result<PatternList, Failure> {
@@ -105,7 +187,15 @@ fn list() -> Result<PatternList, Failure> {
         let params = plan.params.into_iter().map(|param| param.name).collect();
         Ok(PatternSummary { pattern: pattern.name, description: plan.description, params })
     };
-    Ok(PatternList { patterns: PATTERNS.iter().map(summarize).collect::<Result<_, Failure>>()? })
+    let summarize_kit = |kit: &Kit| {
+        let values = kit.values().map_err(|problems| Failure::internal(problems.join("\n")))?;
+        let params = values.params.into_iter().map(|param| param.name).collect();
+        Ok(KitSummary { kit: kit.name, description: kit.description, params })
+    };
+    Ok(PatternList {
+        patterns: PATTERNS.iter().map(summarize).collect::<Result<_, Failure>>()?,
+        kits: KITS.iter().map(summarize_kit).collect::<Result<_, Failure>>()?,
+    })
 }
 
 /// The name of the file without its folder and extension, as a valid name of a plan. `None` if letters would be lost.
@@ -119,18 +209,62 @@ fn create(file: &str, text: &str, force: bool) -> Result<(), Failure> {
     let path = file_name::path(file);
     let created = if force { File::create(path) } else { File::create_new(path) };
     created.and_then(|mut created| created.write_all(text.as_bytes())).map_err(|error| match error.kind() {
-        ErrorKind::AlreadyExists => Failure::refused(format!("{file} exists already"))
-            .hint("choose another name, or replace the file with --force"),
+        ErrorKind::AlreadyExists => exists_already(file),
         _ => io(format!("cannot write {file}"))(error),
     })
 }
 
+fn exists_already(file: &str) -> Failure {
+    Failure::refused(format!("{file} exists already"))
+        .hint("choose another name, or replace the file with --force")
+}
+
+impl From<Param> for NewParam {
+    fn from(param: Param) -> NewParam {
+        NewParam { name: param.name, default: param.default, description: param.description }
+    }
+}
+
+/// The parameters, with this heading above their defaults.
+fn render_params(params: &[NewParam], heading: &'static str) -> String {
+    Table::of(params)
+        .column("PARAMETER", |param| &param.name)
+        .column(heading, |param| match param.default.as_deref() {
+            None => "(required)",
+            Some("") => "-",
+            Some(default) => default,
+        })
+        .column("DESCRIPTION", |param| param.description.as_deref().unwrap_or_default())
+        .text()
+}
+
+impl Data for NewKit {
+    fn table(&self) -> String {
+        let commands = Vec::from_iter(self.files.iter().map(|file| printable(&file.register)));
+        format!(
+            "Created {} files in {}, from kit {}.\n\n{}\nRegister them in this order:\n  {}\n",
+            self.files.len(),
+            printable(&quoted(&self.directory)),
+            self.kit,
+            render_params(&self.params, "VALUE"),
+            commands.join("\n  ")
+        )
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.files.iter().map(|file| file.file.clone()).collect()
+    }
+}
+
 impl Data for PatternList {
     fn table(&self) -> String {
-        Table::of(&self.patterns)
+        let kits = Table::of(&self.kits)
+            .column("KIT", |summary| summary.kit)
+            .column("DESCRIPTION", |summary| summary.description);
+        let patterns = Table::of(&self.patterns)
             .column("PATTERN", |summary| summary.pattern)
-            .column("DESCRIPTION", |summary| summary.description.as_deref().unwrap_or_default())
-            .text()
+            .column("DESCRIPTION", |summary| summary.description.as_deref().unwrap_or_default());
+        format!("{}\n{}", patterns.text(), kits.text())
     }
 
     fn names(&self) -> Vec<String> {
@@ -140,14 +274,6 @@ impl Data for PatternList {
 
 impl Data for NewPlan {
     fn table(&self) -> String {
-        let table = Table::of(&self.params)
-            .column("PARAMETER", |param| &param.name)
-            .column("DEFAULT", |param| match param.default.as_deref() {
-                None => "(required)",
-                Some("") => "-",
-                Some(default) => default,
-            })
-            .column("DESCRIPTION", |param| param.description.as_deref().unwrap_or_default());
         let required = match self.params.iter().any(|param| param.default.is_none()) {
             true => {
                 "Give each required parameter a `default` in the file, or pass it to each run with --param.\n"
@@ -162,7 +288,7 @@ impl Data for NewPlan {
              baton plan runbook {file}\n",
             self.plan,
             self.pattern,
-            table.text()
+            render_params(&self.params, "DEFAULT")
         )
     }
 

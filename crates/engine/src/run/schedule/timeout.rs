@@ -2,7 +2,7 @@
 
 use baton_plan::plan::{OnFailure, StepIndex};
 
-use crate::log::{Event, Outcome};
+use crate::log::{Direction, Event, Mode, Outcome};
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::state::Heading;
@@ -82,13 +82,19 @@ impl Transition<'_> {
             None => state.runnable_ms.unwrap_or(self.run.started.stamp.time_ms),
         };
         let until_ms = since_ms + self.duration_ms(index, self.work(index).timeout_ms);
-        if until_ms > self.now_ms() {
+        // The outage goes on while the run waits to stop something on a host that is gone.
+        let is_urgent = self.rules.abandons_stops()
+            && self.step(index).only_stops.0
+            && self.direction(index) == Direction::Do
+            && scope::mode(self.run, index) == Mode::Ungraceful;
+        if until_ms > self.now_ms() && !is_urgent {
             self.alarm_at(until_ms);
             return;
         }
         let region = state.region.clone().unwrap_or_default();
         self.end_attempt(index, Outcome::Unknown, Some("its agent did not come back".into()));
-        self.fail(index, format!("no agent in {region} could be reached within its timeout"));
+        let patience = if is_urgent { "" } else { " within its timeout" };
+        self.fail(index, format!("no agent in {region} could be reached{patience}"));
     }
 
     pub(super) fn begin_wait(&mut self, index: StepIndex, wait_ms: u64) {

@@ -1,0 +1,113 @@
+# Makes a PostgreSQL server a standby of another one, on its own host, and waits until it streams. It rewinds the directory if it can.
+# Otherwise it replaces the content with a new copy. Writes that only this server has are discarded.
+#
+# Idempotent: yes. After an interrupted rewind, the next attempt copies.
+# Probe:      none is needed.
+# Ready:      pg_rewind is installed.
+# Undo:       none.
+# Traps:      a rewind needs checksums or `wal_log_hints`, and the log since the two parted (`wal_keep_size`). A copy fails if the server has
+#             tablespaces, and makes a linked `pg_wal` a directory. The server keeps its `*.conf` and `server.*` files and its start options, and
+#             loses its replication slots. The password is stored in `primary_conninfo`. The server does not belong to its systemd unit.
+# Tested:     against PostgreSQL 15.
+apiVersion: baton/v1
+kind: StepTemplate
+metadata:
+  name: postgres-rebuild
+  description: Makes a PostgreSQL server a streaming standby again, by a rewind or a new copy.
+spec:
+  params:
+    data: {type: string, pattern: "/.+", description: "The data directory to rebuild."}
+    host: {type: string, description: "The name or address of the primary."}
+    port: {type: string, default: "5432", description: "Its port."}
+    user: {type: string, default: postgres, description: "A superuser that may connect for replication."}
+    password: {type: string, default: "", description: "Where the agent reads its password: `env:NAME` or `file:PATH`."}
+    tls: {type: string, default: "", description: "Demands TLS: a PEM file with the server's authority, or `host` for Debian's list of authorities."}
+    bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where the programs of PostgreSQL are."}
+    owner: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+  outputs:
+    how: "`rewind` or `copy`."
+  idempotent: true
+  strict: true
+  command:
+    run:
+      - sh
+      - -euc
+      - |
+        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
+        data=$${1%/} bin=$2 owner=$3 tls=$7 kept=$${1%/}.baton-rebuild name=$BATON_REGION
+        refuse() { echo "$1" >&2; exit 75; }
+        pair() { printf "%s='%s' " "$1" "$(printf %s "$2" | sed "s/['\\\\]/\\\\&/g")"; }
+        ask() { as "$bin/psql" -XAtqw -d "$source dbname=postgres $${2:-}" -c "$1"; }
+        control() { as env LC_ALL=C "$bin/pg_controldata" "$data" | sed -n "s/^$1: *//p"; }
+        runs() { as "$bin/pg_ctl" status -D "$data" >/dev/null 2>&1; }
+        stop() { ! runs || as "$bin/pg_ctl" stop -w -t 3000 -m fast -D "$data"; }
+        # Starts a standby with the server's own files, and the settings on standard input.
+        start() {
+          as cp -pR "$kept/." "$data" && as touch "$data/standby.signal" || return
+          { grep -Ev '^(primary_conninfo|recovery_target[a-z_]*) *=' "$kept/postgresql.auto.conf"; cat; } |
+            as tee "$data/postgresql.auto.conf" >/dev/null
+          as env -u PGPASSWORD "$bin/pg_ctl" start -w -t 86400 -D "$data" -l "$data/startup.log" -o "$options" </dev/null ||
+            { tail -n 5 "$data/startup.log" >&2; return 1; }
+        }
+        rewind() {
+          # A crashed server recovers as a standby. pg_rewind would recover it as a primary, and recycle the log that it needs.
+          control 'Database cluster state' | grep -q '^shut down' || {
+            printf '%s\n' "primary_conninfo = ''" "restore_command = ''" "wal_keep_size = '1000TB'" \
+              "recovery_target_timeline = current" | start && stop; } || return
+          as "$bin/pg_rewind" -R --target-pgdata="$data" --source-server="$source dbname=postgres" || return
+          first=$(sed -n 's/^START WAL.*(file \(.*\))/\1/p' "$data/backup_label" 2>/dev/null || control "Latest checkpoint's REDO WAL file")
+          [ "$(ask "SELECT min(substr(name, 9)) <= substr('$first', 9) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'")" = t ]
+        }
+        cd /
+        [ "$tls" != host ] || tls=/etc/ssl/certs/ca-certificates.crt
+        source=$(pair host "$4"; pair port "$5"; pair user "$6"; [ -z "$tls" ] || { pair sslmode verify-full; pair sslrootcert "$tls"; })
+        export PGCONNECT_TIMEOUT=10
+
+        [ "$(ask 'SELECT pg_is_in_recovery()')" = f ] || refuse "$4:$5 is not a primary that answers"
+        system=$(ask IDENTIFY_SYSTEM replication=true) || refuse "$4:$5 refuses replication; check its pg_hba.conf"
+        [ "$(ask "SELECT pg_read_file('postmaster.pid')")" != "$(cat "$data/postmaster.pid" 2>/dev/null)" ] || refuse "$data is the primary itself"
+        how=copy
+        if [ ! -d "$kept" ]; then
+          [ "$(control 'Database system identifier')" = "$${system%%|*}" ] || refuse "$data is no copy of the database at $4:$5"
+          how=rewind
+          rm -rf "$kept.new"; mkdir -m 700 "$kept.new"; chown --reference="$data" "$kept.new"
+          for file in "$data"/*.conf "$data"/server.* "$data/postmaster.opts"; do [ ! -e "$file" ] || as cp -pP "$file" "$kept.new"; done
+          as touch "$kept.new/postmaster.opts" "$data/standby.signal"
+          mv "$kept.new" "$kept"
+        fi
+        options=$(sed 's/^[^"]*//; s/"-D" "[^"]*"//g' "$kept/postmaster.opts")
+        stop
+        # Until its next checkpoint, a promoted server names its old timeline, and pg_rewind would find nothing to do.
+        ask CHECKPOINT
+        [ $how = rewind ] && rewind || {
+          how=copy
+          stop
+          as find "$data/" -mindepth 1 -maxdepth 1 -exec rm -rf {} +
+          as "$bin/pg_basebackup" -w -R -c fast -d "$source" -D "$data"
+        }
+        as rm -rf "$data"/pg_replslot/* "$data/baton.stopped-by"
+        follow=$source$(pair application_name "$name"; [ -z "$${PGPASSWORD:-}" ] || pair password "$PGPASSWORD")
+        printf "primary_conninfo = '%s'\n" "$(printf %s "$follow" | sed "s/['\\\\]/&&/g")" | start
+        rm -rf "$kept"
+        slot=$(as sh -c "\"\$0\" -C primary_slot_name -D \"\$1\" $options" "$bin/postgres" "$data")
+        [ -z "$slot" ] || ask "SELECT pg_create_physical_replication_slot('$slot', true)
+          WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '$slot')"
+        until [ "$(ask "SELECT count(*) > 0 FROM pg_stat_replication WHERE application_name = '$name' AND state = 'streaming'")" = t ]; do
+          runs || { tail -n 5 "$data/startup.log" >&2; exit 1; }
+          sleep 0.2
+        done
+        echo "how=$how" >> "$BATON_OUTPUT"
+      - postgres-rebuild
+      - ${params.data}
+      - ${params.bin}
+      - ${params.owner}
+      - ${params.host}
+      - ${params.port}
+      - ${params.user}
+      - ${params.tls}
+    secrets: {PGPASSWORD: "${params.password}"}
+  noEffect: [75]
+  ready:
+    command: ["${params.bin}/pg_rewind", --version]
+  timeout: 12h
+  estimate: 1m

@@ -1,0 +1,82 @@
+# Stops a PostgreSQL primary before a promotion, on its own host, and leaves `standby.signal` like `postgres-fence`. Unlike that, it
+# can be undone, and it reports the final position for `postgres-lag`. A graceful run waits for a clean stop. An ungraceful run
+# aborts the server after ten seconds, and does not wait for an agent that is gone if the step is `optional`.
+#
+# Idempotent: yes. It is not strict, so that an attempt on a host that dies does not hold a failover up.
+# Probe:      none. Another attempt reports the position.
+# Ready:      pg_ctl is installed, and `data` is a data directory.
+# Undo:       removes the marker, and starts the server with its earlier options if this run stopped it.
+# Traps:      the undo does not look at the standby. So that it cannot make a second primary, the promotion needs `activates`, or a step
+#             like `point-of-no-return` in the pattern `postgres-failover`. A server that the undo starts does not belong to its systemd unit.
+# Tested:     against PostgreSQL 15.
+apiVersion: baton/v1
+kind: StepTemplate
+metadata:
+  name: postgres-stop
+  description: Stops a PostgreSQL primary for a promotion, and reports its final position.
+spec:
+  params:
+    data: {type: string, pattern: "/.+", description: "The data directory."}
+    bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where pg_ctl is."}
+    owner: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+  outputs:
+    final: Where the last record of its log begins. Empty unless the server has stopped cleanly as a primary.
+  idempotent: true
+  command:
+    - sh
+    - -euc
+    - |
+      as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
+      data=$1 bin=$2 owner=$3 mode=$4
+      runs() { status=0; as "$bin/pg_ctl" status -D "$data" >/dev/null || status=$?; [ "$status" != 3 ]; }
+      control() { as env LC_ALL=C "$bin/pg_controldata" "$data" | sed -n "s/^$1: *//p"; }
+      [ -f "$data/PG_VERSION" ] || { echo "$data is no data directory" >&2; exit 75; }
+      # What the undo has to restore.
+      [ -f "$data/standby.signal" ] || {
+        if runs; then was=running; else was=down; fi
+        echo "$BATON_RUN $was" | as tee "$data/baton.stopped-by" >/dev/null
+      }
+      # A target of an earlier restore would promote the server at its next start. The last line of several counts.
+      ! grep -Eq "^recovery_target(_lsn|_name|_time|_xid)? *= *'[^']" "$data/postgresql.auto.conf" ||
+        printf "\nrecovery_target%s = ''" '' _lsn _name _time _xid | as tee -a "$data/postgresql.auto.conf" >/dev/null
+      as touch "$data/standby.signal"
+      if [ "$mode" = graceful ]; then patience=86400; else patience=10; fi
+      ! runs || as "$bin/pg_ctl" stop -m fast -w -t "$patience" -D "$data" || ! runs || as "$bin/pg_ctl" stop -m immediate -w -D "$data"
+      final=
+      [ "$(control 'Database cluster state')" != "shut down" ] || final=$(control 'Latest checkpoint location')
+      echo "final=$final" >> "$BATON_OUTPUT"
+    - postgres-stop
+    - ${params.data}
+    - ${params.bin}
+    - ${params.owner}
+    - ${run.mode}
+  noEffect: [75]
+  ready:
+    command: [sh, -euc, '"$1/pg_ctl" --version; [ -f "$2/PG_VERSION" ] || { echo "$2 is no data directory"; exit 1; }', postgres-stop, "${params.bin}", "${params.data}"]
+  timeout: 1h
+  estimate: 1s
+  undo:
+    idempotent: true
+    command:
+      - sh
+      - -euc
+      - |
+        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
+        data=$1 bin=$2 owner=$3
+        runs() { as "$bin/pg_ctl" status -D "$data" >/dev/null; }
+        case $(cat "$data/baton.stopped-by" 2>/dev/null) in
+          "$BATON_RUN running")
+            # It may still be stopping, or somebody has started it, as a standby.
+            ! runs || [ ! -f "$data/standby.signal" ] || as "$bin/pg_ctl" stop -m fast -w -t 3000 -D "$data" || ! runs
+            rm -f "$data/standby.signal"
+            options=$(sed 's/^[^"]*//; s/"-D" "[^"]*"//g' "$data/postmaster.opts")
+            runs || as "$bin/pg_ctl" start -w -t 3000 -D "$data" -l "$data/startup.log" -o "$options" ;;
+          "$BATON_RUN down") rm -f "$data/standby.signal" ;;
+          *) echo "this run did not stop a primary"; exit 0 ;;
+        esac
+        rm -f "$data/baton.stopped-by"
+      - postgres-stop
+      - ${params.data}
+      - ${params.bin}
+      - ${params.owner}
+    timeout: 1h

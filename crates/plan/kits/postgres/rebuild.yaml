@@ -1,0 +1,58 @@
+# Makes the server in the region that is not active a standby of the primary: after a move, or when the standby is broken.
+#
+#   baton run start <<name>>-rebuild --wait
+#
+# Writes that only that server has are discarded. To keep them, copy its data directory first.
+apiVersion: baton/v1
+kind: Plan
+metadata:
+  name: "<<name>>-rebuild"
+  owner: "<<owner>>"
+  description: Make the other PostgreSQL server a standby of the primary.
+spec:
+  params:
+    primary: {type: region, default: "${services.<<name>>.active}"}
+    standby: {type: region, default: "${services.<<name>>.standby}"}
+    host-<<from>>: {type: string, default: "<<primary-host>>"}
+    port-<<from>>: {type: integer, default: <<primary-port>>}
+    data-<<from>>: {type: string, default: "<<primary-data>>"}
+    host-<<to>>: {type: string, default: "<<standby-host>>"}
+    port-<<to>>: {type: integer, default: <<standby-port>>}
+    data-<<to>>: {type: string, default: "<<standby-data>>"}
+    primary-host: {type: string, default: "${params.host-${params.primary}}"}
+    primary-port: {type: integer, default: "${params.port-${params.primary}}"}
+    standby-data: {type: string, default: "${params.data-${params.standby}}"}
+  rules: [params.primary != params.standby]
+  onFailure: pause
+  steps:
+    - name: primary-is-active
+      description: What is discarded next must not be the side that counts.
+      gate: services["<<name>>"].regions[params.primary] == "active"
+      timeout: 4h
+    # accept B204: the old primary must not return as a primary
+    - name: fence
+      description: Stop an old primary that the move could not reach.
+      needs: [primary-is-active]
+      region: ${params.standby}
+      agent: "${params.standby}<<agent-suffix>>"
+      modes: [graceful, ungraceful]
+      when: services["<<name>>"].regions[params.standby] != "inactive"
+      deactivates: "<<name>>"
+      uses: postgres-fence
+      with: {data: "${params.standby-data}", bin: "<<bin>>", mode: fast}
+    # accept B204: discarded writes cannot be brought back
+    - name: rebuild
+      description: Rewind the server or copy the primary, and wait until it streams.
+      needs: [fence]
+      region: ${params.standby}
+      agent: "${params.standby}<<agent-suffix>>"
+      modes: [graceful, ungraceful]
+      uses: postgres-rebuild
+      with:
+        data: ${params.standby-data}
+        host: ${params.primary-host}
+        port: ${params.primary-port}
+        user: "<<user>>"
+        password: "<<password>>"
+        tls: "<<tls>>"
+        bin: "<<bin>>"

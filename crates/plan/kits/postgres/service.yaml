@@ -1,0 +1,25 @@
+# Where the primary is. Baton begins no step that could make a second one.
+apiVersion: baton/v1
+kind: Service
+metadata: {name: "<<name>>", owner: "<<owner>>"}
+spec:
+  regions: ["<<from>>", "<<to>>"]
+  active: ["<<from>>"]
+  limits: {atMost: 1}
+  data: ["<<name>>"]
+  # Finds a primary that was promoted, started or stopped without Baton.
+  check:
+    agent: "${params.region}<<agent-suffix>>"
+    command:
+      - sh
+      - -c
+      - |
+        if [ "$BATON_REGION" = "$2" ]; then data=$3; else data=$4; fi
+        control=$(LC_ALL=C "$1/pg_controldata" "$data") || exit 2
+        echo "$control" | grep -q 'state: *in production' || exit 1
+        kill -0 "$(head -n 1 "$data/postmaster.pid")" || exit 1
+      - is-primary
+      - "<<bin>>"
+      - "<<from>>"
+      - "<<primary-data>>"
+      - "<<standby-data>>"
