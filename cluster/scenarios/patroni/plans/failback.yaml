@@ -1,6 +1,6 @@
 # After a lost region has returned: its database is copied anew, and then the primary moves back to it.
 #
-#   baton run start shop-db-failback --mode graceful --param home=east --param now=west --wait
+#   baton run start shop-db-failback --mode graceful --param data=DIRECTORY --wait
 apiVersion: baton/v1
 kind: Plan
 metadata:
@@ -10,8 +10,8 @@ metadata:
   labels: {service: shop}
 spec:
   params:
-    home: {type: region, default: east}
-    now: {type: region, default: west}
+    home: {type: region, default: "${services.shop-db.standby}"}
+    now: {type: region, default: "${services.shop-db.active}"}
     data: {type: string, description: The data directory of the database in the region that was lost.}
   rules: [params.home != params.now]
   defaults: {region: "${params.now}", timeout: 2m}
@@ -41,6 +41,7 @@ spec:
     - name: rebuild
       needs: [stand-by]
       region: ${params.home}
+      deactivates: shop-db
       uses: patroni-rebuild
       with: {url: "http://pg.${params.home}.shop:8008", data: "${params.data}"}
     - name: follows

@@ -1,6 +1,6 @@
 # Moves the primary database to the other region. While both regions answer, it loses nothing and takes seconds:
 #
-#   baton run start shop-db-move --mode graceful --param from=east --param to=west --wait
+#   baton run start shop-db-move --mode graceful --wait
 #
 # If the old region is lost, `database-lost.trigger.yaml` starts it.
 apiVersion: baton/v1
@@ -15,12 +15,11 @@ spec:
   # That the old side follows again is no part of the outage.
   clock: {stop: verify-write}
   params:
-    from: {type: region, default: east}
-    to: {type: region, default: west}
+    from: {type: region, default: "${services.shop-db.active}"}
+    to: {type: region, default: "${services.shop-db.standby}"}
   rules: [params.from != params.to]
   # The alert needs as long, so the isolation need not wait.
   regionLoss: {after: 5s, agree: 2}
-  locks: [shop-db]
   defaults: {region: "${params.to}", timeout: 1m}
   onFailure: pause
   steps:
@@ -33,6 +32,7 @@ spec:
       needs: [follows]
       modes: [graceful]
       region: ${params.from}
+      deactivates: shop-db
       uses: patroni-demote
       with: {url: "http://pg.${params.from}.shop:8008", leader: "http://pg.${params.to}.shop:8008", authorization: env:PATRONI_AUTHORIZATION}
     - name: isolate
@@ -66,6 +66,7 @@ spec:
     # accept B204: the same plan the other way takes it back
     - name: promote
       needs: [demote, isolate, no-traffic, nothing-is-lost]
+      activates: shop-db
       uses: patroni-promote
       with: {url: "http://pg.${params.to}.shop:8008", position: "${steps.demote.outputs.position:-lost}", authorization: env:PATRONI_AUTHORIZATION}
     - name: traffic

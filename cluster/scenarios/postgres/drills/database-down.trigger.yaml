@@ -9,8 +9,6 @@ spec:
     start: run
     params:
       lab: /srv/lab
-      from-front: 127.50.1.30
-      to-front: 127.50.2.30
-      to-db: 127.50.2.10
-      dns: 127.50.3.53:5353
+      from: east
+      to: west
       lost-at: ${signal.since}

@@ -29,7 +29,7 @@ spec:
       modes: [drill]
       plan:
         name: shop-switchover
-        params: {lab: "${params.lab}", from-front: 127.50.1.30, to-front: 127.50.2.30, to-db: 127.50.2.10, dns: "127.50.3.53:5353"}
+        params: {lab: "${params.lab}"}
     - name: lost-orders
       description: A switchover loses nothing.
       needs: [load, switchover]

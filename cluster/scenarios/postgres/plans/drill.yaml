@@ -1,6 +1,6 @@
 # The newest backup is restored beside production, promoted, written to, counted, published under a name of its own, and taken away.
 #
-#   baton run start plans/drill.yaml $(./lab params DIR drill west east) --drill --wait
+#   baton run start plans/drill.yaml --param lab=DIR --drill --wait
 # accept B107: all regions of the laboratory are on one machine
 apiVersion: baton/v1
 kind: Plan
@@ -14,8 +14,8 @@ spec:
   objectives: {rto: 30m, rpo: 5m}
   params:
     lab: {type: string, description: the folder of the laboratory}
-    where: {type: region, default: west}
-    primary: {type: region, default: east}
+    where: {type: region, default: "${services.shop.standby}"}
+    primary: {type: region, default: "${services.shop.active}"}
   locks: [shop-drill]
   defaults: {timeout: 10m}
   onFailure: undo

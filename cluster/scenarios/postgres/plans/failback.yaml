@@ -1,7 +1,7 @@
 # The lost region is there again. Its database is rebuilt from the new primary, follows it, and on a person's word the shop goes back.
 #
 #   baton plan register plans/switchover.yaml
-#   baton run start plans/failback.yaml $(./lab params DIR failback east west) --mode graceful
+#   baton run start plans/failback.yaml $(./lab params DIR) --mode graceful
 # accept B107: all regions of the laboratory are on one machine
 apiVersion: baton/v1
 kind: Plan
@@ -15,14 +15,10 @@ spec:
   objectives: {rto: 30m, rpo: 0s}
   params:
     lab: {type: string, description: the folder of the laboratory}
-    old: {type: region, default: east}
-    now: {type: region, default: west}
-    old-front: {type: string, description: the address of the old region's load balancer}
-    now-front: {type: string, description: and of the one that serves now}
-    old-db: {type: string, description: the address of the old region's database}
-    dns: {type: string, description: "the zone's primary name server, HOST:PORT"}
+    net: {type: string, default: "127.50", description: the first two bytes of its addresses}
+    old: {type: region, default: "${services.shop.standby}"}
+    now: {type: region, default: "${services.shop.active}"}
     how: {type: string, enum: [restore, rewind], default: restore, description: "restore: from the backup, can be repeated; rewind: copies less of a large database, once"}
-  locks: [shop]
   defaults: {timeout: 10m}
   onFailure: pause
   steps:
@@ -118,11 +114,4 @@ spec:
       estimate: 10s
       plan:
         name: shop-switchover
-        params:
-          lab: ${params.lab}
-          from: ${params.now}
-          to: ${params.old}
-          from-front: ${params.now-front}
-          to-front: ${params.old-front}
-          to-db: ${params.old-db}
-          dns: ${params.dns}
+        params: {lab: "${params.lab}", net: "${params.net}", from: "${params.now}", to: "${params.old}"}

@@ -1,6 +1,6 @@
 # The shop's region is lost: its database is fenced, the standby promoted, and customers are sent there.
 #
-#   baton run start plans/failover.yaml $(./lab params DIR failover east west) --wait
+#   baton run start plans/failover.yaml $(./lab params DIR) --wait
 # accept B107: all regions of the laboratory are on one machine
 apiVersion: baton/v1
 kind: Plan
@@ -16,17 +16,18 @@ spec:
   clock: {stop: verify-order}
   params:
     lab: {type: string, description: the laboratory's folder}
-    from: {type: region, default: east}
-    to: {type: region, default: west}
-    from-front: {type: string, description: the address of the old region's load balancer}
-    to-front: {type: string, description: and of the new one's}
-    to-db: {type: string, description: the address of the new region's database}
-    dns: {type: string, description: "the zone's primary name server, HOST:PORT"}
+    net: {type: string, default: "127.50", description: the first two bytes of its addresses}
+    from: {type: region, default: "${services.shop.active}"}
+    to: {type: region, default: "${services.shop.standby}"}
+    net-east: {type: string, default: "${params.net}.1"}
+    net-west: {type: string, default: "${params.net}.2"}
+    from-net: {type: string, default: "${params.net-${params.from}}"}
+    to-net: {type: string, default: "${params.net-${params.to}}"}
+    dns: {type: string, default: "${params.net}.3.53:5353", description: the zone's primary name server}
     lost-at: {type: string, default: "", description: "when the region was lost, in seconds since 1970; without it, the moment of measuring"}
   # Once two other regions have heard nothing from a region for so long, the run may turn its power off.
   regionLoss: {after: 5s, agree: 2}
   limits: {parallel: 8, perRegion: 8}
-  locks: [shop]
   defaults: {timeout: 1m}
   # Nothing here goes back by itself: a fence that is taken away makes two primaries. The old side is rebuilt (failback.yaml).
   onFailure: pause
@@ -46,6 +47,7 @@ spec:
     - name: fence-db
       description: The lost database does not run and cannot come up writable. Without this proof nothing is promoted.
       region: ${params.from}
+      deactivates: shop
       idempotent: true
       command: ["${params.lab}/steps/fence-db", "${params.lab}", "${params.from}"]
       retry: {attempts: 3, backoff: 500ms, maxBackoff: 2s}
@@ -104,9 +106,10 @@ spec:
       description: The standby becomes primary. It cannot be taken back; the old side is rebuilt afterwards.
       needs: [fence-db, power-off, fence-balancer, rpo-gate, degrade]
       region: ${params.to}
+      activates: shop
       idempotent: false
-      postgres: {host: "${params.to-db}", port: 5501, database: shop, user: postgres, sql: "SELECT pg_promote(true, 10)", expect: t, timeout: 20s}
-      probe: {postgres: {host: "${params.to-db}", port: 5501, database: shop, user: postgres, sql: SELECT NOT pg_is_in_recovery()}, timeout: 10s}
+      postgres: {host: "${params.to-net}.10", port: 5501, database: shop, user: postgres, sql: "SELECT pg_promote(true, 10)", expect: t, timeout: 20s}
+      probe: {postgres: {host: "${params.to-net}.10", port: 5501, database: shop, user: postgres, sql: SELECT NOT pg_is_in_recovery()}, timeout: 10s}
       retry: {attempts: 10, backoff: 500ms, maxBackoff: 2s}
       estimate: 300ms
       undo: {noop: {}}
@@ -115,7 +118,7 @@ spec:
       region: ${params.to}
       idempotent: true
       postgres:
-        host: ${params.to-db}
+        host: ${params.to-net}.10
         port: 5501
         database: shop
         user: postgres
@@ -139,8 +142,8 @@ spec:
         server: ${params.dns}
         zone: shop.test
         name: app.shop.test
-        from: ["${params.from-front}"]
-        to: ["${params.to-front}"]
+        from: ["${params.from-net}.30"]
+        to: ["${params.to-net}.30"]
         ttl: 2
         tsig: {name: coordinator, key: {secret: "file:${params.lab}/dns/secret"}}
       retry: {attempts: 5, backoff: 500ms, maxBackoff: 2s}
@@ -159,7 +162,7 @@ spec:
       needs: [promote]
       region: ${params.to}
       idempotent: true
-      postgres: {host: "${params.to-db}", port: 5501, database: shop, user: postgres, sql: CHECKPOINT}
+      postgres: {host: "${params.to-net}.10", port: 5501, database: shop, user: postgres, sql: CHECKPOINT}
       retry: {attempts: 3, backoff: 500ms}
       estimate: 200ms
       undo: {noop: {}}

@@ -1,7 +1,7 @@
 # Both sides answer, and the shop moves from one to the other. No order is lost: the old database stops cleanly, and nothing is promoted
 # before the other one has replayed the stop itself.
 #
-#   baton run start plans/switchover.yaml $(./lab params DIR switchover east west) --wait
+#   baton run start plans/switchover.yaml $(./lab params DIR) --wait
 # accept B107: all regions of the laboratory are on one machine
 apiVersion: baton/v1
 kind: Plan
@@ -16,15 +16,16 @@ spec:
   # That the old side follows again is no part of the outage.
   clock: {stop: verify-order}
   params:
-    lab: {type: string, description: the folder of the laboratory}
-    from: {type: region, default: east}
-    to: {type: region, default: west}
-    from-front: {type: string, description: the address of the old region's load balancer}
-    to-front: {type: string, description: and of the new one's}
-    to-db: {type: string, description: the address of the new region's database}
-    dns: {type: string, description: "the zone's primary name server, HOST:PORT"}
+    lab: {type: string, description: the laboratory's folder}
+    net: {type: string, default: "127.50", description: the first two bytes of its addresses}
+    from: {type: region, default: "${services.shop.active}"}
+    to: {type: region, default: "${services.shop.standby}"}
+    net-east: {type: string, default: "${params.net}.1"}
+    net-west: {type: string, default: "${params.net}.2"}
+    from-net: {type: string, default: "${params.net-${params.from}}"}
+    to-net: {type: string, default: "${params.net-${params.to}}"}
+    dns: {type: string, default: "${params.net}.3.53:5353", description: the zone's primary name server}
   limits: {parallel: 8, perRegion: 8}
-  locks: [shop]
   defaults: {timeout: 1m}
   onFailure: pause
   steps:
@@ -62,6 +63,7 @@ spec:
       description: A clean stop, which sends everything to the standby first.
       needs: [drain]
       region: ${params.from}
+      deactivates: shop
       idempotent: true
       command: ["${params.lab}/steps/stop-db", "${params.lab}", "${params.from}"]
       estimate: 400ms
@@ -86,9 +88,10 @@ spec:
     - name: promote
       needs: [rpo-gate]
       region: ${params.to}
+      activates: shop
       idempotent: false
-      postgres: {host: "${params.to-db}", port: 5501, database: shop, user: postgres, sql: "SELECT pg_promote(true, 10)", expect: t, timeout: 20s}
-      probe: {postgres: {host: "${params.to-db}", port: 5501, database: shop, user: postgres, sql: SELECT NOT pg_is_in_recovery()}, timeout: 10s}
+      postgres: {host: "${params.to-net}.10", port: 5501, database: shop, user: postgres, sql: "SELECT pg_promote(true, 10)", expect: t, timeout: 20s}
+      probe: {postgres: {host: "${params.to-net}.10", port: 5501, database: shop, user: postgres, sql: SELECT NOT pg_is_in_recovery()}, timeout: 10s}
       retry: {attempts: 10, backoff: 500ms, maxBackoff: 2s}
       estimate: 300ms
       undo: {noop: {}}
@@ -97,7 +100,7 @@ spec:
       region: ${params.to}
       idempotent: true
       postgres:
-        host: ${params.to-db}
+        host: ${params.to-net}.10
         port: 5501
         database: shop
         user: postgres
@@ -120,8 +123,8 @@ spec:
         server: ${params.dns}
         zone: shop.test
         name: app.shop.test
-        from: ["${params.from-front}"]
-        to: ["${params.to-front}"]
+        from: ["${params.from-net}.30"]
+        to: ["${params.to-net}.30"]
         ttl: 2
         tsig: {name: coordinator, key: {secret: "file:${params.lab}/dns/secret"}}
       retry: {attempts: 5, backoff: 500ms, maxBackoff: 2s}
@@ -139,7 +142,7 @@ spec:
       needs: [promote]
       region: ${params.to}
       idempotent: true
-      postgres: {host: "${params.to-db}", port: 5501, database: shop, user: postgres, sql: CHECKPOINT}
+      postgres: {host: "${params.to-net}.10", port: 5501, database: shop, user: postgres, sql: CHECKPOINT}
       retry: {attempts: 3, backoff: 500ms, maxBackoff: 2s}
       estimate: 200ms
       undo: {noop: {}}

@@ -7,7 +7,7 @@ fn a_switchover_loses_no_order_though_the_leader_dies_in_it() {
     let Some(mut lab) = Lab::set_up() else { return };
     let startup = Frozen::freeze(lab.database_process("west", "startup"));
     // The standby cannot replay: nothing is promoted before it has.
-    let run = lab.start("switchover", ["east", "west"]);
+    let run = lab.start("switchover", &[]);
     lab.cluster.wait_for_step(&run, "caught-up", "running");
     lab.cluster.replace_leader();
     assert_eq!(lab.sql("west", "SELECT pg_is_in_recovery()"), "t");
@@ -30,7 +30,7 @@ fn run_failback(how: &str) {
     let missing = lab.verdict("west", &away)["orders"]["missing"].clone();
     let switchover = scenario_path("plans/switchover.yaml").display().to_string();
     lab.cluster.baton(&["plan", "register", &switchover]).success();
-    let back = lab.start_failback(how);
+    let back = lab.start("failback", &[how]);
     lab.cluster.wait_for_step(&back, "go-ahead", "awaiting_approval");
     assert_eq!(lab.sql("east", "SELECT pg_is_in_recovery()"), "t", "it follows");
     lab.assert_sole_primary("west", &back);
@@ -61,7 +61,7 @@ fn the_old_primary_is_rewound_and_the_shop_goes_back() {
 fn a_drill_touches_nothing_of_production() {
     let Some(lab) = Lab::set_up() else { return };
     let before = lab.assert_sole_primary("east", "none");
-    let run = lab.start("drill", ["west", "east"]);
+    let run = lab.start_drill();
     lab.wait_for_success(&run);
     let orders = lab.cluster.step(&run, "count")["outputs"]["behind"].clone();
     assert!(orders.as_str().and_then(|behind| behind.parse::<u64>().ok()).is_some(), "{orders}");

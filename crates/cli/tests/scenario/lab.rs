@@ -57,6 +57,8 @@ impl Lab {
 
     fn start_cluster_and_clients(folder: TempDir) -> Lab {
         let cluster = Cluster::start(&REGIONS, LAB_SETTINGS);
+        let service = scenario_path("plans/service.yaml");
+        cluster.baton(&["service", "register", service.to_str().expect("UTF-8")]).success();
         let mut lab = Lab { cluster, clients: Vec::new(), folder };
         lab.clients = ["orders", "watch"].map(|what| lab.spawn_client(what)).into();
         lab.wait_for_orders(10);
@@ -121,28 +123,21 @@ impl Lab {
         self.cluster.wait_until("customers to be served", || count() >= before + more);
     }
 
-    /// Starts a run of the plan. The regions are in the order that `lab params` takes.
-    pub(crate) fn start(&self, plan: &str, regions: [&str; 2]) -> String {
-        self.start_file(&scenario_path(&format!("plans/{plan}.yaml")), plan, regions, &[])
+    /// Starts a run of a plan that moves the shop, with additional parameters.
+    pub(crate) fn start(&self, plan: &str, params: &[&str]) -> String {
+        self.start_file(&scenario_path(&format!("plans/{plan}.yaml")), params)
     }
 
-    /// Starts the failback: east is rebuilt, and the shop moves back there.
-    pub(crate) fn start_failback(&self, how: &str) -> String {
-        self.start_file(&scenario_path("plans/failback.yaml"), "failback", ["east", "west"], &[how])
+    /// Starts the restore beside production.
+    pub(crate) fn start_drill(&self) -> String {
+        let file = scenario_path("plans/drill.yaml");
+        self.cluster.run_with(file.to_str().expect("UTF-8"), &["--param", &format!("lab={}", self.folder())])
     }
 
-    fn start_file(&self, file: &Path, plan: &str, regions: [&str; 2], more: &[&str]) -> String {
-        let params = self.run_lab("params", &[plan, regions[0], regions[1]]);
-        let mut arguments = Vec::new();
-        // The test's parameters override those of the lab.
-        let kept = |param: &&str| {
-            let name = param.split('=').next();
-            !more.iter().any(|one| one.split('=').next() == name)
-        };
-        let params: Vec<_> = params.split_whitespace().filter(|word| *word != "--param").collect();
-        for param in params.into_iter().filter(kept).chain(more.iter().copied()) {
-            arguments.extend(["--param", param]);
-        }
+    fn start_file(&self, file: &Path, more: &[&str]) -> String {
+        let params = self.run_lab("params", &[]);
+        let more = more.iter().flat_map(|param| ["--param", param]);
+        let arguments: Vec<_> = params.split_whitespace().chain(more).collect();
         self.cluster.run_with(file.to_str().expect("UTF-8"), &arguments)
     }
 
@@ -164,7 +159,7 @@ impl Lab {
         std::fs::write(&file, plan).expect("the plan");
         let lost = std::fs::read_to_string(self.path("lost-at")).expect("when it was lost");
         let lost = format!("lost-at={}", lost.trim());
-        self.start_file(&file, "failover", ["east", "west"], &[&[lost.as_str()], params].concat())
+        self.start_file(&file, &[&[lost.as_str()], params].concat())
     }
 
     /// The pid of the region's database process with this title.

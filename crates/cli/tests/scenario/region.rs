@@ -15,7 +15,7 @@ fn prepare(lab: &Lab) {
     std::fs::write(&file, plan.replace("rpo: 2s", "rpo: 1m")).expect("the plan");
     lab.cluster.baton(&["plan", "register", file.to_str().expect("UTF-8")]).success();
     let trigger = lab.path("trigger.yaml");
-    std::fs::write(&trigger, lab.run_lab("trigger", &["east", "west"])).expect("the trigger");
+    std::fs::write(&trigger, lab.run_lab("trigger", &["east"])).expect("the trigger");
     lab.cluster.baton(&["trigger", "register", trigger.to_str().expect("UTF-8")]).success();
 }
 
