@@ -39,6 +39,7 @@ mod renewal;
 mod retention;
 mod runbooks;
 mod secured;
+mod services;
 mod set_back;
 mod shape;
 mod sizes;
