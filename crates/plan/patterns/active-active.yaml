@@ -1,4 +1,5 @@
-# Active-active: both regions serve traffic. One of them grows, and the other leaves the load balancer.
+# Active-active: both regions serve traffic. One of them grows, and the other leaves the load balancer. It never drains the last
+# region that takes traffic. For stages, more regions or several balancers, use the kit: `baton plan new --from active-active DIRECTORY`.
 #
 # Needs an agent with kubectl in the region that stays, which can reach the admin socket of HAProxy.
 apiVersion: baton/v1
@@ -21,7 +22,7 @@ spec:
     backend: {type: string, pattern: '\S+', description: "The HAProxy backend. It has one server for each region, named like the region."}
   rules: ["params.from != params.to"]
   locks: ["${run.plan}"]
-  # Every step can be undone.
+  # If a step fails, the other region takes traffic again.
   onFailure: undo
   # Steps with `modes: [graceful, ungraceful]` change something, and drills leave them out.
   steps:
@@ -42,11 +43,34 @@ spec:
         namespace: ${params.namespace}
         workload: ${params.workload}
         replicas: ${params.replicas}
+    - name: open
+      description: Send traffic to the region that stays, which an earlier run may have drained.
+      needs: [scale-up]
+      region: ${params.to}
+      modes: [graceful, ungraceful]
+      elsewhere: true
+      idempotent: true
+      haproxy: {socket: "${params.haproxy}", servers: ["${params.backend}/${params.to}"], state: ready}
+      timeout: 30s
+      estimate: 1s
+      # It may be the only region that takes traffic.
+      undo: {noop: {}}
     - name: drain
       description: Send no new sessions to the other region.
-      needs: [scale-up]
+      needs: [open]
       region: ${params.to}
       modes: [graceful, ungraceful]
       elsewhere: true
       uses: haproxy-drain
       with: {socket: "${params.haproxy}", server: "${params.backend}/${params.from}"}
+    - name: check-again
+      description: Make sure that the region that stays is still up with all traffic.
+      needs: [drain]
+      region: ${params.to}
+      elsewhere: true
+      wait:
+        until: {haproxy: {socket: "${params.haproxy}", servers: ["${params.backend}/${params.to}"], state: up}}
+        every: 500ms
+        stableFor: 5s
+      timeout: 30s
+      estimate: 5s

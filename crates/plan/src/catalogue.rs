@@ -7,7 +7,7 @@ use crate::plan::Uses;
 use crate::template::{Catalogue, StepTemplate};
 
 /// All files in the folder `catalogue`.
-const FILES: [&str; 78] = [
+const FILES: [&str; 86] = [
     include_str!("../catalogue/ansible-check.yaml"),
     include_str!("../catalogue/ansible-playbook.yaml"),
     include_str!("../catalogue/aws-backup-restore.yaml"),
@@ -39,8 +39,10 @@ const FILES: [&str; 78] = [
     include_str!("../catalogue/haproxy-drain.yaml"),
     include_str!("../catalogue/haproxy-maint.yaml"),
     include_str!("../catalogue/haproxy-ready.yaml"),
+    include_str!("../catalogue/haproxy-shift.yaml"),
     include_str!("../catalogue/haproxy-wait-idle.yaml"),
     include_str!("../catalogue/haproxy-wait-up.yaml"),
+    include_str!("../catalogue/haproxy-watch.yaml"),
     include_str!("../catalogue/haproxy-weight.yaml"),
     include_str!("../catalogue/ipmi-machines-off.yaml"),
     include_str!("../catalogue/kubernetes-apply.yaml"),
@@ -63,17 +65,23 @@ const FILES: [&str; 78] = [
     include_str!("../catalogue/pgbackrest-backup.yaml"),
     include_str!("../catalogue/pgbackrest-check.yaml"),
     include_str!("../catalogue/pgbackrest-restore.yaml"),
+    include_str!("../catalogue/postgres-check-standby.yaml"),
     include_str!("../catalogue/postgres-checkpoint.yaml"),
     include_str!("../catalogue/postgres-conflicts.yaml"),
     include_str!("../catalogue/postgres-fence.yaml"),
     include_str!("../catalogue/postgres-lag.yaml"),
     include_str!("../catalogue/postgres-logical-lag.yaml"),
     include_str!("../catalogue/postgres-promote.yaml"),
+    include_str!("../catalogue/postgres-rebuild.yaml"),
+    include_str!("../catalogue/postgres-rehearse.yaml"),
     include_str!("../catalogue/postgres-rewind.yaml"),
     include_str!("../catalogue/postgres-start-standby.yaml"),
+    include_str!("../catalogue/postgres-stop.yaml"),
     include_str!("../catalogue/postgres-stop-writes.yaml"),
     include_str!("../catalogue/postgres-verify-write.yaml"),
     include_str!("../catalogue/postgres-wait-streaming.yaml"),
+    include_str!("../catalogue/prometheus-query.yaml"),
+    include_str!("../catalogue/prometheus-wait.yaml"),
     include_str!("../catalogue/rabbitmq-depth.yaml"),
     include_str!("../catalogue/rabbitmq-drain.yaml"),
     include_str!("../catalogue/rabbitmq-maint.yaml"),

@@ -94,7 +94,7 @@ impl Native {
     pub(crate) fn as_question(&self) -> Option<Native> {
         let changing: &[&str] = match self.kind {
             Kind::Dns => &["from", "ttl", "tsig"],
-            Kind::Haproxy => &["cutSessions"],
+            Kind::Haproxy => &["cutSessions", "last"],
             Kind::Http | Kind::Postgres | Kind::Fault => return None,
         };
         let fields = self.fields.iter().filter(|(name, _)| !changing.contains(&name.as_str()));

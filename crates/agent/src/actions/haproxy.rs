@@ -18,6 +18,7 @@ const MAINT: u32 = 0x01 | 0x02 | 0x20;
 const DRAIN: u32 = 0x08 | 0x10;
 /// Operational states in the same answer.
 const STOPPED: u32 = 0;
+const STARTING: u32 = 1;
 const RUNNING: u32 = 2;
 
 /// The parameters in the plan.
@@ -29,12 +30,24 @@ pub(super) struct Haproxy {
     state: DesiredState,
     #[serde(default)]
     cut_sessions: bool,
+    #[serde(default)]
+    last: Last,
     #[serde(default = "default_timeout")]
     timeout: u64,
 }
 
 fn default_timeout() -> u64 {
     5000
+}
+
+/// Whether the last servers that take traffic may be taken out. It is a text, because it can come from a parameter.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+enum Last {
+    #[default]
+    #[serde(rename = "true")]
+    Allowed,
+    #[serde(rename = "false")]
+    Refused,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -74,6 +87,13 @@ impl DesiredState {
 struct State {
     operational: u32,
     admin: u32,
+    weight: u32,
+}
+
+impl State {
+    fn takes_traffic(self) -> bool {
+        matches!(self.operational, STARTING | RUNNING) && self.admin & (MAINT | DRAIN) == 0 && self.weight > 0
+    }
 }
 
 /// Sets the state, or asks whether the servers have it.
@@ -90,21 +110,53 @@ impl Haproxy {
     fn set(&self, call: &NativeCall) -> Result<ActionResult, ActionResult> {
         // Ask first: if HAProxy does not answer or a server does not exist, nothing happened, and the outcome is not in
         // doubt.
+        let is_guarded = self.last == Last::Refused && self.state != DesiredState::Ready;
+        let mut leaving = Vec::new();
         for server in &self.servers {
-            self.state_of(server).map_err(Failure::without_effect)?;
+            if self.state_of(server).map_err(Failure::without_effect)?.takes_traffic() && is_guarded {
+                leaving.push(server.as_str());
+            }
+        }
+        if let Some(why) = self.find_last(&leaving).map_err(Failure::without_effect)? {
+            return Err(ActionResult::NothingHappened(why));
         }
         call.check_may_act()?;
         for server in &self.servers {
-            let state = self.state.as_str();
-            self.run_command(&format!("set server {server} state {state}"))?;
-            if self.cut_sessions {
-                self.run_command(&format!("shutdown sessions server {server}"))?;
+            self.run_command(&format!("set server {server} state {}", self.state.as_str()))?;
+        }
+        // Another step may have taken the other servers out at the same time.
+        if let Some(why) = self.find_last(&leaving).map_err(Failure::with_unknown_outcome)? {
+            for server in &leaving {
+                self.run_command(&format!("set server {server} state ready"))?;
             }
+            let is_restored = leaving.len() == self.servers.len();
+            return Err(if is_restored {
+                ActionResult::NothingHappened(why)
+            } else {
+                ActionResult::Failed(why)
+            });
+        }
+        for server in self.servers.iter().filter(|_| self.cut_sessions) {
+            self.run_command(&format!("shutdown sessions server {server}"))?;
         }
         match self.find_mismatch().map_err(Failure::with_unknown_outcome)? {
             None => Ok(ActionResult::done([("servers", self.servers.join(","))])),
             Some(why) => Ok(ActionResult::Failed(format!("HAProxy accepted it, and still {why}"))),
         }
+    }
+
+    /// Describes the first of these servers whose backend has none that takes traffic, except those of this action.
+    fn find_last(&self, leaving: &[&str]) -> Result<Option<String>, Failure> {
+        for (backend, name) in leaving.iter().filter_map(|server| server.split_once('/')) {
+            let answer = self.send(&format!("show servers state {backend}"))?;
+            let stays = |other: &str| !self.servers.contains(&format!("{backend}/{other}"));
+            if !parse_servers(&answer).any(|(other, state)| state.takes_traffic() && stays(other)) {
+                return Ok(Some(format!(
+                    "without {name}, no server of {backend} would take traffic; bring another one in first, or set `last: true`"
+                )));
+            }
+        }
+        Ok(None)
     }
 
     /// Checks that HAProxy answers and has the servers.
@@ -125,7 +177,7 @@ impl Haproxy {
         for server in &self.servers {
             let state = self.state_of(server)?;
             if !self.state.is_met_by(state) {
-                let State { operational, admin } = state;
+                let State { operational, admin, .. } = state;
                 let wanted = self.state.as_str();
                 return Ok(Some(format!(
                     "{server} is not {wanted} (operational state {operational}, administrative state {admin:#x})"
@@ -195,17 +247,24 @@ impl Haproxy {
 trait Stream: Read + Write {}
 impl<T: Read + Write> Stream for T {}
 
-/// Finds a server's line in the answer to `show servers state`. The line that begins with `#` names the columns.
 fn parse_server_state(answer: &str, server: &str) -> Option<State> {
-    let names = answer.lines().find_map(|line| line.strip_prefix("# "))?;
-    let column = |wanted: &str| names.split_whitespace().position(|name| name == wanted);
-    let (name, operational, admin) =
-        (column("srv_name")?, column("srv_op_state")?, column("srv_admin_state")?);
-    answer.lines().filter(|line| !line.starts_with('#')).find_map(|line| {
-        let fields: Vec<&str> = line.split_whitespace().collect();
-        let number = |index: usize| fields.get(index)?.parse().ok();
-        (fields.get(name) == Some(&server))
-            .then(|| Some(State { operational: number(operational)?, admin: number(admin)? }))?
+    parse_servers(answer).find_map(|(name, state)| (name == server).then_some(state))
+}
+
+/// The servers in the answer to `show servers state`. The line that begins with `#` names the columns.
+fn parse_servers(answer: &str) -> impl Iterator<Item = (&str, State)> {
+    let names = answer.lines().find_map(|line| line.strip_prefix("# ")).unwrap_or_default();
+    answer.lines().filter(|line| !line.starts_with('#')).filter_map(move |line| {
+        let field = |wanted: &str| {
+            line.split_whitespace().nth(names.split_whitespace().position(|name| name == wanted)?)
+        };
+        let number = |wanted: &str| field(wanted)?.parse().ok();
+        let state = State {
+            operational: number("srv_op_state")?,
+            admin: number("srv_admin_state")?,
+            weight: number("srv_uweight")?,
+        };
+        Some((field("srv_name")?, state))
     })
 }
 
@@ -218,8 +277,8 @@ mod tests {
 
     #[test]
     fn a_server_is_found_by_the_names_of_the_columns() {
-        assert_eq!(parse_server_state(ANSWER, "a"), Some(State { operational: 2, admin: 0 }));
-        assert_eq!(parse_server_state(ANSWER, "b"), Some(State { operational: 0, admin: 5 }));
+        assert_eq!(parse_server_state(ANSWER, "a"), Some(State { operational: 2, admin: 0, weight: 1 }));
+        assert_eq!(parse_server_state(ANSWER, "b"), Some(State { operational: 0, admin: 5, weight: 1 }));
         assert_eq!(parse_server_state(ANSWER, "z"), None);
         assert_eq!(parse_server_state("Can't find backend.\n", "a"), None);
     }

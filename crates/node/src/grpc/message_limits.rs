@@ -14,6 +14,8 @@ pub(crate) struct Limits {
     variable: usize,
     /// All texts of an assignment together.
     all: usize,
+    /// Whether its `haproxy` has the field `last`.
+    has_last: bool,
 }
 
 /// Reserve for names, numbers and the message's frame.
@@ -23,9 +25,22 @@ impl Limits {
     /// The limits of a release. The first one, which does not report its version, passes everything to the process
     /// unchanged, and Linux accepts 128 KiB for one variable. Later releases put longer values into a file.
     pub(crate) fn of(release: &str) -> Limits {
+        let has_last = !release.starts_with("0.2.") && !release.starts_with("0.3.");
         match release {
-            "" => Limits { variable: 128 * 1024 - 1, all: RESERVED_BYTES },
-            _ => Limits { variable: usize::MAX, all: api::LARGEST_TO_AGENT - RESERVED_BYTES },
+            "" => Limits { variable: 128 * 1024 - 1, all: RESERVED_BYTES, has_last: false },
+            _ => Limits { variable: usize::MAX, all: api::LARGEST_TO_AGENT - RESERVED_BYTES, has_last },
+        }
+    }
+
+    /// Removes `last` for an agent that would refuse the field, so that `haproxy-drain` works there as it did before.
+    pub(crate) fn remove_unknown_fields(self, assignment: &mut api::Assignment) {
+        if !self.has_last
+            && let Some(api::Action { action: Some(Action::Native(native)) }) = &mut assignment.action
+            && native.kind == "haproxy"
+            && let Ok(serde_json::Value::Object(mut fields)) = serde_json::from_str(&native.asked)
+            && fields.remove("last").is_some()
+        {
+            native.asked = serde_json::Value::Object(fields).to_string();
         }
     }
 
@@ -128,6 +143,22 @@ mod tests {
         let mut long = assignment(&[("BATON_OUTPUT_A_B", 200_000)], 10);
         Limits::of("0.2.0").truncate_outputs(&mut long);
         assert_eq!(names(&long), ["BATON_OUTPUT_A_B"]);
+    }
+
+    #[test]
+    fn an_older_agent_drains_without_the_field_that_it_does_not_know() {
+        const ASKED: &str = r#"{"last":"false","state":"drain"}"#;
+        const WITHOUT: &str = r#"{"state":"drain"}"#;
+        let drain = |asked: &str| {
+            let native = api::Native { kind: "haproxy".into(), asked: asked.into() };
+            let action = Some(api::Action { action: Some(Action::Native(native)) });
+            api::Assignment { action, ..api::Assignment::default() }
+        };
+        for (release, expected) in [("", WITHOUT), ("0.2.0", WITHOUT), ("0.3.0", WITHOUT), ("0.4.0", ASKED)] {
+            let mut assignment = drain(ASKED);
+            Limits::of(release).remove_unknown_fields(&mut assignment);
+            assert_eq!(assignment, drain(expected), "{release}");
+        }
     }
 
     #[test]

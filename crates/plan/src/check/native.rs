@@ -213,6 +213,13 @@ fn check_haproxy(fields: &Fields<'_>, is_question: bool) {
         let help = format!("set `ready`, and ask with `wait: {{until: {{haproxy: {{…, state: {text}}}}}}}`");
         field.report(message, help);
     }
+    if let Some(field) = fields.get("last")
+        && let Some(text) = scalar_text(field.node)
+        && !text.contains("${")
+        && !["true", "false"].contains(&text)
+    {
+        field.report(format!("`{}` is neither true nor false", shortened(&text)), "write `true` or `false`");
+    }
     let Some(field) = fields.get("servers") else { return };
     if field.is_empty_list() {
         field.report("there is no server", "name each as `BACKEND/SERVER`");

@@ -174,6 +174,11 @@ pub(crate) static HAPROXY: Object = Object {
             Word(&["ready", "drain", "maint", "up", "down"]),
             "`ready` takes traffic, `drain` takes no new sessions, `maint` takes nothing and is not checked.",
         ),
+        key(
+            "last",
+            Template,
+            "`false` refuses to take out the last servers of a backend that take traffic; nothing happens then. Agents before 0.4 do not check this. Default: true.",
+        ),
         key("cutSessions", Flag, "Ends the servers' sessions after the change. Default: false."),
         key("timeout", Duration, "How long each answer may take. Default: 5s."),
     ],

@@ -10,6 +10,7 @@ mod patroni;
 mod proxies;
 mod redis;
 mod tools;
+mod traffic;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -17,7 +17,8 @@ async fn a_server_is_taken_out_of_haproxy_and_back_in() {
     let Some(proxy) = haproxy::start(&bench).await else { return };
     let with = [("socket", proxy.socket.as_str()), ("server", "app/one")];
     for name in ["haproxy-drain", "haproxy-maint", "haproxy-ready"] {
-        let step = bench.step(name, &with);
+        let own = if name == "haproxy-drain" { &[("last", "true")][..] } else { &[] };
+        let step = bench.step(name, &[&with[..], own].concat());
         let mut course = DONE_ONCE.to_vec();
         course.extend([(Part::Undo, Outcome::Succeeded), (Part::Probe, Outcome::Failed)]);
         if name == "haproxy-ready" {
@@ -39,7 +40,7 @@ async fn a_server_is_idle_once_its_last_client_has_left() {
     let mut client = std::net::TcpStream::connect(("127.0.0.1", proxy.entry)).unwrap();
     client.write_all(b"x").unwrap();
     client.read_exact(&mut [0]).unwrap();
-    bench.step("haproxy-drain", &with).run().await.assert_success();
+    bench.step("haproxy-drain", &[with[0], with[1], ("last", "true")]).run().await.assert_success();
     let idle = bench.step("haproxy-wait-idle", &with).with_path();
     let busy = idle.query().await;
     busy.assert_outcome(Outcome::Failed);

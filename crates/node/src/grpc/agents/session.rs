@@ -88,6 +88,7 @@ impl Session {
             let stage = debug_span!(target: "stage", "send", agent = %self.instance.agent, token = effect.key().token);
             let mut message = convert::effect(effect);
             if let to_agent::Message::Assignment(assignment) = &mut message {
+                self.limits.remove_unknown_fields(assignment);
                 self.limits.truncate_outputs(assignment);
             }
             send(&self.outgoing, message).instrument(stage).await?;

@@ -1,0 +1,56 @@
+# Asks Prometheus for one number, which later steps read as the output `value`:
+#
+#     - name: peak
+#       region: ${params.to}
+#       uses: prometheus-query
+#       with: {url: "http://10.0.2.9:9090", query: 'max_over_time(sum(rate(http_requests_total[5m]))[7d:5m])'}
+#
+# Idempotent: yes, it only asks.
+# Probe:      none is needed.
+# Ready:      curl is installed.
+# Undo:       none is needed.
+# Traps:      it fails unless the result is a scalar or exactly one series, with a finite number. So join several series with `sum`
+#             or `max`, and add `or vector(0)` if no data means 0. Very large and very small numbers have an exponent.
+# Tested:     against Prometheus 2.42.
+apiVersion: baton/v1
+kind: StepTemplate
+metadata:
+  name: prometheus-query
+  description: Asks Prometheus for one number.
+spec:
+  params:
+    url: {type: string, pattern: "https?://[^ ?#]+", description: "The address of Prometheus, without `/api/v1`."}
+    query: {type: string, description: "The query, in PromQL."}
+    authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
+  outputs:
+    value: The number.
+  idempotent: true
+  command:
+    run:
+      - sh
+      - -fuc
+      - |
+        said=$(printf 'Authorization: %s\n' "$${AUTHORIZATION:-}" |
+          curl -sSg --max-time 25 -H @- --get --data-urlencode "query=$2" "$${1%/}/api/v1/query") || exit 1
+        compact=$(printf %s "$said" | tr -d ' \t\r\n')
+        case $compact in
+          *'"resultType":"vector"'* | *'"resultType":"scalar"'*) ;;
+          *) printf 'Prometheus answered with no number: %.300s\n' "$(printf %s "$said" | tr '\n' ' ')" >&2; exit 1 ;;
+        esac
+        # No label can look like this, because its quotes are escaped.
+        set -- $(printf %s "$compact" | grep -oE '"(value|result)":\[[-+.0-9e]+,"[^"]*"' | cut -d'"' -f4)
+        [ $# != 0 ] || { echo "the result is empty" >&2; exit 1; }
+        [ $# = 1 ] || { echo "the result has $# series, not one" >&2; exit 1; }
+        case $1 in *[!-+.0-9e]*) echo "the result is $1" >&2; exit 1 ;; esac
+        echo "value=$1" >>"$BATON_OUTPUT"
+      - prometheus-query
+      - ${params.url}
+      - ${params.query}
+    secrets: {AUTHORIZATION: "${params.authorization}"}
+  retry: {attempts: 3, backoff: 500ms, maxBackoff: 5s}
+  ready:
+    command: [curl, --version]
+  timeout: 30s
+  estimate: 1s
+  # It changes nothing that would stay.
+  undo: {noop: {}}
