@@ -5,6 +5,9 @@ metadata: {name: mail-failover, owner: mail}
 spec:
   data: [mail]
   objectives: {rto: 5m}
-  ready: {ifLost: east}
+  params:
+    from: {type: region, default: "${services.mail.active}"}
+    to: {type: region, default: "${services.mail.standby}"}
   steps:
-    - {name: promote, region: west, idempotent: true, estimate: 70s, command: "true"}
+    - {name: fence, region: north, deactivates: {service: mail, region: "${params.from}"}, idempotent: true, estimate: 5s, command: "true"}
+    - {name: promote, needs: [fence], region: "${params.to}", activates: mail, idempotent: true, estimate: 70s, command: "true"}

@@ -4,12 +4,12 @@ kind: Plan
 metadata: {name: shop-failover, owner: shop, description: Moves the shop from one region to another.}
 spec:
   params:
-    from: {type: region, default: east}
-    to: {type: region, default: west}
+    from: {type: region, default: "${services.shop.active}"}
+    to: {type: region, default: "${services.shop.standby}"}
   objectives: {rto: 15m}
   onFailure: pause
   steps:
-    - {name: isolate-east, region: north, idempotent: true, estimate: 40s, command: sleep 1}
+    - {name: isolate-east, region: north, deactivates: {service: shop, region: "${params.from}"}, idempotent: true, estimate: 40s, command: sleep 1}
     - {name: fence-db, region: "${params.from}", idempotent: true, optional: true, estimate: 20s, command: exit 1}
     - {name: drain-east, region: "${params.from}", when: run.mode == "graceful", idempotent: true, command: "true"}
     - {name: open-incident, region: north, idempotent: true, estimate: 2s, command: "true"}
@@ -23,6 +23,7 @@ spec:
     - name: promote-db
       needs: [lag-gate]
       region: ${params.to}
+      activates: shop
       idempotent: false
       estimate: 30s
       command: echo db-west is asked to become primary; sleep 1; kill -9 $$

@@ -5,6 +5,8 @@
 #
 #   baton demo --plan cluster/local/failover.yaml
 #
+# The service in shop.yaml says where the shop is active, and that it never is in two regions.
+#
 # Each step appends a line "token attempt pid" to $W/witness/STEP when it acts. At the end the demo
 # counts those lines: the proof is the target's, not Baton's.
 apiVersion: baton/v1
@@ -17,8 +19,8 @@ spec:
   pattern: warm-standby
   objectives: {rto: 1m, rpo: 0s}
   params:
-    from: {type: region, default: east}
-    to: {type: region, default: west}
+    from: {type: region, default: "${services.shop.active}"}
+    to: {type: region, default: "${services.shop.standby}"}
     w: {type: string, description: the folder that plays the world}
     baton: {type: string, description: the baton binary; its `shop` subcommand is the shop}
     from-port: {type: integer}
@@ -30,6 +32,7 @@ spec:
     - name: fence-old-shop
       description: The old shop is stopped, and nobody answers on its port any more.
       region: ${params.from}
+      deactivates: shop
       idempotent: true
       estimate: 300ms
       command: |
@@ -83,6 +86,7 @@ spec:
       description: The new shop opens a new generation. Twice would be a split brain.
       needs: [copy-orders, prepare-catalogue]
       region: ${params.to}
+      activates: shop
       idempotent: false
       estimate: 3s
       probe: {command: 'test -e "$BATON_PARAM_W/$BATON_PARAM_TO/open"', timeout: 10s}

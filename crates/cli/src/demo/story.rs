@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use baton_client::view::{EventKind, RunStatus, RunView, StepStatus, StepView};
+use baton_client::view::{EventKind, RunStatus, RunView, ServiceState, StepStatus, StepView};
 use baton_client::{Client, Origin, Start, WatchEvent};
 
 use rustix::process::Signal;
@@ -15,6 +15,8 @@ use crate::demo::progress::Progress;
 use crate::demo::stage::Stage;
 use crate::local::Cluster;
 
+/// The service that the default plan moves.
+const SERVICE: &str = include_str!("../../../../cluster/local/shop.yaml");
 /// Time limit for the run.
 const RUN_TIMEOUT: Duration = Duration::from_secs(50);
 /// Time limit for the killed coordinator to catch up.
@@ -49,8 +51,10 @@ pub(crate) async fn play(
 ) -> Result<DemoResult> {
     let client = cluster.client().clone();
     print_cluster(&client, progress).await?;
-    progress.title("The region with the shop is lost: the failover runs");
     let origin = || Origin::new("demo");
+    client.register_automation("service", SERVICE, &origin()).await?;
+    print_service(&client, progress).await?;
+    progress.title("The region with the shop is lost: the failover runs");
     let registered = client.register_plan(plan, &origin()).await?;
     let start = Start { plan: registered.plan, params: stage.params()?, ..Start::default() };
     let run = client.start_run(&start, &origin()).await?.run;
@@ -58,6 +62,7 @@ pub(crate) async fn play(
     let (run, kill, takeover_ms) = follow(cluster, &client, &run, progress).await?;
     let kill =
         kill.context("no step that is not idempotent ran long enough for the leader to be killed in it")?;
+    print_service(&client, progress).await?;
     restart_coordinator(cluster, &client, kill.leader, progress).await?;
     Ok(DemoResult { run, interrupted_step: kill.step, takeover_ms })
 }
@@ -69,6 +74,13 @@ async fn print_cluster(client: &Client, progress: &Progress) -> Result<()> {
     for agent in &status.agents {
         progress.note(&format!("agent {} serves {} with {} slots", agent.name, agent.region, agent.slots));
     }
+    Ok(())
+}
+
+async fn print_service(client: &Client, progress: &Progress) -> Result<()> {
+    let service = client.get_service("shop", false).await?.service;
+    let regions = service.regions_in(ServiceState::Active).join(", ");
+    progress.event(&format!("the log says that the service {} is active in {regions}", service.name));
     Ok(())
 }
 

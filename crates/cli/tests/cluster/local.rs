@@ -13,6 +13,7 @@ use crate::support::{run_baton, send};
 fn the_demo_proves_it() {
     let output = run_baton(&["demo"], &[]).success();
     assert!(output.stdout.contains("kill -9"), "{output:?}");
+    assert!(output.stdout.contains("the service shop is active in west\n"), "{output:?}");
     assert!(output.stdout.contains("nothing was repeated"), "{output:?}");
 }
 
