@@ -97,9 +97,9 @@ pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<N
         let registered = client.register_plan(&plan, &Origin::new("jepsen")).await;
         registered.with_context(|| format!("a plan of the suite is refused:\n{plan}"))?;
     }
-    for trigger in setup.workloads.iter().flat_map(|workload| workload.triggers()) {
-        let registered = client.register_automation("trigger", &trigger, &Origin::new("jepsen")).await;
-        registered.with_context(|| format!("a trigger of the suite is refused:\n{trigger}"))?;
+    for (kind, file) in setup.workloads.iter().flat_map(|workload| workload.automations()) {
+        let registered = client.register_automation(kind, &file, &Origin::new("jepsen")).await;
+        registered.with_context(|| format!("a {kind} of the suite is refused:\n{file}"))?;
     }
     let clients = spawn_clients(&setup, &world, client.servers())?;
     let mut context = TestContext {

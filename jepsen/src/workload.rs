@@ -8,6 +8,7 @@ mod limits;
 mod probed;
 mod races;
 mod registers;
+pub(crate) mod services;
 mod session;
 mod storm;
 mod teams;
@@ -47,6 +48,8 @@ pub(crate) enum Workload {
     Isolation,
     /// Plans of several teams in the same regions, which people, silent regions and alerts start
     Teams,
+    /// Moves and undos of one service, by people who do not look where it is active
+    Services,
 }
 
 /// What all clients share.
@@ -108,12 +111,17 @@ impl Workload {
             Self::Storm => storm::plans(world),
             Self::Isolation => isolation::plans(world),
             Self::Teams => teams::plans(world),
+            Self::Services => services::plans(world),
         }
     }
 
-    /// The triggers that must be there as well.
-    pub(crate) fn triggers(self) -> Vec<String> {
-        if self == Self::Teams { teams::triggers() } else { Vec::new() }
+    /// The triggers and services that must be there as well, each with its kind.
+    pub(crate) fn automations(self) -> Vec<(&'static str, String)> {
+        match self {
+            Self::Teams => teams::triggers().into_iter().map(|file| ("trigger", file)).collect(),
+            Self::Services => vec![("service", services::service())],
+            _ => Vec::new(),
+        }
     }
 
     /// Agents that it wants in regions without a coordinator, with the region of each.
@@ -151,6 +159,7 @@ impl Workload {
                 session.run_plans(&["isolation-east", "isolation-west", "isolation-north"]).await
             }
             Self::Teams => teams::client(session).await,
+            Self::Services => services::client(session).await,
         }
     }
 }

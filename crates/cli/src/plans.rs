@@ -2,4 +2,5 @@
 
 pub(crate) mod history;
 pub(crate) mod plan_file;
+pub(crate) mod service_defaults;
 pub(crate) mod templates;

@@ -59,6 +59,7 @@ impl State {
         self.follow_watches(at);
         self.offer_locks(at);
         self.follow_promotions(at);
+        self.follow_activations(at);
         self.follow_expected_runs(at);
         self.follow_ended_runs(at);
         self.spread_isolations(at);
@@ -216,6 +217,14 @@ impl State {
             }
             Command::RecordCopy { data, copy, generation, state } => {
                 self.record_copy(at, (data, copy), *generation, state)
+            }
+            Command::SetService { request, service, region, active, reason } => {
+                self.apply_once(at, request, &("set service", service, region, active), |state| {
+                    state.set_service(at, request, (service, region), *active, reason)
+                })
+            }
+            Command::RecordServiceCheck { service, region, generation, active } => {
+                self.record_service_check(at, (service, region), *generation, *active)
             }
             Command::RecordForecast { run, forecast } => self.record_forecast(at, run, forecast),
             Command::RecordReadiness { plan, result } => self.record_readiness(at, plan, result),

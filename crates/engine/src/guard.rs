@@ -2,10 +2,11 @@
 //!
 //! | file | decides |
 //! |---|---|
-//! | `verdict` | the guard itself, which asks the three files below |
+//! | `verdict` | the guard itself, which asks the four files below |
 //! | `protection` | rule 1: whether the isolations that protect a step still hold |
 //! | `process` | rule 2: whether the processes that a step needs still run |
 //! | `isolation` | rules 3 and 4: whether a region may be isolated |
+//! | `limits` | rule 9: whether the services of a step stay within their limits |
 //! | `question` | carries out a verdict, and takes a person's answer |
 //! | `recent_work`, `repeated_work` | rule 5: whether another run has done the work |
 //! | `precedence` | rule 6: which runs give way to a recovery, and which of its steps do not wait for them |
@@ -15,6 +16,7 @@
 
 pub(crate) mod automations;
 pub(crate) mod isolation;
+pub(crate) mod limits;
 pub(crate) mod precedence;
 pub(crate) mod process;
 pub(crate) mod protection;

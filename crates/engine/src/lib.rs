@@ -18,6 +18,7 @@
 //! | `drills` | drills, their faults and checks, and their schedule |
 //! | `triggers` | alerts, triggers and notifications |
 //! | [`automations`] | the register of triggers, drills, datasets and receivers |
+//! | [`services`] | the regions in which each service is active |
 //! | [`data`] | datasets, their copies and their loss |
 //! | [`readiness`] | whether a plan would work now |
 //! | [`restore`] | epochs, and the reconciliation with agents after a restore |
@@ -94,6 +95,7 @@ pub mod regions;
 pub mod restore;
 pub mod run;
 pub mod sabotage;
+pub mod services;
 pub mod state;
 mod triggers;
 mod wording;

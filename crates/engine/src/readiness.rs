@@ -9,6 +9,7 @@ pub(crate) mod judge;
 pub(crate) mod record;
 pub(crate) mod scenario;
 pub(crate) mod scope;
+pub(crate) mod services;
 pub(crate) mod state;
 pub(crate) mod survey;
 #[cfg(test)]

@@ -27,6 +27,7 @@ use crate::run::locks::Locks;
 use crate::run::resources::Resources;
 use crate::run::scope;
 use crate::run::state::Run;
+use crate::services::state::Services;
 
 /// The leader, as recorded in the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -107,6 +108,9 @@ pub struct State {
     /// What runs have done lately.
     #[serde(with = "since_4")]
     pub recent_work: RecentWork,
+    /// Where each service is active.
+    #[serde(with = "since_4")]
+    pub services: Services,
     /// Runs that the last entry changed.
     #[serde(skip)]
     pub touched: Derived<BTreeSet<String>>,

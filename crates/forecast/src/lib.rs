@@ -27,6 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_engine::command::Mode;
 use baton_plan::plan::Plan;
+use baton_plan::service::ServiceDefaults;
 
 pub use baton_engine::forecast::{DurationRange, kind};
 pub use effort::Effort;
@@ -58,6 +59,19 @@ pub struct Setup {
     pub history: History,
     /// What is assumed to be different.
     pub changes: Changes,
+}
+
+impl Setup {
+    /// Replaces the defaults that services supply with these values, in the plan and its child plans.
+    pub fn fill_service_defaults(&mut self, values: &ServiceDefaults) {
+        for param in self.children.iter_mut().chain([&mut self.plan]).flat_map(|plan| &mut plan.params) {
+            let value =
+                param.service_default().and_then(|default| values.get(default.service)?.get(default.side));
+            if let Some(value) = value {
+                param.default = Some(value.clone());
+            }
+        }
+    }
 }
 
 /// What is assumed to be different from the plan and its history.

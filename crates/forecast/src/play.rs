@@ -103,6 +103,7 @@ impl<'a> Simulation<'a> {
             // The one agent of each region stands for all, whatever their names and labels.
             let mut plan = Box::new(plan.clone());
             plan.steps.iter_mut().for_each(|step| step.agents.0 = None);
+            remove_services(&mut plan);
             simulation.apply(0, Command::RegisterPlan { request, plan, source })?;
         }
         Ok(simulation)
@@ -486,6 +487,15 @@ fn apply_changes(setup: &Setup) -> Plan {
         }
     }
     plan
+}
+
+/// The simulated cluster has no services, so no limit holds up a step, and a run is never refused as needless.
+fn remove_services(plan: &mut Plan) {
+    plan.steps.iter_mut().for_each(|step| step.service_changes.0.clear());
+    for param in plan.params.iter_mut().filter(|param| param.service_default().is_some()) {
+        param.default = None;
+    }
+    plan.finally.0.as_deref_mut().into_iter().for_each(remove_services);
 }
 
 /// All regions that the plans may name: written out, or in a parameter.

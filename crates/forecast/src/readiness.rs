@@ -26,7 +26,7 @@ pub fn past_run(state: &State, run: &Run, survey: &Survey) -> PastRun {
 /// Simulates the plan with its regions lost, and with the slots that agents have now. `None` unless the recovery succeeds
 /// in at least half of the draws.
 pub fn forecast_survey(survey: &Survey, past: &[PastRun]) -> Option<Outlook> {
-    let setup = Setup {
+    let mut setup = Setup {
         plan: survey.version.plan.clone(),
         children: survey.children.values().map(|child| child.plan.clone()).collect(),
         params: survey.params.clone()?,
@@ -36,6 +36,7 @@ pub fn forecast_survey(survey: &Survey, past: &[PastRun]) -> Option<Outlook> {
         history: History::of(past),
         changes: Changes { lost: survey.lost.clone(), ..Changes::default() },
     };
+    setup.fill_service_defaults(&survey.service_defaults);
     let mut simulation = Simulation::new(&setup).ok()?;
     for (region, slots) in &survey.slots {
         let slots = if *slots == 0 { DEFAULT_SLOTS } else { *slots };

@@ -231,3 +231,25 @@ fn a_process_that_is_stopped_counts_only_until_it_is_ready() {
     assert_eq!([steps[0].class, steps[1].class], ["critical", "critical"]);
     assert!(steps[1].takes.p50_ms < steps[0].takes.p50_ms, "{steps:?}");
 }
+
+#[test]
+fn a_plan_that_moves_a_service_needs_only_its_regions() {
+    let mut setup = setup(
+        r#"
+  params:
+    to: {type: region, default: "${services.shop.standby}"}
+  steps:
+    - name: promote
+      when: services.shop.regions[params.to] != "active"
+      region: ${params.to}
+      activates: shop
+      idempotent: true
+      estimate: 20s
+      command: [promote]
+"#,
+    );
+    let refusal = forecast(&setup, 10, 7, &Tasks::default(), &Effort::default()).expect_err("no region");
+    assert!(refusal.contains("--param to="), "{refusal}");
+    setup.fill_service_defaults(&[("shop".into(), [("standby".into(), "west".into())].into())].into());
+    assert!(about(ask(&setup, &Tasks::default()).takes.p50_ms, 20));
+}

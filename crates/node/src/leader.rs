@@ -15,5 +15,6 @@ pub(crate) mod questions;
 pub(crate) mod readiness;
 mod room;
 mod schedule;
+mod service_checks;
 mod sessions;
 pub(crate) mod term;

@@ -54,8 +54,13 @@ spec:
           control 'Database cluster state' | grep -q '^shut down' || {
             printf '%s\n' "primary_conninfo = ''" "restore_command = ''" "wal_keep_size = '1000TB'" \
               "recovery_target_timeline = current" | start && stop; } || return
-          as "$bin/pg_rewind" -R --target-pgdata="$data" --source-server="$source dbname=postgres" || return
+          said=$(as env LC_ALL=C "$bin/pg_rewind" -R --target-pgdata="$data" --source-server="$source dbname=postgres" 2>&1) ||
+            { echo "$said"; return 1; }
+          echo "$said"
+          # The primary must still have the log from where the recovery begins or, if this server has that part, from where they parted.
           first=$(sed -n 's/^START WAL.*(file \(.*\))/\1/p' "$data/backup_label" 2>/dev/null || control "Latest checkpoint's REDO WAL file")
+          fork=$(echo "$said" | sed -n 's/.*diverged at WAL location \([^ ]*\).*/\1/p')
+          [ -z "$fork" ] || [ ! -f "$data/pg_wal/$first" ] || first=$(ask "SELECT pg_walfile_name('$fork')")
           [ "$(ask "SELECT min(substr(name, 9)) <= substr('$first', 9) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'")" = t ]
         }
         cd /

@@ -17,6 +17,7 @@ use crate::schedule::{Hours, TimeZone, format_minute};
 use crate::signal_value::SignalValue;
 use crate::since;
 use crate::stored::Since;
+use crate::service::Service;
 
 /// A checked file that describes something that happens by itself.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -29,6 +30,8 @@ pub enum Automation {
     Drill(Drill),
     /// Measures the copies of some data. Since cluster version 3.
     Dataset(Dataset),
+    /// Keeps track of the regions in which something is active. Since cluster version 4.
+    Service(Service),
 }
 
 /// The kind of such a file.
@@ -42,6 +45,8 @@ pub enum Kind {
     Drill,
     /// [`Dataset`].
     Dataset,
+    /// [`Service`].
+    Service,
 }
 
 impl Kind {
@@ -57,6 +62,7 @@ impl Kind {
             Kind::Notification => "notification",
             Kind::Drill => "drill",
             Kind::Dataset => "dataset",
+            Kind::Service => "service",
         }
     }
 }
@@ -69,6 +75,7 @@ impl Automation {
             Automation::Notification(_) => Kind::Notification,
             Automation::Drill(_) => Kind::Drill,
             Automation::Dataset(_) => Kind::Dataset,
+            Automation::Service(_) => Kind::Service,
         }
     }
 
@@ -79,6 +86,7 @@ impl Automation {
             Automation::Notification(notification) => &notification.about,
             Automation::Drill(drill) => &drill.about,
             Automation::Dataset(dataset) => &dataset.about,
+            Automation::Service(service) => &service.about,
         }
     }
 
@@ -89,6 +97,14 @@ impl Automation {
                 notification.on.contains(&NotificationEvent::CopyBehind)
             }
             other => other.kind() == Kind::Dataset,
+        }
+    }
+
+    /// Whether it is a service, or reports on services.
+    pub fn concerns_services(&self) -> bool {
+        match self {
+            Automation::Notification(notification) => notification.on.contains(&NotificationEvent::ServiceDrift),
+            other => other.kind() == Kind::Service,
         }
     }
 
@@ -380,6 +396,8 @@ pub enum NotificationEvent {
     CopyBehind,
     /// A region that was silent or isolated is heard again. Since cluster version 4.
     RegionReturned,
+    /// A service may be active, or inactive, in a region although no run has changed it. Since cluster version 4.
+    ServiceDrift,
 }
 
 impl NotificationEvent {
@@ -402,7 +420,8 @@ impl NotificationEvent {
 
     /// Every event, with its word in files.
     pub fn keywords() -> impl Iterator<Item = (&'static str, NotificationEvent)> {
-        Self::WORDS.into_iter().chain([("region_returned", NotificationEvent::RegionReturned)])
+        let later = [("region_returned", Self::RegionReturned), ("service_drift", Self::ServiceDrift)];
+        Self::WORDS.into_iter().chain(later)
     }
 
     /// The word in files.

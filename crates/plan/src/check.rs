@@ -42,6 +42,7 @@ mod references;
 mod report;
 mod retry;
 mod rules;
+mod service_change;
 mod spec;
 mod step;
 mod step_template;
@@ -93,18 +94,18 @@ pub fn check_document(source: &str, catalogue: &dyn Catalogue) -> Result<Checked
     }
 }
 
-/// Whether a file says that it is a trigger, a notification, a drill or a dataset. It may be invalid all the same.
+/// Whether a file says that it is a trigger, a notification, a drill, a dataset or a service. It may be invalid all the same.
 pub fn is_automation(source: &str) -> bool {
     let kind = with_large_stack(|| document::parse(source).ok().map(|document| header::kind(&document)));
-    matches!(kind, Ok(Some(Kind::Trigger | Kind::Notification | Kind::Drill | Kind::Dataset)))
+    matches!(kind, Ok(Some(kind)) if Kind::AUTOMATIONS.contains(&kind))
 }
 
-/// Reads a trigger, a notification, a drill or a dataset. A notification can use the step templates in the catalogue.
+/// Reads a trigger, a notification, a drill, a dataset or a service. A notification can use the step templates in the catalogue.
 ///
 /// # Errors
 /// As [`check`].
 pub fn check_automation(source: &str, catalogue: &dyn Catalogue) -> Result<Automation, Vec<Problem>> {
-    match read(source, &[Kind::Trigger, Kind::Notification, Kind::Drill, Kind::Dataset], Some(catalogue))? {
+    match read(source, &Kind::AUTOMATIONS, Some(catalogue))? {
         Content::Automation(automation) => Ok(automation),
         Content::Document(_) => Err(internal_error()),
     }

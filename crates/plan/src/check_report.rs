@@ -75,7 +75,7 @@ impl CheckReport {
         append(&mut self.findings, file, findings);
     }
 
-    /// Adds a trigger, a notification, a drill or a dataset, with the findings of its review.
+    /// Adds a trigger, a notification, a drill, a dataset or a service, with the findings of its review.
     pub fn add_automation(
         &mut self,
         file: &str,
@@ -87,6 +87,7 @@ impl CheckReport {
             Ok(Automation::Notification(notification)) => ("Notification", notification.about.name),
             Ok(Automation::Drill(drill)) => ("Drill", drill.about.name),
             Ok(Automation::Dataset(dataset)) => ("Dataset", dataset.about.name),
+            Ok(Automation::Service(service)) => ("Service", service.about.name),
             Err(problems) => return self.add_invalid(file, problems),
         };
         self.files.push(CheckedFile { findings: findings.len(), ..valid(file, kind, name) });

@@ -3,16 +3,17 @@
 use std::fmt::Write;
 
 use crate::fault::shortened;
-use crate::keys::{DATASET, DRILL, Key, NOTIFICATION, Object, PLAN, STEP_TEMPLATE, Shape, TRIGGER};
+use crate::keys::{DATASET, DRILL, Key, NOTIFICATION, Object, PLAN, SERVICE, STEP_TEMPLATE, Shape, TRIGGER};
 
 /// The kinds of files.
-static KINDS: [(&str, &Object); 6] = [
+static KINDS: [(&str, &Object); 7] = [
     ("Plan", &PLAN),
     ("StepTemplate", &STEP_TEMPLATE),
     ("Trigger", &TRIGGER),
     ("Notification", &NOTIFICATION),
     ("Drill", &DRILL),
     ("Dataset", &DATASET),
+    ("Service", &SERVICE),
 ];
 
 /// Explains a field of a plan file and its values, such as `spec.steps.retry`. The path may begin with the kind of

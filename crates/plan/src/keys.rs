@@ -9,6 +9,7 @@ mod kinds;
 mod native;
 mod people;
 mod ready;
+mod service;
 mod step;
 mod synonyms;
 mod work;
@@ -26,6 +27,7 @@ pub(crate) use kinds::{BARRIER, CHILD, FOR_EACH, IN_MODE, ON_FAILURE, VARIANT};
 pub(crate) use native::{DNS, FAULT, HAPROXY, HTTP, POSTGRES, SECRET_COMMAND};
 pub(crate) use people::{APPROVAL, MANUAL};
 pub(crate) use ready::{READY_CHECK, READY_SETTINGS};
+pub(crate) use service::{SERVICE, SERVICE_CHANGE, SERVICE_CHECK, SERVICE_LIMITS, SERVICE_SPEC};
 pub(crate) use step::STEP;
 pub(crate) use work::{PROBE, RETRY, UNDO, UNTIL, WAIT};
 

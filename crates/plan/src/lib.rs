@@ -14,17 +14,18 @@
 //! | What is allowed, but can do harm? | [`review()`] |
 //! | What does `--strict` find? | `review/codes` lists the findings; the rules are in `review/safety` and its siblings |
 //! | How does a file accept a finding? | `review/accepted` |
-//! | How are triggers, drills, notifications and datasets read? | `check/automation` |
+//! | How are triggers, drills, notifications, datasets and services read? | `check/automation` |
 //! | How is a problem printed, and where does "did you mean" come from? | [`problem`]; `nearest`, `keys/synonyms` |
 //! | What does the log store, and since which cluster version? | [`plan`], [`automation`], [`stored`], [`since`] |
 //! | Which copy of a dataset does a plan promote, and how often is it measured? | [`dataset`] |
+//! | What is a service, and which defaults does it supply? | [`service`] |
 //! | When does a drill start, in its time zone? | [`schedule`] |
 //! | Which parameters may a run have? | [`params`]; [`rule`] for rules between them, [`open_number`] for numbers that come from them |
 //! | What do conditions and `${…}` mean? | [`expression`] (CEL with limits), [`mod@reference`] |
 //! | In which order can steps run, and which path is the longest? | [`graph`] |
 //! | Which steps act on the host of their agent? Which need a region? | `reach`, `regions` |
 //! | Is a plan checked for readiness, and how often? Which programs does a script need? | [`ready`], `shell/programs` |
-//! | Which step templates and patterns are built in? | `catalogue` (see [`template`]), `patterns` |
+//! | Which step templates, patterns and kits are built in? | `catalogue` (see [`template`]), `patterns`, `kits` |
 //! | What does an agent do without a program? | [`native`] |
 //! | How are plans shown and compared? | [`draw()`], [`entries()`], [`diff()`] |
 //! | When does `--strict` fail? | `verdict` in the command line's `commands/plan/check` |
@@ -44,6 +45,7 @@ pub mod expression;
 mod fault;
 pub mod graph;
 mod keys;
+mod kits;
 pub mod native;
 mod nearest;
 pub mod open_number;
@@ -59,6 +61,7 @@ mod review;
 pub mod rule;
 pub mod schedule;
 mod schema;
+pub mod service;
 pub mod shell;
 pub mod signal_value;
 pub mod since;
@@ -82,6 +85,7 @@ pub use draw::{Format, draw, draw_run, draw_with_status};
 pub use entries::{PlanField, entries};
 pub use explain::{explain, key_paths};
 pub use fault::Fault;
+pub use kits::{FilledKit, KITS, Kit, KitFile};
 pub use patterns::{PATTERNS, PlanPattern};
 pub use plan::Plan;
 pub use problem::Problem;

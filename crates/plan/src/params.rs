@@ -13,6 +13,7 @@ use crate::reference::Missing;
 use crate::rule::Rule;
 use crate::since::Rules;
 use crate::stored::NEWEST;
+use crate::service::ServiceDefault;
 
 pub use default::ParamScope;
 
@@ -102,10 +103,7 @@ impl Plan {
             // The parameter that this default refers to has been reported already.
             let Ok(value) = value else { continue };
             match value.map(|value| param.normalize(&value, version)) {
-                None => problems.push((
-                    Some(param.name.as_str()),
-                    format!("parameter `{0}` has no default and must be given: `--param {0}=…`", param.name),
-                )),
+                None => problems.push((Some(param.name.as_str()), param.describe_missing_value())),
                 Some(Ok(value)) => drop(values.insert(param.name.clone(), value)),
                 Some(Err(problem)) => problems.push((None, problem)),
             }
@@ -153,13 +151,29 @@ impl Param {
         values: &BTreeMap<String, String>,
         version: u32,
     ) -> Result<Option<String>, Missing> {
-        let Some(default) = &self.default else { return Ok(None) };
+        let Some(default) = self.default.as_ref().filter(|_| self.service_default().is_none()) else {
+            return Ok(None);
+        };
+        if let Some(choice) = default::Choice::parse(default, above).filter(|_| Rules::of(version).chooses_defaults()) {
+            return choice.value(above, values);
+        }
         let known = |name: &str| above.iter().any(|param| param.name == name);
         match default::parse_with_params(default, known).filter(|_| Rules::of(version).has_parameter_syntax())
         {
             // No type takes a value of that length, so the start is enough to refuse it.
             Some(open) => open.render_start(&ParamScope(values), 2 * check::MAX_VALUE_BYTES).map(Some),
             None => Ok(Some(default.clone())),
+        }
+    }
+
+    fn describe_missing_value(&self) -> String {
+        let name = &self.name;
+        match self.service_default() {
+            None => format!("parameter `{name}` has no default and must be given: `--param {name}=…`"),
+            Some(ServiceDefault { service, side }) => format!(
+                "parameter `{name}` must be given, because no single {side} region of service `{service}` is known: \
+                 `--param {name}=…`"
+            ),
         }
     }
 

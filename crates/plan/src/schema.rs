@@ -4,7 +4,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::keys::{
-    DATASET, Key, Object, PERFORMED, PLAN, PROBE, STEP, STEP_TEMPLATE, Shape, TEMPLATE_SPEC, UNDO, UNTIL,
+    DATASET, Key, Object, PERFORMED, PLAN, PROBE, SERVICE, STEP, STEP_TEMPLATE, Shape, TEMPLATE_SPEC, UNDO, UNTIL,
     VARIANT,
 };
 
@@ -14,13 +14,14 @@ const DURATION: &str = "^([0-9]+(ms|s|m|h))+$";
 const PARAM: &str = r"^\$\{ *params\..+\}$";
 const REGION: &str = r"^[a-z0-9-]{1,63}$|\$\{.+\}";
 
-/// The schema (draft 2020-12) of plans, step templates and datasets. It has only the keys that this build supports, because
+/// The schema (draft 2020-12) of plans, step templates, datasets and services. It has only the keys that this build supports, because
 /// `check` refuses all others.
 pub fn schema() -> Value {
     let mut known = Map::new();
     define(&PLAN, &mut known);
     define(&STEP_TEMPLATE, &mut known);
     define(&DATASET, &mut known);
+    define(&SERVICE, &mut known);
     let has_kind = |kind: &str| json!({"properties": {"kind": {"const": kind}}, "required": ["kind"]});
     json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
@@ -28,7 +29,11 @@ pub fn schema() -> Value {
         "title": "Baton plan",
         "if": has_kind("StepTemplate"),
         "then": reference(&STEP_TEMPLATE),
-        "else": {"if": has_kind("Dataset"), "then": reference(&DATASET), "else": reference(&PLAN)},
+        "else": {
+            "if": has_kind("Dataset"),
+            "then": reference(&DATASET),
+            "else": {"if": has_kind("Service"), "then": reference(&SERVICE), "else": reference(&PLAN)},
+        },
         "$defs": known,
     })
 }

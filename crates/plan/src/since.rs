@@ -183,6 +183,8 @@ changes! {
     GUARDS = 4 => guards_steps;
     /// A fan-out that cannot succeed any more starts no further item.
     HALTED_FAN_OUTS = 4 => halts_fan_outs;
+    /// Services, and the steps, defaults and conditions that name them.
+    SERVICES = 4;
     /// A default can choose a parameter by the value of another one.
     CHOSEN_DEFAULTS = 4 => chooses_defaults;
     /// An ungraceful run does not wait for the absent agent of an optional step that only stops something.

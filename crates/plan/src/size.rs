@@ -91,7 +91,7 @@ impl Step {
         works.chain(bound.values().copied()).chain([around, shown]).fold(0, usize::saturating_add)
     }
 
-    /// The texts that name its region, its locks and its agents.
+    /// The texts that name its regions, its locks and its agents.
     pub fn names(&self) -> impl Iterator<Item = &Template> {
         let (labels, agent) = match self.agents.0.as_deref() {
             Some(AgentChoice::Labels(labels)) => (labels.as_slice(), None),
@@ -99,6 +99,7 @@ impl Step {
             None => (&[][..], None),
         };
         let agents = labels.iter().map(|(_, value)| value).chain(agent);
-        self.region.iter().chain(self.isolates.0.as_deref()).chain(&self.locks).chain(agents)
+        let sides = self.service_changes.0.iter().map(|change| &change.region);
+        self.region.iter().chain(self.isolates.0.as_deref()).chain(&self.locks).chain(agents).chain(sides)
     }
 }

@@ -248,6 +248,7 @@ fn read_automation(name: &str, source: &str) -> String {
             let schedule = drill.format_start();
             format!("{} {schedule} {:?}\n{}", drill.target, drill.stop_when, listed_entries(&drill.plan))
         }
+        Ok(Automation::Service(service)) => format!("{service:#?}\n"),
         Ok(Automation::Dataset(dataset)) => {
             let copies = dataset.copies.iter().map(|(region, copy)| {
                 let probe =

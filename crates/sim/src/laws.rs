@@ -1,4 +1,4 @@
-//! Checks the promises P1 to P8 and the invariants INV1 to INV9, with one file for each law. What the target recorded
+//! Checks the promises P1 to P9 and the invariants INV1 to INV9, with one file for each law. What the target recorded
 //! decides whether a step took effect.
 
 pub(crate) mod acknowledged;
@@ -14,6 +14,7 @@ mod order;
 mod quiescence;
 mod region;
 mod replay;
+mod services;
 mod timeline;
 mod tokens;
 
@@ -54,6 +55,7 @@ pub(crate) struct LawState {
     /// were.
     pub(crate) effects_before_restore: Option<usize>,
     tokens: u64,
+    sides: services::Sides,
 }
 
 impl LawState {
@@ -111,6 +113,7 @@ pub(crate) fn on_effect(world: &mut World, effect: &Effect) {
     tokens::check(world, effect);
     region::check(world, effect);
     drills::check(world, effect);
+    services::check(world, effect);
 }
 
 /// Checks the laws when everything has ended.

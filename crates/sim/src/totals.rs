@@ -23,6 +23,8 @@ pub struct Totals {
     pub doubts: u64,
     /// Runs that were active when the cluster version was raised.
     pub upgraded_runs: u64,
+    /// Effects on a service whose limits were checked.
+    pub service_changes: u64,
 }
 
 impl Totals {
@@ -39,6 +41,7 @@ impl Totals {
         self.runs += other.runs;
         self.doubts += other.doubts;
         self.upgraded_runs += other.upgraded_runs;
+        self.service_changes += other.service_changes;
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::{fs, thread};
 
 use baton_plan::stored::NEWEST;
-use baton_sim::script::{FIRST_SEED_WITH_BUSY_PEOPLE, FIRST_SEED_WITH_UPGRADES};
+use baton_sim::script::{FIRST_SEED_WITH_BUSY_PEOPLE, FIRST_SEED_WITH_SERVICES, FIRST_SEED_WITH_UPGRADES};
 use baton_sim::{Script, Summary, generate, play, play_range, shrink};
 
 const SCHEDULES: u64 = 10_000;
@@ -60,6 +60,15 @@ fn no_law_is_broken_when_people_decide_at_any_moment() {
         panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
     }
     assert_eq!(summary.totals.schedules, 500);
+}
+
+#[test]
+fn no_law_is_broken_when_steps_change_a_service() {
+    let summary = play_range(FIRST_SEED_WITH_SERVICES..FIRST_SEED_WITH_SERVICES + 300, None, 1);
+    if let Some((seed, violation)) = summary.violations.first() {
+        panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
+    }
+    assert!(summary.totals.service_changes >= 300, "only {} changes were checked", summary.totals.service_changes);
 }
 
 /// A seed always gives the same trace, byte for byte.

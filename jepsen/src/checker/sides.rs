@@ -4,13 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Evidence, Verdict};
+use crate::workload::services::{SERVICE, SIDES};
 
 const MOVES: &str = "teams-move-";
 
 pub(super) fn check(evidence: &Evidence) -> Verdict {
     let moves = evidence.runs().filter_map(|run| {
         let (from, to) = (run.params.get("from")?.as_str(), run.params.get("to")?.as_str());
-        Some((&*run.run, (run.plan.strip_prefix(MOVES)?, from, to)))
+        let home = if run.plan == SERVICE { SIDES[0] } else { run.plan.strip_prefix(MOVES)? };
+        Some((&*run.run, (&*run.plan, home, from, to)))
     });
     let moves: BTreeMap<_, _> = moves.collect();
     let mut effects: Vec<_> = evidence.witness.iter().filter(|line| line.what == "applied").collect();
@@ -18,20 +20,21 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
     let mut open = BTreeMap::<&str, BTreeSet<&str>>::new();
     let (mut findings, mut opened) = (Vec::new(), 0);
     for line in effects {
-        let Some((service, from, to)) = moves.get(&*line.run) else { continue };
-        // Each service is named after its home, where it is at first.
-        let sides = open.entry(service).or_insert_with(|| BTreeSet::from([*service]));
-        match &*line.step {
-            "stop" | "isolate" => drop(sides.remove(from)),
-            "promote" => {
-                opened += 1;
-                sides.insert(to);
-                if sides.len() > 1 {
-                    findings
-                        .push(format!("{} opened {to} for {service}, and it is open in {sides:?}", line.run));
-                }
-            }
-            _ => {}
+        let Some((service, home, from, to)) = moves.get(&*line.run) else { continue };
+        let sides = open.entry(service).or_insert_with(|| BTreeSet::from([*home]));
+        let (side, opens) = match &*line.step {
+            "stop" | "isolate" => (from, false),
+            "promote" => (to, true),
+            _ => continue,
+        };
+        if opens == (line.direction == "undo") {
+            sides.remove(side);
+            continue;
+        }
+        opened += 1;
+        sides.insert(side);
+        if sides.len() > 1 {
+            findings.push(format!("{} opened {side} for {service}, and it is open in {sides:?}", line.run));
         }
     }
     Verdict::from_findings(format!("{} services, opened {opened} times", open.len()), findings)
@@ -57,5 +60,6 @@ mod tests {
         assert_eq!(valid("1 applied r/isolate 7\n2 applied r/promote 8"), Valid::True);
         assert_eq!(valid("1 applied r/promote 8\n2 applied r/isolate 7"), Valid::False);
         assert_eq!(valid("1 applied r/promote 8"), Valid::False);
+        assert_eq!(valid("1 applied r/stop 7\n2 applied r/promote 8\n3 applied r/undo:stop 9"), Valid::False);
     }
 }

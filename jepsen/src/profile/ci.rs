@@ -22,7 +22,7 @@ const TESTS: [Scenario; 7] = [
     ),
     PARTITION,
     ("ci-power", "effects,registers,limits", "power,disk", 42),
-    ("ci-pause", "effects,races,limits,registers", "pause,restart,clock", 42),
+    ("ci-pause", "effects,races,limits,registers,services", "pause,restart,clock", 42),
     ("ci-region", "isolation,effects", "region/killed,region/cut,region/half-heard", 50),
     ("ci-teams", "teams", "region/killed/with-another,region/cut,region/restarted/leader-killed", 38),
 ];

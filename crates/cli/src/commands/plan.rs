@@ -24,10 +24,11 @@ use crate::plans::plan_file::{Drawing, load_checked, load_plan, split_version};
 /// Subcommands of `baton plan`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Create a plan file from a built-in pattern, or list the patterns
+    /// Create a plan from a built-in pattern or a directory from a kit, or list both
     ///
     /// The new plan passes `plan check --strict`. It is named after the file, and you are its owner. The command prints
-    /// its parameters, and which of them still need a value. No cluster is needed.
+    /// its parameters, and which of them still need a value. A kit has every file for one service, and the command
+    /// prints how to register them. No cluster is needed.
     ///
     /// Example: baton plan new --from postgres-failover --param standby-host=db.west orders.yaml
     New(new::NewArgs),

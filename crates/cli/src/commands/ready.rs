@@ -8,7 +8,7 @@ use crate::output;
 /// Flags of `baton ready`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ReadyArgs {
-    /// A registered plan [default: all with `objectives.rto` or `spec.ready`]
+    /// A registered plan [default: the recoveries of all services, and all plans with `objectives.rto` or `spec.ready`]
     plan: Option<String>,
     /// A parameter of the plan; may be repeated. With certificates, this requires the role `operator`
     #[arg(long = "param", value_name = "K=V", value_parser = parse_key_value)]
@@ -16,7 +16,7 @@ pub(crate) struct ReadyArgs {
     /// Assume that this region is lost [default: the region that each plan recovers from]
     #[arg(long, value_name = "REGION")]
     if_lost: Option<String>,
-    /// Exit with 3 unless all plans are ready
+    /// Exit with 3 unless all services and plans are ready
     #[arg(long)]
     strict: bool,
     /// Check nothing, and show the recorded results from any coordinator, even without a leader
@@ -31,6 +31,10 @@ pub(crate) async fn run(arguments: ReadyArgs) -> Result<Exit, Failure> {
     let (client, params) = (query.connection.client()?, collect_params(&given)?);
     let list = client.get_readiness(plan.as_deref(), params, if_lost.as_deref(), stale).await?;
     output::print(&list, query.output)?;
-    let are_ready = list.plans.iter().all(|plan| plan.ready == Some(true));
+    let are_ready = list
+        .plans
+        .iter()
+        .chain(list.services.iter().map(|one| &one.recovery))
+        .all(|plan| plan.ready == Some(true));
     Ok(if strict && !are_ready { Exit::InvalidPlan } else { Exit::Done })
 }

@@ -1,8 +1,8 @@
-//! The readiness of plans: one row for each, followed by what was found and the commands that help.
+//! The readiness of services and plans: one row for each, followed by what was found and the commands that help.
 
 use std::fmt::Write as _;
 
-use baton_client::view::{DataLoss, PlanReadiness, ReadinessList, ReadinessProblem};
+use baton_client::view::{DataLoss, PlanReadiness, ReadinessList, ReadinessProblem, ServiceReadiness};
 use owo_colors::{OwoColorize, Style};
 
 use super::{Cell, Table, printable, span};
@@ -14,27 +14,54 @@ const MAX_LISTED: usize = 3;
 
 impl Data for ReadinessList {
     fn table(&self) -> String {
-        if self.plans.is_empty() {
+        if self.plans.is_empty() && self.services.is_empty() {
             return "No plan has `objectives.rto` or `spec.ready`. `baton ready PLAN` checks any plan.\n"
                 .into();
         }
-        let mut table = Table::new(&["PLAN", "IF LOST", "READY", "OVER IN", "WOULD LOSE", "IN THE WAY"]);
-        self.plans.iter().for_each(|plan| table.row(row(plan)));
-        let mut details = String::new();
-        let limit = if self.plans.len() == 1 { usize::MAX } else { MAX_LISTED };
-        for plan in &self.plans {
+        let recoveries = self.services.iter().map(|one| &one.recovery);
+        let is_shown = |plan: &&PlanReadiness| {
+            recoveries
+                .clone()
+                .any(|one| (&one.plan, &one.if_lost, one.ready) == (&plan.plan, &plan.if_lost, plan.ready))
+        };
+        let plans: Vec<_> = self.plans.iter().filter(|plan| !is_shown(plan)).collect();
+        let mut of_services =
+            Table::new(&["SERVICE", "IF LOST", "PLAN", "READY", "OVER IN", "WOULD LOSE", "IN THE WAY"]);
+        for one in &self.services {
+            let [plan, region, ready, takes, losses, obstacle] = row(&one.recovery);
+            let plan = if one.recovery.plan.is_empty() { Cell::from(NOTHING) } else { plan };
+            of_services.row([Cell::from(&one.service), region, plan, ready, takes, losses, obstacle]);
+        }
+        let mut of_plans = Table::new(&["PLAN", "IF LOST", "READY", "OVER IN", "WOULD LOSE", "IN THE WAY"]);
+        plans.iter().for_each(|plan| of_plans.row(row(plan)));
+        let mut details = Vec::new();
+        let limit = if self.services.len() + plans.len() == 1 { usize::MAX } else { MAX_LISTED };
+        let of_service = self.services.iter().map(|ServiceReadiness { service, recovery, .. }| {
+            (if recovery.plan.is_empty() { service } else { &recovery.plan }, recovery)
+        });
+        for (subject, plan) in of_service.chain(plans.iter().map(|plan| (&plan.plan, *plan))) {
             let problems = plan.problems.iter().map(|problem| (problem, false));
             let findings: Vec<_> =
                 problems.chain(plan.warnings.iter().map(|warning| (warning, true))).collect();
-            for (problem, is_warning) in findings.iter().take(limit) {
-                details += &finding(&format!("{}: ", plan.plan), problem, *is_warning);
-            }
+            let listed = findings.iter().take(limit);
+            let mut text: String = listed
+                .map(|(problem, is_warning)| finding(&format!("{subject}: "), problem, *is_warning))
+                .collect();
             if let more @ 1.. = findings.len().saturating_sub(limit) {
-                let _ = writeln!(details, "  and {more} more, which are shown if you name the plan");
+                let _ = writeln!(text, "  and {more} more, which are shown if you name the plan");
+            }
+            // The regions of a service often have the same findings.
+            if details.last() != Some(&text) {
+                details.push(text);
             }
         }
         details.extend(self.warnings.iter().map(|warning| finding("", warning, true)));
-        table.text() + if details.is_empty() { "" } else { "\n" } + &details
+        let parts = [
+            (!self.services.is_empty()).then(|| of_services.text()),
+            (!plans.is_empty()).then(|| of_plans.text()),
+            Some(details.concat()).filter(|details| !details.is_empty()),
+        ];
+        Vec::from_iter(parts.into_iter().flatten()).join("\n")
     }
 
     fn names(&self) -> Vec<String> {
@@ -42,7 +69,7 @@ impl Data for ReadinessList {
     }
 }
 
-fn row(plan: &PlanReadiness) -> [Cell; 6] {
+pub(super) fn row(plan: &PlanReadiness) -> [Cell; 6] {
     let ready = match plan.ready {
         Some(true) => Cell::new("yes", Style::new().green()),
         Some(false) => Cell::new("no", Style::new().red().bold()),
@@ -58,7 +85,7 @@ fn row(plan: &PlanReadiness) -> [Cell; 6] {
     [Cell::from(&plan.plan), cell(plan.if_lost.clone()), ready, cell(takes), cell(losses), cell(obstacle)]
 }
 
-fn finding(subject: &str, problem: &ReadinessProblem, is_warning: bool) -> String {
+pub(super) fn finding(subject: &str, problem: &ReadinessProblem, is_warning: bool) -> String {
     let label = if is_warning { "warning".yellow().to_string() } else { "problem".red().to_string() };
     format!("{label}: {subject}{}\n  next: {}\n", printable(&problem.summary()), printable(&problem.next))
 }

@@ -89,3 +89,41 @@ fn a_run_that_waits_for_a_person_does_not_stop_the_checks_of_other_plans() {
     cluster.plan("shop", &format!("  objectives: {{rto: 1h}}\n  steps: [{step}]\n"));
     wait_for_problem(&cluster, Some("no-such-tool is not installed"));
 }
+
+#[test]
+fn a_service_is_checked_for_the_loss_of_the_region_in_which_it_is_active() {
+    let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SLOW_ELECTIONS);
+    let service = "{apiVersion: baton/v1, kind: Service, metadata: {name: shop}, \
+        spec: {regions: [east, west], active: [east], limits: {atMost: 1}}}";
+    cluster.register("service", "shop", service);
+    let refused = cluster.baton(&["ready", "--strict"]).with_code(3);
+    assert!(refused.stdout.contains("no plan would move shop out of east"), "{}", refused.stdout);
+
+    let spec = r#"  ready: {every: 1s}
+  params:
+    from: {type: region, default: "${services.shop.active}"}
+    to: {type: region, default: "${services.shop.standby}"}
+  steps:
+    - {name: fence, region: "${params.to}", deactivates: {service: shop, region: "${params.from}"}, idempotent: true, command: 'true'}
+    - name: promote
+      needs: [fence]
+      region: ${params.to}
+      activates: shop
+      idempotent: true
+      command: 'true'
+      ready: {command: 'test $BATON_REGION = west'}
+"#;
+    cluster.plan("move", spec);
+    let recorded = || cluster.json(&["service", "show", "shop"])["if_lost"].clone();
+    cluster.wait_until("the first result", || recorded()["east"]["ready"] == true);
+    assert!(recorded()["east"]["p50_ms"].is_u64());
+    cluster.baton(&["plan", "simulate", "move", "--draws", "10"]).success();
+
+    cluster.wait_for_run(&cluster.run("move"), "succeeded");
+    cluster.wait_until("the result for the way back", || recorded()["west"]["ready"] == false);
+    let row = &cluster.json(&["ready"])["services"][0];
+    assert_eq!([&row["service"], &row["if_lost"], &row["plan"]], ["shop", "west", "move"]);
+    assert_eq!(row["problems"][0]["agent"], "e1");
+    let runbook = cluster.baton(&["plan", "runbook", "move"]).success().stdout;
+    assert!(runbook.contains("baton service set shop east active"), "{runbook}");
+}

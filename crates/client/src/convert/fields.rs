@@ -121,7 +121,8 @@ views! {
     PromotionView => Promotion { data, from, to, loss_ms, objective_ms }
 
     // Readiness
-    ReadinessList => ReadinessList { plans, warnings }
+    ReadinessList => ReadinessList { plans, warnings, services }
+    ServiceReadiness => ServiceReadiness { service; recovery: view(wire.recovery.unwrap_or_default()) }
     PlanReadiness => PlanReadiness {
         plan, if_lost, ready, p50_ms, p90_ms, objective_ms, loss, problems, warnings, checked_at = checked_at_ms,
     }

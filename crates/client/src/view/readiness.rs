@@ -12,6 +12,19 @@ pub struct ReadinessList {
     pub plans: Vec<PlanReadiness>,
     /// What is wrong with the cluster, but would not stop a recovery.
     pub warnings: Vec<ReadinessProblem>,
+    /// Each service with each region in which it is active, worst first. Empty if a plan or parameters were given.
+    pub services: Vec<ServiceReadiness>,
+}
+
+/// Whether a service would survive the loss of one region.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ServiceReadiness {
+    /// Its name.
+    pub service: String,
+    /// Its recovery. `plan` is empty if no plan would move the service.
+    #[serde(flatten)]
+    pub recovery: PlanReadiness,
 }
 
 /// Whether a plan would work now.

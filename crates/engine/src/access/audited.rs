@@ -72,6 +72,10 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         Command::SwitchAutomation { request, off, reason } => {
             (request, "switch automation", if *off { "off" } else { "on" }.to_owned(), reason.as_str())
         }
+        Command::SetService { request, service, region, active, reason } => {
+            let state = if *active { "active" } else { "inactive" };
+            (request, "set service", format!("{service} in {region}: {state}"), reason.as_str())
+        }
         Command::ChangeAccess { request, change } => {
             let (what, about) = access(change);
             (request, what, about, "")
@@ -116,6 +120,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::ObserveRegions { .. }
         | Command::ReceiveSignal { .. }
         | Command::RecordCopy { .. }
+        | Command::RecordServiceCheck { .. }
         | Command::RecordForecast { .. }
         | Command::RecordReadiness { .. }
         | Command::WarnOfMiss { .. } => return None,

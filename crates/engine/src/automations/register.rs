@@ -49,6 +49,10 @@ impl State {
                 self.register_dataset(at, dataset);
                 None
             }
+            Automation::Service(service) => {
+                self.register_service(service)?;
+                None
+            }
             Automation::Drill(drill) => {
                 self.check_drill(drill)?;
                 Some((PlanKind::Drill, Plan::clone(&drill.plan)))

@@ -180,7 +180,7 @@ impl Automations {
             Automation::Drill(drill) => Some(drill.target.clone()),
             Automation::Trigger(trigger) => Some(trigger.then.plan.clone()),
             Automation::Notification(told) if told.plans.len() == 1 => told.plans.first().cloned(),
-            Automation::Notification(_) | Automation::Dataset(_) => None,
+            Automation::Notification(_) | Automation::Dataset(_) | Automation::Service(_) => None,
         }
     }
 

@@ -28,6 +28,12 @@ impl State {
         if kind == Kind::Dataset && change == AutomationChange::Delete {
             self.automations.datasets.remove(name);
         }
+        if kind == Kind::Service {
+            if change != AutomationChange::Delete {
+                return Err(Rejection::Invalid("a service cannot be enabled or disabled; change its file, or delete it".into()));
+            }
+            self.delete_service(name)?;
+        }
         let disabled_by = DisabledBy { operator: request.operator.clone(), reason: reason.to_owned(), at };
         match change {
             AutomationChange::Delete => drop(self.automations.by_name.remove(&place)),

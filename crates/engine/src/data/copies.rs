@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_plan::Automation;
 use baton_plan::automation::Kind;
-use baton_plan::dataset::{CopyMethod, DataCopy, Dataset};
+use baton_plan::dataset::{CopyMethod, DataCopy, Dataset, RecoveredData};
 use baton_plan::duration::format;
 use baton_plan::expression::CopyFacts;
 use baton_plan::plan::Plan;
@@ -122,6 +122,23 @@ impl State {
         silent_ms.or_else(|| Some(self.lost.get(region)?.at.stamp.wall_ms))
     }
 
+    /// The datasets that a plan moves without listing them, because it activates their service.
+    fn data_of_services(&self, plan: &Plan) -> Vec<RecoveredData> {
+        let mut found: Vec<RecoveredData> = Vec::new();
+        for (index, step) in plan.steps.iter().enumerate() {
+            let activated = step.service_changes.0.iter().filter(|change| change.activates);
+            for name in activated
+                .filter_map(|change| self.service(&change.service))
+                .flat_map(|(service, _)| &service.data)
+            {
+                if !plan.data.0.iter().chain(&found).any(|data| data.name == *name) {
+                    found.push(RecoveredData { name: name.clone(), step: Some(index) });
+                }
+            }
+        }
+        found
+    }
+
     /// What a run of a plan with these parameters would lose if it started now, after the loss of the region `if_lost`.
     pub fn data_risk(
         &self,
@@ -131,7 +148,7 @@ impl State {
         now_wall_ms: i64,
     ) -> DataRisk {
         let mut risk = DataRisk::default();
-        for data in &plan.data.0 {
+        for data in plan.data.0.iter().cloned().chain(self.data_of_services(plan)) {
             let name = &data.name;
             let Some((dataset, state)) = self.dataset(name) else {
                 let what = format!("dataset {name} is not registered");

@@ -6,13 +6,16 @@ use std::sync::Arc;
 use baton_plan::automation::NotificationEvent;
 use baton_plan::dataset::{Dataset, RecoveredData};
 use baton_plan::plan::Action;
+use baton_plan::service::lock_of_service;
 
+use crate::data::copies::CopyRef;
 use crate::data::state::{CopyState, DatasetState, Promotion};
-use crate::log::{Answer, Event, Moment, Reply, RunStatus};
+use crate::log::{Answer, Direction, Event, Moment, Reply, RunStatus};
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::state::State;
 use crate::triggers::notify::NotificationMessage;
+use crate::services::state::{Activation, Activity, Doubt};
 
 impl State {
     /// Prepares for a new or changed file. A home that a run has moved stays, unless the file names another one than before.
@@ -77,12 +80,72 @@ impl State {
     }
 
     fn is_being_promoted(&self, name: &str) -> bool {
+        self.is_being_activated(name) ||
         self.active.iter().filter_map(|id| self.runs.get(id)).any(|run| {
             let is_open =
                 |frame: usize, step: usize| run.steps[run.frames[frame].first + step].status.is_open();
             self.recovered_by(run)
                 .any(|(frame, data)| data.name == name && data.step.is_some_and(|step| is_open(frame, step)))
         })
+    }
+
+    /// Whether a step is changing the service of a dataset outside of the dataset's home.
+    fn is_being_activated(&self, name: &str) -> bool {
+        let found = self.service_of(name).and_then(|service| self.service(service)).zip(self.dataset(name));
+        found.is_some_and(|((_, record), (_, data))| {
+            record.sides.iter().any(|(region, side)| {
+                let Activity::Unknown(Doubt::Attempt { run, step, .. }) = &side.activity else { return false };
+                let run = self.runs.get(run).filter(|run| !run.status.has_ended() && *region != data.home);
+                run.is_some_and(|run| run.steps[*step].status.is_open())
+            })
+        })
+    }
+
+    /// Moves the datasets of each service that has become active outside of their home, unless it is active there too.
+    pub(crate) fn follow_activations(&mut self, at: Moment) {
+        for Activation { service, region, by } in std::mem::take(&mut *self.services.activations) {
+            for data in self.service(&service).map(|(service, _)| service.data.clone()).unwrap_or_default() {
+                let Some((dataset, state)) = self.dataset(&data) else { continue };
+                let home = self.services.side(&service, &state.home).map(|side| self.regions().activity(&state.home, side));
+                if home == Some(&Activity::Active) || !dataset.copies.contains_key(&region) && dataset.home != region {
+                    continue;
+                }
+                let Some((run, step)) = by.as_ref().and_then(|(run, step)| Some((self.runs.get(run)?, *step))) else {
+                    self.automations.datasets.insert(data, Arc::new(unmeasured(at, &region, None)));
+                    continue;
+                };
+                let began = run.steps[step].times().0.filter(|_| run.steps[step].direction == Direction::Do);
+                let copy = self.copy(&data, &region).zip(began);
+                let promotion = Promotion {
+                    from: state.home.clone(),
+                    to: region.clone(),
+                    loss_ms: copy.and_then(|(copy, began)| self.promotion_loss_ms(run, &copy, began.wall_ms)),
+                    objective_ms: dataset.objective_ms(&scope::version(run, &self.plans, run.steps[step].origin.frame).plan),
+                    data,
+                };
+                self.move_home(at, &run.id.clone(), promotion);
+            }
+        }
+    }
+
+    /// What a promotion loses. A measurement counts the time since a clean stop as lost, so a step can prove that nothing is.
+    fn promotion_loss_ms(&self, run: &Run, copy: &CopyRef<'_>, began_wall_ms: i64) -> Option<u64> {
+        let beside = run.steps.iter().filter(|step| step.region.as_deref() == Some(copy.region));
+        let mut proofs = beside.filter_map(|step| step.outputs.get("nothing_lost")).peekable();
+        // A run may promote several databases, and a proof does not name its dataset.
+        let is_only = self.recovered_by(run).all(|(_, data)| data.name == copy.dataset.about.name)
+            && run.promotions.is_empty();
+        let is_proven = is_only && proofs.peek().is_some() && proofs.all(|proof| proof == "true");
+        if is_proven && self.rules().accepts_proven_copies() { Some(0) } else { copy.status(began_wall_ms).loss_ms }
+    }
+
+    fn move_home(&mut self, at: Moment, run: &str, promotion: Promotion) {
+        let Promotion { data, from, to, loss_ms, objective_ms } = promotion.clone();
+        self.automations.datasets.insert(data.clone(), Arc::new(unmeasured(at, &to, Some(run))));
+        self.transition(at, run, |transition| {
+            transition.run.promotions.push(promotion);
+            transition.record(Event::DataMoved { data, from, to, loss_ms, objective_ms });
+        });
     }
 
     /// Moves the home of each dataset whose promotion this entry has completed or undone.
@@ -95,19 +158,17 @@ impl State {
             let moves =
                 self.recovered_by(run).filter_map(|(frame, data)| self.find_move(at, run, frame, data));
             for promotion in moves.collect::<Vec<_>>() {
-                let Promotion { data, from, to, loss_ms, objective_ms } = promotion.clone();
-                let state = unmeasured(at, &to, Some(&id));
-                self.automations.datasets.insert(data.clone(), Arc::new(state));
-                self.transition(at, &id, |transition| {
-                    transition.run.promotions.push(promotion);
-                    transition.record(Event::DataMoved { data, from, to, loss_ms, objective_ms });
-                });
+                self.move_home(at, &id, promotion);
             }
         }
     }
 
     fn find_move(&self, at: Moment, run: &Run, frame: usize, data: &RecoveredData) -> Option<Promotion> {
         let (dataset, state) = self.dataset(&data.name)?;
+        // The dataset of a service moves with its activation instead.
+        if self.service_of(&data.name).is_some_and(|service| run.locks.contains(&lock_of_service(service))) {
+            return None;
+        }
         let plan = &scope::version(run, &self.plans, frame).plan;
         let own_step = data.step.map(|step| run.frames[frame].first + step);
         let name = own_step.or(run.frames[frame].parent).map(|index| scope::name(run, &self.plans, index));
@@ -121,7 +182,7 @@ impl State {
         let (to, loss_ms) = if has_succeeded {
             let to = dataset.target(&state.home, plan, data.step, &run.frames[frame].params)?;
             let began = own_step.and_then(|index| run.steps[index].times().0).unwrap_or(at.stamp);
-            let loss_ms = self.copy(&data.name, &to)?.status(began.wall_ms).loss_ms;
+            let loss_ms = self.promotion_loss_ms(run, &self.copy(&data.name, &to)?, began.wall_ms);
             (to, loss_ms)
         } else {
             // An undo that does nothing leaves the promoted copy in place.

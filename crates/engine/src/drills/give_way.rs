@@ -85,7 +85,9 @@ impl Transition<'_> {
 
     /// Nothing in the region can act any more, or the region is silent and the real run isolates it.
     fn is_given_up(&mut self, region: &str) -> bool {
-        if self.lost.contains_key(region) {
+        let is_left = self.run.yields_to_real_run.as_ref().is_some_and(|regions| regions.contains(region));
+        let is_isolated = || self.rules.guards_steps() && self.contacts.isolated.keys().any(|(other, _)| other == region);
+        if self.lost.contains_key(region) || is_left && is_isolated() {
             return true;
         }
         let loss = (0..self.run.frames.len()).find_map(|frame| self.version(frame).plan.region_loss.0);
@@ -96,8 +98,6 @@ impl Transition<'_> {
             self.alarm_at(from_ms);
             return false;
         }
-        let is_isolated =
-            self.run.yields_to_real_run.as_ref().is_some_and(|regions| regions.contains(region));
-        is_isolated && !self.agents.has_live_in(region)
+        is_left && !self.agents.has_live_in(region)
     }
 }

@@ -47,7 +47,9 @@ impl State {
         };
         let (_, _, expression) = pending.filter(|(_, awaited, _)| *awaited == subject)?;
         let step = scope::name(run, plans, index);
-        let facts = facts(&RunScope { run, plans, index }, subject, self.rules());
+        let mut facts = facts(&RunScope { run, plans, index }, subject, self.rules());
+        let read = self.service_names().filter(|name| expression.reads(&["services", name]) == Some(true));
+        facts.services = read.filter_map(|name| Some((name.to_owned(), self.service_facts(name)?))).collect();
         Some(Evaluation { run: id.to_owned(), step, subject, expression, facts })
     }
 }
@@ -162,5 +164,6 @@ fn facts(scope: &RunScope<'_>, subject: Subject, rules: Rules) -> Facts {
         item: run.item(index).map(str::to_owned),
         // The leader measures copies before it evaluates a condition that reads them.
         data: BTreeMap::new(),
+        services: BTreeMap::new(),
     }
 }

@@ -84,7 +84,7 @@ impl Transition<'_> {
             return !self.run.unattended || self.lost.contains_key(region);
         }
         let since = self.facts_known_from(region);
-        let is_current = |lost: &Lost| lost.isolated_by.is_none() || lost.at.index > since;
+        let is_current = |lost: &Lost| self.contacts.is_still_declared(region, lost) || lost.at.index > since;
         self.run.drill
             || self.run.confirmed_at.is_some_and(|index| index > since)
             || self.lost.get(region).is_some_and(is_current)

@@ -49,7 +49,7 @@ impl Transition<'_> {
         let accepts =
             |said: &Signoff| said.at.index > since && matches!(*said.reason.cause(), Reason::NotIsolated(_));
         self.isolation_holds(isolation, region)
-            || self.lost.get(region).is_some_and(|lost| lost.isolated_by.is_none())
+            || self.lost.get(region).is_some_and(|lost| self.contacts.is_still_declared(region, lost))
             || self.run.steps[isolation].approvals.iter().any(accepts)
     }
 
@@ -76,16 +76,19 @@ impl Transition<'_> {
             && depends_on(self.run, self.plans, index, isolation)
     }
 
-    /// Whether all promotions have succeeded in the nearest plan that has any: around the isolation, or else around the step.
+    /// Whether all promotions and activations have succeeded in the nearest plan that has any: around the isolation, or else
+    /// around the step.
     fn has_promoted(&self, isolation: StepIndex, index: StepIndex) -> bool {
         let around = |step: StepIndex| self.run.frames_around(self.run.steps[step].origin.frame);
-        let mut frames = around(isolation).chain(around(index));
-        frames.find(|frame| !self.version(*frame).plan.data.0.is_empty()).is_some_and(|frame| {
-            let first = self.run.frames[frame].first;
-            let mut promotions = self.version(frame).plan.data.0.iter().map(|data| data.step);
-            promotions
-                .all(|step| step.is_some_and(|step| self.run.steps[first + step].status == Status::Succeeded))
-        })
+        let promotions = |frame: usize| {
+            let (version, first) = (self.version(frame), self.run.frames[frame].first);
+            let activates = |step: &&StepIndex| version.plan.steps[**step].service_changes.0.iter().any(|change| change.activates);
+            let activations = version.changing.iter().filter(activates).map(|step| Some(*step));
+            let steps = version.plan.data.0.iter().map(|data| data.step).chain(activations);
+            Vec::from_iter(steps.map(|step| step.map(|step| self.run.steps[first + step].status)))
+        };
+        let nearest = around(isolation).chain(around(index)).map(promotions).find(|statuses| !statuses.is_empty());
+        nearest.is_some_and(|statuses| statuses.iter().all(|status| *status == Some(Status::Succeeded)))
     }
 
     fn verdict_about(&self, isolation: StepIndex, region: String) -> Verdict {

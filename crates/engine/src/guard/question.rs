@@ -96,13 +96,17 @@ impl Transition<'_> {
         index: StepIndex,
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
+        let awaits_override = self.run.steps[index].awaits_override();
         match decision.choice {
-            Choice::Approve => {
+            Choice::Decline => self.decline(index, decision),
+            choice if awaits_override && choice != Choice::Override => {
+                return Err(decision.refused("it would break a limit of a service; override that with a reason, or decline it"));
+            }
+            choice if awaits_override || choice == Choice::Approve => {
                 self.record_decision(index, decision);
                 self.accept_warning(index, decision);
                 self.set_status(index, Status::Waiting, None);
             }
-            Choice::Decline => self.decline(index, decision),
             _ if self.isolates(index).is_some() => {
                 return Err(decision.refused("it asks whether to isolate a region; approve or decline that"));
             }
@@ -152,6 +156,7 @@ impl Transition<'_> {
                 self.record_decision(index, decision);
                 self.send_probe(about);
             }
+            _ if self.run.steps[index].awaits_override() => return self.answer_guard(index, decision),
             _ => return Err(decision.refused("it asks a question; approve or decline that")),
         }
         Ok(())

@@ -59,9 +59,8 @@ impl Transition<'_> {
         let triggers = self.automations.by_name.iter().filter(|((kind, _), _)| *kind == Kind::Trigger);
         let triggered: BTreeSet<&str> =
             triggers.filter_map(|(_, one)| Some(&*one.trigger()?.then.plan)).collect();
-        let concerns_trigger = !triggered.is_empty() && !self.run.locks.is_empty()
-            || self.run.frames.iter().any(|frame| triggered.contains(&*frame.plan));
-        if !concerns_trigger && !isolating::can_isolate(self.run, self.plans) {
+        let concerns_trigger = self.run.frames.iter().any(|frame| triggered.contains(&*frame.plan));
+        if !concerns_trigger && self.run.locks.is_empty() && !isolating::can_isolate(self.run, self.plans) {
             return;
         }
         self.recent_work.forget(self.run.number);
@@ -73,13 +72,12 @@ impl Transition<'_> {
 
     /// Pauses a queued run that could begin now, if another run has done its work and nobody was told. True if it did.
     pub(crate) fn ask_about_late_start(&mut self) -> bool {
-        let Some(other) = self.later_repetition().filter(|other| self.run.warned_of != Some(other.number))
-        else {
-            return false;
-        };
-        let question =
-            format!("it asks whether to begin: {} has ended meanwhile, so the work may be done", other.run);
-        self.run.warned_of = Some(other.number);
+        let moved = self.later_move().filter(|_| is_real(self.run));
+        let moved = moved.map(|last| (last.number, format!("{} has changed its service", last.run)));
+        let other = moved.or_else(|| self.later_repetition().map(|other| (other.number, format!("{} has ended", other.run))));
+        let Some((number, fact)) = other.filter(|(number, _)| self.run.warned_of != Some(*number)) else { return false };
+        let question = format!("it asks whether to begin: {fact} meanwhile, so the work may be done");
+        self.run.warned_of = Some(number);
         self.pause(question);
         true
     }
@@ -192,7 +190,7 @@ impl State {
         let Some(ended) = run.ended.filter(|_| self.rules().guards_steps()) else { return Ok(()) };
         let own = work_of(run, &self.plans, self.rules(), |_| false);
         let conflicts = |other: &&RunWork| {
-            let are_recoveries = !own.old_sides.is_empty() && !other.old_sides.is_empty();
+            let are_recoveries = !own.old_sides.is_empty() && (!other.old_sides.is_empty() || own.shares_lock(other));
             (are_recoveries || run.yields_to_real_run.is_some())
                 && other.number != run.number
                 && !other.is_undone

@@ -4,9 +4,10 @@ use crate::log::{Command, Moment};
 use crate::regions::isolating;
 use crate::run::state::Run;
 use crate::state::State;
+use crate::services::steps::can_change_services;
 
 impl State {
-    /// Lets the runs that can isolate a region follow a command that changed regions, agents, alerts or automation.
+    /// Lets the runs that can isolate a region or change a service follow a command that changed a fact of the guard.
     pub(crate) fn review_guards(&mut self, at: Moment, command: &Command) {
         let changes_facts = matches!(
             command,
@@ -17,9 +18,14 @@ impl State {
                 | Command::ChangeAgent { .. }
                 | Command::SwitchAutomation { .. }
                 | Command::ReceiveSignal { .. }
+                | Command::DeclareLost { .. }
+                | Command::RestoreRegion { .. }
+                | Command::RegisterAutomation { .. }
+                | Command::SetService { .. }
+                | Command::RecordServiceCheck { .. }
         );
         if changes_facts && self.rules().guards_steps() {
-            for id in self.active_ids(|run| isolating::can_isolate(run, &self.plans)) {
+            for id in self.active_ids(|run| isolating::can_isolate(run, &self.plans) || can_change_services(run, &self.plans)) {
                 self.transition_and_wake(at, &id, |_| ());
             }
             self.report_returns(at);

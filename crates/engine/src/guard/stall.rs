@@ -29,6 +29,8 @@ impl Transition<'_> {
             self.alarm_at(since_ms + PATIENCE_MS);
         }
         if self.run.stall != stall {
+            // A question that follows the wait is news.
+            self.run.people_notified &= !self.run.stall.is_some_and(|stall| stall.is_overdue);
             (self.run.stall, self.run.changed) = (stall, self.at.index);
         }
     }
@@ -36,13 +38,13 @@ impl Transition<'_> {
     fn is_stalled(&self) -> bool {
         let run = &*self.run;
         let is_recovery = || {
-            run.confirmed_at.is_none()
+            run.confirmed_at.is_none() || run.kind() == PlanKind::Finally
                 || run.mode == Mode::Ungraceful && isolating::can_isolate(run, self.plans)
         };
         let pauses = |index: &StepIndex| run.steps[*index].not_before_ms > self.now_ms();
         !run.drill
             && is_recovery()
-            && run.kind() == PlanKind::Registered
+            && matches!(run.kind(), PlanKind::Registered | PlanKind::Finally)
             && matches!(run.status, RunStatus::Running | RunStatus::Unwinding)
             && run.is_due(self.at.stamp.wall_ms)
             && !run.expects_isolation

@@ -30,7 +30,7 @@ impl Transition<'_> {
     /// Judges a step, or its undo, that is about to begin.
     pub(crate) fn guard(&self, index: StepIndex) -> Verdict {
         let rules: &[fn(&Self, StepIndex) -> Option<Verdict>] = if self.rules.guards_steps() {
-            &[Self::judge_isolation, Self::judge_protection, Self::judge_processes]
+            &[Self::judge_isolation, Self::judge_protection, Self::judge_processes, Self::judge_limits]
         } else {
             &[Self::judge_isolation]
         };
@@ -43,5 +43,6 @@ impl Transition<'_> {
 pub(crate) fn can_change(run: &Run, plans: &Plans, index: StepIndex) -> bool {
     let is_relied_on = |other: StepIndex| other == index || run.steps[other].status == Status::Succeeded;
     scope::needed_processes(run, plans, index).next().is_some()
+        || !scope::step(run, plans, index).service_changes.0.is_empty()
         || !run.drill && isolating::isolating_steps(run, plans).into_iter().any(is_relied_on)
 }

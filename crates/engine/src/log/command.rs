@@ -375,6 +375,30 @@ pub enum Command {
         /// The outputs that it has written so far.
         outputs: BTreeMap<String, String>,
     },
+    /// A person says whether a service is active in a region.
+    SetService {
+        /// Who says so.
+        request: Request,
+        /// The service.
+        service: String,
+        /// The region.
+        region: String,
+        /// Whether it is active there.
+        active: bool,
+        /// Why.
+        reason: String,
+    },
+    /// The check of a service has twice given an answer that its record lacks.
+    RecordServiceCheck {
+        /// The service.
+        service: String,
+        /// The region.
+        region: String,
+        /// The service's generation when the check began.
+        generation: u64,
+        /// The answer.
+        active: bool,
+    },
 }
 
 /// Why an epoch began.

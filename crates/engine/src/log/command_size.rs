@@ -33,6 +33,7 @@ impl Command {
             Command::Report { .. }
             | Command::Ready { .. }
             | Command::RecordCopy { .. }
+            | Command::RecordServiceCheck { .. }
             | Command::ReceiveSignal { .. } => 256 << 10,
             _ => 64 << 10,
         }
@@ -52,6 +53,7 @@ impl Command {
             | Command::RegisterAutomation { request, .. }
             | Command::ChangeAutomation { request, .. }
             | Command::SwitchAutomation { request, .. }
+            | Command::SetService { request, .. }
             | Command::ReceiveSignal { request, .. }
             | Command::ChangeAccess { request, .. }
             | Command::ConfirmData { request, .. }

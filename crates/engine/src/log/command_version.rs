@@ -23,6 +23,7 @@ impl Command {
                 | AccessChange::SetProvider(_) => since::ACCESS_CONTROL,
             },
             Command::RegisterAutomation { automation, .. } => match &**automation {
+                _ if automation.concerns_services() => since::SERVICES,
                 Automation::Notification(one) if one.on.contains(&NotificationEvent::RegionReturned) => {
                     since::RETURN_NOTIFICATIONS
                 }
@@ -32,10 +33,13 @@ impl Command {
                 }
                 _ if automation.concerns_data() => since::DATASETS,
                 Automation::Drill(drill) => drill.needs_version(),
-                Automation::Trigger(_) | Automation::Notification(_) | Automation::Dataset(_) => {
+                Automation::Trigger(_) | Automation::Notification(_) | Automation::Dataset(_) | Automation::Service(_) => {
                     since::AUTOMATIONS
                 }
             },
+            Command::ChangeAutomation { kind: Kind::Service, .. }
+            | Command::SetService { .. }
+            | Command::RecordServiceCheck { .. } => since::SERVICES,
             Command::ChangeAutomation { kind: Kind::Dataset, .. } | Command::RecordCopy { .. } => {
                 since::DATASETS
             }

@@ -360,6 +360,12 @@ pub enum Event {
         plan: String,
         reason: String,
     },
+    /// Since cluster version 4.
+    ServiceChanged {
+        service: String,
+        region: String,
+        active: bool,
+    },
 }
 
 #[cfg(test)]

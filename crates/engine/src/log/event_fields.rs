@@ -34,6 +34,7 @@ impl Event {
             | Event::FinallyRefused { .. }
             | Event::RepetitionBegan { .. }
             | Event::DataMoved { .. }
+            | Event::ServiceChanged { .. }
             | Event::ObjectiveMissed { .. }
             | Event::ObjectiveAtRisk { .. }
             | Event::CapacitySet { .. }
@@ -145,6 +146,9 @@ impl Event {
             | Event::RegionIsolated { region, .. }
             | Event::RegionReturned { region } => put(&[("region", region)]),
             Event::FinallyBegan { run } => put(&[("run", run)]),
+            Event::ServiceChanged { service, region, active } => {
+                put(&[("service", service), ("region", region), ("active", active)]);
+            }
             Event::DataMoved { data, from, to, loss_ms, objective_ms } => {
                 put(&[("data", data), ("from", from), ("to", to)]);
                 if let Some(ms) = loss_ms {

@@ -220,6 +220,9 @@ impl Event {
             Event::RegionReturned { region } => {
                 format!("region {region} is no longer isolated: something there has answered")
             }
+            Event::ServiceChanged { service, region, active } => {
+                format!("{service} is {} in {region}", if *active { "active" } else { "inactive" })
+            }
             Event::DataMoved { data, from, to, loss_ms, objective_ms } => {
                 let loss = match *loss_ms {
                     None => "the loss is unknown".to_owned(),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use baton_plan::StepTemplate;
 use baton_plan::graph::Graph;
-use baton_plan::plan::{Plan, StepIndex};
+use baton_plan::plan::{Plan, Step, StepIndex};
 use baton_plan::stored::since_3;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +30,8 @@ pub struct PlanVersion {
     by_name: BTreeMap<String, StepIndex>,
     /// Steps that isolate a region.
     pub(crate) isolating: Vec<StepIndex>,
+    /// Steps that change a service.
+    pub(crate) changing: Vec<StepIndex>,
 }
 
 /// The stored part; the rest is derived.
@@ -48,9 +50,10 @@ impl PlanVersion {
         let graph = Graph::of(&plan);
         let names = plan.steps.iter().enumerate();
         let by_name = names.map(|(index, step)| (step.name.clone(), index)).collect();
-        let isolating = (0..plan.steps.len()).filter(|index| plan.steps[*index].isolates.0.is_some());
-        let isolating = isolating.collect();
-        PlanVersion { version, plan, source, registered, operator, graph, by_name, isolating }
+        let having = |has: fn(&Step) -> bool| (0..plan.steps.len()).filter(|index| has(&plan.steps[*index])).collect();
+        let isolating = having(|step| step.isolates.0.is_some());
+        let changing = having(|step| !step.service_changes.0.is_empty());
+        PlanVersion { version, plan, source, registered, operator, graph, by_name, isolating, changing }
     }
 
     /// The same version without what only its runs need.

@@ -65,6 +65,8 @@ impl Survey {
             warnings: self.truncate(warnings),
             children_with_data: self.children_with_data.clone(),
             wall_ms,
+            flags: self.scenario.flags(),
+            services: self.services.clone(),
         }
     }
 

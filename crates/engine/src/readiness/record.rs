@@ -13,15 +13,26 @@ use crate::triggers::notify::NotificationMessage;
 impl State {
     pub(crate) fn record_readiness(&mut self, at: Moment, plan: &str, result: &CheckResult) -> Reply {
         let newest = self.newest_version(plan);
-        if newest.is_none_or(|newest| newest.version != result.version) {
+        if newest.is_none_or(|newest| newest.version != result.version) || !self.has_same_services(result) {
             return Err(Rejection::Refused(format!("plan `{plan}` has changed since it was checked")));
         }
-        let before = self.readiness.results.insert(plan.to_owned(), result.clone());
-        let known = before.filter(|before| before.ready == Some(false)).map(|before| before.problems);
+        // The recoveries of a service share a plan, and people are told of each of its problems once.
+        let own =
+            self.readiness.results.iter().filter(|(key, known)| key.strip_suffix(&known.flags) == Some(plan));
+        let (valid, outdated): (Vec<_>, Vec<_>) = own.partition(|(_, known)| self.has_same_services(known));
+        let known = valid
+            .iter()
+            .filter(|(_, known)| known.ready == Some(false))
+            .flat_map(|(_, known)| &known.problems);
         let is_known = |problem: &Problem| {
-            known.iter().flatten().any(|known| (&known.step, &known.agent) == (&problem.step, &problem.agent))
+            known.clone().any(|known| (&known.step, &known.agent) == (&problem.step, &problem.agent))
         };
         let new = result.problems.iter().find(|problem| !is_known(problem));
+        let replaced = valid.iter().filter(|(_, known)| known.version != result.version);
+        for key in Vec::from_iter(outdated.iter().chain(replaced).map(|(key, _)| (*key).clone())) {
+            self.readiness.results.remove(&key);
+        }
+        self.readiness.results.insert(format!("{plan}{}", result.flags), result.clone());
         if let (Some(false), Some(problem)) = (result.ready, new) {
             let message = NotificationMessage {
                 plan: plan.to_owned(),

@@ -3,17 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use baton_plan::service::ServiceDefaults;
 use baton_plan::shell::quoted;
 
 use crate::effect::query::Query;
 use crate::log::RunStatus;
 use crate::plans::versions::PlanVersion;
-use crate::readiness::state::{ChildWithData, Problem};
+use crate::readiness::state::{ChildWithData, Problem, ServiceRevision};
 use crate::run::step::Status;
 use crate::state::State;
 
 /// What is to be checked. Without parameters and a region, it is the plan's regular check.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Scenario {
     /// The name of the plan.
     pub plan: String,
@@ -36,8 +37,17 @@ impl Scenario {
 
     /// The command that checks it.
     pub fn command(&self) -> String {
+        format!("baton ready {}", self.key())
+    }
+
+    /// The name under which its result is recorded.
+    pub fn key(&self) -> String {
+        self.plan.clone() + &self.flags()
+    }
+
+    pub(super) fn flags(&self) -> String {
         let region = self.if_lost.iter().map(|region| format!(" --if-lost {}", quoted(region)));
-        format!("baton ready {}{}{}", self.plan, param_flags(&self.params), region.collect::<String>())
+        param_flags(&self.params) + &region.collect::<String>()
     }
 }
 
@@ -62,6 +72,9 @@ pub struct Survey {
     pub lost: BTreeSet<String>,
     /// The slots of the available agents in each region of a step.
     pub slots: BTreeMap<String, u32>,
+    /// The defaults that services supply to the plan and its child plans.
+    pub service_defaults: ServiceDefaults,
+    pub(super) services: BTreeMap<String, ServiceRevision>,
     /// The values that differ from the defaults, as flags of a command.
     pub(super) flags: String,
     pub(super) children_with_data: Vec<ChildWithData>,
@@ -86,7 +99,7 @@ pub(super) struct StepCheck {
 impl Survey {
     /// Why the plan cannot be checked at all.
     pub fn obstacle(&self) -> Option<&Problem> {
-        self.unchecked.first()
+        self.problems.first().or(self.unchecked.first())
     }
 
     /// Each agent with a query for it. A pair occurs once for each step that needs it.
@@ -132,6 +145,9 @@ impl State {
             resources: self.resources.clone(),
             lost: self.lost.clone(),
             automations: self.automations.clone(),
+            services: self.services.clone(),
+            contacts: self.contacts.clone(),
+            reconciliation: self.reconciliation.clone(),
             ..State::default()
         }
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_plan::stored::since_3;
+use baton_plan::stored::{since_3, since_4};
 use serde::{Deserialize, Serialize};
 
 use crate::run::forecast::DurationRange;
@@ -17,7 +17,7 @@ pub struct Readiness {
     pub backup_wall_ms: i64,
     /// By plan, once one of its runs has succeeded or missed its objective.
     pub plans: BTreeMap<String, PlanSuccesses>,
-    /// The last check whose result differed from the one before, by plan.
+    /// The last check whose result differed from the one before, by plan and [`CheckResult::flags`].
     #[serde(with = "since_3")]
     pub results: BTreeMap<String, CheckResult>,
 }
@@ -41,6 +41,22 @@ pub struct CheckResult {
     pub children_with_data: Vec<ChildWithData>,
     /// When the check ended, Unix milliseconds; 0: there was none.
     pub wall_ms: i64,
+    /// For the recovery of a service: how it differs from the plan's regular check, as flags of `baton ready`.
+    #[serde(default, with = "since_4")]
+    pub flags: String,
+    /// The services of the plan. The result is valid until one of them changes.
+    #[serde(default, with = "since_4")]
+    pub services: BTreeMap<String, ServiceRevision>,
+}
+
+/// Identifies a state of a service.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ServiceRevision {
+    /// The log entry that registered it; 0 if it is not registered.
+    pub registered: u64,
+    /// The generation of its record, which begins again after a deletion.
+    pub generation: u64,
 }
 
 /// A child plan that recovers datasets.

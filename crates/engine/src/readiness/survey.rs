@@ -24,9 +24,11 @@ use crate::plans::size_limits::{SizeLimits, check_start};
 use crate::readiness::inspection;
 use crate::readiness::scenario::{Scenario, StepCheck, Survey, param_flags};
 use crate::readiness::scope::{CheckScope, UNKNOWN, is_known};
+use crate::readiness::services::Moves;
 use crate::readiness::state::{ChildWithData, Problem};
 use crate::run::forecast::kind;
 use crate::run::schedule::group::{MAX_DEPTH, MAX_NODES};
+use crate::services::steps::Change;
 use crate::state::State;
 
 impl State {
@@ -36,7 +38,7 @@ impl State {
     /// If there is no such plan, or a value of the scenario is invalid.
     pub fn survey(&self, scenario: &Scenario) -> Result<Survey, Rejection> {
         let mut survey = self.begin_survey(scenario)?;
-        let Some(params) = survey.params.clone().filter(|_| survey.unchecked.is_empty()) else {
+        let Some(params) = survey.params.clone().filter(|_| survey.obstacle().is_none()) else {
             return Ok(survey);
         };
         let version = Arc::clone(&survey.version);
@@ -56,9 +58,10 @@ impl State {
                 if kind == automation::Kind::Trigger { &mut survey.problems } else { &mut survey.warnings };
             list.push(Problem::new(what, next));
         }
-        let mut walk =
-            Walk { state: self, survey, agents: BTreeMap::new(), seen: BTreeSet::new(), nodes: 0, bytes: 0 };
+        let (agents, seen, moves) = Default::default();
+        let mut walk = Walk { state: self, survey, agents, seen, moves, nodes: 0, bytes: 0 };
         walk.visit_plan(&version.plan, scope, &Parent::default());
+        walk.survey.check_limits(self, &walk.moves);
         Ok(walk.survey)
     }
 
@@ -84,9 +87,14 @@ impl State {
                 format!("checks need cluster version {}: upgrade all coordinators first", since::READINESS);
             unchecked.push(Problem::new(what, "baton cluster upgrade finalize"));
         }
-        let params = plan.resolve_params(&given, self.rules().version()).map_err(|problems| {
+        let lost = scenario.if_lost.as_deref().filter(|region| *region != NO_REGION);
+        let completed = self.with_service_params(plan, &given, lost);
+        let unregistered =
+            self.require_services(plan).err().map(|why| Problem::new(why.to_string(), "baton service list"));
+        let params = plan.resolve_params(&completed, self.rules().version());
+        if let (Err(problems), None) = (&params, &unregistered) {
             unchecked.push(Problem::new(problems.join("; "), format!("baton plan show {name}")));
-        });
+        }
         let params = params.ok();
         let if_lost = scenario.if_lost.clone().or_else(|| self.assumed_loss(plan, params.as_ref()?));
         let if_lost = if_lost.filter(|region| region != NO_REGION);
@@ -95,10 +103,12 @@ impl State {
             children: BTreeMap::new(),
             lost: self.lost.keys().cloned().chain(if_lost.clone()).collect(),
             slots: BTreeMap::new(),
-            flags: param_flags(&given),
+            service_defaults: self.service_defaults(plan, lost),
+            services: self.service_revisions(plan),
+            flags: param_flags(if lost.is_some() { &completed } else { &given }),
             children_with_data: Vec::new(),
             checks: Vec::new(),
-            problems: Vec::new(),
+            problems: Vec::from_iter(unregistered),
             stranded: Vec::new(),
             warnings: Vec::new(),
             version: Arc::clone(&version),
@@ -169,6 +179,7 @@ struct Walk<'a> {
     agents: BTreeMap<(String, String), Arc<[String]>>,
     /// The checks so far, so that equal items of a fan-out are reported once.
     seen: BTreeSet<(String, Arc<[String]>, Vec<Query>)>,
+    moves: Moves,
     nodes: usize,
     /// The size of the steps and the checks so far.
     bytes: usize,
@@ -275,6 +286,9 @@ impl Walk<'_> {
             return;
         }
         self.check_resources(node);
+        if !parent.is_finally {
+            self.note_moves(node);
+        }
         match &node.work.action {
             Action::Child(child) => self.visit_child(node, child, parent),
             Action::Command(_) | Action::Noop | Action::WaitUntil { .. } | Action::WaitStable { .. } => {
@@ -310,6 +324,7 @@ impl Walk<'_> {
         let given = child.params.iter().map(|(name, value)| (name.clone(), node.scope.render(value)));
         let (known, unknown): (BTreeMap<_, _>, BTreeMap<_, _>) =
             given.partition(|(_, value)| is_known(value));
+        let known = version.plan.with_service_defaults(&known, &self.survey.service_defaults);
         let params = if unknown.is_empty() {
             version.plan.resolve_params(&known, self.state.rules().version())
         } else {
@@ -323,7 +338,7 @@ impl Walk<'_> {
         if self.count(size::of(&params), node.scope) && node.step.ready.0.as_deref() != Some(&ReadyCheck::Off)
         {
             if !parent.is_finally
-                && !version.plan.data.0.is_empty()
+                && !(version.plan.data.0.is_empty() && version.changing.is_empty())
                 && params.values().all(|value| is_known(value))
             {
                 let child = ChildWithData { plan: name.clone(), params: params.clone() };
@@ -337,6 +352,28 @@ impl Walk<'_> {
                 is_finally: parent.is_finally,
             };
             self.visit_plan(&version.plan, CheckScope { params: &params, item: None, ..node.scope }, &parent);
+        }
+    }
+
+    fn note_moves(&mut self, node: &Node<'_>) {
+        let Node { step, scope, .. } = *node;
+        let region = |text| scope.render_if_known(text).map(|region| name_matching::normalize(&region));
+        self.moves.isolated.extend(step.isolates.0.as_deref().and_then(region));
+        for change in &step.service_changes.0 {
+            let Some(region) = region(&change.region) else { continue };
+            match self.state.require_side(&change.service, &region) {
+                Ok(()) => self.moves.changes.push(Change {
+                    service: change.service.clone(),
+                    region,
+                    activates: change.activates,
+                }),
+                // Even an optional step keeps its run from starting.
+                Err(why) => self.survey.problems.push(node.problem(
+                    Some(&region),
+                    why.to_string(),
+                    "baton service list".into(),
+                )),
+            }
         }
     }
 

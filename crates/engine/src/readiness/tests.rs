@@ -261,3 +261,102 @@ fn a_restarting_agent_makes_the_result_unknown() {
     }
     assert_eq!(cluster.survey(PROMOTE).judge(pass, outlook(1000), 1).ready, None);
 }
+
+const MOVE: &str = r#"
+  objectives: {rto: 1m}
+  params:
+    from: {type: region, default: "${services.shop.active}"}
+    to: {type: region, default: "${services.shop.standby}"}
+  steps:
+    - {name: fence, region: "${params.to}", deactivates: {service: shop, region: "${params.from}"}, idempotent: true, command: [fence]}
+    - {name: promote, needs: [fence], region: "${params.to}", activates: shop, idempotent: true, command: [promote]}"#;
+
+impl Cluster {
+    fn register_service(&mut self, spec: &str) {
+        self.register_automation(&format!(
+            "{{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{{spec}}}}}"
+        ));
+    }
+
+    fn set_service(&mut self, region: &str, active: bool) {
+        let (request, service, region, reason) =
+            (self.request(), "shop".into(), region.into(), "by hand".into());
+        self.apply(Command::SetService { request, service, region, active, reason });
+    }
+
+    fn check(&self, scenario: &Scenario) -> CheckResult {
+        self.state.copy_for_survey().survey(scenario).unwrap().judge(pass, outlook(1000), 1)
+    }
+}
+
+#[test]
+fn checks_follow_the_direction_of_a_service() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.register("move", MOVE);
+    cluster.register("all", " {steps: [{name: shop, plan: {name: move}}]}");
+    let regular = Scenario::regular("move");
+    let result = cluster.check(&regular);
+    assert!(result.ready == Some(false) && result.problems[0].what.contains("not registered"), "{result:?}");
+
+    cluster.register_service("regions: [east, west], active: [east], limits: {atMost: 1}");
+    let recovery = cluster.state.recovery_of("shop", "east").unwrap();
+    let record = |cluster: &Cluster, scenario| {
+        assert!(cluster.state.is_checked_regularly(&cluster.state.begin_survey(scenario).unwrap()));
+        Command::RecordReadiness { plan: "move".into(), result: Box::new(cluster.check(scenario)) }
+    };
+    for scenario in [&regular, &recovery] {
+        cluster.apply(record(&cluster, scenario));
+        let result = cluster.state.recorded_check(scenario).unwrap();
+        assert_eq!((result.if_lost.as_deref(), result.ready), (Some("east"), Some(true)));
+    }
+
+    cluster.set_service("east", false);
+    cluster.set_service("west", true);
+    assert_eq!([&regular, &recovery].map(|scenario| cluster.state.recorded_check(scenario)), [None, None]);
+    assert_eq!(cluster.check(&regular).if_lost.as_deref(), Some("west"));
+    let of_child = cluster.state.survey(&Scenario::regular("all")).unwrap();
+    assert_eq!(BTreeSet::from_iter(of_child.queries().map(|(agent, _)| agent)), ["east-1"].into());
+    cluster.apply(record(&cluster, &regular));
+    assert_eq!(cluster.state.readiness.results.len(), 1);
+
+    let result = cluster.check(&Scenario { params: [("from".into(), "mars".into())].into(), ..regular });
+    assert!(result.problems[0].what.contains("service `shop` has no region mars"), "{result:?}");
+}
+
+#[test]
+fn a_recovery_that_a_limit_would_stop_is_not_ready() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.register_service(
+        "regions: [east, west, north], active: [east], limits: {atMost: 1}, data: [orders]",
+    );
+    cluster.register("move", MOVE);
+    let scenario = Scenario { params: [("to".into(), "west".into())].into(), ..Scenario::regular("move") };
+    assert_eq!(cluster.check(&scenario).ready, Some(true));
+    let risk = cluster.state.survey(&scenario).unwrap().data_risk(&cluster.state, &[], 1);
+    assert_eq!(risk.problems[0].what, "dataset orders is not registered");
+    cluster.state.doubt_services(Default::default());
+    assert_eq!(
+        problems(&cluster.check(&scenario)),
+        ["-: it would wait for an override, because shop is unknown in north; baton service show shop"]
+    );
+}
+
+#[test]
+fn a_service_is_not_ready_if_no_region_would_serve() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.register_service("regions: [east, west], active: [east, west], limits: {atLeast: 1}");
+    assert_eq!(cluster.state.recoveries("shop"), [("east".into(), None), ("west".into(), None)]);
+    cluster.register(
+        "drain",
+        r#"
+  params: {from: {type: region}}
+  steps: [{name: drain, region: west, deactivates: {service: shop, region: "${params.from}"}, idempotent: true, command: [drain]}]"#,
+    );
+    let recovery = cluster.state.recovery_of("shop", "east").unwrap();
+    assert_eq!(cluster.check(&recovery).ready, Some(true));
+    cluster.set_service("west", false);
+    assert_eq!(
+        problems(&cluster.check(&recovery)),
+        ["-: shop would serve in 0 of its regions, but needs 1; baton service show shop"]
+    );
+}

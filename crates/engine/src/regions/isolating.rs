@@ -15,7 +15,7 @@ use crate::run::scope::{OuterScope, RunScope};
 use crate::run::state::Run;
 
 /// The versions of the run's plan and of all its child plans.
-fn versions<'a>(run: &'a Run, plans: &'a Plans) -> impl Iterator<Item = &'a Arc<PlanVersion>> {
+pub(crate) fn versions<'a>(run: &'a Run, plans: &'a Plans) -> impl Iterator<Item = &'a Arc<PlanVersion>> {
     let all = run.pins.iter().chain([(&run.plan, &run.version)]);
     all.filter_map(|(name, version)| plans.get(name)?.version(Some(*version)))
 }
@@ -27,12 +27,17 @@ pub(crate) fn can_isolate(run: &Run, plans: &Plans) -> bool {
 
 /// The steps that isolate a region, in order, with the items of fan-outs.
 pub(crate) fn isolating_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
+    listed_steps(run, plans, |version| &version.isolating)
+}
+
+/// The steps that their plan has in a list, in order, with the items of fan-outs.
+pub(crate) fn listed_steps(run: &Run, plans: &Plans, list: fn(&PlanVersion) -> &Vec<StepIndex>) -> Vec<StepIndex> {
     let mut steps = Vec::new();
-    if !can_isolate(run, plans) || run.steps.is_empty() {
+    if versions(run, plans).all(|version| list(version).is_empty()) || run.steps.is_empty() {
         return steps;
     }
     for (number, frame) in run.frames.iter().enumerate() {
-        for definition in &scope::version(run, plans, number).isolating {
+        for definition in list(scope::version(run, plans, number)) {
             let index = frame.first + definition;
             let fans_out = scope::step(run, plans, index).for_each.is_some();
             let items = if fans_out { run.steps[index].members.clone() } else { 0..0 };

@@ -113,7 +113,11 @@ impl State {
         while let Some((isolation, stops_machines)) = self.contacts.confirmed.pop() {
             let region = isolation.region.clone();
             let run = isolation.run.clone();
-            if self.lost.contains_key(&region) {
+            if let Some(lost) = self.lost.get_mut(&region) {
+                // The probe has confirmed an isolation that is older than a restore.
+                if lost.isolated_by.is_some() && lost.at.index <= self.reconciliation.began.index {
+                    lost.at = at;
+                }
                 continue;
             }
             self.forget_return(&region);
@@ -126,7 +130,11 @@ impl State {
             } else {
                 self.contacts.isolated.insert((region.clone(), run.clone()), lost);
                 self.transition(at, &run, |transition| transition.handle_region_lost(&region));
+                for id in self.active_ids(|run| run.yields_to_real_run.is_some() && self.rules().guards_steps()) {
+                    self.transition_and_wake(at, &id, |_| ());
+                }
             }
         }
+        self.follow_service_isolations(at);
     }
 }

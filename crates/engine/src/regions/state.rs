@@ -172,6 +172,11 @@ impl Contacts {
         known.runs.extend(run.map(str::to_owned));
     }
 
+    /// Whether a person has declared the region lost, and it has not come back from a silence since.
+    pub(crate) fn is_still_declared(&self, region: &str, lost: &Lost) -> bool {
+        lost.isolated_by.is_none() && self.heard_again.get(region).is_none_or(|index| *index < lost.at.index)
+    }
+
     /// Whether a coordinator hears the region.
     pub(crate) fn is_heard(&self, region: &str) -> bool {
         self.by_region.get(region).is_some_and(|contact| !contact.heard_by.is_empty())

@@ -32,6 +32,7 @@ impl State {
             self.reconciliation.began = at;
             self.reconciliation.unconfirmed = earlier.unconfirmed;
             self.contacts.forget_silences();
+            self.doubt_services(at);
         }
         self.tokens = epoch::base(epoch);
         let waits_for: Vec<_> = self.reconciliation.unreported.keys().cloned().collect();

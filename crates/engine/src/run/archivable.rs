@@ -125,6 +125,8 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RefuseAgent { .. }
         | Command::ObserveRegions { .. }
         | Command::RecordCopy { .. }
+        | Command::RecordServiceCheck { .. }
+        | Command::SetService { .. }
         | Command::RegisterAutomation { .. }
         | Command::ChangeAutomation { .. }
         | Command::SwitchAutomation { .. }

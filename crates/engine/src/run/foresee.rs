@@ -18,29 +18,39 @@ use crate::run::step::Status;
 /// How many child plans one search visits. A plan can use another one many times, at each of several levels.
 const MAX_VISITS: usize = 1000;
 
+/// Is called for a step, with the values that are known in its plan.
+type Visitor<'a> = &'a mut dyn FnMut(&Step, &LockScope<'_>);
+
+/// Visits the steps that `count`, in the run's plan and in their child plans.
+pub(crate) fn visit_steps(run: &Run, plans: &Plans, rules: Rules, counts: &dyn Fn(&Step) -> bool, visitor: Visitor<'_>) {
+    Search { run, plans, rules, visits: 0, counts, visitor }.visit(&scope::version(run, plans, 0).plan, &run.frames[0].params);
+}
+
 /// The regions that a run can isolate, including those of child plans that have not begun.
 pub(crate) fn isolated_regions(run: &Run, plans: &Plans, rules: Rules) -> BTreeSet<String> {
-    let mut search = Search::new(run, plans, rules);
+    let mut found: BTreeSet<String> = isolating::isolated_regions(run, plans).collect();
     if rules.guards_steps() && isolating::can_isolate(run, plans) {
-        search.visit(&scope::version(run, plans, 0).plan, &run.frames[0].params, &|_| true, |step| {
-            step.isolates.0.as_deref()
-        });
+        visit_steps(run, plans, rules, &|_| true, &mut |step, scope| found.extend(name(step.isolates.0.as_deref(), scope)));
     }
-    search.found.extend(isolating::isolated_regions(run, plans));
-    search.found
+    found
 }
 
 /// The regions without which a step's child plan could not finish, if it has not begun.
 pub(crate) fn needed_regions(run: &Run, plans: &Plans, index: StepIndex, rules: Rules) -> BTreeSet<String> {
-    let mut search = Search::new(run, plans, rules);
+    let mut found = BTreeSet::new();
     if let Action::Child(child) = &scope::work(run, plans, index).action
         && run.steps[index].status == Status::Waiting
     {
         let mode = scope::mode_setting(run, index);
-        let is_needed = |step: &Step| !step.optional && step.runs_in(mode, run.drill);
-        search.visit_child(child, &RunScope { run, plans, index }, &is_needed, |step| step.region.as_ref());
+        let counts = &|step: &Step| !step.optional && step.runs_in(mode, run.drill);
+        let visitor = &mut |step: &Step, scope: &LockScope<'_>| found.extend(name(step.region.as_ref(), scope));
+        Search { run, plans, rules, visits: 0, counts, visitor }.visit_child(child, &RunScope { run, plans, index });
     }
-    search.found
+    found
+}
+
+fn name(text: Option<&Template>, scope: &LockScope<'_>) -> Option<String> {
+    text?.render_start(scope, MAX_NAME_BYTES).ok()
 }
 
 /// Whether a step isolates a region, or carries out a plan that can.
@@ -64,43 +74,28 @@ fn pinned<'a>(run: &Run, plans: &'a Plans, child: &Child) -> Option<&'a Plan> {
     Some(&plans.get(&child.plan)?.version(Some(*run.pins.get(&child.plan)?))?.plan)
 }
 
-/// Collects one name from each step of a plan and of its child plans.
+/// Walks through a plan and its child plans.
 struct Search<'a> {
     run: &'a Run,
     plans: &'a Plans,
     rules: Rules,
     visits: usize,
-    found: BTreeSet<String>,
+    counts: &'a dyn Fn(&Step) -> bool,
+    visitor: Visitor<'a>,
 }
 
-impl<'a> Search<'a> {
-    fn new(run: &'a Run, plans: &'a Plans, rules: Rules) -> Search<'a> {
-        Search { run, plans, rules, visits: 0, found: BTreeSet::new() }
-    }
-
-    fn visit(
-        &mut self,
-        plan: &Plan,
-        params: &BTreeMap<String, String>,
-        counts: &dyn Fn(&Step) -> bool,
-        name: fn(&Step) -> Option<&Template>,
-    ) {
-        let scope = LockScope { run: self.run, params };
+impl Search<'_> {
+    fn visit(&mut self, plan: &Plan, params: &BTreeMap<String, String>) {
+        let (scope, counts) = (LockScope { run: self.run, params }, self.counts);
         for step in plan.steps.iter().filter(|step| counts(step)) {
-            self.found.extend(name(step).and_then(|name| name.render_start(&scope, MAX_NAME_BYTES).ok()));
+            (self.visitor)(step, &scope);
             if let Action::Child(child) = &step.work.action {
-                self.visit_child(child, &scope, counts, name);
+                self.visit_child(child, &scope);
             }
         }
     }
 
-    fn visit_child(
-        &mut self,
-        child: &Child,
-        scope: &impl Scope,
-        counts: &dyn Fn(&Step) -> bool,
-        name: fn(&Step) -> Option<&Template>,
-    ) {
+    fn visit_child(&mut self, child: &Child, scope: &impl Scope) {
         self.visits += 1;
         let Some(plan) = pinned(self.run, self.plans, child).filter(|_| self.visits <= MAX_VISITS) else {
             return;
@@ -109,7 +104,7 @@ impl<'a> Search<'a> {
             Some((name.clone(), text.render_start(scope, MAX_BYTES_BEFORE_LIMITS).ok()?))
         };
         let given: BTreeMap<_, _> = child.params.iter().filter_map(value).collect();
-        let params = plan.resolve_params(&given, self.rules.version()).unwrap_or(given);
-        self.visit(plan, &params, counts, name);
+        let params = self.run.params_of_child(plan, &given, self.rules).unwrap_or(given);
+        self.visit(plan, &params);
     }
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::agents::missing::NoAgent;
 use crate::log::{Outcome, reason_suffix};
 use crate::regions::objection::Objection;
+use crate::services::warning::LimitWarning;
 
 /// Why a step or an attempt has its status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +61,8 @@ pub enum Reason {
     NotIsolated(Box<(String, String, bool)>),
     /// The step needs the process of this step, which has ended.
     ProcessEnded(String),
+    /// The step could break a limit of a service.
+    ServiceLimit(Box<LimitWarning>),
 }
 
 impl From<String> for Reason {
@@ -99,6 +102,7 @@ impl fmt::Display for Reason {
                 write!(f, "region {region} {fact}, so the isolation by {step} does not hold: two sides may be active at once")
             }
             Reason::ProcessEnded(step) => write!(f, "the process of {step} has ended, and this step needs it"),
+            Reason::ServiceLimit(warning) => warning.fmt(f),
             Reason::IsolationUnneeded => f.write_str("no remaining step relies on the isolation"),
             Reason::RealRun(run) => write!(f, "real run {run} began"),
             Reason::EvaluatingSuccess => f.write_str("evaluating `success`"),
@@ -118,6 +122,6 @@ impl fmt::Display for Reason {
 impl Reason {
     /// Whether the guard warns that a condition of the step does not hold.
     pub(crate) fn is_warning(&self) -> bool {
-        matches!(self, Reason::NotIsolated(_) | Reason::ProcessEnded(_))
+        matches!(self, Reason::NotIsolated(_) | Reason::ProcessEnded(_) | Reason::ServiceLimit(_))
     }
 }

@@ -100,7 +100,11 @@ pub fn variant(run: &Run, plans: &Plans, index: StepIndex) -> Option<Setting> {
 }
 
 pub(crate) fn mode_setting(run: &Run, index: StepIndex) -> Setting {
-    match mode(run, index) {
+    setting(mode(run, index))
+}
+
+pub(crate) fn setting(mode: Mode) -> Setting {
+    match mode {
         Mode::Graceful => Setting::Graceful,
         Mode::Ungraceful => Setting::Ungraceful,
     }

@@ -36,6 +36,8 @@ pub(crate) struct Start<'a> {
     pub(crate) salt: &'a str,
     /// The trigger that starts the run without a person's decision.
     pub(crate) trigger: Option<&'a str>,
+    /// The region whose loss it is started for.
+    pub(crate) lost: Option<&'a str>,
     /// What a person must agree to before it begins. Until then it holds no locks.
     pub(crate) question: Option<String>,
     /// Wall time before which it does not begin, Unix milliseconds; 0: at once.
@@ -65,6 +67,7 @@ impl<'a> Start<'a> {
             queue: false,
             salt,
             trigger: None,
+            lost: None,
             question: None,
             not_before_wall_ms: 0,
             follows: BTreeMap::new(),
@@ -79,9 +82,11 @@ impl State {
         self.require_no_stopping_alert(at, start.plan)?;
         let version = self.version_to_start(start)?;
         let drill_checks = self.prepare_drill(at, &version.plan)?;
+        self.require_services(&version.plan)?;
+        let given = self.with_service_params(&version.plan, &self.choose_params(&version.plan, start.params), start.lost);
         let params = version
             .plan
-            .resolve_params(&self.choose_params(&version.plan, start.params), self.rules().version())
+            .resolve_params(&given, self.rules().version())
             .map_err(|problems| Rejection::Invalid(problems.join("\n")))?;
         if self.rules().limits_sizes() {
             check_start(&version.plan, &params).map_err(Rejection::Invalid)?;
@@ -101,6 +106,8 @@ impl State {
         if self.rules().salts_keys() {
             run.salt = start.salt.to_owned();
         }
+        run.service_defaults = self.service_defaults(&version.plan, start.lost);
+        self.require_service_work(&run, start.not_before_wall_ms > at.stamp.wall_ms)?;
         run.locks = self.locks_of(&run).map_err(Rejection::Invalid)?;
         self.admit_drill(at, &mut run, start.queue)?;
         if self.rules().takes_turns() {
@@ -157,8 +164,10 @@ impl State {
     /// The run that a start would create, without steps. Its locks are missing if a child plan is.
     pub(crate) fn draft_run(&self, at: Moment, start: &Start<'_>) -> Option<Run> {
         let version = self.version_to_start(start).ok()?;
-        let params = version.plan.resolve_params(start.params, self.rules().version()).ok()?;
+        let given = self.with_service_params(&version.plan, start.params, start.lost);
+        let params = version.plan.resolve_params(&given, self.rules().version()).ok()?;
         let mut run = new_run(at, start, &version, String::new(), params);
+        run.service_defaults = self.service_defaults(&version.plan, start.lost);
         if let Ok(pins) = self.pin_child_plans(&version.plan) {
             run.pins = pins;
             run.locks = self.locks_of(&run).unwrap_or_default();

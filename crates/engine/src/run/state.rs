@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::plan::StepIndex;
+use baton_plan::plan::{Plan, StepIndex};
 use baton_plan::since::Rules;
 use baton_plan::stored::{since_2, since_3, since_4};
 use serde::{Deserialize, Serialize};
+use baton_plan::service::ServiceDefaults;
 
 use crate::data::state::Promotion;
 use crate::derived::Derived;
@@ -18,6 +19,7 @@ use crate::run::index::queue::Rank;
 use crate::run::locks::Owner;
 use crate::run::step::Absence;
 use crate::run::step::{Status as StepStatus, StepState};
+use crate::services::state::Progress;
 
 /// Which end the execution of a plan is heading for.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -208,6 +210,12 @@ pub struct Run {
     /// It is a recovery, and no step runs or can begin.
     #[serde(with = "since_4")]
     pub(crate) stall: Option<Absence>,
+    /// The defaults that services supplied when it was requested.
+    #[serde(with = "since_4")]
+    pub service_defaults: ServiceDefaults,
+    /// How much of each step's work the records of services reflect.
+    #[serde(with = "since_4")]
+    pub(crate) service_progress: BTreeMap<StepIndex, Progress>,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: Derived<DirtySteps>,
@@ -257,6 +265,16 @@ impl Run {
             self.timeline.reserve_exact(16 + self.timeline.len() / 8);
         }
         self.timeline.push(TimelineEntry { sequence, at, event, digest });
+    }
+
+    /// The values of all parameters of a child plan that gets these.
+    pub(crate) fn params_of_child(
+        &self,
+        child: &Plan,
+        given: &BTreeMap<String, String>,
+        rules: Rules,
+    ) -> Result<BTreeMap<String, String>, Vec<String>> {
+        child.resolve_params(&child.with_service_defaults(given, &self.service_defaults), rules.version())
     }
 
     /// What the run is for.

@@ -338,6 +338,12 @@ impl StepState {
         self.reason.as_ref().is_some_and(|own| own.is(reason))
     }
 
+    /// Whether it waits for a person to override a limit of a service.
+    pub(crate) fn awaits_override(&self) -> bool {
+        matches!(self.status, Status::AwaitingApproval | Status::UndoFailed)
+            && self.reason.as_ref().is_some_and(|reason| matches!(*reason.cause(), Reason::ServiceLimit(_)))
+    }
+
     /// The reason of its status, for people.
     pub fn reason_text(&self) -> Option<String> {
         self.reason.as_ref().map(ToString::to_string)

@@ -103,7 +103,12 @@ impl State {
         // Labels are known only when a signal comes, so those parameters are checked then.
         let fixed = then.params.iter().filter(|(_, value)| !value.asks());
         let given = fixed.map(|(name, value)| (name.clone(), value.to_string())).collect();
-        let is_open = |name: &str| then.params.get(name).is_some_and(SignalValue::asks);
+        let supplied = self.with_service_params(&version.plan, &given, silent_region(trigger));
+        let is_open = |name: &str| {
+            then.params.get(name).is_some_and(SignalValue::asks)
+                || supplied.contains_key(name)
+                || version.plan.params.iter().any(|param| param.name == name && param.service_default().is_some())
+        };
         let Err(problems) = version.plan.check_params(&given, self.rules().version(), is_open) else {
             return Ok(());
         };
@@ -148,7 +153,7 @@ impl State {
         let can_start =
             trigger.params(labels).is_ok_and(|params| self.check_region_labels(trigger, &params).is_ok());
         let command = if can_start || !self.rules().has_lasting_conditions() {
-            command(trigger, labels)
+            self.command_of(trigger, labels)
         } else {
             format!("baton trigger show {}", quoted(name))
         };
@@ -184,6 +189,19 @@ impl State {
             let message = NotificationMessage::of(occasion, &about);
             self.notify(at, &NotificationMessage { plan, reason, next: command, ..message });
         }
+    }
+
+    /// The command with which a person starts what the trigger would.
+    fn command_of(&self, trigger: &Trigger, labels: &BTreeMap<String, String>) -> String {
+        let then = &trigger.then;
+        let value = |value: &SignalValue| value.render(labels).unwrap_or_else(|_| "…".into());
+        let mut params = then.params.iter().map(|(param, text)| (param.clone(), value(text))).collect();
+        if let Some(version) = self.newest_version(&then.plan) {
+            params = self.with_service_params(&version.plan, &params, silent_region(trigger));
+        }
+        let mode = if then.graceful { "graceful" } else { "ungraceful" };
+        let flags = params.iter().map(|(param, value)| format!(" --param {}", quoted(&format!("{param}={value}"))));
+        format!("baton run start {} --mode {mode}{}", quoted(&then.plan), String::from_iter(flags))
     }
 
     /// Adds an automatic start to the audit, with its cause.
@@ -341,7 +359,7 @@ impl State {
         let salt = self.automations.salt(Kind::Trigger, name, at);
         let mode = if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful };
         let start =
-            Start { mode, trigger: Some(name), ..Start::new(&request, &trigger.then.plan, params, &salt) };
+            Start { mode, trigger: Some(name), lost: silent_region(trigger), ..Start::new(&request, &trigger.then.plan, params, &salt) };
         if self.rules().has_lasting_conditions()
             && let Some(obstacle) =
                 self.draft_run(at, &start).and_then(|new| self.run_in_the_way(at, &new, trigger.then.start))
@@ -376,14 +394,7 @@ pub(crate) fn operator(trigger: &Trigger) -> String {
     format!("trigger {}", trigger.about.name)
 }
 
-/// The command with which a person starts what the trigger would.
-fn command(trigger: &Trigger, labels: &BTreeMap<String, String>) -> String {
-    let then = &trigger.then;
-    let mode = if then.graceful { "graceful" } else { "ungraceful" };
-    let mut command = format!("baton run start {} --mode {mode}", quoted(&then.plan));
-    for (param, value) in &then.params {
-        let value = value.render(labels).unwrap_or_else(|_| "…".into());
-        command.push_str(&format!(" --param {}", quoted(&format!("{param}={value}"))));
-    }
-    command
+/// The region for whose silence a trigger waits.
+fn silent_region(trigger: &Trigger) -> Option<&str> {
+    if let When::Region { region, .. } = &trigger.when { Some(region) } else { None }
 }

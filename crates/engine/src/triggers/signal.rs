@@ -125,7 +125,7 @@ impl State {
         self.automations.by_name.values().any(|one| match &one.automation {
             Automation::Trigger(trigger) => matches_signal(&trigger.when, labels),
             Automation::Drill(drill) => drill.is_stopped_by(labels),
-            Automation::Notification(_) | Automation::Dataset(_) => false,
+            Automation::Notification(_) | Automation::Dataset(_) | Automation::Service(_) => false,
         })
     }
 

@@ -112,6 +112,24 @@ impl Script {
                     spared_plans: spared,
                 }
             }
+            // `set SERVICE REGION active|inactive REASON…`
+            "set" => {
+                let (service, region, active) = (words[1].into(), words[2].into(), words[3] == "active");
+                Command::SetService { request: self.request(), service, region, active, reason: rest(4) }
+            }
+            // `checked SERVICE REGION active|inactive [CHANGES-SINCE-THE-CHECK-BEGAN]`
+            "checked" => {
+                let generation = self.state.service(words[1]).expect("a service").1.generation;
+                let generation = generation - words.get(4).map_or(0, |changes| number(changes));
+                let (service, region, active) = (words[1].into(), words[2].into(), words[3] == "active");
+                Command::RecordServiceCheck { service, region, generation, active }
+            }
+            "service" => return self.service(words[1]),
+            "recovery-of" => {
+                let scenario = self.state.recovery_of(words[1], words[2]);
+                return vec![scenario.map_or("(no plan)".into(), |scenario| scenario.command())];
+            }
+            "home" => return vec![self.state.dataset(words[1]).expect("a dataset").1.home.clone()],
             "trigger" => return self.trigger(words[1]),
             "observe" => Command::ObserveRegions { seen: observed(&words) },
             "restore" => {

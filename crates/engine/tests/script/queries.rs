@@ -16,6 +16,13 @@ impl Script {
         one.firings.iter().map(|firing| format!("{}: {:?}", firing.cause, firing.result)).collect()
     }
 
+    /// The regions of a service in one line, and then its problems.
+    pub(super) fn service(&self, name: &str) -> Vec<String> {
+        let status = self.state.service_status(name).expect("a service");
+        let regions = Vec::from_iter(status.regions.iter().map(|one| format!("{} {}", one.region, one.state)));
+        std::iter::once(regions.join(", ")).chain(status.problems.into_iter().map(|one| one.what)).collect()
+    }
+
     pub(super) fn locks(&self) -> Vec<String> {
         let locks = self.state.locks.by_name.iter();
         let lines: Vec<_> = locks.map(|(name, lock)| lock.text_with_age(name, self.time_ms)).collect();

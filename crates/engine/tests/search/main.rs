@@ -90,13 +90,13 @@ fn search(setting: Setting, disturbances: usize) -> BTreeMap<(Harm, Vec<String>)
 
 /// How many disturbances are tried. Each further one multiplies the states by about 25.
 fn disturbances(setting: Setting) -> usize {
-    let usual = if setting.story == Story::Person && !setting.is_child { 3 } else { 2 };
+    let usual = if matches!(setting.story, Story::Person | Story::Traffic) && !setting.is_child { 3 } else { 2 };
     std::env::var("DISTURBANCES").map_or(usual, |number| number.parse().expect("a number"))
 }
 
-fn assert_harmless(is_child: bool) {
+fn assert_harmless(settings: impl Iterator<Item = Setting>) {
     let mut report = String::new();
-    for setting in Setting::all(4, is_child) {
+    for setting in settings {
         let mut found = Vec::from_iter(search(setting, disturbances(setting)));
         found.sort_by_key(|((_, disturbances), _)| disturbances.len());
         for (number, ((harm, disturbances), script)) in found.iter().enumerate().take(MAX_REPORTED) {
@@ -111,12 +111,17 @@ fn assert_harmless(is_child: bool) {
 
 #[test]
 fn the_guard_leaves_no_harm() {
-    assert_harmless(false);
+    assert_harmless(Setting::all(4, false));
 }
 
 #[test]
 fn the_guard_leaves_no_harm_in_a_child_plan() {
-    assert_harmless(true);
+    assert_harmless(Setting::all(4, true));
+}
+
+#[test]
+fn no_limit_of_a_service_is_broken_without_an_override() {
+    assert_harmless(Setting::with_service());
 }
 
 #[test]

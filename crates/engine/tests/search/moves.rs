@@ -95,14 +95,21 @@ impl World {
                 )));
             }
         }
-        // Baton does not know where a service is active, so nobody and nothing starts a move away from a side that it has left.
-        let is_in_east = !self.writable.iter().any(|side| side != "east");
+        // Without a service, nobody and nothing may start a move away from a side that was left already.
+        let is_in_east = self.has_service || !self.writable.iter().any(|side| side != "east");
         if self.east != East::Answers {
             moves.push(Move::Return);
         } else if is_in_east || !self.script.state.active.is_empty() {
             moves.push(Move::Lose);
         }
-        if is_in_east {
+        if self.story == Story::Traffic {
+            moves.extend([
+                Move::Start("start", "to=east"),
+                Move::Start("start queued", "to=east queue"),
+                Move::Start("start later", "to=east later=100000"),
+                Move::Start("start drill", "to=east drill"),
+            ]);
+        } else if is_in_east {
             moves.extend([
                 Move::Start("start", "to=west"),
                 Move::Start("start north", "to=north"),
@@ -138,7 +145,7 @@ impl World {
         };
         // A drill skips the isolation, so its plan must not let it promote without the graceful steps.
         for name in names.iter().filter(|name| !run.drill || **name != "escalate") {
-            let is_warned = *name == "resume"
+            let is_warned = *name == "resume" && !self.has_service
                 && run.reason.as_deref().is_some_and(|question| question.contains("may be done"));
             add(name, format!("{name} {id}"), is_warned);
         }
@@ -148,7 +155,8 @@ impl World {
             let has_happened = self.has_happened(id, &step, run.steps[index].direction == Direction::Undo);
             for offer in &prompt.choices {
                 let Some(Decision::Step { choice, .. }) = &offer.decision else { continue };
-                let is_warned = offer.effect.contains("two sides");
+                // With a service, only an override excuses a broken limit.
+                let is_warned = if self.has_service { *choice == Choice::Override } else { offer.effect.contains("two sides") };
                 let (name, words) = match choice {
                     Choice::Resolve(Resolution::Succeeded) if has_happened || is_warned => {
                         ("resolve", "succeeded why")

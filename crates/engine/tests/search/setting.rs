@@ -7,6 +7,8 @@ pub(crate) struct Setting {
     /// The failover is the only step of a parent plan.
     pub(crate) is_child: bool,
     pub(crate) story: Story,
+    /// The steps say what they do to a service, so people may start a move at any time.
+    pub(crate) has_service: bool,
 }
 
 /// What happens without any disturbance.
@@ -22,6 +24,8 @@ pub(crate) enum Story {
     PlannedMove,
     /// The same as a drill whose steps act.
     Drill,
+    /// A person takes west out of a service that east serves too.
+    Traffic,
 }
 
 const FAILOVER: &str = r#"| params: {to: {type: region}}
@@ -47,10 +51,41 @@ const PARENT: &str = r#"| params: {to: {type: region}}
 | steps: [{name: db, plan: {name: db, params: {to: "${params.to}"}}}]
 "#;
 
+const TRAFFIC: &str = r#"| params: {to: {type: region}}
+| steps:
+|   - name: drain
+|     region: north
+|     deactivates: {service: shop, region: "${params.to}"}
+|     idempotent: false
+|     command: [drain, "${params.to}"]
+|     probe: {command: [is-drained]}
+|     undo: {idempotent: true, command: [serve, "${params.to}"]}
+"#;
+
 impl Setting {
     pub(crate) fn all(version: u32, is_child: bool) -> impl Iterator<Item = Setting> {
         let stories = [Story::Silence, Story::Alert, Story::Person, Story::PlannedMove, Story::Drill];
-        stories.into_iter().map(move |story| Setting { version, is_child, story })
+        stories.into_iter().map(move |story| Setting { version, is_child, story, has_service: false })
+    }
+
+    pub(crate) fn with_service() -> impl Iterator<Item = Setting> {
+        let stories = [Story::Silence, Story::PlannedMove, Story::Drill, Story::Traffic];
+        stories.into_iter().map(|story| Setting { version: 4, is_child: story == Story::Silence, story, has_service: true })
+    }
+
+    /// The file of the service, and the plan.
+    fn files(self) -> (Option<&'static str>, String) {
+        match self.story {
+            _ if !self.has_service => (None, FAILOVER.to_owned()),
+            Story::Traffic => (Some("regions: [east, west], active: [east, west], limits: {atLeast: 1}"), TRAFFIC.to_owned()),
+            _ => {
+                let plan = FAILOVER
+                    .replace("| locks: [shop]\n", "")
+                    .replace("name: stop-old,", "name: stop-old, deactivates: shop,")
+                    .replace("name: promote\n", "name: promote\n|     activates: shop\n");
+                (Some("regions: [east, west, north], active: [east], limits: {atMost: 1}"), plan)
+            }
+        }
     }
 
     /// The script that prepares the cluster.
@@ -60,13 +95,17 @@ impl Setting {
             self.version
         );
         script += "> observe east west=heard north=heard\n";
+        let (service, plan) = self.files();
+        if let Some(spec) = service {
+            script += &format!("> automation\n| {{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{{spec}}}}}\n");
+        }
         script += &if self.is_child {
-            format!("> plan db\n{FAILOVER}> plan shop\n{PARENT}")
+            format!("> plan db\n{plan}> plan shop\n{PARENT}")
         } else {
-            format!("> plan shop\n{FAILOVER}")
+            format!("> plan shop\n{plan}")
         };
         let when = match self.story {
-            Story::Person => return script,
+            Story::Person | Story::Traffic => return script,
             Story::Alert => "{signal: {alertname: Down}}",
             Story::Silence | Story::PlannedMove | Story::Drill => "{region: east, silent: 20s}",
         };

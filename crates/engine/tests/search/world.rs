@@ -35,6 +35,8 @@ pub(crate) enum Harm {
     SilentWait,
     /// The `finally` of a run acted, although the run was canceled before any step began.
     FinallyWithoutStart,
+    /// A step drained the last region that served, and nobody had overridden that.
+    NoSide,
 }
 
 /// The lines that led to a world, newest first.
@@ -44,6 +46,7 @@ struct History(String, Option<Arc<History>>);
 pub(crate) struct World {
     pub(crate) script: Script,
     pub(crate) story: Story,
+    pub(crate) has_service: bool,
     pub(crate) east: East,
     /// The regions whose database accepts writes when it runs.
     pub(crate) writable: BTreeSet<String>,
@@ -53,7 +56,7 @@ pub(crate) struct World {
     effects: BTreeSet<(String, String)>,
     /// By agent, run and step: the newest token that the agent has acted on.
     journals: BTreeMap<(&'static str, String, String), u64>,
-    /// Runs for which a person accepted that two sides may be active.
+    /// Runs for which a person accepted that two sides may be active, or none.
     may_have_two_sides: BTreeSet<String>,
     /// Runs for which a person confirmed the isolation while east answered.
     may_switch_off: BTreeSet<String>,
@@ -68,6 +71,7 @@ impl World {
         let mut world = World {
             script: Script::new(),
             story: setting.story,
+            has_service: setting.has_service,
             east: East::Answers,
             writable: BTreeSet::from(["east".to_owned()]),
             disturbances: Vec::new(),
@@ -89,6 +93,10 @@ impl World {
             Story::Person => &[Move::Lose, Move::Start("", "to=west")],
             Story::PlannedMove => &[Move::Start("", "to=west graceful")],
             Story::Drill => &[Move::Start("", "to=west graceful drill")],
+            Story::Traffic => {
+                world.writable.insert("west".to_owned());
+                &[Move::Start("", "to=west")]
+            }
         };
         assert!(opening.iter().all(|chosen| world.make(chosen)), "the story of {setting:?} begins");
         world.disturbances.clear();
@@ -236,7 +244,7 @@ impl World {
         }
         self.journals.insert((agent, run.clone(), step), token);
         if matches!(fate, Fate::Succeeds | Fate::IsLost) {
-            self.act(&run, &argv[0], &environment["BATON_REGION"], idempotent);
+            self.act(&run, &argv[0], argv.get(1).unwrap_or(&environment["BATON_REGION"]), idempotent);
         }
         let outcome = match fate {
             Fate::Succeeds | Fate::HasNoEffect => "succeeded",
@@ -271,6 +279,17 @@ impl World {
             "stop" | "demote" => {
                 self.writable.remove(region);
                 self.effects.remove(&(run.to_owned(), "promote".to_owned()));
+            }
+            "drain" => {
+                let answers = |side: &str| side != "east" || self.east == East::Answers;
+                let is_last = self.writable.remove(region) && answers(region) && !self.writable.iter().any(|side| answers(side));
+                if is_last && !self.may_have_two_sides.contains(run) {
+                    self.harm = Some(Harm::NoSide);
+                }
+            }
+            "serve" => {
+                self.writable.insert(region.to_owned());
+                self.effects.remove(&(run.to_owned(), "drain".to_owned()));
             }
             "tell" => {
                 let followed =
@@ -319,6 +338,7 @@ impl World {
             && matches!(self.story, Story::Person | Story::Alert);
         let is_second_loss = self.disturbances.iter().any(|made| made == "return");
         is_down
+            && self.story != Story::Traffic
             && is_quiet
             && !self.is_in_human_hands
             && !is_forgotten
@@ -364,6 +384,7 @@ impl World {
             }
             (state.next_deadline_ms(), state.contacts.by_region["east"].silent_since(1)).hash(hasher);
             state.contacts.isolated.keys().for_each(|key| key.hash(hasher));
+            state.service_facts("shop").hash(hasher);
             state.automations.enabled(Kind::Trigger).for_each(|(_, one)| one.firings.len().hash(hasher));
         }
     }

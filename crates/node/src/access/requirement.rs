@@ -167,6 +167,7 @@ mod tests {
         ("RegisterAutomation", "author-shop author admin"),
         ("ChangeAutomation", "author-shop author admin"),
         ("DeclareLost", "operator author admin"),
+        ("SetService", "operator author admin"),
         ("SwitchAutomation", "operator author admin"),
         ("TransferLeader", "operator author admin"),
         ("ConfirmData", "operator author admin"),

@@ -7,13 +7,14 @@ mod plans;
 mod readiness;
 mod remaining;
 mod run;
+pub(crate) mod services;
 mod shared;
 mod step;
 
 pub(crate) use automations::{automations, effects, firing};
 pub(crate) use contacts::mark_silent_regions;
 pub(crate) use plans::{plan, template};
-pub(crate) use readiness::readiness;
+pub(crate) use readiness::{ServiceLoss, readiness, service_losses};
 pub(crate) use remaining::remaining;
 pub(crate) use run::{archived_summary, events, run, summary};
 pub(crate) use shared::{agents, drain_warnings, locks, regions, resources};

@@ -14,7 +14,6 @@ use tokio::task::JoinSet;
 
 use crate::blocking::{has_threads, run_blocking};
 use crate::leader::copies;
-use crate::leader::propose::{ProposeError, RETRY_INTERVAL};
 use crate::leader::term::LeaderTerm;
 
 /// How many expressions are evaluated at once. Each has a thread, and a copy of its run's parameters and outputs.
@@ -89,16 +88,8 @@ async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &
     if let Err(reason) = &mut result {
         size::cut(reason, MAX_REASON_BYTES);
     }
-    let command = Command::Evaluate { run, step, subject, result };
-    loop {
-        match term.proposer.propose(command.clone()).await {
-            // A leader can lose its quorum for a moment and continue to lead. The retries end with its term.
-            Err(ProposeError::Unknown(_) | ProposeError::NotLeader) => {
-                tokio::time::sleep(RETRY_INTERVAL).await
-            }
-            Ok(_) | Err(ProposeError::Rejected(_)) => return Some(()),
-        }
-    }
+    term.propose_until_known(Command::Evaluate { run, step, subject, result }).await;
+    Some(())
 }
 
 /// Evaluates with a deadline, so that an expression cannot hold up its step. The turn lasts as long as the thread.

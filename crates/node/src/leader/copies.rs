@@ -150,7 +150,7 @@ async fn run_probe(term: &LeaderTerm, probe: &LagProbe, attempt: usize) -> Measu
     let deadline = Instant::now() + CONNECT_TIMEOUT;
     let mut turn = attempt;
     let (agent, began_ms, answer) = loop {
-        let agents = term.cluster.read(|state| live_agents(state, probe));
+        let agents = term.cluster.read(|state| live_agents(state, &probe.region, probe.agent.as_deref()));
         let Some(agent) = agents.get(turn % agents.len().max(1)).cloned() else {
             let reason = match &probe.agent {
                 Some(agent) => format!("agent {agent} is not live in region {}", probe.region),
@@ -197,11 +197,11 @@ fn home_heard_wall_ms(term: &LeaderTerm, data: &str) -> Option<i64> {
     Some(wall_ms() - i64::try_from(term.cluster.uptime().saturating_sub(renewed).as_millis()).ok()?)
 }
 
-fn live_agents(state: &State, probe: &LagProbe) -> Vec<String> {
+/// The live agents of a region, or the `only` one that may be asked.
+pub(super) fn live_agents(state: &State, region: &str, only: Option<&str>) -> Vec<String> {
     let agents = state.agents.by_name.iter().filter(|(name, agent)| {
         agent.live
-            && agent.join.region == probe.region
-            && probe.agent.as_ref().is_none_or(|only| only == *name)
+            && agent.join.region == region && only.is_none_or(|only| only == *name)
     });
     agents.map(|(name, _)| name.clone()).collect()
 }

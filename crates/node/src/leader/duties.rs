@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use super::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use super::readiness;
 use super::term::LeaderTerm;
-use super::{conditions, contacts, copies, forecasts, handover, objectives, preference};
+use super::{conditions, contacts, copies, forecasts, handover, objectives, preference, service_checks};
 use crate::clock::wall_ms;
 use crate::config::Config;
 use crate::raft::{Cluster, Leadership, cluster_id};
@@ -62,6 +62,7 @@ async fn lead(
         cluster.finish_changes(),
         conditions::evaluate(&leader_term),
         copies::follow(&leader_term),
+        service_checks::follow(&leader_term),
         preference::follow(config, cluster),
         handover::follow(&leader_term),
         contacts::follow(&leader_term),

@@ -2,6 +2,7 @@
 
 mod answers;
 mod outlooks;
+mod recoveries;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -14,12 +15,14 @@ use tokio::time::{Instant, sleep};
 
 use self::answers::Answers;
 use self::outlooks::ForecastCache;
+use self::recoveries::Recoveries;
 use super::forecasts::run_low_priority;
 use super::schedule::{LastCheck, RegularCheck, Schedule};
 use super::term::LeaderTerm;
 use crate::clock::wall_ms;
 use crate::locks::lock;
 use crate::raft::Cluster;
+use baton_plan::ready::DEFAULT_INTERVAL_MS;
 
 /// How many plans are checked together.
 pub(crate) const MAX_PLANS: usize = 8;
@@ -39,22 +42,22 @@ pub(crate) struct Checker {
     /// Locked during a check, so that requests cannot multiply the load on agents.
     answers: tokio::sync::Mutex<Answers>,
     outlooks: Arc<ForecastCache>,
-    /// The last regular check of each plan. The log has only those with a new result.
-    schedule: Mutex<Schedule<String>>,
+    /// The last regular check of each plan and each recovery of a service. The log has only those with a new result.
+    schedule: Mutex<Schedule<Scenario>>,
 }
 
 impl Checker {
-    /// When the regular check of a plan last ended in this term, Unix milliseconds.
-    pub(crate) fn checked_wall_ms(&self, plan: &str) -> Option<i64> {
-        lock(&self.schedule).last(&plan.to_owned()).map(|last| last.wall_ms)
+    /// When a regular check last ended in this term, Unix milliseconds.
+    pub(crate) fn checked_wall_ms(&self, scenario: &Scenario) -> Option<i64> {
+        lock(&self.schedule).last(scenario).map(|last| last.wall_ms)
     }
 }
 
 /// The results of some plans.
 #[derive(Default)]
 pub(crate) struct Round {
-    /// By plan. A plan is missing if a run has paused its check.
-    pub(crate) results: BTreeMap<String, CheckResult>,
+    /// One is missing if a run has paused its check.
+    pub(crate) results: BTreeMap<Scenario, CheckResult>,
     /// How long the leader has computed for them.
     cost: Duration,
 }
@@ -64,13 +67,15 @@ pub(super) async fn follow(term: &LeaderTerm) {
     let began_ms = term.clock.now().time_ms;
     let mut rested_at = Instant::now();
     let mut is_idle = true;
+    let mut recoveries = Recoveries::default();
     loop {
         let owed = rested_at.saturating_duration_since(Instant::now() + MAX_OWED_REST);
         sleep(if is_idle { owed.max(POLL_INTERVAL) } else { owed }).await;
-        let due = term.cluster.read(|state| due_plans(state, term, began_ms));
+        recoveries.refresh(&term.cluster);
+        let due = term.cluster.read(|state| due_checks(state, term, &recoveries.scenarios, began_ms));
         is_idle = true;
         if let Some(fresh_ms) = due.iter().map(|(_, fresh_ms)| *fresh_ms).max() {
-            let scenarios = due.iter().map(|(plan, _)| Scenario::regular(plan)).collect();
+            let scenarios = due.into_iter().map(|(scenario, _)| scenario).collect();
             let round = check(term, scenarios, fresh_ms).await;
             rested_at = rested_at.max(Instant::now()) + round.cost * REST_FACTOR;
             is_idle = round.results.len() < MAX_PLANS;
@@ -78,23 +83,33 @@ pub(super) async fn follow(term: &LeaderTerm) {
     }
 }
 
-/// The plans of the next round, as [`Schedule::poll`] returns them.
-fn due_plans(state: &State, term: &LeaderTerm, began_ms: u64) -> Vec<(String, u64)> {
+/// The checks of the next round, as [`Schedule::poll`] returns them.
+fn due_checks(
+    state: &State,
+    term: &LeaderTerm,
+    recoveries: &[Scenario],
+    began_ms: u64,
+) -> Vec<(Scenario, u64)> {
     if !state.rules().checks_readiness() || state.run_that_pauses_checks().is_some() {
         return Vec::new();
     }
-    let checks =
-        state.plans.iter().filter(|(name, _)| PlanKind::of(name) == PlanKind::Registered).filter_map(
-            |(name, history)| {
-                let newest = history.version(None)?;
-                let interval_ms = newest.plan.ready_interval_ms()?;
-                let first_ms = newest.registered.stamp.time_ms.max(began_ms) + SETTLE_MS.min(interval_ms);
-                Some((name.clone(), RegularCheck { version: newest.version.into(), first_ms, interval_ms }))
-            },
-        );
-    let due = lock(&term.readiness.schedule).poll(&checks.collect(), term.clock.now().time_ms);
-    due.into_iter()
-        .filter(|(plan, _)| state.run_that_pauses_check_of(plan).is_none())
+    let plans = state.plans.keys().filter(|name| PlanKind::of(name) == PlanKind::Registered);
+    let scenarios = plans.map(|name| Scenario::regular(name)).chain(recoveries.iter().cloned());
+    let checks = scenarios.filter_map(|scenario| {
+        let newest = state.plans.get(&scenario.plan)?.version(None)?;
+        let interval_ms = match &newest.plan.ready.0 {
+            _ if scenario.is_regular() => state.check_interval_ms(&newest.plan)?,
+            Some(ready) => ready.every_ms?,
+            None => DEFAULT_INTERVAL_MS,
+        };
+        let first_ms = newest.registered.stamp.time_ms.max(began_ms) + SETTLE_MS.min(interval_ms);
+        Some((scenario, RegularCheck { version: newest.version.into(), first_ms, interval_ms }))
+    });
+    let mut schedule = lock(&term.readiness.schedule);
+    // A change of a service ends the results of its plans.
+    schedule.retain(|scenario| state.recorded_check(scenario).is_some());
+    let due = schedule.poll(&checks.collect(), term.clock.now().time_ms).into_iter();
+    due.filter(|(scenario, _)| state.run_that_pauses_check_of(&scenario.plan).is_none())
         .take(MAX_PLANS)
         .collect()
 }
@@ -132,8 +147,7 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
     let mut results = BTreeMap::new();
     for (survey, outlook) in surveys.iter().zip(outlooks) {
         let result = survey.judge(|agent, query| answers.get(agent, query), outlook, wall_ms());
-        let plan = &survey.scenario.plan;
-        if survey.scenario.is_regular() && record(term, survey, &result).await {
+        if record(term, survey, &result).await {
             let CheckResult { version, wall_ms, ready, .. } = result;
             let last = LastCheck {
                 version: version.into(),
@@ -141,9 +155,9 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
                 wall_ms,
                 needs_retry: ready.is_none(),
             };
-            lock(&checker.schedule).record(plan.clone(), last);
+            lock(&checker.schedule).record(survey.scenario.clone(), last);
         }
-        results.insert(plan.clone(), result);
+        results.insert(survey.scenario.clone(), result);
     }
     Round { results, cost }
 }
@@ -157,11 +171,13 @@ async fn wait_for_run(cluster: &Cluster) {
 /// Writes the result of a regular check to the log if it has changed. Returns whether the log has it.
 async fn record(term: &LeaderTerm, survey: &Survey, result: &CheckResult) -> bool {
     let plan = &survey.scenario.plan;
-    if !term.cluster.rules().checks_readiness() || survey.version.plan.ready_interval_ms().is_none() {
+    if !term.cluster.rules().checks_readiness()
+        || !term.cluster.read(|state| state.is_checked_regularly(survey))
+    {
         return false;
     }
     let is_known =
-        |state: &State| state.readiness.results.get(plan).is_some_and(|known| known.is_same(result));
+        |state: &State| state.recorded_check(&survey.scenario).is_some_and(|known| known.is_same(result));
     if term.cluster.read(is_known) {
         return true;
     }

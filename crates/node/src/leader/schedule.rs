@@ -34,6 +34,11 @@ impl<K: Ord + Clone> Schedule<K> {
         self.0.insert(subject, last);
     }
 
+    /// Forgets the other subjects' checks, so that they are due again.
+    pub(super) fn retain(&mut self, is_valid: impl Fn(&K) -> bool) {
+        self.0.retain(|subject, _| is_valid(subject));
+    }
+
     pub(super) fn last(&self, subject: &K) -> Option<&LastCheck> {
         self.0.get(subject)
     }

@@ -176,6 +176,16 @@ impl LeaderTerm {
         }
     }
 
+    /// Proposes a command until it is applied or refused, or the term is over. A leader that loses its quorum for a moment
+    /// refuses writes, and continues to lead.
+    pub(super) async fn propose_until_known(&self, command: Command) {
+        while let Err(ProposeError::Unknown(_) | ProposeError::NotLeader) = self.proposer.propose(command.clone()).await
+            && !*self.over.borrow()
+        {
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+
     /// Proposes a tick only when a deadline of the state has passed, so that an idle cluster writes nothing.
     pub(super) async fn propose_ticks(&self) {
         let mut applied = self.cluster.machine().applied();
@@ -216,15 +226,11 @@ fn may_have_been_stopped(leader_term: &LeaderTerm, instance: &AgentInstance) -> 
         })
 }
 
-/// Proposes an agent's expiry until the outcome is known, or this coordinator does not lead.
+/// Proposes an agent's expiry. Nothing else would, because its lease is gone.
 async fn expire(leader_term: Arc<LeaderTerm>, instance: AgentInstance) {
     if may_have_been_stopped(&leader_term, &instance) {
         let _ = leader_term.proposer.propose(Command::StopAgent { instance: instance.clone() }).await;
     }
-    while let Err(ProposeError::Unknown(_)) =
-        leader_term.proposer.propose(Command::ExpireAgent { instance: instance.clone() }).await
-    {
-        tokio::time::sleep(RETRY_INTERVAL).await;
-    }
+    leader_term.propose_until_known(Command::ExpireAgent { instance: instance.clone() }).await;
     leader_term.leases().finish_expiry(&instance);
 }

@@ -1,9 +1,10 @@
-//! Reads triggers, notifications, drills and datasets.
+//! Reads triggers, notifications, drills, datasets and services.
 
 mod dataset;
 mod drill;
 mod notification;
 mod schedule;
+mod service;
 mod trigger;
 
 use super::fields::Fields;
@@ -19,6 +20,7 @@ pub(super) fn as_plan(kind: Kind, document: &Node) -> Option<Node> {
         Kind::Drill => Some(drill::as_plan(document)),
         Kind::Trigger => trigger::as_plan(document),
         Kind::Dataset => dataset::as_plan(document),
+        Kind::Service => service::as_plan(document),
         Kind::Plan | Kind::StepTemplate => None,
     }
 }
@@ -29,6 +31,7 @@ pub(super) fn source_path(kind: Kind, plan: &Node, path: &str) -> String {
         Kind::Drill => drill::source_path(path),
         Kind::Trigger => trigger::source_path(path),
         Kind::Dataset => dataset::source_path(plan, path),
+        Kind::Service => service::source_path(path),
         _ => notification::source_path(path),
     }
 }
@@ -43,6 +46,7 @@ pub(super) fn read(kind: Kind, top: &Fields<'_>, plan: Option<Plan>) -> Option<A
         Kind::Trigger => trigger::read(spec, about, plan).map(Automation::Trigger),
         Kind::Drill => drill::read(spec, about, plan).map(Automation::Drill),
         Kind::Dataset => dataset::read(spec, about, plan).map(Automation::Dataset),
+        Kind::Service => service::read(spec, about, plan).map(Automation::Service),
         _ => notification::read(spec, about, plan).map(Automation::Notification),
     }
 }

@@ -2,7 +2,7 @@
 
 use super::context::StepContext;
 use super::fields::Fields;
-use super::{isolation, lasts, modes};
+use super::{isolation, lasts, modes, service_change};
 use crate::fault::Fault;
 use crate::plan::{Action, Step};
 use crate::reference::Template;
@@ -13,9 +13,11 @@ pub(super) fn check(mut step: Step, fields: &Fields<'_>, context: &StepContext<'
     modes::check_barrier_keys(&step, fields);
     check_undo(&step, fields);
     check_fan_out(&step, fields);
+    let own_region = step.region.clone();
     assign_region(&mut step, fields, context)?;
     warn_about_estimate(&mut step, fields);
     isolation::check_step(&step, fields);
+    step.service_changes.0 = service_change::read(&step, step.region.as_ref().or(own_region.as_ref()), fields);
     Some(step)
 }
 
@@ -61,7 +63,9 @@ fn assign_region(step: &mut Step, fields: &Fields<'_>, context: &StepContext<'_>
     if is_peoples && !needs_one && step.undo.is_none() {
         step.region = None;
         let message = format!("`region` has no effect on {}", action_name(&step.work.action));
-        warn(fields, "region", &message);
+        if !fields.has("activates") && !fields.has("deactivates") {
+            warn(fields, "region", &message);
+        }
     }
     Some(())
 }

@@ -11,7 +11,7 @@ use crate::document::{
     self, MAX_BYTES, Node, Position, Value, odd_space, odd_space_between, odd_space_fault,
 };
 use crate::fault::Fault;
-use crate::keys::{DATASET, DRILL, NOTIFICATION, PLAN, STEP_TEMPLATE, TRIGGER};
+use crate::keys::{DATASET, DRILL, NOTIFICATION, PLAN, SERVICE, STEP_TEMPLATE, TRIGGER};
 use crate::plan::Plan;
 use crate::problem::Problem;
 use crate::reach::keep_in_region;
@@ -203,7 +203,7 @@ fn read_content(
             let findings = review::review_template(&step_template::as_plan(&template), written);
             Ok(Content::Document(CheckedDocument::StepTemplate { template, warnings, findings }))
         }
-        Kind::Trigger | Kind::Notification | Kind::Drill | Kind::Dataset => {
+        Kind::Trigger | Kind::Notification | Kind::Drill | Kind::Dataset | Kind::Service => {
             let plan = as_plan.map(|document| read_automation_plan(kind, document, templates));
             let (plan, mut problems) = split_problems(plan);
             let read = automation::read(kind, &top, plan);
@@ -246,7 +246,7 @@ fn read_generated_plan(
     Ok(GeneratedPlan { plan, written, warnings })
 }
 
-/// Reads the plan that was generated for a trigger, notification, drill or dataset.
+/// Reads the plan that was generated for an automation.
 fn read_automation_plan(
     kind: Kind,
     document: &Node,
@@ -299,6 +299,7 @@ fn read_top_level<'a>(file: &'a Field<'a>, wanted: &[Kind]) -> Option<(Fields<'a
         Kind::Notification => &NOTIFICATION,
         Kind::Drill => &DRILL,
         Kind::Dataset => &DATASET,
+        Kind::Service => &SERVICE,
     };
     let top = file.fields(object)?;
     header::is_ours(&top, wanted).then_some((top, kind))

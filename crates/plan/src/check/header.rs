@@ -18,9 +18,13 @@ pub(super) enum Kind {
     Notification,
     Drill,
     Dataset,
+    Service,
 }
 
 impl Kind {
+    /// The kinds that are read as an automation.
+    pub(super) const AUTOMATIONS: [Kind; 5] = [Kind::Trigger, Kind::Notification, Kind::Drill, Kind::Dataset, Kind::Service];
+
     fn parse(word: &str) -> Option<Kind> {
         Some(match word {
             "Plan" => Kind::Plan,
@@ -29,6 +33,7 @@ impl Kind {
             "Notification" => Kind::Notification,
             "Drill" => Kind::Drill,
             "Dataset" => Kind::Dataset,
+            "Service" => Kind::Service,
             _ => return None,
         })
     }
@@ -42,6 +47,7 @@ impl Kind {
             Kind::Notification => "a notification",
             Kind::Drill => "a drill",
             Kind::Dataset => "a dataset",
+            Kind::Service => "a service",
         }
     }
 
@@ -56,6 +62,7 @@ impl Kind {
             Kind::Notification => "register it with `baton notification register FILE`",
             Kind::Drill => "register it with `baton drill register FILE`",
             Kind::Dataset => "register it with `baton data register FILE`",
+            Kind::Service => "register it with `baton service register FILE`",
         }
     }
 }
@@ -114,7 +121,7 @@ fn is_our_kind(top: &Fields<'_>, wanted: &[Kind]) -> bool {
         }
         None => (
             format!("`kind` is `{}`, which Baton does not know", shortened(&text)),
-            "write `kind: Plan`, or one of `StepTemplate`, `Trigger`, `Notification`, `Drill` and `Dataset`",
+            "write `kind: Plan`, or one of `StepTemplate`, `Trigger`, `Notification`, `Drill`, `Dataset` and `Service`",
         ),
     };
     field.report(message, help);

@@ -68,9 +68,20 @@ fn param(field: Field<'_>, name: &str, above: &[Param]) -> Param {
         return param;
     }
     if let (Some(default), Some(field)) = (&param.default, fields.get("default")) {
-        if default::parse_with_params(default, |name| above.iter().any(|param| param.name == name)).is_some()
+        if param.service_default().is_some() {
+            field.diagnostics.needs_version(since::SERVICES);
+        } else if default::Choice::parse(default, above).is_some() {
+            field.diagnostics.needs_version(since::CHOSEN_DEFAULTS);
+        } else if default::parse_with_params(default, |name| above.iter().any(|param| param.name == name)).is_some()
         {
             field.diagnostics.needs_version(since::PARAMETER_SYNTAX);
+        } else if default.contains("${services.") {
+            let message = format!("the default of `{name}` is used literally, including its `${{services.`");
+            let help = "write `${services.NAME.active}` or `${services.NAME.standby}` as the whole default, with `type: region`";
+            match param.check(default, FIRST) {
+                Ok(()) => field.warn(message, help),
+                Err(_) => field.report(message, help),
+            }
         } else if let Err(message) = param.check(default, FIRST) {
             field.report(message, "change the default, or the values that the parameter allows");
         } else if default.contains("${params.") {

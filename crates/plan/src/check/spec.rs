@@ -27,6 +27,7 @@ use crate::since;
 use crate::size::{self, MAX_PLAN_BYTES, MAX_STEP_BYTES};
 use crate::step_source::StepSource;
 use crate::stored::Since;
+use crate::service::lock_of_service;
 
 /// The largest number of steps in a plan.
 const MAX_STEPS: usize = 10_000;
@@ -84,7 +85,7 @@ pub(super) fn read(top: &Fields<'_>, templates: &UsedTemplates) -> Option<(Plan,
     let StepContext { on_failure, mut resources, .. } = context;
     resources.extend(lasts::fault_resource(&steps));
     let header::Metadata { name, owner, description, labels } = metadata?;
-    let plan = Plan {
+    let mut plan = Plan {
         name,
         owner,
         description,
@@ -109,6 +110,8 @@ pub(super) fn read(top: &Fields<'_>, templates: &UsedTemplates) -> Option<(Plan,
         ready: Since(ready.map(Box::new)),
         data: Since(data),
     };
+    let of_services = Vec::from_iter(plan.changed_services().into_iter().map(lock_of_service));
+    plan.locks.extend(of_services.iter().map(Template::literal));
     Some((plan, written))
 }
 

@@ -211,6 +211,7 @@ impl StepBody {
             moves_on_silence: Since(false),
             deadline_ms: Since(None),
             ready: Since(None),
+            service_changes: Since(Vec::new()),
         }
     }
 }

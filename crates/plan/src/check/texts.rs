@@ -9,6 +9,7 @@ use crate::fault::shortened;
 use crate::params::check::list_violation;
 use crate::reference::Template;
 use crate::stored::NEWEST;
+use crate::since;
 
 /// Reads a text with references. They are checked when all steps are known.
 pub(super) fn template(field: Field<'_>) -> Option<Template> {
@@ -71,6 +72,9 @@ pub(super) fn condition(field: Field<'_>, scope: ExpressionScope) -> Option<Expr
     match Expression::read(&text, scope) {
         Ok((expression, used_names)) => {
             field.collect_condition(used_names);
+            if expression.may_read(&["services"]) {
+                field.diagnostics.needs_version(since::SERVICES);
+            }
             Some(expression)
         }
         Err(message) => {

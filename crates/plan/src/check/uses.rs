@@ -21,7 +21,7 @@ use crate::stored::FIRST;
 use crate::template::StepTemplate;
 
 /// The keys that a step can have beside `uses`. The step template sets all others.
-const KEYS_BESIDE_USES: [&str; 24] = [
+const KEYS_BESIDE_USES: [&str; 26] = [
     "name",
     "description",
     "owner",
@@ -29,6 +29,8 @@ const KEYS_BESIDE_USES: [&str; 24] = [
     "region",
     "elsewhere",
     "isolates",
+    "activates",
+    "deactivates",
     "agents",
     "agent",
     "when",

@@ -35,6 +35,7 @@ pub(super) fn list(kind: &str, step: &Step, list: &mut List<'_>) {
         only_stops,
         ready: check,
         lasts_ms,
+        service_changes,
     } = step;
     let plan = list.plan;
     list.of = format!("{kind} {name}");
@@ -52,6 +53,9 @@ pub(super) fn list(kind: &str, step: &Step, list: &mut List<'_>) {
     }
     list.add_some("isolates", isolates.0.as_deref());
     list.add_some("isolates.scope", stops_machines.0.then_some("machines"));
+    for change in &service_changes.0 {
+        list.add(change.key(), format!("{} in {}", change.service, change.region));
+    }
     list.add_some("uses", uses.as_ref().map(|Uses { name, version }| format!("{name}@{version}")));
     for Binding { name, kind, value } in with {
         list.add(&format!("with.{name} ({})", kind.name()), value);

@@ -27,6 +27,8 @@ pub struct Facts {
     pub item: Option<String>,
     /// The copies of datasets, by name and region.
     pub data: BTreeMap<String, BTreeMap<String, CopyFacts>>,
+    /// The states of services, by name and region: `active`, `inactive` or `unknown`.
+    pub services: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 /// What a condition reads for an unknown duration. It exceeds every limit, so a gate waits for a person.
@@ -97,6 +99,10 @@ impl Facts {
         let seconds =
             by_name(&self.objectives, |_, ms| Value::from(Duration::from_millis(*ms).as_secs_f64()));
         let data = by_name(&self.data, |_, copies| by_name(copies, |_, copy| copy.value()));
+        let services = by_name(&self.services, |_, regions| {
+            Value::from(HashMap::from([("regions".to_owned(), texts(regions))]))
+        });
+        context.add_variable_from_value("services", services);
         context.add_variable_from_value("objectives", seconds);
         context.add_variable_from_value("data", data);
         context.add_variable_from_value("params", params);

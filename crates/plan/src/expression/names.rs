@@ -10,7 +10,7 @@ use crate::reference::RunField;
 const MAX_COMPREHENSIONS: usize = 1;
 
 /// The variables that every condition can use.
-const ROOTS: [&str; 5] = ["params", "run", "steps", "objectives", "data"];
+const ROOTS: [&str; 6] = ["params", "run", "steps", "objectives", "data", "services"];
 
 /// The additional variables in `success`.
 const ANSWER: [&str; 4] = ["exit_code", "stdout", "stderr", "outputs"];
@@ -154,6 +154,10 @@ impl NameChecker<'_> {
             "run" => Err("the condition uses `run` as a whole; name one field, as in `run.mode`".to_owned()),
             "objectives" => Err("the condition uses `objectives` as a whole; name one objective, as in `objectives.rpo`".to_owned()),
             "data" => Err("the condition uses `data` as a whole; name one dataset, as in `data.orders.west.behind_ms`".to_owned()),
+            "services" => Err("the condition uses `services` as a whole; name one service, as in `services.shop.regions.east`".to_owned()),
+            _ if self.text.contains("services.") && self.text.contains('-') => Err(format!(
+                "there is no variable `{name}`; a name with a dash in it must be written `services[\"a-b\"].regions[\"us-west\"]`, or CEL reads a minus"
+            )),
             _ if self.text.contains("data.") && self.text.contains('-') => Err(format!(
                 "there is no variable `{name}`; a name with a dash in it must be written `data[\"a-b\"][\"us-west\"].behind_ms`, or CEL reads a minus"
             )),
@@ -189,6 +193,9 @@ impl NameChecker<'_> {
                 let copies = self.names.used.data.entry(name.to_owned()).or_default();
                 copies.extend(rest.first().map(|copy| (*copy).to_owned()));
                 Ok(())
+            }
+            ["services", name, field, ..] if field != "regions" => {
+                Err(format!("a service has no `{field}`; write `services[\"{name}\"].regions.east == \"active\"`"))
             }
             ["run", SILENT, ..] => Ok(()),
             ["run", field, ..] if RunField::OF_END.contains(&field) => {

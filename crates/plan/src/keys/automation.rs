@@ -294,6 +294,7 @@ pub(crate) static NOTIFICATION_SPEC: Object = Object {
                 "not_ready",
                 "copy_behind",
                 "region_returned",
+                "service_drift",
             ]),
             "The events that it reports.",
         ),

@@ -12,7 +12,7 @@ use super::work::{
     COMMAND, ESTIMATE, FENCED, IDEMPOTENT, NO_EFFECT, NOOP, PROBE_KEY, RETRY_KEY, STRICT, SUCCESS, TIMEOUT,
     UNDO_KEY, WAIT_KEY,
 };
-use super::{BARRIER, CHILD, FOR_EACH, IN_MODE, ISOLATES, ON_FAILURE, Object, Shape, key, required};
+use super::{BARRIER, CHILD, FOR_EACH, IN_MODE, ISOLATES, ON_FAILURE, Object, SERVICE_CHANGE, Shape, key, required};
 
 pub(crate) static STEP: Object = Object {
     name: "a step",
@@ -38,6 +38,16 @@ pub(crate) static STEP: Object = Object {
             "isolates",
             Or(&Region, &ISOLATES),
             "After the step has succeeded, this region can no longer affect anything that the plan touches. The step's probe must confirm that from another region. A plain string is the region.",
+        ),
+        key(
+            "activates",
+            Or(&Name, &SERVICE_CHANGE),
+            "The service that is active in the step's region afterwards. The step begins only within the service's limits.",
+        ),
+        key(
+            "deactivates",
+            Or(&Name, &SERVICE_CHANGE),
+            "The service that is inactive in the step's region afterwards, and cannot start there by itself.",
         ),
         COMMAND,
         HTTP_KEY,

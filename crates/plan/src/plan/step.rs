@@ -76,6 +76,28 @@ pub struct Step {
     /// How long its process may keep running after it has said that it is ready, in milliseconds.
     #[serde(default)]
     pub lasts_ms: Since<3, Option<u64>>,
+    /// The services that it activates or deactivates.
+    #[serde(default)]
+    pub service_changes: Since<4, Vec<ServiceChange>>,
+}
+
+/// `activates` or `deactivates` of a step.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ServiceChange {
+    /// The name of the service.
+    pub service: String,
+    /// The region in which the service changes.
+    pub region: Template,
+    /// Whether the service is active there after the step.
+    pub activates: bool,
+}
+
+impl ServiceChange {
+    /// Its key in a plan file.
+    pub fn key(&self) -> &'static str {
+        if self.activates { "activates" } else { "deactivates" }
+    }
 }
 
 impl Step {

@@ -88,10 +88,16 @@ pub(crate) fn promoting_step(steps: &[Step], data: &str, datasets: &[&str]) -> O
         }
         if let [only] = candidates[..] { Some(only) } else { None }
     };
-    let certain = only(uses_promoting_template).or_else(|| only(|step| step.name == "promote"));
+    let certain = only(uses_promoting_template)
+        .or_else(|| only(activates))
+        .or_else(|| only(|step| step.name == "promote"));
     certain
         .or_else(|| only(sounds_like_promotion).filter(|(_, step)| !step.work.idempotent))
         .map(|(index, _)| index)
+}
+
+fn activates(step: &Step) -> bool {
+    step.service_changes.0.iter().any(|change| change.activates)
 }
 
 /// Among other people's templates, one called `failover` may as well move traffic or send a message.

@@ -470,3 +470,30 @@ spec:
     let (_, warnings) = read("# accept B999: no such thing", "");
     assert!(warnings.iter().any(|warning| warning == "there is no finding B999 here to accept"));
 }
+
+#[test]
+fn a_step_is_the_promotion_only_if_it_stands_out() {
+    let choose = |data: &str, steps: &[&str]| {
+        let step = |step: &&str| match step.contains("uses") {
+            true => format!("{{region: west, with: {{host: db}}, name: {step}}}"),
+            false if step.contains("idempotent") => format!("{{region: west, command: [act], name: {step}}}"),
+            false => format!("{{region: west, command: [act], idempotent: false, name: {step}}}"),
+        };
+        let steps = Vec::from_iter(steps.iter().map(step)).join(", ");
+        let spec = format!("{{data: [{data}], steps: [{steps}]}}");
+        let source = format!("{{apiVersion: baton/v1, kind: Plan, metadata: {{name: a}}, spec: {spec}}}");
+        let checked = crate::check(&source).unwrap();
+        let step = checked.plan.data.0[0].step;
+        assert_eq!(checked.findings.iter().any(|finding| finding.code == "B111"), step.is_none());
+        step
+    };
+    let template = "db, uses: postgres-promote";
+    assert_eq!(choose("{name: orders, step: promote}", &["promote", template]), Some(0));
+    assert_eq!(choose("orders", &["promote", "open, activates: shop", template]), Some(2));
+    assert_eq!(choose("orders", &["promote", "open, activates: shop"]), Some(1));
+    assert_eq!(choose("orders", &["promote, idempotent: true", "announce-failover"]), Some(0));
+    assert_eq!(choose("orders", &["fence", "db-failover"]), Some(1));
+    assert_eq!(choose("orders", &["db-failover", "dns-failover"]), None);
+    assert_eq!(choose("orders", &["announce-failover, idempotent: true", "make-primary"]), None);
+    assert_eq!(choose("orders, mail", &["promote-orders", "promote-mail, uses: postgres-promote"]), Some(0));
+}

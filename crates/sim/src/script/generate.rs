@@ -7,7 +7,7 @@ use fastrand::Rng;
 
 use super::{
     AgentSketch, At, Entry, Op, PlanSketch, Script, ScriptAction, Setting, Trigger, alerts, faults,
-    operators, plans,
+    operators, plans, services,
 };
 use crate::chance::Chance;
 
@@ -19,6 +19,8 @@ const FIRST_SEED_WITH_FINALLY: u64 = 2_000_000;
 pub const FIRST_SEED_WITH_UPGRADES: u64 = 3_000_000;
 /// From this seed on, the cluster has the newest version and loses a region, and people decide at any moment.
 pub const FIRST_SEED_WITH_BUSY_PEOPLE: u64 = 4_000_000;
+/// From this seed on, the steps change a service too.
+pub const FIRST_SEED_WITH_SERVICES: u64 = 5_000_000;
 
 /// From this cluster version on, a seed has the same script in each. A new version must not move seeds across this line,
 /// because tests rely on their scripts.
@@ -145,6 +147,9 @@ pub fn generate_in(cluster_version: u32, seed: u64) -> Script {
         entries.extend(faults::lost_end_faults(&mut finally_rng, &plan.name));
         plans.push(plan);
         world.faults_ms = 15_000;
+    }
+    if seed >= FIRST_SEED_WITH_SERVICES {
+        entries.push(services::generate(&mut chance.rng_for("services"), &mut plans));
     }
     if seed >= FIRST_SEED_WITH_BUSY_PEOPLE {
         let own = plans::last_top_level(&mut plans).map(|plan| plan.name.clone()).unwrap_or_default();

@@ -15,6 +15,7 @@ use crate::output;
 use crate::output::Data;
 use crate::plans::history::{past_run, summarize};
 use crate::plans::plan_file::load_plan;
+use crate::plans::service_defaults::cluster_of;
 use crate::render::{Table, or_dash, percent, span};
 use crate::report::{loss_ms, measures_loss};
 
@@ -70,11 +71,11 @@ struct Line {
 
 pub(crate) async fn run(arguments: CompareArgs) -> Result<Exit, Failure> {
     let CompareArgs { outage_cost, outages, running_cost, query, .. } = arguments;
-    let cluster = query.connection.client_if_named()?;
     let given = collect_params(&arguments.params)?;
     let mut plans = Vec::new();
     for name in &arguments.plans {
-        let (plan, _) = load_plan(name, None, &query.connection, query.output.format).await?;
+        let (plan, version) = load_plan(name, None, &query.connection, query.output.format).await?;
+        let cluster = cluster_of(&query.connection, version)?;
         let known = given.iter().filter(|(key, _)| plan.params.iter().any(|param| param.name == **key));
         let params = known.map(|(key, value)| (key.clone(), value.clone())).collect();
         let data_loss_ms = match &cluster {

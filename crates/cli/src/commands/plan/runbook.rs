@@ -23,6 +23,7 @@ use crate::commands::run::start::{Mode, collect_params, parse_key_value};
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Format as Output};
 use crate::plans::plan_file::load_plan;
+use crate::plans::service_defaults::{cluster_of, service_defaults};
 
 /// Flags of `baton plan runbook`.
 #[derive(Debug, clap::Args)]
@@ -61,6 +62,24 @@ enum Format {
 }
 
 impl ScenarioArgs {
+    /// Adds the values that services supply now. Returns the parameters for which they have none.
+    pub(super) async fn add_service_defaults(
+        &mut self,
+        plan: &Plan,
+        version: Option<u32>,
+        connection: &Connection,
+    ) -> Result<Vec<String>, Failure> {
+        let values = service_defaults(vec![plan], cluster_of(connection, version)?.as_ref()).await?;
+        let params = plan.with_service_defaults(&collect_params(&self.params)?, &values);
+        let missing = plan
+            .params
+            .iter()
+            .filter(|param| param.service_default().is_some() && !params.contains_key(&param.name));
+        let missing = missing.map(|param| param.name.clone()).collect();
+        self.params = params.into_iter().collect();
+        Ok(missing)
+    }
+
     pub(super) fn runbook(&self, plan: &Plan, version: Option<u32>) -> Result<Runbook, Failure> {
         let params = plan.known_params(&collect_params(&self.params)?);
         let params = params.map_err(|problems| Failure::usage(problems.join("\n")))?;
@@ -73,8 +92,13 @@ impl ScenarioArgs {
     }
 }
 
-pub(crate) async fn run(arguments: RunbookArgs) -> Result<Exit, Failure> {
+pub(crate) async fn run(mut arguments: RunbookArgs) -> Result<Exit, Failure> {
     let (plan, version) = load_plan(&arguments.plan, None, &arguments.connection, Output::Table).await?;
+    for name in arguments.scenario.add_service_defaults(&plan, version, &arguments.connection).await? {
+        output::stderr::print_line(format!(
+            "note: the region of `{name}` is not known, so it is a variable; fill it in with `--param {name}=REGION`"
+        ));
+    }
     let runbook = arguments.scenario.runbook(&plan, version)?;
     output::print_text(&match arguments.format {
         Format::Md => markdown::page(&runbook),

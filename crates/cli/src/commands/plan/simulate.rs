@@ -15,6 +15,7 @@ use crate::failure::{Exit, Failure};
 use crate::output;
 use crate::plans::history::{Sample, comparable_samples, disk_limits, summarize};
 use crate::plans::plan_file::{executable_plan, load_plan};
+use crate::plans::service_defaults::{cluster_of, service_defaults};
 use crate::render::Simulated;
 
 const MAX_DRAWS: i64 = 100_000;
@@ -76,8 +77,8 @@ pub(super) enum WhatIf {
 
 pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
     let SimulateArgs { drill, draws, seed, slots, strict, query, .. } = arguments;
-    let cluster = query.connection.client_if_named()?;
     let (plan, version) = load_plan(&arguments.plan, None, &query.connection, query.output.format).await?;
+    let cluster = cluster_of(&query.connection, version)?;
     let mode = match arguments.mode {
         Mode::Graceful => EngineMode::Graceful,
         Mode::Ungraceful => EngineMode::Ungraceful,
@@ -105,7 +106,7 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
 
 /// The plan with its child plans, as an ungraceful run without parameters, changes or earlier runs.
 pub(super) async fn default_setup(plan: Plan, cluster: Option<&Client>) -> Result<Setup, Failure> {
-    Ok(Setup {
+    let mut setup = Setup {
         children: fetch_child_plans(&plan, cluster).await?,
         plan,
         params: BTreeMap::new(),
@@ -114,7 +115,10 @@ pub(super) async fn default_setup(plan: Plan, cluster: Option<&Client>) -> Resul
         slots: DEFAULT_SLOTS,
         history: summarize(&[]),
         changes: Changes::default(),
-    })
+    };
+    let values = service_defaults(setup.children.iter().chain([&setup.plan]).collect(), cluster).await?;
+    setup.fill_service_defaults(&values);
+    Ok(setup)
 }
 
 pub(super) async fn fetch_earlier_samples(plan: &Plan, drill: bool, cluster: Option<&Client>) -> Vec<Sample> {

@@ -16,6 +16,13 @@ impl Transition<'_> {
         if self.is_asked_by_guard(index) {
             return self.answer_guard(index, decision);
         }
+        if self.run.steps[index].awaits_override() && decision.choice == Choice::Override {
+            self.require_open_undo(index, decision)?;
+            self.record_decision(index, decision);
+            self.accept_warning(index, decision);
+            self.attempt_again(index, decision.recorded_reason());
+            return Ok(());
+        }
         let action = &self.work(index).action;
         let kind = match action {
             Action::Approval(_) => "an approval",
@@ -72,7 +79,7 @@ impl Transition<'_> {
     }
 
     /// Whether the newest decision about the step was "no". Another person's "yes" must not silently override it.
-    fn was_declined(&self, index: StepIndex) -> bool {
+    pub(crate) fn was_declined(&self, index: StepIndex) -> bool {
         let name = self.name(index);
         let mut decisions = self.run.timeline.iter().rev().filter_map(|record| match &record.event {
             Event::StepDecided { step, choice, .. } if *step == name => Some(*choice),

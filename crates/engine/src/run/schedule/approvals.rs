@@ -38,13 +38,17 @@ impl Transition<'_> {
         timeout_ms: Option<u64>,
     ) {
         let deadline_ms = timeout_ms.map(|timeout_ms| self.now_ms() + self.duration_ms(index, timeout_ms));
+        let question = question.into();
         let state = self.state(index);
         state.deadline_ms = deadline_ms;
-        state.approvals = MostlyEmpty::default();
+        // An answer to one objection of the guard must outlast the next one.
+        if !matches!(question, Reason::ServiceLimit(_)) {
+            state.approvals = MostlyEmpty::default();
+        }
         if let Some(deadline_ms) = deadline_ms {
             self.alarm_at(deadline_ms);
         }
-        self.set_status(index, Status::AwaitingApproval, Some(question.into()));
+        self.set_status(index, Status::AwaitingApproval, Some(question));
         self.record(Event::PeopleAsked { step: self.name(index), question: self.reason_text(index) });
     }
 

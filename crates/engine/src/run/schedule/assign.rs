@@ -58,6 +58,7 @@ impl Transition<'_> {
         }
         self.draw(index);
         self.assign(index, instance, region);
+        self.follow_services();
         Ok(())
     }
 

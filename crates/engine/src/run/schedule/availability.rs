@@ -359,7 +359,7 @@ impl<'a> Availability<'a> {
         let given = child.params.iter().map(|(name, value)| Some((name.clone(), value.render(&scope).ok()?)));
         // A step whose parameters are wrong fails with that reason, and needs no lock.
         let params =
-            given.collect::<Option<_>>().map(|given| plan.resolve_params(&given, self.rules.version()));
+            given.collect::<Option<_>>().map(|given| self.run.params_of_child(plan, &given, self.rules));
         let Some(Ok(params)) = params else { return Vec::new() };
         if SizeLimits::of(self.rules).check_locks(plan, &params).is_err() {
             return Vec::new();

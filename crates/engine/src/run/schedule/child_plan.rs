@@ -75,7 +75,7 @@ impl Transition<'_> {
             return Err(format!("the run would grow beyond {MAX_NODES} steps"));
         }
         let params =
-            plan.resolve_params(&given, self.rules.version()).map_err(|problems| problems.join("; "))?;
+            self.run.params_of_child(plan, &given, self.rules).map_err(|problems| problems.join("; "))?;
         let plan = child.plan.clone();
         let first = self.run.steps.len();
         Ok(Frame::new(plan, version, Some(index), first, params, self.now_ms()))

@@ -109,6 +109,7 @@ impl Transition<'_> {
 
     fn end(&mut self, status: RunStatus) {
         debug_assert!(self.run.status.may_become(status));
+        self.end_moves(status);
         self.run.status = status;
         self.run.ended = Some(self.at);
         if status == RunStatus::Succeeded {

@@ -9,6 +9,7 @@ use crate::log::{Event, RunStatus};
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
 use crate::run::state::Heading;
+use crate::run::step::Status;
 
 /// The longest wait before a delayed run checks the wall clock again.
 const RECHECK_MS: u64 = 600_000;
@@ -59,6 +60,12 @@ impl Transition<'_> {
         }
         if going && self.ask_about_late_start() {
             return false;
+        }
+        // The undos of the runs that gave way may have lifted an isolation that went ahead, so its probe is asked again.
+        for index in self.isolating_steps() {
+            if self.rules.guards_steps() && self.run.steps[index].status == Status::Succeeded {
+                self.drop_probing(index);
+            }
         }
         self.locks.take(&self.run.locks, &owner, None, self.at);
         (self.run.queued, self.run.awaits_drills) = (false, BTreeSet::new());

@@ -16,6 +16,7 @@ impl Transition<'_> {
                 return false;
             }
             let before = self.progress();
+            self.follow_services();
             self.follow_silence();
             is_blocked |= self.take_queued_locks();
             is_blocked |= self.check_open_steps();
@@ -23,6 +24,7 @@ impl Transition<'_> {
             self.check_plan_timeouts();
             self.check_barriers();
             self.follow_steady_check();
+            self.follow_services();
             is_blocked |= self.grant_runnable_steps();
             is_blocked |= self.continue_undos();
             self.begin_repetition();

@@ -24,6 +24,7 @@ use crate::run::scope;
 use crate::run::state::{Heading, Run};
 use crate::run::step::Probing;
 use crate::run::step::{Attempt, Status, StepState};
+use crate::services::state::Services;
 
 /// The parts of the state that are borrowed while one run changes.
 pub(crate) struct Transition<'a> {
@@ -47,6 +48,8 @@ pub(crate) struct Transition<'a> {
     pub(crate) automations: &'a Automations,
     /// What runs have done lately.
     pub(crate) recent_work: &'a mut RecentWork,
+    /// Where each service is active.
+    pub(crate) services: &'a mut Services,
     /// The last token granted; the next is one more.
     pub(crate) tokens: &'a mut u64,
     /// The changes that apply in the cluster's version.

@@ -108,6 +108,7 @@ impl State {
             contacts: &mut self.contacts,
             automations: &self.automations,
             recent_work: &mut self.recent_work,
+            services: &mut self.services,
             tokens: &mut self.tokens,
             rules,
             at,

@@ -349,7 +349,9 @@ impl StepAdvisor<'_> {
     }
 
     fn undo_failed_choices(&self) -> Vec<ChoiceText> {
-        let retry = if self.warning().is_some() {
+        let retry = if self.step().awaits_override() {
+            "the limit is checked again"
+        } else if self.warning().is_some() {
             "the undo is attempted without that process, now"
         } else if must_probe_first(self.work(), self.step()) {
             "its probe is asked first; if it says that it was not undone, the undo is attempted again"
@@ -365,6 +367,7 @@ impl StepAdvisor<'_> {
             ),
             self.choice(Choice::Skip, skip),
         ];
+        choices.extend(self.limit_choices());
         let region = self.step().region.as_deref().unwrap_or_default();
         if self.is_declared_lost(region) {
             let effect = format!("agents of {region} take part again; retry the undo then");
@@ -373,8 +376,21 @@ impl StepAdvisor<'_> {
         choices
     }
 
+    /// The ways past a limit of a service, if the step waits for that.
+    fn limit_choices(&self) -> Vec<ChoiceText> {
+        let Some(Reason::ServiceLimit(warning)) = self.warning() else { return Vec::new() };
+        let show = format!("baton service show {}", warning.service);
+        vec![
+            Self::other(show, "shows why; if the record is wrong, correct it with `baton service set`"),
+            self.choice(Choice::Override, format!("it begins anyway. BEWARE: {warning}")),
+        ]
+    }
+
     fn describe_question(&self, question: String) -> (String, Vec<ChoiceText>) {
         let no = self.failure_consequence();
+        if self.step().awaits_override() {
+            return (question, [self.limit_choices(), vec![self.choice(Choice::Decline, format!("the step fails: {no}"))]].concat());
+        }
         if let Some(warning) = self.warning() {
             let again = if matches!(warning, Reason::ProcessEnded(_)) {
                 "the process is started again, and this step follows"

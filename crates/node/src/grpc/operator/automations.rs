@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_api::{
     ChangeAutomationRequest, ChangeAutomationResponse, ListAutomationsRequest, ListAutomationsResponse,
-    RegisterAutomationRequest, RegisterAutomationResponse, SendSignalRequest, SendSignalResponse,
+    RegisterAutomationRequest, RegisterAutomationResponse, SendSignalRequest, SendSignalResponse, SetServiceRequest, SetServiceResponse,
     SwitchAutomationRequest, SwitchAutomationResponse, TestTriggerRequest, TestTriggerResponse,
 };
 use baton_engine::access::covers;
 use baton_engine::command::{AutomationChange, Signal};
-use baton_engine::{Answer, Command};
+use baton_engine::{Answer, Command, State};
 use baton_identity::accept::Caller;
 use baton_identity::invitation::digest_of;
 use baton_plan::Automation;
@@ -35,6 +35,8 @@ const SCOPE_LABEL: &str = "baton.plans";
 const MAX_LABELS: usize = 64;
 const MAX_LABEL_BYTES: usize = 1024;
 
+const NO_SERVICES: &str = "this cluster has no services yet: upgrade all members, then run `baton cluster upgrade finalize`";
+
 impl OperatorService {
     pub(super) async fn handle_register_automation(
         &self,
@@ -55,6 +57,9 @@ impl OperatorService {
         if automation.concerns_data() {
             let refusal = "this cluster has no datasets yet: upgrade all members, then run `baton cluster upgrade finalize`";
             self.require_version(since::DATASETS, refusal)?;
+        }
+        if automation.concerns_services() {
+            self.require_version(since::SERVICES, NO_SERVICES)?;
         }
         if matches!(&automation, Automation::Notification(one) if one.on.contains(&NotificationEvent::RegionReturned))
         {
@@ -119,6 +124,9 @@ impl OperatorService {
             }
         };
         let kind = parse_kind(&word)?;
+        if kind == Kind::Service {
+            self.require_version(since::SERVICES, NO_SERVICES)?;
+        }
         self.require_author_of_registered(caller, kind, &name)?;
         let request = without_roles(request_id, operator);
         let command = Command::ChangeAutomation { request, kind, name, change, reason };
@@ -136,8 +144,31 @@ impl OperatorService {
         Ok(SwitchAutomationResponse { revision })
     }
 
-    /// Requires the role `author` for every plan that the automation starts, reports on or has the data of. A dataset
-    /// without plans counts as a plan of its name.
+    pub(super) async fn handle_set_service(&self, request: SetServiceRequest, caller: &Caller) -> Handled<SetServiceResponse> {
+        self.require_version(since::SERVICES, NO_SERVICES)?;
+        let SetServiceRequest { request_id, operator, name, region, active, reason } = request;
+        self.require_role_for_plans(caller, "operator", &name, |state| state.plans_changing(&name))?;
+        let request = without_roles(request_id, operator);
+        let command = Command::SetService { request, service: name, region, active, reason };
+        Ok(SetServiceResponse { revision: self.commit(command).await? })
+    }
+
+    /// Requires a role for all plans of a dataset or a service. One without plans counts as a plan of its name.
+    fn require_role_for_plans(
+        &self,
+        caller: &Caller,
+        role: &'static str,
+        name: &str,
+        plans: impl FnOnce(&State) -> Vec<String>,
+    ) -> Result<(), Status> {
+        let mut plans = self.cluster.read(plans);
+        if plans.is_empty() {
+            plans.push(name.to_owned());
+        }
+        plans.iter().try_for_each(|plan| self.require_role(caller, role, Some(plan)))
+    }
+
+    /// Requires the role `author` for every plan that the automation starts or reports on, or that changes it.
     fn require_author(&self, caller: &Caller, automation: &Automation) -> Result<(), Status> {
         let require = |plan: &String| self.require_role(caller, "author", Some(plan));
         match automation {
@@ -145,8 +176,15 @@ impl OperatorService {
             Automation::Drill(drill) => require(&drill.target),
             Automation::Dataset(dataset) => {
                 let name = &dataset.about.name;
-                let plans = self.cluster.read(|state| state.plans_recovering(name));
-                if plans.is_empty() { require(name) } else { plans.iter().try_for_each(require) }
+                self.require_role_for_plans(caller, "author", name, |state| state.plans_recovering(name))
+            }
+            Automation::Service(service) => {
+                let name = &service.about.name;
+                // Its runs move the home, so a service cannot adopt the dataset of another team.
+                for data in &service.data {
+                    self.require_author_of_registered(caller, Kind::Dataset, data)?;
+                }
+                self.require_role_for_plans(caller, "author", name, |state| state.plans_changing(name))
             }
             Automation::Notification(notification) if notification.plans.is_empty() => {
                 self.require_role(caller, "author", None)
@@ -268,6 +306,7 @@ impl OperatorService {
                     let named: BTreeSet<_> = probes.chain([&dataset.home]).collect();
                     return named.into_iter().filter_map(warning).collect();
                 }
+                Automation::Service(service) => return service.regions.iter().filter_map(warning).collect(),
                 _ => return Vec::new(),
             };
             let newest = state.plans.get(&trigger.then.plan).and_then(|history| history.version(None));
@@ -313,10 +352,10 @@ impl OperatorService {
 }
 
 fn parse_kind(word: &str) -> Result<Kind, Status> {
-    let kinds = [Kind::Trigger, Kind::Notification, Kind::Drill, Kind::Dataset];
+    let kinds = [Kind::Trigger, Kind::Notification, Kind::Drill, Kind::Dataset, Kind::Service];
     let found = kinds.into_iter().find(|kind| kind.word() == word);
     found.ok_or_else(|| {
-        Status::invalid_argument(format!("`{word}` must be `trigger`, `notification`, `drill` or `dataset`"))
+        Status::invalid_argument(format!("`{word}` must be `trigger`, `notification`, `drill`, `dataset` or `service`"))
     })
 }
 

@@ -45,6 +45,11 @@ impl OperatorService {
                         self.require_author_of_registered(caller, Kind::Dataset, &data.name)?;
                     }
                 }
+                for service in checked.plan.sections().flat_map(baton_plan::Plan::changed_services) {
+                    if !self.cluster.read(|state| state.plans_changing(service)).contains(&checked.plan.name) {
+                        self.require_author_of_registered(caller, Kind::Service, service)?;
+                    }
+                }
                 let refusal = format!(
                     "plan `{}` uses keys of a newer release, which this cluster cannot carry out yet: upgrade all members, \
                      then run `baton cluster upgrade finalize`",

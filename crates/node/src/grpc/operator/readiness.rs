@@ -24,26 +24,36 @@ impl OperatorService {
     ) -> Handled<api::ReadinessList> {
         let members = self.cluster.member_regions();
         self.revision(request.stale).await?;
-        let surveys = self.cluster.read(|state| {
+        let (surveys, losses) = self.cluster.read(|state| {
             check_region(&request.if_lost, &known_regions(state, &members))?;
-            select_plans(state, &request)
+            let losses = select_services(state, &request);
+            let mut surveys = select_plans(state, &request)?;
+            // A plan that needs to be told which region to leave is covered by its services.
+            let recoveries = || losses.iter().filter_map(|loss| loss.recovery.as_ref());
+            surveys.retain(|survey| {
+                survey.params.is_some() || !recoveries().any(|one| one.scenario.plan == survey.scenario.plan)
+            });
+            Ok::<_, Status>((surveys, losses))
         })?;
         // Parameters become arguments of commands on agents, so they need the role that may start the plan.
         for survey in surveys.iter().filter(|survey| !survey.scenario.params.is_empty()) {
             self.require_role(caller, "operator", Some(&survey.scenario.plan))?;
         }
-        let results = if request.stale { BTreeMap::new() } else { self.check_now(&surveys).await? };
+        let all = surveys.iter().chain(losses.iter().filter_map(|loss| loss.recovery.as_ref()));
+        let scenarios = Vec::from_iter(BTreeSet::from_iter(all.map(|survey| survey.scenario.clone())));
+        let results = if request.stale { BTreeMap::new() } else { self.check_now(&scenarios).await? };
         let term = self.require_leader().ok();
-        let checked_wall_ms = |plan: &str| term.as_ref()?.readiness.checked_wall_ms(plan);
-        Ok(self.cluster.read(|state| view::readiness(state, &surveys, results, checked_wall_ms, wall_ms())))
+        let checked_wall_ms = |scenario: &Scenario| term.as_ref()?.readiness.checked_wall_ms(scenario);
+        Ok(self
+            .cluster
+            .read(|state| view::readiness(state, (&surveys, &losses), &results, checked_wall_ms, wall_ms())))
     }
 
-    async fn check_now(&self, surveys: &[Survey]) -> Result<BTreeMap<String, CheckResult>, Status> {
+    async fn check_now(&self, scenarios: &[Scenario]) -> Result<BTreeMap<Scenario, CheckResult>, Status> {
         let term = self.require_leader()?;
         let (asked_ms, mut results) = (term.clock.now().time_ms, BTreeMap::new());
-        for some in surveys.chunks(MAX_PLANS) {
-            let scenarios = some.iter().map(|survey| survey.scenario.clone()).collect();
-            results.extend(check(&term, scenarios, asked_ms).await.results);
+        for some in scenarios.chunks(MAX_PLANS) {
+            results.extend(check(&term, some.to_vec(), asked_ms).await.results);
         }
         // A leader that was replaced meanwhile has lost its agents, and the next one knows better.
         let is_over = *term.over().borrow();
@@ -65,6 +75,13 @@ fn check_region(if_lost: &str, regions: &BTreeSet<&str>) -> Result<(), Status> {
     Err(Status::not_found(format!(
         "region {if_lost} has never had a coordinator or an agent; the regions are {regions}"
     )))
+}
+
+/// The services of a request, which has none if it is about plans and their parameters.
+fn select_services(state: &State, request: &GetReadinessRequest) -> Vec<view::ServiceLoss> {
+    let names = state.service_names().filter(|_| request.plan.is_empty() && request.params.is_empty());
+    let losses = names.flat_map(|name| view::service_losses(state, name));
+    losses.filter(|loss| request.if_lost.is_empty() || loss.concerns(&request.if_lost)).collect()
 }
 
 /// The plans of a request. Without a name, each plan gets those of the parameters that it has.

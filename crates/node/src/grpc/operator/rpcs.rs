@@ -101,6 +101,8 @@ rpcs! {
         Reads, Role("viewer"), handle_list_automations;
     change_automation(ChangeAutomationRequest) -> ChangeAutomationResponse:
         Changes, Role("author"), handle_change_automation with caller, claims(operator);
+    set_service(SetServiceRequest) -> SetServiceResponse:
+        Changes, Role("operator"), handle_set_service with caller, claims(operator);
     switch_automation(SwitchAutomationRequest) -> SwitchAutomationResponse:
         Changes, RoleForAll("operator"), handle_switch_automation, claims(operator);
     send_signal(SendSignalRequest) -> SendSignalResponse:

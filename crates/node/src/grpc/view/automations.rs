@@ -9,6 +9,7 @@ use baton_plan::automation::{Drill, Kind, When};
 use baton_plan::duration::format;
 
 use super::datasets::dataset;
+use super::services::service;
 use crate::clock::wall_ms;
 
 /// All of one kind, or the one of this name.
@@ -68,6 +69,7 @@ fn automation(state: &State, one: &Registered) -> api::AutomationView {
     }
     api::AutomationView {
         dataset: if kind == Kind::Dataset { dataset(state, &about.name, wall_ms()) } else { None },
+        service: if kind == Kind::Service { service(state, &about.name) } else { None },
         kind: kind.word().into(),
         name: about.name,
         owner: about.owner.unwrap_or_default(),
@@ -106,6 +108,7 @@ fn describe_automation(automation: &Automation) -> (String, String) {
             (when, format!("{} {}", trigger.then.start.word(), trigger.then.plan))
         }
         Automation::Dataset(_) => ("regularly".to_owned(), "measure its copies".to_owned()),
+        Automation::Service(_) => ("always".to_owned(), "keep its limits".to_owned()),
         Automation::Drill(drill) => (drill.format_start(), drill.target.clone()),
         Automation::Notification(notification) => {
             let on: Vec<_> = notification.on.iter().map(|occasion| occasion.word()).collect();

@@ -5,51 +5,123 @@ use std::collections::BTreeMap;
 use baton_api as api;
 use baton_engine::State;
 use baton_engine::data::{CopyProblem, DataLoss, DataRisk};
-use baton_engine::readiness::{CheckResult, Problem, Survey};
+use baton_engine::readiness::{CheckResult, Problem, Scenario, Survey};
 use baton_engine::retention::DAY_MS;
 
 const MAX_BACKUP_AGE_DAYS: u64 = 1;
 const MAX_SUCCESS_AGE_DAYS: u64 = 90;
 const MAX_VERSION_AGE_DAYS: u64 = 365;
 
-/// The plans, worst first. One without a new result is shown with its recorded one.
+/// A service with a region in which it is active, and the recovery from its loss. Without a region, it is active nowhere.
+pub(crate) struct ServiceLoss {
+    service: String,
+    region: Option<String>,
+    pub(crate) recovery: Option<Survey>,
+}
+
+/// The losses that a service could suffer now.
+pub(crate) fn service_losses(state: &State, name: &str) -> Vec<ServiceLoss> {
+    let loss = |region, recovery| ServiceLoss { service: name.to_owned(), region, recovery };
+    let losses = state.recoveries(name).into_iter().map(|(region, recovery)| {
+        loss(Some(region), recovery.and_then(|scenario| state.begin_survey(&scenario).ok()))
+    });
+    let losses: Vec<_> = losses.collect();
+    if losses.is_empty() { vec![loss(None, None)] } else { losses }
+}
+
+impl ServiceLoss {
+    /// Whether it is about the loss of this region. One without a region concerns all.
+    pub(crate) fn concerns(&self, region: &str) -> bool {
+        self.region.as_ref().is_none_or(|own| own == region)
+    }
+
+    /// `result` has the result for a survey.
+    fn view(
+        &self,
+        state: &State,
+        result: impl Fn(&Survey) -> CheckResult,
+        now_wall_ms: i64,
+    ) -> api::PlanReadiness {
+        let ServiceLoss { service, region, recovery } = self;
+        if let Some(survey) = recovery {
+            return plan(state, survey, result(survey), now_wall_ms);
+        }
+        let what = match region {
+            Some(region) => format!("no plan would move {service} out of {region}"),
+            None => format!("{service} is not known to be active in any region"),
+        };
+        api::PlanReadiness {
+            if_lost: region.clone().unwrap_or_default(),
+            ready: Some(false),
+            problems: vec![problem(Problem::new(what, format!("baton service show {service}")))],
+            ..api::PlanReadiness::default()
+        }
+    }
+}
+
+/// The recorded readiness of a service for the loss of each active region.
+pub(super) fn recoveries(
+    state: &State,
+    name: &str,
+    now_wall_ms: i64,
+) -> BTreeMap<String, api::PlanReadiness> {
+    let view = |loss: ServiceLoss| {
+        let view = loss.view(state, |survey| recorded(state, survey, None), now_wall_ms);
+        Some((loss.region?, view))
+    };
+    service_losses(state, name).into_iter().filter_map(view).collect()
+}
+
+/// The plans and the services, worst first. One without a new result is shown with its recorded one.
 pub(crate) fn readiness(
     state: &State,
-    surveys: &[Survey],
-    mut results: BTreeMap<String, CheckResult>,
-    checked_wall_ms: impl Fn(&str) -> Option<i64>,
+    (surveys, losses): (&[Survey], &[ServiceLoss]),
+    results: &BTreeMap<Scenario, CheckResult>,
+    checked_wall_ms: impl Fn(&Scenario) -> Option<i64>,
     now_wall_ms: i64,
 ) -> api::ReadinessList {
-    let view = |survey: &Survey| {
-        let name = &survey.scenario.plan;
-        let mut result =
-            results.remove(name).unwrap_or_else(|| recorded(state, survey, checked_wall_ms(name)));
-        let DataRisk { losses, problems } = survey.data_risk(state, &result.children_with_data, now_wall_ms);
-        // The measurements are newer than the check, and the verdict must not contradict them.
-        for CopyProblem { what, next } in problems {
-            if !result.problems.iter().any(|known| known.what == what) {
-                result.problems.push(Problem::new(what, next));
-                result.ready = Some(false);
-            }
-        }
-        let warnings = result.warnings.into_iter().chain(age_warnings(state, survey, now_wall_ms));
-        api::PlanReadiness {
-            plan: name.clone(),
-            if_lost: result.if_lost.unwrap_or_default(),
-            ready: result.ready,
-            p50_ms: result.takes.map(|takes| takes.p50_ms),
-            p90_ms: result.takes.map(|takes| takes.p90_ms),
-            objective_ms: survey.version.plan.recovery.rto_ms(),
-            loss: losses.into_iter().map(loss).collect(),
-            problems: result.problems.into_iter().map(problem).collect(),
-            warnings: warnings.map(problem).collect(),
-            checked_at_ms: result.wall_ms,
-        }
+    let result = |survey: &Survey| {
+        let new = results.get(&survey.scenario).cloned();
+        new.unwrap_or_else(|| recorded(state, survey, checked_wall_ms(&survey.scenario)))
     };
-    let mut plans: Vec<_> = surveys.iter().map(view).collect();
-    plans.sort_by_key(|plan| (plan.ready != Some(false), plan.ready.is_some(), plan.warnings.is_empty()));
+    let rank = |plan: &api::PlanReadiness| {
+        (plan.ready != Some(false), plan.ready.is_some(), plan.warnings.is_empty())
+    };
+    let mut plans: Vec<_> =
+        surveys.iter().map(|survey| plan(state, survey, result(survey), now_wall_ms)).collect();
+    plans.sort_by_key(rank);
+    let service = |loss: &ServiceLoss| api::ServiceReadiness {
+        service: loss.service.clone(),
+        recovery: Some(loss.view(state, result, now_wall_ms)),
+    };
+    let mut services: Vec<_> = losses.iter().map(service).collect();
+    services.sort_by_key(|service| service.recovery.as_ref().map(rank));
     let warnings = backup_warning(state, now_wall_ms).map(problem).into_iter().collect();
-    api::ReadinessList { plans, warnings }
+    api::ReadinessList { plans, warnings, services }
+}
+
+fn plan(state: &State, survey: &Survey, mut result: CheckResult, now_wall_ms: i64) -> api::PlanReadiness {
+    let DataRisk { losses, problems } = survey.data_risk(state, &result.children_with_data, now_wall_ms);
+    // The measurements are newer than the check, and the verdict must not contradict them.
+    for CopyProblem { what, next } in problems {
+        if !result.problems.iter().any(|known| known.what == what) {
+            result.problems.push(Problem::new(what, next));
+            result.ready = Some(false);
+        }
+    }
+    let warnings = result.warnings.into_iter().chain(age_warnings(state, survey, now_wall_ms));
+    api::PlanReadiness {
+        plan: survey.scenario.plan.clone(),
+        if_lost: result.if_lost.unwrap_or_default(),
+        ready: result.ready,
+        p50_ms: result.takes.map(|takes| takes.p50_ms),
+        p90_ms: result.takes.map(|takes| takes.p90_ms),
+        objective_ms: survey.version.plan.recovery.rto_ms(),
+        loss: losses.into_iter().map(loss).collect(),
+        problems: result.problems.into_iter().map(problem).collect(),
+        warnings: warnings.map(problem).collect(),
+        checked_at_ms: result.wall_ms,
+    }
 }
 
 fn recorded(state: &State, survey: &Survey, checked_wall_ms: Option<i64>) -> CheckResult {
@@ -57,11 +129,10 @@ fn recorded(state: &State, survey: &Survey, checked_wall_ms: Option<i64>) -> Che
     let pause = state.run_that_pauses_check_of(&scenario.plan).map(|run| {
         Problem::new(format!("no check is made while run {run} is active"), format!("baton run show {run}"))
     });
-    let known = state.readiness.results.get(&scenario.plan).filter(|known| {
-        known.version == survey.version.version
-            && known.if_lost == survey.if_lost
-            && scenario.params.is_empty()
-    });
+    let regular =
+        || state.recorded_check(&Scenario::regular(&scenario.plan)).filter(|_| scenario.params.is_empty());
+    let known =
+        state.recorded_check(scenario).or_else(regular).filter(|known| known.if_lost == survey.if_lost);
     let Some(mut result) = known.cloned() else {
         let unchecked = || Problem::new("it has not been checked yet", scenario.command());
         let problems = vec![pause.or_else(|| survey.obstacle().cloned()).unwrap_or_else(unchecked)];

@@ -6,6 +6,7 @@ use std::sync::Mutex;
 use baton_engine::readiness::{Outlook, Survey};
 use baton_engine::run::Status;
 use baton_forecast::{PastRun, forecast_survey, past_run};
+use baton_plan::service::ServiceDefaults;
 
 use crate::locks::lock;
 use crate::raft::Machine;
@@ -19,12 +20,14 @@ struct Inputs {
     /// Of the plan and its child plans.
     versions: Vec<u32>,
     params: Option<BTreeMap<String, String>>,
+    service_defaults: ServiceDefaults,
     lost: BTreeSet<String>,
     slots: BTreeMap<String, u32>,
     last_success_wall_ms: Option<i64>,
 }
 
-type ByPlan = BTreeMap<String, (Inputs, Option<Outlook>)>;
+/// By plan and lost region.
+type ByPlan = BTreeMap<(String, Option<String>), (Inputs, Option<Outlook>)>;
 
 #[derive(Default)]
 pub(super) struct ForecastCache(Mutex<ByPlan>);
@@ -38,16 +41,18 @@ impl ForecastCache {
         let inputs = Inputs {
             versions: plans.map(|one| one.version).collect(),
             params: survey.params.clone(),
+            service_defaults: survey.service_defaults.clone(),
             lost: survey.lost.clone(),
             slots: survey.slots.clone(),
             last_success_wall_ms: last_success.map(|success| success.wall_ms),
         };
-        if let Some((_, outlook)) = lock(&self.0).get(plan).filter(|(known, _)| *known == inputs) {
+        let key = (plan.clone(), survey.if_lost.clone());
+        if let Some((_, outlook)) = lock(&self.0).get(&key).filter(|(known, _)| *known == inputs) {
             return *outlook;
         }
         let past = last_success.map(|_| past_runs(machine, survey)).unwrap_or_default();
         let outlook = forecast_survey(survey, &past);
-        lock(&self.0).insert(plan.clone(), (inputs, outlook));
+        lock(&self.0).insert(key, (inputs, outlook));
         outlook
     }
 }

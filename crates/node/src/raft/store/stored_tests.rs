@@ -36,6 +36,23 @@ spec:
   command: [cut, '${params.host}']
 ";
 
+const SERVICE: &str = "
+apiVersion: baton/v1
+kind: Service
+metadata: {name: shop}
+spec: {regions: [east, west], active: [east], limits: {atMost: 1}, data: [orders], check: {command: [is-active], agent: w1}}
+";
+
+const MOVE: &str = "
+kind: Plan
+metadata: {name: move}
+spec:
+  params: {from: {type: region, default: '${services.shop.active}'}}
+  steps:
+    - {name: fence, manual: Stop it., deactivates: {service: shop, region: '${params.from}'}}
+    - {name: promote, manual: Promote it., activates: {service: shop, region: west}}
+";
+
 const CHECKED: &str = "
 kind: Plan
 metadata: {name: checked}
@@ -375,6 +392,7 @@ fn write_log(version: u32) -> Writer {
             warnings: vec![problem],
             children_with_data: vec![ChildWithData { plan: "part".into(), params: BTreeMap::new() }],
             wall_ms: 5,
+            ..CheckResult::default()
         };
         let record = Command::RecordReadiness { plan: "checked".into(), result: Box::new(result) };
         writer.apply(record).expect("the result is kept");
@@ -393,6 +411,27 @@ fn write_log(version: u32) -> Writer {
             let request = writer.request();
             writer.apply(Command::ChangeAccess { request, change }).expect("an account is known");
         }
+    }
+    if version >= 4 {
+        writer.register_automation(SERVICE);
+        writer.register(MOVE);
+        let (service, region) = ("shop".to_owned(), "west".to_owned());
+        let check = Command::RecordServiceCheck { service: service.clone(), region: region.clone(), generation: 1, active: true };
+        writer.apply(check).expect("the drift is kept");
+        let (request, reason) = (writer.request(), "it is a standby".to_owned());
+        writer.apply(Command::SetService { request, service, region, active: false, reason }).expect("it is set");
+        let start = Command::StartRun {
+            request: writer.request(),
+            plan: "move".into(),
+            version: None,
+            params: BTreeMap::new(),
+            mode: Mode::Graceful,
+            drill: false,
+            queue: false,
+            salt: "salt".into(),
+            not_before_wall_ms: 0,
+        };
+        writer.apply(start).expect("one step changes the service, and the other one asks");
     }
     // After a restore, one agent reports an attempt that this state does not know.
     let (epoch, cause) = (5, Cause::Restored);
@@ -516,6 +555,7 @@ fn every_event(version: u32) -> Vec<Event> {
     }
     if version >= 4 {
         events.push(event!(FinallyRefused, plan: s("finally:site"), reason));
+        events.push(event!(ServiceChanged, service: s("shop"), region, active: true));
     }
     events
 }

@@ -34,7 +34,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     Some(Dataset { about: about?, home, rpo_ms, copies })
 }
 
-fn region(field: Field<'_>) -> Option<String> {
+pub(super) fn region(field: Field<'_>) -> Option<String> {
     let text = read_scalar(field)?;
     if !is_region(&text) {
         field.report_fault(invalid_region(&text));

@@ -55,8 +55,9 @@ fn parse_input(line: &str) -> Input<'_> {
     }
 }
 
-pub(crate) async fn run(arguments: TabletopArgs) -> Result<Exit, Failure> {
+pub(crate) async fn run(mut arguments: TabletopArgs) -> Result<Exit, Failure> {
     let (plan, version) = load_plan(&arguments.plan, None, &arguments.connection, Format::Table).await?;
+    arguments.scenario.add_service_defaults(&plan, version, &arguments.connection).await?;
     // Without --mode, the first is the one that a run has by default.
     let procedure = arguments.scenario.runbook(&plan, version)?.procedures.swap_remove(0);
     let steps: Vec<_> = procedure.steps.iter().chain(&procedure.finally).collect();

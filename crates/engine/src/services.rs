@@ -1,0 +1,23 @@
+//! Services: in which regions each of them is active. `guard/limits` keeps steps within their limits.
+//!
+//! | file | decides or holds |
+//! |---|---|
+//! | `state` | the record of each service |
+//! | `standing` | what a record counts as now, with isolations and silences |
+//! | `steps` | how the attempts of steps change a record |
+//! | `record` | how files, people, checks, restores and the end of an isolation change it |
+//! | `start` | defaults, the starts that are refused, and the plan that would recover a region |
+//! | `warning` | the question about a limit |
+//! | `status` | a service and its problems, for people |
+
+mod record;
+pub(crate) mod standing;
+pub(crate) mod start;
+pub(crate) mod state;
+pub(crate) mod status;
+pub(crate) mod steps;
+pub(crate) mod warning;
+
+pub use state::{ServiceState, Services};
+pub use status::{RegionStatus, ServiceStatus};
+pub use warning::LimitWarning;

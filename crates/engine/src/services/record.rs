@@ -1,0 +1,207 @@
+//! Changes the records of services for files, people, checks and restores, and when an isolation begins or ends.
+
+use std::sync::Arc;
+
+use baton_plan::automation::{Kind, NotificationEvent};
+use baton_plan::params::is_region;
+use baton_plan::service::{Service, lock_of_service};
+
+use crate::log::{Answer, Moment, Rejection, Reply, Request};
+use crate::services::state::{Activation, Activity, Doubt, ServiceState, Side};
+use crate::state::State;
+use crate::triggers::notify::NotificationMessage;
+
+impl State {
+    /// Prepares for a new or changed file. `active` counts only at the first registration, so a later region is inactive.
+    pub(crate) fn register_service(&mut self, service: &Service) -> Result<(), Rejection> {
+        let name = &service.about.name;
+        for data in &service.data {
+            if let Some(other) = self.service_of(data).filter(|other| other != name) {
+                return Err(Rejection::Refused(format!(
+                    "dataset `{data}` follows service `{other}` already; remove it from one of the two files"
+                )));
+            }
+        }
+        let known = self.service(name);
+        if known.is_some_and(|(old, _)| old == service) {
+            return Ok(());
+        }
+        let mut record = known.map(|(_, record)| record.clone()).unwrap_or_default();
+        let is_dropped = |region: &String| !service.regions.contains(region);
+        let mut standing = record.sides.iter().filter(|(region, side)| *self.regions().activity(region, side) != Activity::Inactive);
+        if let Some((region, side)) = standing.find(|(region, _)| is_dropped(region)) {
+            return Err(Rejection::Refused(format!(
+                "service `{name}` cannot lose region {region}, where it is {}; deactivate it there with a run, or with \
+                 `baton service set {name} {region} inactive --reason \"…\"`",
+                side.activity.word()
+            )));
+        }
+        record.sides.retain(|region, _| !is_dropped(region));
+        record.last_active.retain(|region| !is_dropped(region));
+        if known.is_none() {
+            record.last_active.clone_from(&service.active);
+        }
+        for region in &service.regions {
+            record.sides.entry(region.clone()).or_insert(Side::new(known.is_none() && service.active.contains(region)));
+        }
+        record.generation += 1;
+        self.services.by_name.insert(name.clone(), Arc::new(record));
+        Ok(())
+    }
+
+    /// Forgets a service, unless a run is changing it.
+    pub(crate) fn delete_service(&mut self, name: &str) -> Result<(), Rejection> {
+        if let Some(lock) = self.locks.holder(self.rules(), &lock_of_service(name)) {
+            return Err(Rejection::Refused(format!(
+                "service `{name}` cannot be deleted while {0} changes it; wait for its end with `baton run wait {0}`",
+                lock.owner.run
+            )));
+        }
+        self.services.by_name.remove(name);
+        Ok(())
+    }
+
+    /// The service that a dataset follows.
+    pub fn service_of(&self, data: &str) -> Option<&str> {
+        let has_data = |name: &&str| self.service(name).is_some_and(|(service, _)| service.data.iter().any(|own| own == data));
+        self.service_names().find(has_data)
+    }
+
+    /// Takes a person's word on whether a service is active in a region.
+    pub(crate) fn set_service(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        (name, region): (&str, &str),
+        is_active: bool,
+        reason: &str,
+    ) -> Reply {
+        self.require_side(name, region)?;
+        if reason.trim().is_empty() {
+            return Err(Rejection::Invalid("a decision needs a reason; give it with `--reason`".into()));
+        }
+        self.set_activity(at, (name, region), Some(&request.operator), Activity::of(is_active));
+        Ok(Answer::Done)
+    }
+
+    /// Refuses a service that is not registered, and a region that it does not have.
+    pub(crate) fn require_side(&self, name: &str, region: &str) -> Result<(), Rejection> {
+        self.registered(Kind::Service, name)?;
+        match self.service(name).filter(|(_, record)| !record.sides.contains_key(region)) {
+            None => Ok(()),
+            Some((service, _)) => Err(Rejection::Invalid(format!(
+                "service `{name}` has no {}; its regions are {}",
+                if is_region(region) { format!("region {region}") } else { "such region".to_owned() },
+                service.regions.join(", ")
+            ))),
+        }
+    }
+
+    /// Whether this answer of a service's check would change its record.
+    pub fn is_service_news(&self, name: &str, region: &str, is_active: bool) -> bool {
+        self.activity_after_check(name, region, is_active).is_some()
+    }
+
+    /// The new value after a check. A check never proves a region inactive, because a crashed server can start again.
+    fn activity_after_check(&self, name: &str, region: &str, is_active: bool) -> Option<Activity> {
+        let (service, record) = self.service(name).filter(|(_, record)| !record.is_changing())?;
+        let side = record.sides.get(region)?;
+        let drift = Activity::Unknown(Doubt::Drift { found_active: is_active });
+        let has_room = || {
+            let others = record.sides.iter().filter(|(other, _)| *other != region);
+            let standing = others.filter(|(other, side)| *self.regions().activity(other, side) != Activity::Inactive);
+            service.at_most.is_none_or(|most| standing.count() < most as usize)
+        };
+        let next = match &side.activity {
+            known @ (Activity::Active | Activity::Inactive) if *known == Activity::of(is_active) => return None,
+            Activity::Active | Activity::Inactive => drift,
+            Activity::Unknown(Doubt::Drift { found_active: true }) => return None,
+            Activity::Unknown(Doubt::Restored { was_active: Some(was_active) }) => {
+                if *was_active == is_active { Activity::of(is_active) } else { drift }
+            }
+            Activity::Unknown(_) if !is_active => return None,
+            Activity::Unknown(_) => if has_room() { Activity::Active } else { drift },
+        };
+        Some(next)
+    }
+
+    /// Takes the confirmed answer of a service's check, unless the service has changed since the check began.
+    pub(crate) fn record_service_check(
+        &mut self,
+        at: Moment,
+        (name, region): (&str, &str),
+        generation: u64,
+        is_active: bool,
+    ) -> Reply {
+        let is_current = self.service(name).is_some_and(|(_, record)| record.generation == generation);
+        if let Some(next) = self.activity_after_check(name, region, is_active).filter(|_| is_current) {
+            let is_drift = matches!(next, Activity::Unknown(_));
+            self.set_activity(at, (name, region), Some("its check"), next);
+            if is_drift {
+                self.report_drift(at, name, region);
+            }
+        }
+        Ok(Answer::Done)
+    }
+
+    /// After a restore: the backup does not know what has happened to any service since.
+    pub(crate) fn doubt_services(&mut self, at: Moment) {
+        for record in self.services.by_name.values_mut().map(Arc::make_mut) {
+            for region in Vec::from_iter(record.sides.keys().cloned()) {
+                record.change(at, &region, None, |side| {
+                    let was_active = match side.activity {
+                        Activity::Active => (!side.is_isolated).then_some(true),
+                        Activity::Inactive => Some(false),
+                        Activity::Unknown(Doubt::Restored { was_active }) => was_active,
+                        Activity::Unknown(_) => None,
+                    };
+                    (side.activity, side.is_isolated) = (Activity::Unknown(Doubt::Restored { was_active }), false);
+                });
+            }
+        }
+    }
+
+    /// Notes the isolations that have begun or ended. A service that nothing has deactivated may act again afterwards.
+    pub(crate) fn follow_service_isolations(&mut self, at: Moment) {
+        let regions = self.regions();
+        let flipped = |(name, record): (&String, &Arc<ServiceState>)| {
+            let sides = record.sides.iter().filter(|(region, side)| regions.is_isolated(region, side) != side.is_isolated);
+            sides.map(|(region, _)| (name.clone(), region.clone())).collect::<Vec<_>>()
+        };
+        for (name, region) in Vec::from_iter(self.services.by_name.iter().flat_map(flipped)) {
+            let mut has_returned = false;
+            let Some(record) = self.services.get_mut(&name) else { continue };
+            record.change(at, &region, None, |side| {
+                side.is_isolated = !side.is_isolated;
+                has_returned = !side.is_isolated && side.activity != Activity::Inactive;
+                if has_returned {
+                    side.activity = Activity::Unknown(Doubt::Returned);
+                }
+            });
+            if has_returned {
+                self.report_drift(at, &name, &region);
+            }
+        }
+    }
+
+    fn set_activity(&mut self, at: Moment, (name, region): (&str, &str), by: Option<&str>, activity: Activity) {
+        if activity == Activity::Active {
+            self.services.activations.push(Activation { service: name.to_owned(), region: region.to_owned(), by: None });
+        }
+        if let Some(record) = self.services.get_mut(name) {
+            record.change(at, region, by, |side| side.activity = activity);
+        }
+    }
+
+    fn report_drift(&mut self, at: Moment, name: &str, region: &str) {
+        let Some(problem) = self.problem_of_side(name, region) else { return };
+        let plans = self.plans_changing(name);
+        let message = NotificationMessage {
+            region: region.to_owned(),
+            reason: problem.what,
+            next: format!("baton service show {name}"),
+            ..NotificationMessage::of(NotificationEvent::ServiceDrift, &format!("{name}/{region}/{}", at.index))
+        };
+        self.notify_selected(at, &message, |one| one.concerns(name) || plans.iter().any(|plan| one.concerns(plan)));
+    }
+}

@@ -1,0 +1,197 @@
+//! What services mean for the start of a run: its defaults, and whether it is refused or asks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use baton_plan::Plan;
+use baton_plan::automation::{Kind, When};
+use baton_plan::plan::{Action, Step};
+use baton_plan::service::{ServiceDefault, ServiceDefaults, lock_of_service};
+use baton_plan::size::MAX_NAME_BYTES;
+
+use crate::access::name_matching;
+use crate::log::{Moment, Rejection, Request};
+use crate::plans::kind::PlanKind;
+use crate::readiness::scenario::Scenario;
+use crate::regions::isolating;
+use crate::run::schedule::transition::Transition;
+use crate::run::start::Start;
+use crate::run::state::Run;
+use crate::run::{foresee, scope};
+use crate::services::state::{Activity, Move};
+use crate::services::steps::{Change, can_change_services};
+use crate::state::State;
+
+/// The parameter that names the region which a plan leaves.
+const FROM: &str = "from";
+
+/// A change that a run is expected to make.
+struct Planned {
+    change: Change,
+    has_condition: bool,
+}
+
+impl State {
+    /// The values of `active` and `standby` of a service, as far as it has them. If a region is `lost`, the run leaves
+    /// that region, whatever the record says.
+    pub fn defaults_of_service(&self, name: &str, lost: Option<&str>) -> BTreeMap<String, String> {
+        let Some((_, record)) = self.service(name) else { return BTreeMap::new() };
+        let lost = lost.filter(|lost| record.sides.contains_key(*lost));
+        let (mut active, mut standby): (Vec<&str>, Vec<&str>) =
+            record.sides.keys().map(String::as_str).partition(|region| record.last_active.contains(*region));
+        if let Some(lost) = lost {
+            if standby.contains(&lost) {
+                standby = active;
+            }
+            active = vec![lost];
+        }
+        let sides = [(ServiceDefault::ACTIVE, active), (ServiceDefault::STANDBY, standby)];
+        let single = sides.into_iter().filter(|(_, regions)| regions.len() == 1);
+        single.map(|(side, regions)| (side.to_owned(), regions[0].to_owned())).collect()
+    }
+
+    /// The defaults that a plan and its child plans take from services.
+    pub fn service_defaults(&self, plan: &Plan, lost: Option<&str>) -> ServiceDefaults {
+        let params = self.plan_and_children(plan).into_iter().flat_map(|plan| &plan.params);
+        let names = params.filter_map(|param| Some(param.service_default()?.service));
+        names.map(|name| (name.to_owned(), self.defaults_of_service(name, lost))).collect()
+    }
+
+    pub(crate) fn plan_and_children<'a>(&'a self, plan: &'a Plan) -> Vec<&'a Plan> {
+        let pins = if self.services.by_name.is_empty() { None } else { self.pin_child_plans(plan).ok() };
+        let children = pins.into_iter().flatten().filter_map(|(name, _)| Some(&self.newest_version(&name)?.plan));
+        children.chain([plan]).collect()
+    }
+
+    /// Adds the values that services supply. A plan that changes a service gets a `lost` region as `from`.
+    pub(crate) fn with_service_params(
+        &self,
+        plan: &Plan,
+        given: &BTreeMap<String, String>,
+        lost: Option<&str>,
+    ) -> BTreeMap<String, String> {
+        let mut params = plan.with_service_defaults(given, &self.service_defaults(plan, lost));
+        let changes_service = || self.plan_and_children(plan).iter().any(|plan| !plan.changed_services().is_empty());
+        if let Some(lost) = lost.filter(|_| plan.params.iter().any(|param| param.name == FROM) && changes_service()) {
+            params.entry(FROM.to_owned()).or_insert_with(|| lost.to_owned());
+        }
+        params
+    }
+
+    /// Refuses a plan that takes a default from a service, or changes one, that is not registered.
+    pub(crate) fn require_services(&self, plan: &Plan) -> Result<(), Rejection> {
+        for plan in self.plan_and_children(plan) {
+            let read = plan.params.iter().filter_map(|param| Some(param.service_default()?.service));
+            if let Some(name) = read.chain(plan.changed_services()).find(|name| self.service(name).is_none()) {
+                return Err(Rejection::NotFound(format!(
+                    "plan `{}` needs service `{name}`, which is not registered; register it with `baton service register FILE`",
+                    plan.name
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// The changes of a run's plans in its mode. The region is empty if it is not known yet.
+    fn planned_changes(&self, run: &Run) -> Vec<Planned> {
+        let mut planned = Vec::new();
+        let mode = scope::setting(run.mode);
+        let acts = |step: &Step| {
+            step.runs_in(mode, run.drill) && step.variant_in(mode, run.drill).is_none_or(|variant| variant.work.action != Action::Noop)
+        };
+        if can_change_services(run, &self.plans) {
+            foresee::visit_steps(run, &self.plans, self.rules(), &acts, &mut |step, scope| {
+                for change in &step.service_changes.0 {
+                    let region = name_matching::normalize(&change.region.render_start(scope, MAX_NAME_BYTES).unwrap_or_default());
+                    let change = Change { service: change.service.clone(), region, activates: change.activates };
+                    planned.push(Planned { change, has_condition: step.when.is_some() });
+                }
+            });
+        }
+        planned
+    }
+
+    /// Refuses a run that names a region which its service lacks, or that would begin now and change nothing.
+    pub(crate) fn require_service_work(&self, run: &Run, is_delayed: bool) -> Result<(), Rejection> {
+        let planned = self.planned_changes(run);
+        for Planned { change, has_condition } in &planned {
+            if !has_condition && !change.region.is_empty() {
+                self.require_side(&change.service, &change.region)?;
+            }
+        }
+        let Some(first) = planned.iter().find(|one| !one.has_condition) else { return Ok(()) };
+        let activates = planned.iter().any(|one| one.change.activates);
+        let is_true = |Planned { change, .. }: &Planned| {
+            let Some(side) = self.services.side(&change.service, &change.region) else { return false };
+            // An isolation makes a second failover needless, but not the deactivation that outlasts it.
+            let activity = if activates { self.regions().activity(&change.region, side) } else { &side.activity };
+            *activity == Activity::of(change.activates) && self.is_settled(&change.service)
+        };
+        if is_delayed || run.drill || run.kind() != PlanKind::Registered || !planned.iter().all(is_true) {
+            return Ok(());
+        }
+        let name = &first.change.service;
+        let active = self.service_status(name).into_iter().flat_map(|status| status.regions);
+        let active: Vec<String> = active.filter(|one| one.is_active == Some(true)).map(|one| one.region).collect();
+        Err(Rejection::Refused(format!(
+            "{name} is already active in {} only, so plan `{}` would change nothing; if the record is wrong, correct it with \
+             `baton service set`",
+            active.join(", "),
+            run.plan
+        )))
+    }
+
+    /// Whether no run holds the service, its last move has succeeded, and it is active in regions that answer.
+    fn is_settled(&self, name: &str) -> bool {
+        let is_complete = self.service(name).is_some_and(|(_, record)| record.last_move.as_ref().is_none_or(|last| last.is_complete));
+        let regions = self.service_status(name).map(|status| status.regions).unwrap_or_default();
+        let mut active = regions.iter().filter(|one| one.is_active == Some(true)).peekable();
+        is_complete
+            && self.locks.holder(self.rules(), &lock_of_service(name)).is_none()
+            && active.peek().is_some()
+            && active.all(|one| !one.is_silent)
+    }
+
+    /// The run that would take a service out of a region if that region were lost: that of a trigger for the region, or else
+    /// of the first plan that can.
+    pub fn recovery_of(&self, name: &str, region: &str) -> Option<Scenario> {
+        let has_one_side = self.service(name)?.0.at_most.is_some();
+        let plans = self.plans_changing(name);
+        let labels = BTreeMap::from([("region".to_owned(), region.to_owned()), ("since".to_owned(), "0".to_owned())]);
+        let triggers = self.automations.enabled(Kind::Trigger).filter_map(|(_, one)| one.trigger());
+        let triggered = triggers.filter_map(|trigger| {
+            let is_for_region = matches!(&trigger.when, When::Region { region: own, .. } if own == region);
+            let plan = &self.newest_version(&trigger.then.plan).filter(|_| is_for_region)?.plan;
+            let is_related = plans.contains(&plan.name) || plan.children().next().is_some();
+            Some((plan, trigger.params(&labels).ok().filter(|_| is_related)?))
+        });
+        let by_people = plans.iter().filter_map(|plan| {
+            let plan = &self.newest_version(plan)?.plan;
+            let mut params = plan.ready.0.as_ref().map(|ready| ready.params.clone()).unwrap_or_default();
+            params.remove(FROM);
+            Some((plan, params))
+        });
+        let request = Request::new("", "");
+        triggered.chain(by_people).find_map(|(plan, given)| {
+            let start = Start { lost: Some(region), ..Start::new(&request, &plan.name, &given, "") };
+            let planned = self.planned_changes(&self.draft_run(Moment::default(), &start)?);
+            let changes = || planned.iter().map(|one| &one.change).filter(|change| change.service == name);
+            let leaves = changes().any(|change| if has_one_side { change.activates } else { change.region == region });
+            let stays = changes().any(|change| change.activates && change.region == region);
+            (leaves && !stays).then(|| Scenario {
+                plan: plan.name.clone(),
+                params: self.with_service_params(plan, &given, Some(region)),
+                if_lost: Some(region.to_owned()),
+            })
+        })
+    }
+}
+
+impl Transition<'_> {
+    /// The newest run that has changed a service of this one since it was requested.
+    pub(crate) fn later_move(&self) -> Option<&Move> {
+        let versions = isolating::versions(self.run, self.plans).filter(|version| !version.changing.is_empty());
+        let names: BTreeSet<&str> = versions.flat_map(|version| version.plan.changed_services()).collect();
+        let moves = names.into_iter().filter_map(|name| self.services.by_name.get(name)?.last_move.as_ref());
+        moves.filter(|last| last.index > self.run.started.index && last.run != self.run.id).max_by_key(|last| last.index)
+    }
+}

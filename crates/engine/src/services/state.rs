@@ -1,0 +1,159 @@
+//! The record of where each service is active.
+//!
+//! Stored in the snapshot since cluster version 4: append only.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use baton_plan::plan::StepIndex;
+use serde::{Deserialize, Serialize};
+
+use crate::derived::Derived;
+use crate::log::{Direction, Moment};
+
+/// The records of all services.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Services {
+    pub(crate) by_name: BTreeMap<String, Arc<ServiceState>>,
+    /// The activations of the entry under way, which datasets have not followed yet.
+    #[serde(skip)]
+    pub(crate) activations: Derived<Vec<Activation>>,
+}
+
+impl Services {
+    pub(crate) fn get_mut(&mut self, name: &str) -> Option<&mut ServiceState> {
+        self.by_name.get_mut(name).map(Arc::make_mut)
+    }
+
+    pub(crate) fn side(&self, service: &str, region: &str) -> Option<&Side> {
+        self.by_name.get(service)?.sides.get(region)
+    }
+}
+
+/// A service has become active in a region.
+#[derive(Debug, Clone)]
+pub(crate) struct Activation {
+    pub(crate) service: String,
+    pub(crate) region: String,
+    /// The run and its step; `None` if a person or a check said so.
+    pub(crate) by: Option<(String, StepIndex)>,
+}
+
+/// The record of one service.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ServiceState {
+    /// By region.
+    pub(crate) sides: BTreeMap<String, Side>,
+    /// The regions that are active or, while none is, those that were active last.
+    pub(crate) last_active: BTreeSet<String>,
+    /// Rises with every change. A check that began before a change does not count.
+    pub generation: u64,
+    /// The run or the person that changed it last, and the wall time.
+    pub changed_by: Option<(String, i64)>,
+    /// The last run that completed a change.
+    pub(crate) last_move: Option<Move>,
+}
+
+/// A service in one region.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Side {
+    pub(crate) activity: Activity,
+    /// The last run that has isolated the region in order to activate the service elsewhere.
+    pub(crate) isolated_by: Option<String>,
+    /// The region was isolated or lost after the last command.
+    pub(crate) is_isolated: bool,
+}
+
+/// What steps, people and checks have said about a service in a region.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Activity {
+    Active,
+    Inactive,
+    Unknown(Doubt),
+}
+
+/// Why it is unknown whether a service is active.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Doubt {
+    /// A step has begun to change it, and has not succeeded.
+    Attempt { run: String, step: StepIndex, may_act: bool },
+    /// The isolation of the region has ended, and nothing had deactivated the service there.
+    Returned,
+    /// The check has contradicted the record.
+    Drift { found_active: bool },
+    /// The cluster was restored. The backup may have known the value.
+    Restored { was_active: Option<bool> },
+}
+
+/// A run that has changed a service.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Move {
+    pub(crate) run: String,
+    pub(crate) number: u64,
+    /// The log entry of its last change.
+    pub(crate) index: u64,
+    /// The run has succeeded.
+    pub(crate) is_complete: bool,
+}
+
+/// How much of a step's work the records of services reflect.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    /// The direction in which the step has succeeded.
+    pub(super) done: Option<Direction>,
+    /// How many attempts it had made at its last success.
+    pub(super) attempts: usize,
+    /// While it keeps records unknown: its direction at the start, and the earlier value for each of its changes.
+    pub(crate) before: Option<(Direction, Vec<Option<Activity>>)>,
+}
+
+impl Activity {
+    pub(crate) fn of(is_active: bool) -> Activity {
+        if is_active { Activity::Active } else { Activity::Inactive }
+    }
+
+    /// The value as people and programs see it.
+    pub(crate) fn word(&self) -> &'static str {
+        match self {
+            Activity::Active => "active",
+            Activity::Inactive => "inactive",
+            Activity::Unknown(_) => "unknown",
+        }
+    }
+
+    /// Whether it is unknown because of this step.
+    pub(crate) fn awaits(&self, own_run: &str, own_step: StepIndex) -> bool {
+        matches!(self, Activity::Unknown(Doubt::Attempt { run, step, .. }) if run == own_run && *step == own_step)
+    }
+}
+
+impl Side {
+    pub(super) fn new(is_active: bool) -> Side {
+        Side { activity: Activity::of(is_active), isolated_by: None, is_isolated: false }
+    }
+}
+
+impl ServiceState {
+    /// Changes one region. `by` is the run or the person that is responsible.
+    pub(super) fn change(&mut self, at: Moment, region: &str, by: Option<&str>, change: impl FnOnce(&mut Side)) {
+        let Some(side) = self.sides.get_mut(region) else { return };
+        change(side);
+        self.generation += 1;
+        if let Some(by) = by {
+            self.changed_by = Some((by.to_owned(), at.stamp.wall_ms));
+        }
+        let active = self.sides.iter().filter(|(_, side)| side.activity == Activity::Active && !side.is_isolated);
+        let active: BTreeSet<String> = active.map(|(region, _)| region.clone()).collect();
+        if !active.is_empty() {
+            self.last_active = active;
+        }
+    }
+
+    /// Whether an attempt that changes the service can still act (rule R5).
+    pub fn is_changing(&self) -> bool {
+        let may_act = |side: &Side| matches!(side.activity, Activity::Unknown(Doubt::Attempt { may_act: true, .. }));
+        self.sides.values().any(may_act)
+    }
+}

@@ -1,0 +1,43 @@
+//! Services for people and programs.
+
+use baton_api as api;
+use baton_engine::State;
+use baton_engine::readiness::Problem;
+use baton_engine::services::RegionStatus;
+
+use super::readiness::recoveries;
+use crate::clock::wall_ms;
+
+pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
+    let (service, record) = state.service(name)?;
+    let status = state.service_status(name)?;
+    let (changed_by, changed_at_ms) = record.changed_by.clone().unwrap_or_default();
+    let mut recoveries = recoveries(state, name, wall_ms());
+    Some(api::ServiceView {
+        regions: status.regions.into_iter().map(|one| region(recoveries.remove(&one.region), one)).collect(),
+        at_most: service.at_most,
+        at_least: service.at_least,
+        generation: record.generation,
+        changed_by,
+        changed_at_ms,
+        problems: status.problems.into_iter().map(problem).collect(),
+        plans: state.plans_changing(name),
+        data: service.data.clone(),
+        defaults: state.defaults_of_service(name, None).into_iter().collect(),
+    })
+}
+
+fn region(if_lost: Option<api::PlanReadiness>, status: RegionStatus) -> api::ServiceRegionView {
+    api::ServiceRegionView {
+        region: status.region,
+        state: status.state.to_owned(),
+        reason: status.reason.unwrap_or_default(),
+        silent: status.is_silent,
+        if_lost,
+    }
+}
+
+fn problem(problem: Problem) -> api::ReadinessProblem {
+    let Problem { region, what, next, .. } = problem;
+    api::ReadinessProblem { region: region.unwrap_or_default(), what, next, ..api::ReadinessProblem::default() }
+}

@@ -1,0 +1,43 @@
+//! Reads `activates` and `deactivates`: the services that a step changes.
+
+use super::field::Field;
+use super::fields::Fields;
+use super::texts::region;
+use super::values::read_name;
+use crate::keys::SERVICE_CHANGE;
+use crate::plan::{Action, ServiceChange, Step};
+use crate::reference::Template;
+use crate::since;
+
+/// Reads both keys. `own_region` is the region of the step.
+pub(super) fn read(step: &Step, own_region: Option<&Template>, fields: &Fields<'_>) -> Vec<ServiceChange> {
+    let mut changes: Vec<ServiceChange> = Vec::new();
+    for (key, activates) in [("deactivates", false), ("activates", true)] {
+        let Some(field) = fields.get(key) else { continue };
+        field.diagnostics.needs_version(since::SERVICES);
+        let acts = step.forward_works().any(|work| matches!(work.action, Action::Command(_) | Action::Manual(_)));
+        if !acts || step.lasts_ms.0.is_some() {
+            let help = "put the key on the command or the manual step that makes the change";
+            field.report_at_key("this step has no lasting effect, so it cannot change a service", help);
+        }
+        let Some((service, region)) = service_and_region(field, own_region) else { continue };
+        if changes.iter().any(|other| other.service == service && other.region == region) {
+            let message = format!("the step activates and deactivates `{service}` in the same region");
+            field.report_at_key(message, "name the other region: `deactivates: {service: …, region: …}`");
+        }
+        changes.push(ServiceChange { service, region, activates });
+    }
+    changes
+}
+
+fn service_and_region(field: Field<'_>, own_region: Option<&Template>) -> Option<(String, Template)> {
+    let of_step = || {
+        let help = "write `{service: …, region: …}`";
+        own_region.cloned().or_else(|| field.refuse("the step has no region in which the service changes", help))
+    };
+    if !field.is_mapping() {
+        return read_name(field).zip(of_step());
+    }
+    let fields = field.fields(&SERVICE_CHANGE)?;
+    fields.get("service").and_then(read_name).zip(fields.get("region").map_or_else(of_step, region))
+}

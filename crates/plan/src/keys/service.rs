@@ -1,0 +1,63 @@
+//! The keys of services.
+
+use super::Shape::{Duration, Exactly, ListOf, Name, Region, Template, Whole};
+use super::file::API_VERSION;
+use super::native::{DNS_KEY, HAPROXY_KEY, HTTP_KEY, POSTGRES_KEY};
+use super::work::CHECK_COMMAND;
+use super::{METADATA, Object, Shape, key, required};
+
+pub(crate) static SERVICE: Object = Object {
+    name: "a service file",
+    doc: "A service: Baton keeps track of the regions in which it is active, and holds steps that would break its limits.",
+    keys: &[
+        API_VERSION,
+        required("kind", Exactly("Service"), "What the file describes."),
+        required("metadata", Shape::Object(&METADATA), "Its name, owner and labels."),
+        required("spec", Shape::Object(&SERVICE_SPEC), "Where it can be active, and in how many regions."),
+    ],
+};
+
+pub(crate) static SERVICE_SPEC: Object = Object {
+    name: "a service",
+    doc: "Where it can be active, and in how many regions.",
+    keys: &[
+        required("regions", ListOf(&Region), "The regions in which it can be active, 64 at most."),
+        required("active", ListOf(&Region), "The regions in which it is active. Counts only at the first registration."),
+        key("limits", Shape::Object(&SERVICE_LIMITS), "In how many regions it may and must be active."),
+        key("data", ListOf(&Name), "The datasets whose home follows the service."),
+        key("check", Shape::Object(&SERVICE_CHECK), "Finds changes that no run has made."),
+    ],
+};
+
+pub(crate) static SERVICE_LIMITS: Object = Object {
+    name: "the limits of a service",
+    doc: "A step that would break a limit waits until a person overrides it.",
+    keys: &[
+        key("atMost", Whole(1, 64), "The most regions that may be active or unknown. One writer is `atMost: 1`."),
+        key("atLeast", Whole(1, 64), "The fewest regions that must be active and not silent."),
+    ],
+};
+
+pub(crate) static SERVICE_CHECK: Object = Object {
+    name: "the check of a service",
+    doc: "A probe that an agent of each region runs: exit code 0 if the service is active there, 1 if not, and anything else if that is unknown. The region is `BATON_REGION` and `${params.region}`.",
+    keys: &[
+        CHECK_COMMAND,
+        HTTP_KEY,
+        POSTGRES_KEY,
+        DNS_KEY,
+        HAPROXY_KEY,
+        key("agent", Template, "The only agent that may run it, such as `${params.region}-1`."),
+        key("timeout", Duration, "How long it may take. Default: 30s."),
+        key("every", Duration, "The pause between two checks. Default: 10s."),
+    ],
+};
+
+pub(crate) static SERVICE_CHANGE: Object = Object {
+    name: "a change of a service",
+    doc: "A service, and the region in which the step changes it.",
+    keys: &[
+        required("service", Name, "The name of the service."),
+        key("region", Region, "The region. Default: the region of the step."),
+    ],
+};
