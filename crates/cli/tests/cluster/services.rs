@@ -74,8 +74,11 @@ fn commands_http_metrics_and_pages_agree_on_where_a_service_is_active() {
     cluster.wait_until("the missing default", || has_default("No single region is the active one"));
     assert_eq!(set("inactive").stderr, "");
 
-    // The undo of the first move must be confirmed after a second one.
-    cluster.wait_for_run(&cluster.run("move"), "succeeded");
+    // The undo of a recovery must be confirmed after a later one.
+    let steps = "  steps:\n    - {name: cut, region: west, isolates: east, idempotent: true, command: 'true', probe: {command: 'true'}, undo: {idempotent: true, command: 'true'}}\n";
+    let run = &cluster.run_plan("cut", steps);
+    cluster.wait_for_run(run, "succeeded");
+    cluster.wait_for_run(&cluster.run("cut"), "succeeded");
     let (path, undo) = (format!("/runs/{run}"), "form=course-form&choice=undo&operator=ana");
     let warning = post(&console, &path, undo).text;
     let number = warning.split(r#"type="checkbox" name="question" value=""#).nth(1).expect(&warning);
