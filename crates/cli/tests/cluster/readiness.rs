@@ -120,8 +120,11 @@ fn a_service_is_checked_for_the_loss_of_the_region_in_which_it_is_active() {
     cluster.baton(&["plan", "simulate", "move", "--draws", "10"]).success();
 
     cluster.wait_for_run(&cluster.run("move"), "succeeded");
-    cluster.wait_until("the result for the way back", || recorded()["west"]["ready"] == false);
-    let row = &cluster.json(&["ready"])["services"][0];
+    assert_ne!(recorded()["west"]["ready"], true);
+    let row = cluster.wait_for("the result for the way back", || {
+        Some(cluster.json(&["ready"])["services"][0].clone()).filter(|row| row["ready"] == false)
+    });
+    assert_eq!(recorded()["west"]["ready"], false);
     assert_eq!([&row["service"], &row["if_lost"], &row["plan"]], ["shop", "west", "move"]);
     assert_eq!(row["problems"][0]["agent"], "e1");
     let runbook = cluster.baton(&["plan", "runbook", "move"]).success().stdout;
