@@ -125,6 +125,7 @@ spec:
       description: Make the standby the primary. This cannot be undone.
       needs: [point-of-no-return]
       region: ${params.to}
+      elsewhere: false
       modes: [graceful, ungraceful]
       uses: postgres-promote
       with: *database
