@@ -14,10 +14,10 @@ use crate::dataset::Dataset;
 use crate::plan::{Plan, RegionLoss};
 pub use crate::schedule::Schedule;
 use crate::schedule::{Hours, TimeZone, format_minute};
+use crate::service::Service;
 use crate::signal_value::SignalValue;
 use crate::since;
 use crate::stored::Since;
-use crate::service::Service;
 
 /// A checked file that describes something that happens by itself.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -103,7 +103,9 @@ impl Automation {
     /// Whether it is a service, or reports on services.
     pub fn concerns_services(&self) -> bool {
         match self {
-            Automation::Notification(notification) => notification.on.contains(&NotificationEvent::ServiceDrift),
+            Automation::Notification(notification) => {
+                notification.on.contains(&NotificationEvent::ServiceDrift)
+            }
             other => other.kind() == Kind::Service,
         }
     }

@@ -11,9 +11,9 @@ use crate::nearest::suggestion;
 use crate::plan::{Param, ParamKind, Plan};
 use crate::reference::Missing;
 use crate::rule::Rule;
+use crate::service::ServiceDefault;
 use crate::since::Rules;
 use crate::stored::NEWEST;
-use crate::service::ServiceDefault;
 
 pub use default::ParamScope;
 
@@ -154,7 +154,9 @@ impl Param {
         let Some(default) = self.default.as_ref().filter(|_| self.service_default().is_none()) else {
             return Ok(None);
         };
-        if let Some(choice) = default::Choice::parse(default, above).filter(|_| Rules::of(version).chooses_defaults()) {
+        if let Some(choice) =
+            default::Choice::parse(default, above).filter(|_| Rules::of(version).chooses_defaults())
+        {
             return choice.value(above, values);
         }
         let known = |name: &str| above.iter().any(|param| param.name == name);

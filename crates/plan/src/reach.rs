@@ -154,7 +154,9 @@ fn template_reach(name: &str, step: &Step, params: &[Param]) -> Option<Reach> {
 
 /// A text of the plan with the defaults of its parameters, unless it would be too large with them.
 pub(crate) fn text_in_plan(text: &Template, params: &[Param]) -> String {
-    let default = |name: &str| params.iter().find(|param| param.name == name)?.default.as_ref();
+    let default = |name: &str| {
+        params.iter().find(|param| param.name == name && param.service_default().is_none())?.default.as_ref()
+    };
     let filled = text.replace_references(|reference| match reference {
         Reference::Param(name) => default(name).map(Template::literal),
         _ => None,

@@ -4,8 +4,8 @@
 use serde_json::{Map, Value, json};
 
 use crate::keys::{
-    DATASET, Key, Object, PERFORMED, PLAN, PROBE, SERVICE, STEP, STEP_TEMPLATE, Shape, TEMPLATE_SPEC, UNDO, UNTIL,
-    VARIANT,
+    DATASET, Key, Object, PERFORMED, PLAN, PROBE, SERVICE, STEP, STEP_TEMPLATE, Shape, TEMPLATE_SPEC, UNDO,
+    UNTIL, VARIANT,
 };
 
 const NAME: &str = "^[a-z0-9][a-z0-9-]{0,62}$";

@@ -12,7 +12,9 @@ mod text;
 use baton_plan::stored::NEWEST;
 use serde::{Deserialize, Serialize};
 
-pub use generate::{FIRST_SEED_WITH_BUSY_PEOPLE, FIRST_SEED_WITH_SERVICES, FIRST_SEED_WITH_UPGRADES, generate, generate_in};
+pub use generate::{
+    FIRST_SEED_WITH_BUSY_PEOPLE, FIRST_SEED_WITH_SERVICES, FIRST_SEED_WITH_UPGRADES, generate, generate_in,
+};
 
 /// A complete schedule.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -68,7 +68,11 @@ fn no_law_is_broken_when_steps_change_a_service() {
     if let Some((seed, violation)) = summary.violations.first() {
         panic!("seed {seed} broke `{}`: {}", violation.law, violation.what);
     }
-    assert!(summary.totals.service_changes >= 300, "only {} changes were checked", summary.totals.service_changes);
+    assert!(
+        summary.totals.service_changes >= 300,
+        "only {} changes were checked",
+        summary.totals.service_changes
+    );
 }
 
 /// A seed always gives the same trace, byte for byte.

@@ -24,8 +24,12 @@ pub(crate) fn plans(world: &WorkloadContext) -> Vec<String> {
     let (late, probe) = (world.command("late", "P", 150, &[]), world.command("probe", "P", 0, &[]));
     let work = format!("idempotent: false, command: {late}, probe: {{command: {probe}, timeout: 5s}}");
     let steps = [
-        format!("{{name: stop, region: \"${{params.from}}\", deactivates: {SERVICE}, {work}, undo: {{{work}}}}}"),
-        format!("{{name: promote, needs: [stop], region: \"${{params.to}}\", activates: {SERVICE}, {work}, undo: {{{work}}}}}"),
+        format!(
+            "{{name: stop, region: \"${{params.from}}\", deactivates: {SERVICE}, {work}, undo: {{{work}}}}}"
+        ),
+        format!(
+            "{{name: promote, needs: [stop], region: \"${{params.to}}\", activates: {SERVICE}, {work}, undo: {{{work}}}}}"
+        ),
     ];
     let spec = format!(
         "  params: {{from: {{type: region, default: \"${{services.{SERVICE}.active}}\"}}, to: {{type: region}}}}\n  \
@@ -50,13 +54,17 @@ pub(crate) async fn client(mut session: Session) {
 /// Decides something about each run that waits, and now and then undoes an old one.
 async fn decide(session: &mut Session) {
     let Ok(views) = last::runs(&session.client()).await else { return };
-    let runs: Vec<Run> = views.iter().filter_map(|run| Run::of(run).ok()).filter(|run| run.plan == SERVICE).collect();
+    let runs: Vec<Run> =
+        views.iter().filter_map(|run| Run::of(run).ok()).filter(|run| run.plan == SERVICE).collect();
     session.resolve_doubts(&runs).await;
     for run in runs.iter().filter(|run| run.needs_operator) {
-        let asking = run.steps.iter().find(|step| matches!(&*step.status, "awaiting_approval" | "undo_failed"));
+        let asking =
+            run.steps.iter().find(|step| matches!(&*step.status, "awaiting_approval" | "undo_failed"));
         let (decision, word) = match (asking, session.random.bool()) {
             (Some(step), true) => (Decision::Step { step: step.step.clone(), choice: Choice::Skip }, "skip"),
-            (Some(step), false) if run.status == "stuck" => (Decision::Step { step: step.step.clone(), choice: Choice::Retry }, "retry"),
+            (Some(step), false) if run.status == "stuck" => {
+                (Decision::Step { step: step.step.clone(), choice: Choice::Retry }, "retry")
+            }
             (None, true) => (Decision::Resume, "resume"),
             (_, false) => (Decision::Cancel { undo: session.random.bool() }, "cancel"),
         };

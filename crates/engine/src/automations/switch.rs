@@ -30,7 +30,9 @@ impl State {
         }
         if kind == Kind::Service {
             if change != AutomationChange::Delete {
-                return Err(Rejection::Invalid("a service cannot be enabled or disabled; change its file, or delete it".into()));
+                return Err(Rejection::Invalid(
+                    "a service cannot be enabled or disabled; change its file, or delete it".into(),
+                ));
             }
             self.delete_service(name)?;
         }

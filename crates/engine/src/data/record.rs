@@ -13,9 +13,9 @@ use crate::data::state::{CopyState, DatasetState, Promotion};
 use crate::log::{Answer, Direction, Event, Moment, Reply, RunStatus};
 use crate::run::scope;
 use crate::run::state::Run;
+use crate::services::state::{Activation, Activity, Doubt};
 use crate::state::State;
 use crate::triggers::notify::NotificationMessage;
-use crate::services::state::{Activation, Activity, Doubt};
 
 impl State {
     /// Prepares for a new or changed file. A home that a run has moved stays, unless the file names another one than before.
@@ -80,13 +80,14 @@ impl State {
     }
 
     fn is_being_promoted(&self, name: &str) -> bool {
-        self.is_being_activated(name) ||
-        self.active.iter().filter_map(|id| self.runs.get(id)).any(|run| {
-            let is_open =
-                |frame: usize, step: usize| run.steps[run.frames[frame].first + step].status.is_open();
-            self.recovered_by(run)
-                .any(|(frame, data)| data.name == name && data.step.is_some_and(|step| is_open(frame, step)))
-        })
+        self.is_being_activated(name)
+            || self.active.iter().filter_map(|id| self.runs.get(id)).any(|run| {
+                let is_open =
+                    |frame: usize, step: usize| run.steps[run.frames[frame].first + step].status.is_open();
+                self.recovered_by(run).any(|(frame, data)| {
+                    data.name == name && data.step.is_some_and(|step| is_open(frame, step))
+                })
+            })
     }
 
     /// Whether a step is changing the service of a dataset outside of the dataset's home.
@@ -94,7 +95,9 @@ impl State {
         let found = self.service_of(name).and_then(|service| self.service(service)).zip(self.dataset(name));
         found.is_some_and(|((_, record), (_, data))| {
             record.sides.iter().any(|(region, side)| {
-                let Activity::Unknown(Doubt::Attempt { run, step, .. }) = &side.activity else { return false };
+                let Activity::Unknown(Doubt::Attempt { run, step, .. }) = &side.activity else {
+                    return false;
+                };
                 let run = self.runs.get(run).filter(|run| !run.status.has_ended() && *region != data.home);
                 run.is_some_and(|run| run.steps[*step].status.is_open())
             })
@@ -106,11 +109,18 @@ impl State {
         for Activation { service, region, by } in std::mem::take(&mut *self.services.activations) {
             for data in self.service(&service).map(|(service, _)| service.data.clone()).unwrap_or_default() {
                 let Some((dataset, state)) = self.dataset(&data) else { continue };
-                let home = self.services.side(&service, &state.home).map(|side| self.regions().activity(&state.home, side));
-                if home == Some(&Activity::Active) || !dataset.copies.contains_key(&region) && dataset.home != region {
+                let home = self
+                    .services
+                    .side(&service, &state.home)
+                    .map(|side| self.regions().activity(&state.home, side));
+                if home == Some(&Activity::Active)
+                    || !dataset.copies.contains_key(&region) && dataset.home != region
+                {
                     continue;
                 }
-                let Some((run, step)) = by.as_ref().and_then(|(run, step)| Some((self.runs.get(run)?, *step))) else {
+                let Some((run, step)) =
+                    by.as_ref().and_then(|(run, step)| Some((self.runs.get(run)?, *step)))
+                else {
                     self.automations.datasets.insert(data, Arc::new(unmeasured(at, &region, None)));
                     continue;
                 };
@@ -120,7 +130,8 @@ impl State {
                     from: state.home.clone(),
                     to: region.clone(),
                     loss_ms: copy.and_then(|(copy, began)| self.promotion_loss_ms(run, &copy, began.wall_ms)),
-                    objective_ms: dataset.objective_ms(&scope::version(run, &self.plans, run.steps[step].origin.frame).plan),
+                    objective_ms: dataset
+                        .objective_ms(&scope::version(run, &self.plans, run.steps[step].origin.frame).plan),
                     data,
                 };
                 self.move_home(at, &run.id.clone(), promotion);
@@ -136,7 +147,11 @@ impl State {
         let is_only = self.recovered_by(run).all(|(_, data)| data.name == copy.dataset.about.name)
             && run.promotions.is_empty();
         let is_proven = is_only && proofs.peek().is_some() && proofs.all(|proof| proof == "true");
-        if is_proven && self.rules().accepts_proven_copies() { Some(0) } else { copy.status(began_wall_ms).loss_ms }
+        if is_proven && self.rules().accepts_proven_copies() {
+            Some(0)
+        } else {
+            copy.status(began_wall_ms).loss_ms
+        }
     }
 
     fn move_home(&mut self, at: Moment, run: &str, promotion: Promotion) {

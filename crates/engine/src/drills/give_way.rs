@@ -86,7 +86,8 @@ impl Transition<'_> {
     /// Nothing in the region can act any more, or the region is silent and the real run isolates it.
     fn is_given_up(&mut self, region: &str) -> bool {
         let is_left = self.run.yields_to_real_run.as_ref().is_some_and(|regions| regions.contains(region));
-        let is_isolated = || self.rules.guards_steps() && self.contacts.isolated.keys().any(|(other, _)| other == region);
+        let is_isolated =
+            || self.rules.guards_steps() && self.contacts.isolated.keys().any(|(other, _)| other == region);
         if self.lost.contains_key(region) || is_left && is_isolated() {
             return true;
         }

@@ -25,16 +25,21 @@ impl Transition<'_> {
             return Some(Verdict::Wait(Blocker::Guard(Reason::DataConfirmation)));
         }
         let is_overridden = |question: &Reason| {
-            let accepts = |said: &Signoff| said.reason.is(question) && said.at.index > self.reconciliation.began.index;
+            let accepts =
+                |said: &Signoff| said.reason.is(question) && said.at.index > self.reconciliation.began.index;
             self.run.steps[index].approvals.iter().any(accepts)
         };
         changes.iter().find_map(|change| {
-            let breach = self.breach(index, change, &changes)?;
-            if let Some(other) = self.step_changing(&change.service, index) {
+            let breach = self.breach(index, change, &changes);
+            // Two attempts in one region could end in either order. One elsewhere may settle the question.
+            let matters = |region: &str| breach.is_some() || region == change.region;
+            if let Some(other) = self.step_changing(&change.service, index, matters) {
                 let reason = format!("it waits until {} has changed {}", self.name(other), change.service);
                 return Some(Verdict::Wait(Blocker::Guard(reason.into())));
             }
-            let warning = LimitWarning { service: change.service.clone(), region: change.region.clone(), breach };
+            let breach = breach?;
+            let warning =
+                LimitWarning { service: change.service.clone(), region: change.region.clone(), breach };
             let question = Reason::ServiceLimit(Box::new(warning));
             (!is_overridden(&question)).then_some(Verdict::Ask { question, about: index })
         })
@@ -42,21 +47,27 @@ impl Transition<'_> {
 
     /// The services that can act again in a region once the undo of its isolation has succeeded.
     fn returning_sides(&self, index: StepIndex) -> Vec<Change> {
-        let ends_isolation = self.direction(index) == Direction::Undo && self.work(index).action != Action::Noop && !self.run.drill;
+        let ends_isolation = self.direction(index) == Direction::Undo
+            && self.work(index).action != Action::Noop
+            && !self.run.drill;
         let Some(region) = ends_isolation.then(|| self.isolates(index)).flatten() else { return Vec::new() };
         let returning = self.services.by_name.iter().filter(|(_, record)| {
             record.sides.get(&region).is_some_and(|side| {
-                side.activity != Activity::Inactive && (side.is_isolated || side.isolated_by.as_ref() == Some(&self.run.id))
+                side.activity != Activity::Inactive
+                    && (side.is_isolated || side.isolated_by.as_ref() == Some(&self.run.id))
                     || side.activity == Activity::Unknown(Doubt::Returned)
             })
         });
-        returning.map(|(name, _)| Change { service: name.clone(), region: region.clone(), activates: true }).collect()
+        returning
+            .map(|(name, _)| Change { service: name.clone(), region: region.clone(), activates: true })
+            .collect()
     }
 
     /// The limit that one of a step's changes would break. A change that makes no count worse breaks none.
     fn breach(&self, index: StepIndex, change: &Change, all: &[Change]) -> Option<Breach> {
         let found = standing::find(self.automations, self.services, &change.service);
-        let Some((service, record)) = found.filter(|(_, record)| record.sides.contains_key(&change.region)) else {
+        let Some((service, record)) = found.filter(|(_, record)| record.sides.contains_key(&change.region))
+        else {
             return Some(Breach::NoSuchSide);
         };
         let regions = self.regions();
@@ -64,14 +75,20 @@ impl Transition<'_> {
             record.sides.iter().map(|(region, side)| (&**region, regions.activity(region, side))).collect();
         let now = self.earlier_activity(index, change, all).unwrap_or(sides[&*change.region]);
         for other in all.iter().filter(|other| other.service == change.service) {
-            sides.insert(&other.region, if other.activates { &Activity::Active } else { &Activity::Inactive });
+            sides
+                .insert(&other.region, if other.activates { &Activity::Active } else { &Activity::Inactive });
         }
         sides.remove(&*change.region);
-        let named = |wanted: fn(&Activity) -> bool| sides.iter().filter(move |(_, side)| wanted(side)).map(|(region, _)| (*region).to_owned());
+        let named = |wanted: fn(&Activity) -> bool| {
+            sides.iter().filter(move |(_, side)| wanted(side)).map(|(region, _)| (*region).to_owned())
+        };
         let active = named(|side| *side == Activity::Active);
         if change.activates {
-            let (active, unknown) = (Vec::from_iter(active), Vec::from_iter(named(|side| matches!(side, Activity::Unknown(_)))));
-            let most = service.at_most.filter(|most| *now != Activity::Active && active.len() + unknown.len() >= *most as usize)?;
+            let (active, unknown) =
+                (Vec::from_iter(active), Vec::from_iter(named(|side| matches!(side, Activity::Unknown(_)))));
+            let most = service
+                .at_most
+                .filter(|most| *now != Activity::Active && active.len() + unknown.len() >= *most as usize)?;
             return Some(Breach::TooMany { most, active, unknown });
         }
         let serving = Vec::from_iter(active.filter(|region| !regions.is_silent(region)));
@@ -85,15 +102,25 @@ impl Transition<'_> {
         let (direction, before) = self.run.service_progress.get(&index)?.before.as_ref()?;
         let side = self.services.side(&change.service, &change.region)?;
         let is_own = self.regions().activity(&change.region, side).awaits(&self.run.id, index);
-        before.get(all.iter().position(|other| other == change)?)?.as_ref().filter(|_| is_own && *direction == self.direction(index))
+        before
+            .get(all.iter().position(|other| other == change)?)?
+            .as_ref()
+            .filter(|_| is_own && *direction == self.direction(index))
     }
 
-    /// Another step of the run whose attempt is changing the service. Its result may settle the question.
-    fn step_changing(&self, service: &str, index: StepIndex) -> Option<StepIndex> {
-        self.services.by_name.get(service)?.sides.values().find_map(|side| match &side.activity {
+    /// Another step of the run whose attempt is changing the service in a region that `matters`.
+    fn step_changing(
+        &self,
+        service: &str,
+        index: StepIndex,
+        matters: impl Fn(&str) -> bool,
+    ) -> Option<StepIndex> {
+        let sides = self.services.by_name.get(service)?.sides.iter();
+        sides.filter(|(region, _)| matters(region)).find_map(|(_, side)| match &side.activity {
             Activity::Unknown(Doubt::Attempt { run, step, .. }) if *run == self.run.id && *step != index => {
                 let state = &self.run.steps[*step];
-                let is_moving = matches!(state.status, Status::Running | Status::Undoing | Status::Probing) && !state.idle;
+                let is_moving = matches!(state.status, Status::Running | Status::Undoing | Status::Probing)
+                    && !state.idle;
                 is_moving.then_some(*step)
             }
             _ => None,

@@ -82,12 +82,15 @@ impl Transition<'_> {
         let around = |step: StepIndex| self.run.frames_around(self.run.steps[step].origin.frame);
         let promotions = |frame: usize| {
             let (version, first) = (self.version(frame), self.run.frames[frame].first);
-            let activates = |step: &&StepIndex| version.plan.steps[**step].service_changes.0.iter().any(|change| change.activates);
+            let activates = |step: &&StepIndex| {
+                version.plan.steps[**step].service_changes.0.iter().any(|change| change.activates)
+            };
             let activations = version.changing.iter().filter(activates).map(|step| Some(*step));
             let steps = version.plan.data.0.iter().map(|data| data.step).chain(activations);
             Vec::from_iter(steps.map(|step| step.map(|step| self.run.steps[first + step].status)))
         };
-        let nearest = around(isolation).chain(around(index)).map(promotions).find(|statuses| !statuses.is_empty());
+        let nearest =
+            around(isolation).chain(around(index)).map(promotions).find(|statuses| !statuses.is_empty());
         nearest.is_some_and(|statuses| statuses.iter().all(|status| *status == Some(Status::Succeeded)))
     }
 

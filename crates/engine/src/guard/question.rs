@@ -100,7 +100,9 @@ impl Transition<'_> {
         match decision.choice {
             Choice::Decline => self.decline(index, decision),
             choice if awaits_override && choice != Choice::Override => {
-                return Err(decision.refused("it would break a limit of a service; override that with a reason, or decline it"));
+                return Err(decision.refused(
+                    "it would break a limit of a service; override that with a reason, or decline it",
+                ));
             }
             choice if awaits_override || choice == Choice::Approve => {
                 self.record_decision(index, decision);

@@ -74,8 +74,12 @@ impl Transition<'_> {
     pub(crate) fn ask_about_late_start(&mut self) -> bool {
         let moved = self.later_move().filter(|_| is_real(self.run));
         let moved = moved.map(|last| (last.number, format!("{} has changed its service", last.run)));
-        let other = moved.or_else(|| self.later_repetition().map(|other| (other.number, format!("{} has ended", other.run))));
-        let Some((number, fact)) = other.filter(|(number, _)| self.run.warned_of != Some(*number)) else { return false };
+        let other = moved.or_else(|| {
+            self.later_repetition().map(|other| (other.number, format!("{} has ended", other.run)))
+        });
+        let Some((number, fact)) = other.filter(|(number, _)| self.run.warned_of != Some(*number)) else {
+            return false;
+        };
         let question = format!("it asks whether to begin: {fact} meanwhile, so the work may be done");
         self.run.warned_of = Some(number);
         self.pause(question);
@@ -190,7 +194,8 @@ impl State {
         let Some(ended) = run.ended.filter(|_| self.rules().guards_steps()) else { return Ok(()) };
         let own = work_of(run, &self.plans, self.rules(), |_| false);
         let conflicts = |other: &&RunWork| {
-            let are_recoveries = !own.old_sides.is_empty() && (!other.old_sides.is_empty() || own.shares_lock(other));
+            let are_recoveries =
+                !own.old_sides.is_empty() && (!other.old_sides.is_empty() || own.shares_lock(other));
             (are_recoveries || run.yields_to_real_run.is_some())
                 && other.number != run.number
                 && !other.is_undone

@@ -3,8 +3,8 @@
 use crate::log::{Command, Moment};
 use crate::regions::isolating;
 use crate::run::state::Run;
-use crate::state::State;
 use crate::services::steps::can_change_services;
+use crate::state::State;
 
 impl State {
     /// Lets the runs that can isolate a region or change a service follow a command that changed a fact of the guard.
@@ -25,7 +25,9 @@ impl State {
                 | Command::RecordServiceCheck { .. }
         );
         if changes_facts && self.rules().guards_steps() {
-            for id in self.active_ids(|run| isolating::can_isolate(run, &self.plans) || can_change_services(run, &self.plans)) {
+            for id in self.active_ids(|run| {
+                isolating::can_isolate(run, &self.plans) || can_change_services(run, &self.plans)
+            }) {
                 self.transition_and_wake(at, &id, |_| ());
             }
             self.report_returns(at);

@@ -38,7 +38,8 @@ impl Transition<'_> {
     fn is_stalled(&self) -> bool {
         let run = &*self.run;
         let is_recovery = || {
-            run.confirmed_at.is_none() || run.kind() == PlanKind::Finally
+            run.confirmed_at.is_none()
+                || run.kind() == PlanKind::Finally
                 || run.mode == Mode::Ungraceful && isolating::can_isolate(run, self.plans)
         };
         let pauses = |index: &StepIndex| run.steps[*index].not_before_ms > self.now_ms();

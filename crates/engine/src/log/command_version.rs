@@ -33,9 +33,10 @@ impl Command {
                 }
                 _ if automation.concerns_data() => since::DATASETS,
                 Automation::Drill(drill) => drill.needs_version(),
-                Automation::Trigger(_) | Automation::Notification(_) | Automation::Dataset(_) | Automation::Service(_) => {
-                    since::AUTOMATIONS
-                }
+                Automation::Trigger(_)
+                | Automation::Notification(_)
+                | Automation::Dataset(_)
+                | Automation::Service(_) => since::AUTOMATIONS,
             },
             Command::ChangeAutomation { kind: Kind::Service, .. }
             | Command::SetService { .. }

@@ -50,7 +50,8 @@ impl PlanVersion {
         let graph = Graph::of(&plan);
         let names = plan.steps.iter().enumerate();
         let by_name = names.map(|(index, step)| (step.name.clone(), index)).collect();
-        let having = |has: fn(&Step) -> bool| (0..plan.steps.len()).filter(|index| has(&plan.steps[*index])).collect();
+        let having =
+            |has: fn(&Step) -> bool| (0..plan.steps.len()).filter(|index| has(&plan.steps[*index])).collect();
         let isolating = having(|step| step.isolates.0.is_some());
         let changing = having(|step| !step.service_changes.0.is_empty());
         PlanVersion { version, plan, source, registered, operator, graph, by_name, isolating, changing }

@@ -337,10 +337,8 @@ impl Walk<'_> {
         };
         if self.count(size::of(&params), node.scope) && node.step.ready.0.as_deref() != Some(&ReadyCheck::Off)
         {
-            if !parent.is_finally
-                && !(version.plan.data.0.is_empty() && version.changing.is_empty())
-                && params.values().all(|value| is_known(value))
-            {
+            let moves_something = !version.plan.data.0.is_empty() || !version.changing.is_empty();
+            if !parent.is_finally && moves_something && params.values().all(|value| is_known(value)) {
                 let child = ChildWithData { plan: name.clone(), params: params.clone() };
                 self.survey.children_with_data.push(child);
             }

@@ -31,7 +31,11 @@ pub(crate) fn isolating_steps(run: &Run, plans: &Plans) -> Vec<StepIndex> {
 }
 
 /// The steps that their plan has in a list, in order, with the items of fan-outs.
-pub(crate) fn listed_steps(run: &Run, plans: &Plans, list: fn(&PlanVersion) -> &Vec<StepIndex>) -> Vec<StepIndex> {
+pub(crate) fn listed_steps(
+    run: &Run,
+    plans: &Plans,
+    list: fn(&PlanVersion) -> &Vec<StepIndex>,
+) -> Vec<StepIndex> {
     let mut steps = Vec::new();
     if versions(run, plans).all(|version| list(version).is_empty()) || run.steps.is_empty() {
         return steps;

@@ -130,7 +130,9 @@ impl State {
             } else {
                 self.contacts.isolated.insert((region.clone(), run.clone()), lost);
                 self.transition(at, &run, |transition| transition.handle_region_lost(&region));
-                for id in self.active_ids(|run| run.yields_to_real_run.is_some() && self.rules().guards_steps()) {
+                for id in
+                    self.active_ids(|run| run.yields_to_real_run.is_some() && self.rules().guards_steps())
+                {
                     self.transition_and_wake(at, &id, |_| ());
                 }
             }

@@ -22,15 +22,24 @@ const MAX_VISITS: usize = 1000;
 type Visitor<'a> = &'a mut dyn FnMut(&Step, &LockScope<'_>);
 
 /// Visits the steps that `count`, in the run's plan and in their child plans.
-pub(crate) fn visit_steps(run: &Run, plans: &Plans, rules: Rules, counts: &dyn Fn(&Step) -> bool, visitor: Visitor<'_>) {
-    Search { run, plans, rules, visits: 0, counts, visitor }.visit(&scope::version(run, plans, 0).plan, &run.frames[0].params);
+pub(crate) fn visit_steps(
+    run: &Run,
+    plans: &Plans,
+    rules: Rules,
+    counts: &dyn Fn(&Step) -> bool,
+    visitor: Visitor<'_>,
+) {
+    Search { run, plans, rules, visits: 0, counts, visitor }
+        .visit(&scope::version(run, plans, 0).plan, &run.frames[0].params);
 }
 
 /// The regions that a run can isolate, including those of child plans that have not begun.
 pub(crate) fn isolated_regions(run: &Run, plans: &Plans, rules: Rules) -> BTreeSet<String> {
     let mut found: BTreeSet<String> = isolating::isolated_regions(run, plans).collect();
     if rules.guards_steps() && isolating::can_isolate(run, plans) {
-        visit_steps(run, plans, rules, &|_| true, &mut |step, scope| found.extend(name(step.isolates.0.as_deref(), scope)));
+        visit_steps(run, plans, rules, &|_| true, &mut |step, scope| {
+            found.extend(name(step.isolates.0.as_deref(), scope))
+        });
     }
     found
 }
@@ -43,8 +52,10 @@ pub(crate) fn needed_regions(run: &Run, plans: &Plans, index: StepIndex, rules: 
     {
         let mode = scope::mode_setting(run, index);
         let counts = &|step: &Step| !step.optional && step.runs_in(mode, run.drill);
-        let visitor = &mut |step: &Step, scope: &LockScope<'_>| found.extend(name(step.region.as_ref(), scope));
-        Search { run, plans, rules, visits: 0, counts, visitor }.visit_child(child, &RunScope { run, plans, index });
+        let visitor =
+            &mut |step: &Step, scope: &LockScope<'_>| found.extend(name(step.region.as_ref(), scope));
+        Search { run, plans, rules, visits: 0, counts, visitor }
+            .visit_child(child, &RunScope { run, plans, index });
     }
     found
 }

@@ -83,7 +83,11 @@ impl State {
         let version = self.version_to_start(start)?;
         let drill_checks = self.prepare_drill(at, &version.plan)?;
         self.require_services(&version.plan)?;
-        let given = self.with_service_params(&version.plan, &self.choose_params(&version.plan, start.params), start.lost);
+        let given = self.with_service_params(
+            &version.plan,
+            &self.choose_params(&version.plan, start.params),
+            start.lost,
+        );
         let params = version
             .plan
             .resolve_params(&given, self.rules().version())

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::{Plan, StepIndex};
+use baton_plan::service::ServiceDefaults;
 use baton_plan::since::Rules;
 use baton_plan::stored::{since_2, since_3, since_4};
 use serde::{Deserialize, Serialize};
-use baton_plan::service::ServiceDefaults;
 
 use crate::data::state::Promotion;
 use crate::derived::Derived;

@@ -28,7 +28,10 @@ impl State {
         }
         let mut record = known.map(|(_, record)| record.clone()).unwrap_or_default();
         let is_dropped = |region: &String| !service.regions.contains(region);
-        let mut standing = record.sides.iter().filter(|(region, side)| *self.regions().activity(region, side) != Activity::Inactive);
+        let mut standing = record
+            .sides
+            .iter()
+            .filter(|(region, side)| *self.regions().activity(region, side) != Activity::Inactive);
         if let Some((region, side)) = standing.find(|(region, _)| is_dropped(region)) {
             return Err(Rejection::Refused(format!(
                 "service `{name}` cannot lose region {region}, where it is {}; deactivate it there with a run, or with \
@@ -42,7 +45,10 @@ impl State {
             record.last_active.clone_from(&service.active);
         }
         for region in &service.regions {
-            record.sides.entry(region.clone()).or_insert(Side::new(known.is_none() && service.active.contains(region)));
+            record
+                .sides
+                .entry(region.clone())
+                .or_insert(Side::new(known.is_none() && service.active.contains(region)));
         }
         record.generation += 1;
         self.services.by_name.insert(name.clone(), Arc::new(record));
@@ -63,7 +69,9 @@ impl State {
 
     /// The service that a dataset follows.
     pub fn service_of(&self, data: &str) -> Option<&str> {
-        let has_data = |name: &&str| self.service(name).is_some_and(|(service, _)| service.data.iter().any(|own| own == data));
+        let has_data = |name: &&str| {
+            self.service(name).is_some_and(|(service, _)| service.data.iter().any(|own| own == data))
+        };
         self.service_names().find(has_data)
     }
 
@@ -109,18 +117,27 @@ impl State {
         let drift = Activity::Unknown(Doubt::Drift { found_active: is_active });
         let has_room = || {
             let others = record.sides.iter().filter(|(other, _)| *other != region);
-            let standing = others.filter(|(other, side)| *self.regions().activity(other, side) != Activity::Inactive);
+            let standing =
+                others.filter(|(other, side)| *self.regions().activity(other, side) != Activity::Inactive);
             service.at_most.is_none_or(|most| standing.count() < most as usize)
         };
         let next = match &side.activity {
-            known @ (Activity::Active | Activity::Inactive) if *known == Activity::of(is_active) => return None,
+            known @ (Activity::Active | Activity::Inactive) if *known == Activity::of(is_active) => {
+                return None;
+            }
             Activity::Active | Activity::Inactive => drift,
             Activity::Unknown(Doubt::Drift { found_active: true }) => return None,
             Activity::Unknown(Doubt::Restored { was_active: Some(was_active) }) => {
                 if *was_active == is_active { Activity::of(is_active) } else { drift }
             }
             Activity::Unknown(_) if !is_active => return None,
-            Activity::Unknown(_) => if has_room() { Activity::Active } else { drift },
+            Activity::Unknown(_) => {
+                if has_room() {
+                    Activity::Active
+                } else {
+                    drift
+                }
+            }
         };
         Some(next)
     }
@@ -155,7 +172,8 @@ impl State {
                         Activity::Unknown(Doubt::Restored { was_active }) => was_active,
                         Activity::Unknown(_) => None,
                     };
-                    (side.activity, side.is_isolated) = (Activity::Unknown(Doubt::Restored { was_active }), false);
+                    (side.activity, side.is_isolated) =
+                        (Activity::Unknown(Doubt::Restored { was_active }), false);
                 });
             }
         }
@@ -165,7 +183,10 @@ impl State {
     pub(crate) fn follow_service_isolations(&mut self, at: Moment) {
         let regions = self.regions();
         let flipped = |(name, record): (&String, &Arc<ServiceState>)| {
-            let sides = record.sides.iter().filter(|(region, side)| regions.is_isolated(region, side) != side.is_isolated);
+            let sides = record
+                .sides
+                .iter()
+                .filter(|(region, side)| regions.is_isolated(region, side) != side.is_isolated);
             sides.map(|(region, _)| (name.clone(), region.clone())).collect::<Vec<_>>()
         };
         for (name, region) in Vec::from_iter(self.services.by_name.iter().flat_map(flipped)) {
@@ -184,9 +205,19 @@ impl State {
         }
     }
 
-    fn set_activity(&mut self, at: Moment, (name, region): (&str, &str), by: Option<&str>, activity: Activity) {
+    fn set_activity(
+        &mut self,
+        at: Moment,
+        (name, region): (&str, &str),
+        by: Option<&str>,
+        activity: Activity,
+    ) {
         if activity == Activity::Active {
-            self.services.activations.push(Activation { service: name.to_owned(), region: region.to_owned(), by: None });
+            self.services.activations.push(Activation {
+                service: name.to_owned(),
+                region: region.to_owned(),
+                by: None,
+            });
         }
         if let Some(record) = self.services.get_mut(name) {
             record.change(at, region, by, |side| side.activity = activity);
@@ -200,8 +231,13 @@ impl State {
             region: region.to_owned(),
             reason: problem.what,
             next: format!("baton service show {name}"),
-            ..NotificationMessage::of(NotificationEvent::ServiceDrift, &format!("{name}/{region}/{}", at.index))
+            ..NotificationMessage::of(
+                NotificationEvent::ServiceDrift,
+                &format!("{name}/{region}/{}", at.index),
+            )
         };
-        self.notify_selected(at, &message, |one| one.concerns(name) || plans.iter().any(|plan| one.concerns(plan)));
+        self.notify_selected(at, &message, |one| {
+            one.concerns(name) || plans.iter().any(|plan| one.concerns(plan))
+        });
     }
 }

@@ -23,7 +23,10 @@ pub(crate) struct Regions<'a> {
 impl Regions<'_> {
     /// Whether the region was declared lost, its machines are off, or the isolation for this service holds.
     pub(crate) fn is_isolated(&self, region: &str, side: &Side) -> bool {
-        let holds = |lost: &Lost| { self.contacts.is_still_declared(region, lost) || lost.isolated_by.is_some() && lost.at.index > self.restored };
+        let holds = |lost: &Lost| {
+            self.contacts.is_still_declared(region, lost)
+                || lost.isolated_by.is_some() && lost.at.index > self.restored
+        };
         let is_isolated_by = |run: &String| {
             self.contacts.isolated.get(&(region.to_owned(), run.clone())).is_some_and(holds)
                 || self.contacts.confirmed.iter().any(|(new, _)| new.region == region && new.run == *run)
@@ -38,7 +41,8 @@ impl Regions<'_> {
 
     /// Whether the region has stopped answering. A region without any process of Baton is never silent.
     pub(crate) fn is_silent(&self, region: &str) -> bool {
-        let is_known = self.contacts.by_region.contains_key(region) || self.agents.in_region(region).next().is_some();
+        let is_known =
+            self.contacts.by_region.contains_key(region) || self.agents.in_region(region).next().is_some();
         is_known && !self.contacts.is_heard(region) && !self.agents.has_live_in(region)
     }
 }

@@ -58,7 +58,8 @@ impl State {
 
     pub(crate) fn plan_and_children<'a>(&'a self, plan: &'a Plan) -> Vec<&'a Plan> {
         let pins = if self.services.by_name.is_empty() { None } else { self.pin_child_plans(plan).ok() };
-        let children = pins.into_iter().flatten().filter_map(|(name, _)| Some(&self.newest_version(&name)?.plan));
+        let children =
+            pins.into_iter().flatten().filter_map(|(name, _)| Some(&self.newest_version(&name)?.plan));
         children.chain([plan]).collect()
     }
 
@@ -70,8 +71,11 @@ impl State {
         lost: Option<&str>,
     ) -> BTreeMap<String, String> {
         let mut params = plan.with_service_defaults(given, &self.service_defaults(plan, lost));
-        let changes_service = || self.plan_and_children(plan).iter().any(|plan| !plan.changed_services().is_empty());
-        if let Some(lost) = lost.filter(|_| plan.params.iter().any(|param| param.name == FROM) && changes_service()) {
+        let changes_service =
+            || self.plan_and_children(plan).iter().any(|plan| !plan.changed_services().is_empty());
+        if let Some(lost) =
+            lost.filter(|_| plan.params.iter().any(|param| param.name == FROM) && changes_service())
+        {
             params.entry(FROM.to_owned()).or_insert_with(|| lost.to_owned());
         }
         params
@@ -81,7 +85,8 @@ impl State {
     pub(crate) fn require_services(&self, plan: &Plan) -> Result<(), Rejection> {
         for plan in self.plan_and_children(plan) {
             let read = plan.params.iter().filter_map(|param| Some(param.service_default()?.service));
-            if let Some(name) = read.chain(plan.changed_services()).find(|name| self.service(name).is_none()) {
+            if let Some(name) = read.chain(plan.changed_services()).find(|name| self.service(name).is_none())
+            {
                 return Err(Rejection::NotFound(format!(
                     "plan `{}` needs service `{name}`, which is not registered; register it with `baton service register FILE`",
                     plan.name
@@ -96,13 +101,17 @@ impl State {
         let mut planned = Vec::new();
         let mode = scope::setting(run.mode);
         let acts = |step: &Step| {
-            step.runs_in(mode, run.drill) && step.variant_in(mode, run.drill).is_none_or(|variant| variant.work.action != Action::Noop)
+            step.runs_in(mode, run.drill)
+                && step.variant_in(mode, run.drill).is_none_or(|variant| variant.work.action != Action::Noop)
         };
         if can_change_services(run, &self.plans) {
             foresee::visit_steps(run, &self.plans, self.rules(), &acts, &mut |step, scope| {
                 for change in &step.service_changes.0 {
-                    let region = name_matching::normalize(&change.region.render_start(scope, MAX_NAME_BYTES).unwrap_or_default());
-                    let change = Change { service: change.service.clone(), region, activates: change.activates };
+                    let region = name_matching::normalize(
+                        &change.region.render_start(scope, MAX_NAME_BYTES).unwrap_or_default(),
+                    );
+                    let change =
+                        Change { service: change.service.clone(), region, activates: change.activates };
                     planned.push(Planned { change, has_condition: step.when.is_some() });
                 }
             });
@@ -123,7 +132,8 @@ impl State {
         let is_true = |Planned { change, .. }: &Planned| {
             let Some(side) = self.services.side(&change.service, &change.region) else { return false };
             // An isolation makes a second failover needless, but not the deactivation that outlasts it.
-            let activity = if activates { self.regions().activity(&change.region, side) } else { &side.activity };
+            let activity =
+                if activates { self.regions().activity(&change.region, side) } else { &side.activity };
             *activity == Activity::of(change.activates) && self.is_settled(&change.service)
         };
         if is_delayed || run.drill || run.kind() != PlanKind::Registered || !planned.iter().all(is_true) {
@@ -131,7 +141,8 @@ impl State {
         }
         let name = &first.change.service;
         let active = self.service_status(name).into_iter().flat_map(|status| status.regions);
-        let active: Vec<String> = active.filter(|one| one.is_active == Some(true)).map(|one| one.region).collect();
+        let active: Vec<String> =
+            active.filter(|one| one.is_active == Some(true)).map(|one| one.region).collect();
         Err(Rejection::Refused(format!(
             "{name} is already active in {} only, so plan `{}` would change nothing; if the record is wrong, correct it with \
              `baton service set`",
@@ -142,7 +153,9 @@ impl State {
 
     /// Whether no run holds the service, its last move has succeeded, and it is active in regions that answer.
     fn is_settled(&self, name: &str) -> bool {
-        let is_complete = self.service(name).is_some_and(|(_, record)| record.last_move.as_ref().is_none_or(|last| last.is_complete));
+        let is_complete = self
+            .service(name)
+            .is_some_and(|(_, record)| record.last_move.as_ref().is_none_or(|last| last.is_complete));
         let regions = self.service_status(name).map(|status| status.regions).unwrap_or_default();
         let mut active = regions.iter().filter(|one| one.is_active == Some(true)).peekable();
         is_complete
@@ -156,7 +169,8 @@ impl State {
     pub fn recovery_of(&self, name: &str, region: &str) -> Option<Scenario> {
         let has_one_side = self.service(name)?.0.at_most.is_some();
         let plans = self.plans_changing(name);
-        let labels = BTreeMap::from([("region".to_owned(), region.to_owned()), ("since".to_owned(), "0".to_owned())]);
+        let labels =
+            BTreeMap::from([("region".to_owned(), region.to_owned()), ("since".to_owned(), "0".to_owned())]);
         let triggers = self.automations.enabled(Kind::Trigger).filter_map(|(_, one)| one.trigger());
         let triggered = triggers.filter_map(|trigger| {
             let is_for_region = matches!(&trigger.when, When::Region { region: own, .. } if own == region);
@@ -175,7 +189,8 @@ impl State {
             let start = Start { lost: Some(region), ..Start::new(&request, &plan.name, &given, "") };
             let planned = self.planned_changes(&self.draft_run(Moment::default(), &start)?);
             let changes = || planned.iter().map(|one| &one.change).filter(|change| change.service == name);
-            let leaves = changes().any(|change| if has_one_side { change.activates } else { change.region == region });
+            let leaves =
+                changes().any(|change| if has_one_side { change.activates } else { change.region == region });
             let stays = changes().any(|change| change.activates && change.region == region);
             (leaves && !stays).then(|| Scenario {
                 plan: plan.name.clone(),
@@ -189,9 +204,12 @@ impl State {
 impl Transition<'_> {
     /// The newest run that has changed a service of this one since it was requested.
     pub(crate) fn later_move(&self) -> Option<&Move> {
-        let versions = isolating::versions(self.run, self.plans).filter(|version| !version.changing.is_empty());
+        let versions =
+            isolating::versions(self.run, self.plans).filter(|version| !version.changing.is_empty());
         let names: BTreeSet<&str> = versions.flat_map(|version| version.plan.changed_services()).collect();
         let moves = names.into_iter().filter_map(|name| self.services.by_name.get(name)?.last_move.as_ref());
-        moves.filter(|last| last.index > self.run.started.index && last.run != self.run.id).max_by_key(|last| last.index)
+        moves
+            .filter(|last| last.index > self.run.started.index && last.run != self.run.id)
+            .max_by_key(|last| last.index)
     }
 }

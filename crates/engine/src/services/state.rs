@@ -137,14 +137,21 @@ impl Side {
 
 impl ServiceState {
     /// Changes one region. `by` is the run or the person that is responsible.
-    pub(super) fn change(&mut self, at: Moment, region: &str, by: Option<&str>, change: impl FnOnce(&mut Side)) {
+    pub(super) fn change(
+        &mut self,
+        at: Moment,
+        region: &str,
+        by: Option<&str>,
+        change: impl FnOnce(&mut Side),
+    ) {
         let Some(side) = self.sides.get_mut(region) else { return };
         change(side);
         self.generation += 1;
         if let Some(by) = by {
             self.changed_by = Some((by.to_owned(), at.stamp.wall_ms));
         }
-        let active = self.sides.iter().filter(|(_, side)| side.activity == Activity::Active && !side.is_isolated);
+        let active =
+            self.sides.iter().filter(|(_, side)| side.activity == Activity::Active && !side.is_isolated);
         let active: BTreeSet<String> = active.map(|(region, _)| region.clone()).collect();
         if !active.is_empty() {
             self.last_active = active;
@@ -153,7 +160,8 @@ impl ServiceState {
 
     /// Whether an attempt that changes the service can still act (rule R5).
     pub fn is_changing(&self) -> bool {
-        let may_act = |side: &Side| matches!(side.activity, Activity::Unknown(Doubt::Attempt { may_act: true, .. }));
+        let may_act =
+            |side: &Side| matches!(side.activity, Activity::Unknown(Doubt::Attempt { may_act: true, .. }));
         self.sides.values().any(may_act)
     }
 }

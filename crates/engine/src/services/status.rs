@@ -47,18 +47,26 @@ impl State {
             Some(RegionStatus {
                 region: region.clone(),
                 state: activity.word(),
-                is_active: (!matches!(activity, Activity::Unknown(_))).then_some(*activity == Activity::Active),
+                is_active: (!matches!(activity, Activity::Unknown(_)))
+                    .then_some(*activity == Activity::Active),
                 reason: self.describe_side(region, side),
                 is_silent: facts.is_silent(region),
             })
         };
         let regions: Vec<RegionStatus> = service.regions.iter().filter_map(status).collect();
-        let mut problems = Vec::from_iter(service.regions.iter().filter_map(|region| self.problem_of_side(name, region)));
-        let named = |counts: fn(&RegionStatus) -> bool| Vec::from_iter(regions.iter().filter(|one| counts(one)).map(|one| &*one.region));
-        let (active, serving) = (named(|one| one.is_active == Some(true)), named(|one| one.is_active == Some(true) && !one.is_silent));
+        let mut problems =
+            Vec::from_iter(service.regions.iter().filter_map(|region| self.problem_of_side(name, region)));
+        let named = |counts: fn(&RegionStatus) -> bool| {
+            Vec::from_iter(regions.iter().filter(|one| counts(one)).map(|one| &*one.region))
+        };
+        let (active, serving) = (
+            named(|one| one.is_active == Some(true)),
+            named(|one| one.is_active == Some(true) && !one.is_silent),
+        );
         if let Some(most) = service.at_most.filter(|most| active.len() > *most as usize) {
             let what = format!("{name} is active in {}, but its limit is {most}", active.join(", "));
-            problems.push(Problem::new(what, format!("baton service set {name} REGION inactive --reason \"…\"")));
+            problems
+                .push(Problem::new(what, format!("baton service set {name} REGION inactive --reason \"…\"")));
         }
         // While a run moves a service with one writer, it is expected to be active nowhere.
         let least = service.at_least.or((!self.is_being_moved(name)).then_some(1));
@@ -75,7 +83,13 @@ impl State {
     /// The values that conditions read as `services.NAME.regions`.
     pub fn service_facts(&self, name: &str) -> Option<BTreeMap<String, String>> {
         let sides = self.service(name)?.1.sides.iter();
-        Some(sides.map(|(region, side)| (region.clone(), self.regions().activity(region, side).word().to_owned())).collect())
+        Some(
+            sides
+                .map(|(region, side)| {
+                    (region.clone(), self.regions().activity(region, side).word().to_owned())
+                })
+                .collect(),
+        )
     }
 
     /// The plans whose newest version changes a service, also in `finally`.
@@ -84,7 +98,8 @@ impl State {
         let changing = newest.filter(|(plan, version)| {
             let finally = version.plan.finally.0.iter().flat_map(|finally| &finally.steps);
             let steps = version.changing.iter().map(|index| &version.plan.steps[*index]).chain(finally);
-            steps.flat_map(|step| &step.service_changes.0).any(|change| change.service == name) && !PlanKind::of(plan).is_internal()
+            steps.flat_map(|step| &step.service_changes.0).any(|change| change.service == name)
+                && !PlanKind::of(plan).is_internal()
         });
         changing.map(|(plan, _)| plan.clone()).collect()
     }
@@ -102,7 +117,10 @@ impl State {
             Activity::Unknown(Doubt::Attempt { .. }) if self.is_being_moved(name) => return None,
             Activity::Unknown(_) => {}
         }
-        let what = format!("it is unknown whether {name} is active in {region}: {}", self.describe_side(region, side)?);
+        let what = format!(
+            "it is unknown whether {name} is active in {region}: {}",
+            self.describe_side(region, side)?
+        );
         let next = format!("baton service set {name} {region} active|inactive --reason \"…\"");
         Some(Problem { region: Some(region.to_owned()), ..Problem::new(what, next) })
     }
@@ -111,16 +129,19 @@ impl State {
         Some(match &side.activity {
             Activity::Inactive => return None,
             _ if self.regions().is_isolated(region, side) => {
-                "only while the region is isolated or lost; nothing has deactivated the service there".to_owned()
+                "only while the region is isolated or lost; nothing has deactivated the service there"
+                    .to_owned()
             }
             Activity::Active => return None,
             Activity::Unknown(Doubt::Attempt { run, step, .. }) => {
                 let known = self.runs.get(run).filter(|_| self.active.contains(run));
-                let step = known.map_or_else(|| "a step".to_owned(), |run| scope::name(run, &self.plans, *step));
+                let step =
+                    known.map_or_else(|| "a step".to_owned(), |run| scope::name(run, &self.plans, *step));
                 format!("{step} of {run} has begun to change it, and has not succeeded")
             }
             Activity::Unknown(Doubt::Returned) => {
-                "the region is no longer isolated or lost, and nothing has deactivated the service there".to_owned()
+                "the region is no longer isolated or lost, and nothing has deactivated the service there"
+                    .to_owned()
             }
             Activity::Unknown(Doubt::Drift { found_active }) => {
                 format!("its check found it {}, against the record", Activity::of(*found_active).word())

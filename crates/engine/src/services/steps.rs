@@ -47,7 +47,8 @@ impl Transition<'_> {
     pub(crate) fn service_changes(&self, index: StepIndex) -> Vec<Change> {
         let step = self.step(index);
         let stands_in = || self.run.drill && step.has_stand_in();
-        let acts = || matches!(self.work(index).action, Action::Command(_) | Action::Manual(_)) && !stands_in();
+        let acts =
+            || matches!(self.work(index).action, Action::Command(_) | Action::Manual(_)) && !stands_in();
         if !step.service_changes.0.is_empty() && acts() { self.declared_changes(index) } else { Vec::new() }
     }
 
@@ -92,7 +93,10 @@ impl Transition<'_> {
             (progress.attempts, progress.before) = (state.attempts.len(), None);
             self.service_changes(index).into_iter().for_each(|change| self.complete_change(index, change));
         } else if done.is_none() {
-            match (self.may_have_changed(index, progress.attempts, progress.before.is_some()), progress.before.take()) {
+            match (
+                self.may_have_changed(index, progress.attempts, progress.before.is_some()),
+                progress.before.take(),
+            ) {
                 (true, None) => progress.before = self.open_changes(index).map(|before| (direction, before)),
                 (true, before) => progress.before = before,
                 (false, Some((_, before))) => self.take_back_changes(index, before),
@@ -115,7 +119,8 @@ impl Transition<'_> {
                 Status::Failed | Status::Canceled => was_open && !self.was_declined(index),
                 _ => false,
             };
-        by_hand || state.attempts.iter().skip(accounted).any(|attempt| !self.is_without_effect(index, attempt))
+        by_hand
+            || state.attempts.iter().skip(accounted).any(|attempt| !self.is_without_effect(index, attempt))
     }
 
     /// Whether an attempt never started, or an exit code, the probe or a person said that it did not happen.
@@ -123,13 +128,15 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         let is_late = matches!(attempt.cause().as_deref(), Some(Reason::ReportedLate(Some(_))));
         let is_denied = || {
-            let is_decided = state.reason.as_ref().is_some_and(|reason| matches!(*reason.cause(), Reason::Decided(_)));
+            let is_decided =
+                state.reason.as_ref().is_some_and(|reason| matches!(*reason.cause(), Reason::Decided(_)));
             state.status == Status::Failed && is_decided && state.attempt() == Some(attempt)
         };
         let says_nothing_happened = |code: i32| {
             attempt.direction == state.direction && self.work(index).no_effect.contains(&code) || is_denied()
         };
-        let has_failed_without_effect = || attempt.exit_code.map_or(!attempt.cut_short && !is_late, says_nothing_happened);
+        let has_failed_without_effect =
+            || attempt.exit_code.map_or(!attempt.cut_short && !is_late, says_nothing_happened);
         attempt.begun.is_none()
             || attempt.had_no_effect
             || attempt.outcome == Some(Outcome::Failed) && has_failed_without_effect()
@@ -138,7 +145,8 @@ impl Transition<'_> {
     fn doubt(&self, index: StepIndex) -> Activity {
         let state = &self.run.steps[index];
         let can_act = |attempt: &Attempt| !attempt.gone && !self.is_without_effect(index, attempt);
-        let may_act = state.status.is_open() && state.status != Status::InDoubt || state.attempts.iter().any(can_act);
+        let may_act =
+            state.status.is_open() && state.status != Status::InDoubt || state.attempts.iter().any(can_act);
         Activity::Unknown(Doubt::Attempt { run: self.run.id.clone(), step: index, may_act })
     }
 
@@ -146,7 +154,8 @@ impl Transition<'_> {
     fn open_changes(&mut self, index: StepIndex) -> Option<Vec<Option<Activity>>> {
         let mut before = Vec::new();
         for change in self.service_changes(index) {
-            before.push(self.services.side(&change.service, &change.region).map(|side| side.activity.clone()));
+            before
+                .push(self.services.side(&change.service, &change.region).map(|side| side.activity.clone()));
             self.set_activity(&change, self.doubt(index));
         }
         (!before.is_empty()).then_some(before)
@@ -164,7 +173,8 @@ impl Transition<'_> {
     fn update_doubts(&mut self, index: StepIndex) {
         let doubt = self.doubt(index);
         let has_begun = |attempt: &Attempt| attempt.is_under_way() && attempt.begun == Some(self.at);
-        let is_new = self.run.steps[index].current().is_some_and(has_begun) && !self.service_changes(index).is_empty();
+        let is_new =
+            self.run.steps[index].current().is_some_and(has_begun) && !self.service_changes(index).is_empty();
         for change in self.declared_changes(index) {
             let Some(side) = self.services.side(&change.service, &change.region) else { continue };
             if side.activity != doubt && (is_new || side.activity.awaits(&self.run.id, index)) {
@@ -174,7 +184,9 @@ impl Transition<'_> {
     }
 
     fn awaits_step(&self, change: &Change, index: StepIndex) -> bool {
-        self.services.side(&change.service, &change.region).is_some_and(|side| side.activity.awaits(&self.run.id, index))
+        self.services
+            .side(&change.service, &change.region)
+            .is_some_and(|side| side.activity.awaits(&self.run.id, index))
     }
 
     fn complete_change(&mut self, index: StepIndex, change: Change) {
@@ -183,13 +195,20 @@ impl Transition<'_> {
         }
         self.set_activity(&change, Activity::of(change.activates));
         let Change { service, region, activates } = change;
-        if let Some(record) = self.services.get_mut(&service).filter(|_| self.run.yields_to_real_run.is_none()) {
+        if let Some(record) =
+            self.services.get_mut(&service).filter(|_| self.run.yields_to_real_run.is_none())
+        {
             let Run { id, number, .. } = &*self.run;
-            record.last_move = Some(Move { run: id.clone(), number: *number, index: self.at.index, is_complete: false });
+            record.last_move =
+                Some(Move { run: id.clone(), number: *number, index: self.at.index, is_complete: false });
         }
         if activates {
             let by = Some((self.run.id.clone(), index));
-            self.services.activations.push(Activation { service: service.clone(), region: region.clone(), by });
+            self.services.activations.push(Activation {
+                service: service.clone(),
+                region: region.clone(),
+                by,
+            });
         }
         self.record(Event::ServiceChanged { service, region, active: activates });
     }
@@ -206,7 +225,8 @@ impl Transition<'_> {
         let is_complete = status == RunStatus::Succeeded || self.run.drill && status == RunStatus::Undone;
         for index in Vec::from_iter(self.run.service_progress.keys().copied()) {
             for change in &self.step(index).service_changes.0 {
-                let last = self.services.get_mut(&change.service).and_then(|record| record.last_move.as_mut());
+                let last =
+                    self.services.get_mut(&change.service).and_then(|record| record.last_move.as_mut());
                 if let Some(last) = last.filter(|last| last.run == self.run.id) {
                     last.is_complete = is_complete;
                 }

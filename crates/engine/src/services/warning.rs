@@ -19,8 +19,15 @@ pub struct LimitWarning {
 /// What is wrong with a change. The lists name the other regions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Breach {
-    TooMany { most: u32, active: Vec<String>, unknown: Vec<String> },
-    TooFew { least: u32, serving: Vec<String> },
+    TooMany {
+        most: u32,
+        active: Vec<String>,
+        unknown: Vec<String>,
+    },
+    TooFew {
+        least: u32,
+        serving: Vec<String>,
+    },
     /// The service is not registered, or lacks the region.
     NoSuchSide,
 }
@@ -30,17 +37,35 @@ impl fmt::Display for LimitWarning {
         let LimitWarning { service, region, breach } = self;
         match breach {
             Breach::TooMany { most, active, unknown } => {
-                let facts = [("is", active), ("may be", unknown)].into_iter().filter(|(_, regions)| !regions.is_empty());
-                let facts = Vec::from_iter(facts.map(|(verb, regions)| format!("{verb} active in {}", regions.join(", "))));
-                write!(f, "{service} {}, so making it active in {region} too would break `atMost: {most}`", facts.join(" and "))
+                let facts = [("is", active), ("may be", unknown)]
+                    .into_iter()
+                    .filter(|(_, regions)| !regions.is_empty());
+                let facts = Vec::from_iter(
+                    facts.map(|(verb, regions)| format!("{verb} active in {}", regions.join(", "))),
+                );
+                write!(
+                    f,
+                    "{service} {}, so making it active in {region} too would break `atMost: {most}`",
+                    facts.join(" and ")
+                )
             }
             Breach::TooFew { least, serving } if serving.is_empty() => {
-                write!(f, "no other region is known to serve {service}, so taking it out of {region} would break `atLeast: {least}`")
+                write!(
+                    f,
+                    "no other region is known to serve {service}, so taking it out of {region} would break `atLeast: {least}`"
+                )
             }
             Breach::TooFew { least, serving } => {
-                write!(f, "only {} would serve {service}, so taking it out of {region} would break `atLeast: {least}`", serving.join(", "))
+                write!(
+                    f,
+                    "only {} would serve {service}, so taking it out of {region} would break `atLeast: {least}`",
+                    serving.join(", ")
+                )
             }
-            Breach::NoSuchSide => write!(f, "no service `{service}` with a region `{region}` is registered, so its limits are unknown"),
+            Breach::NoSuchSide => write!(
+                f,
+                "no service `{service}` with a region `{region}` is registered, so its limits are unknown"
+            ),
         }
     }
 }

@@ -107,7 +107,11 @@ impl State {
         let is_open = |name: &str| {
             then.params.get(name).is_some_and(SignalValue::asks)
                 || supplied.contains_key(name)
-                || version.plan.params.iter().any(|param| param.name == name && param.service_default().is_some())
+                || version
+                    .plan
+                    .params
+                    .iter()
+                    .any(|param| param.name == name && param.service_default().is_some())
         };
         let Err(problems) = version.plan.check_params(&given, self.rules().version(), is_open) else {
             return Ok(());
@@ -200,7 +204,8 @@ impl State {
             params = self.with_service_params(&version.plan, &params, silent_region(trigger));
         }
         let mode = if then.graceful { "graceful" } else { "ungraceful" };
-        let flags = params.iter().map(|(param, value)| format!(" --param {}", quoted(&format!("{param}={value}"))));
+        let flags =
+            params.iter().map(|(param, value)| format!(" --param {}", quoted(&format!("{param}={value}"))));
         format!("baton run start {} --mode {mode}{}", quoted(&then.plan), String::from_iter(flags))
     }
 
@@ -358,8 +363,12 @@ impl State {
         let request = Request::new(&format!("trigger-{name}-{}", at.index), &operator(trigger));
         let salt = self.automations.salt(Kind::Trigger, name, at);
         let mode = if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful };
-        let start =
-            Start { mode, trigger: Some(name), lost: silent_region(trigger), ..Start::new(&request, &trigger.then.plan, params, &salt) };
+        let start = Start {
+            mode,
+            trigger: Some(name),
+            lost: silent_region(trigger),
+            ..Start::new(&request, &trigger.then.plan, params, &salt)
+        };
         if self.rules().has_lasting_conditions()
             && let Some(obstacle) =
                 self.draft_run(at, &start).and_then(|new| self.run_in_the_way(at, &new, trigger.then.start))

@@ -19,7 +19,8 @@ impl Script {
     /// The regions of a service in one line, and then its problems.
     pub(super) fn service(&self, name: &str) -> Vec<String> {
         let status = self.state.service_status(name).expect("a service");
-        let regions = Vec::from_iter(status.regions.iter().map(|one| format!("{} {}", one.region, one.state)));
+        let regions =
+            Vec::from_iter(status.regions.iter().map(|one| format!("{} {}", one.region, one.state)));
         std::iter::once(regions.join(", ")).chain(status.problems.into_iter().map(|one| one.what)).collect()
     }
 

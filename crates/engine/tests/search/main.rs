@@ -90,7 +90,8 @@ fn search(setting: Setting, disturbances: usize) -> BTreeMap<(Harm, Vec<String>)
 
 /// How many disturbances are tried. Each further one multiplies the states by about 25.
 fn disturbances(setting: Setting) -> usize {
-    let usual = if matches!(setting.story, Story::Person | Story::Traffic) && !setting.is_child { 3 } else { 2 };
+    let usual =
+        if matches!(setting.story, Story::Person | Story::Traffic) && !setting.is_child { 3 } else { 2 };
     std::env::var("DISTURBANCES").map_or(usual, |number| number.parse().expect("a number"))
 }
 

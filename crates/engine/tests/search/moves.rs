@@ -145,7 +145,8 @@ impl World {
         };
         // A drill skips the isolation, so its plan must not let it promote without the graceful steps.
         for name in names.iter().filter(|name| !run.drill || **name != "escalate") {
-            let is_warned = *name == "resume" && !self.has_service
+            let is_warned = *name == "resume"
+                && !self.has_service
                 && run.reason.as_deref().is_some_and(|question| question.contains("may be done"));
             add(name, format!("{name} {id}"), is_warned);
         }
@@ -156,7 +157,11 @@ impl World {
             for offer in &prompt.choices {
                 let Some(Decision::Step { choice, .. }) = &offer.decision else { continue };
                 // With a service, only an override excuses a broken limit.
-                let is_warned = if self.has_service { *choice == Choice::Override } else { offer.effect.contains("two sides") };
+                let is_warned = if self.has_service {
+                    *choice == Choice::Override
+                } else {
+                    offer.effect.contains("two sides")
+                };
                 let (name, words) = match choice {
                     Choice::Resolve(Resolution::Succeeded) if has_happened || is_warned => {
                         ("resolve", "succeeded why")

@@ -70,14 +70,22 @@ impl Setting {
 
     pub(crate) fn with_service() -> impl Iterator<Item = Setting> {
         let stories = [Story::Silence, Story::PlannedMove, Story::Drill, Story::Traffic];
-        stories.into_iter().map(|story| Setting { version: 4, is_child: story == Story::Silence, story, has_service: true })
+        stories.into_iter().map(|story| Setting {
+            version: 4,
+            is_child: story == Story::Silence,
+            story,
+            has_service: true,
+        })
     }
 
     /// The file of the service, and the plan.
     fn files(self) -> (Option<&'static str>, String) {
         match self.story {
             _ if !self.has_service => (None, FAILOVER.to_owned()),
-            Story::Traffic => (Some("regions: [east, west], active: [east, west], limits: {atLeast: 1}"), TRAFFIC.to_owned()),
+            Story::Traffic => (
+                Some("regions: [east, west], active: [east, west], limits: {atLeast: 1}"),
+                TRAFFIC.to_owned(),
+            ),
             _ => {
                 let plan = FAILOVER
                     .replace("| locks: [shop]\n", "")
@@ -97,7 +105,9 @@ impl Setting {
         script += "> observe east west=heard north=heard\n";
         let (service, plan) = self.files();
         if let Some(spec) = service {
-            script += &format!("> automation\n| {{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{{spec}}}}}\n");
+            script += &format!(
+                "> automation\n| {{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{{spec}}}}}\n"
+            );
         }
         script += &if self.is_child {
             format!("> plan db\n{plan}> plan shop\n{PARENT}")

@@ -282,7 +282,9 @@ impl World {
             }
             "drain" => {
                 let answers = |side: &str| side != "east" || self.east == East::Answers;
-                let is_last = self.writable.remove(region) && answers(region) && !self.writable.iter().any(|side| answers(side));
+                let is_last = self.writable.remove(region)
+                    && answers(region)
+                    && !self.writable.iter().any(|side| answers(side));
                 if is_last && !self.may_have_two_sides.contains(run) {
                     self.harm = Some(Harm::NoSide);
                 }

@@ -157,7 +157,7 @@ mod tests {
     }
 
     /// What each role may call, for some plans or for all. Which plan a call concerns is checked behind the door.
-    const TABLE: [(&str, &str); 18] = [
+    const TABLE: [(&str, &str); 19] = [
         ("ListRuns", "viewer dba operator-shop operator author-shop author admin"),
         ("GetRun", "viewer dba operator-shop operator author-shop author admin"),
         ("Decide", "dba operator-shop operator author-shop author admin"),

@@ -200,8 +200,7 @@ fn home_heard_wall_ms(term: &LeaderTerm, data: &str) -> Option<i64> {
 /// The live agents of a region, or the `only` one that may be asked.
 pub(super) fn live_agents(state: &State, region: &str, only: Option<&str>) -> Vec<String> {
     let agents = state.agents.by_name.iter().filter(|(name, agent)| {
-        agent.live
-            && agent.join.region == region && only.is_none_or(|only| only == *name)
+        agent.live && agent.join.region == region && only.is_none_or(|only| only == *name)
     });
     agents.map(|(name, _)| name.clone()).collect()
 }

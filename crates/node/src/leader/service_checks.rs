@@ -34,7 +34,10 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
         let Stamp { time_ms, wall_ms } = term.clock.now();
         for (name, _) in schedule.poll(&term.cluster.read(regular_checks), time_ms) {
             if running.len() < MAX_RUNNING && running.insert(name.clone()) {
-                schedule.record(name.clone(), LastCheck { version: 0, began_ms: time_ms, wall_ms, needs_retry: false });
+                schedule.record(
+                    name.clone(),
+                    LastCheck { version: 0, began_ms: time_ms, wall_ms, needs_retry: false },
+                );
                 let term = Arc::clone(term);
                 tasks.spawn(async move {
                     let regions = term.cluster.read(|state| Some(state.service(&name)?.0.regions.clone()));
@@ -78,7 +81,8 @@ async fn ask(term: &LeaderTerm, check: &ServiceCheck, region: &str, turn: usize)
     let only = check.agent.as_ref().map(|agent| agent.render(&ParamScope(&params))).transpose().ok()?;
     let agents = term.cluster.read(|state| live_agents(state, region, only.as_deref()));
     let agent = agents.get(turn % agents.len().max(1))?;
-    let query = Query::new(&check.command, Purpose::Ask, check.timeout_ms, |text| text.render(&ParamScope(&params)));
+    let query =
+        Query::new(&check.command, Purpose::Ask, check.timeout_ms, |text| text.render(&ParamScope(&params)));
     let mut query = query.ok()?.with_params(params);
     query.environment.insert("BATON_REGION".to_owned(), region.to_owned());
     match term.questions.query(agent, &query).await.ok()?.exit_code? {

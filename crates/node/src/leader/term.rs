@@ -179,7 +179,8 @@ impl LeaderTerm {
     /// Proposes a command until it is applied or refused, or the term is over. A leader that loses its quorum for a moment
     /// refuses writes, and continues to lead.
     pub(super) async fn propose_until_known(&self, command: Command) {
-        while let Err(ProposeError::Unknown(_) | ProposeError::NotLeader) = self.proposer.propose(command.clone()).await
+        while let Err(ProposeError::Unknown(_) | ProposeError::NotLeader) =
+            self.proposer.propose(command.clone()).await
             && !*self.over.borrow()
         {
             tokio::time::sleep(RETRY_INTERVAL).await;

@@ -17,7 +17,8 @@ pub(super) fn check(mut step: Step, fields: &Fields<'_>, context: &StepContext<'
     assign_region(&mut step, fields, context)?;
     warn_about_estimate(&mut step, fields);
     isolation::check_step(&step, fields);
-    step.service_changes.0 = service_change::read(&step, step.region.as_ref().or(own_region.as_ref()), fields);
+    step.service_changes.0 =
+        service_change::read(&step, step.region.as_ref().or(own_region.as_ref()), fields);
     Some(step)
 }
 

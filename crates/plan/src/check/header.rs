@@ -23,7 +23,8 @@ pub(super) enum Kind {
 
 impl Kind {
     /// The kinds that are read as an automation.
-    pub(super) const AUTOMATIONS: [Kind; 5] = [Kind::Trigger, Kind::Notification, Kind::Drill, Kind::Dataset, Kind::Service];
+    pub(super) const AUTOMATIONS: [Kind; 5] =
+        [Kind::Trigger, Kind::Notification, Kind::Drill, Kind::Dataset, Kind::Service];
 
     fn parse(word: &str) -> Option<Kind> {
         Some(match word {

@@ -218,7 +218,7 @@ fn check_haproxy(fields: &Fields<'_>, is_question: bool) {
         && !text.contains("${")
         && !["true", "false"].contains(&text)
     {
-        field.report(format!("`{}` is neither true nor false", shortened(&text)), "write `true` or `false`");
+        field.report(format!("`{}` is neither true nor false", shortened(text)), "write `true` or `false`");
     }
     let Some(field) = fields.get("servers") else { return };
     if field.is_empty_list() {

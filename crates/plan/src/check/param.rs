@@ -72,7 +72,8 @@ fn param(field: Field<'_>, name: &str, above: &[Param]) -> Param {
             field.diagnostics.needs_version(since::SERVICES);
         } else if default::Choice::parse(default, above).is_some() {
             field.diagnostics.needs_version(since::CHOSEN_DEFAULTS);
-        } else if default::parse_with_params(default, |name| above.iter().any(|param| param.name == name)).is_some()
+        } else if default::parse_with_params(default, |name| above.iter().any(|param| param.name == name))
+            .is_some()
         {
             field.diagnostics.needs_version(since::PARAMETER_SYNTAX);
         } else if default.contains("${services.") {

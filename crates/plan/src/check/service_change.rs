@@ -15,7 +15,8 @@ pub(super) fn read(step: &Step, own_region: Option<&Template>, fields: &Fields<'
     for (key, activates) in [("deactivates", false), ("activates", true)] {
         let Some(field) = fields.get(key) else { continue };
         field.diagnostics.needs_version(since::SERVICES);
-        let acts = step.forward_works().any(|work| matches!(work.action, Action::Command(_) | Action::Manual(_)));
+        let acts =
+            step.forward_works().any(|work| matches!(work.action, Action::Command(_) | Action::Manual(_)));
         if !acts || step.lasts_ms.0.is_some() {
             let help = "put the key on the command or the manual step that makes the change";
             field.report_at_key("this step has no lasting effect, so it cannot change a service", help);
@@ -33,7 +34,9 @@ pub(super) fn read(step: &Step, own_region: Option<&Template>, fields: &Fields<'
 fn service_and_region(field: Field<'_>, own_region: Option<&Template>) -> Option<(String, Template)> {
     let of_step = || {
         let help = "write `{service: …, region: …}`";
-        own_region.cloned().or_else(|| field.refuse("the step has no region in which the service changes", help))
+        own_region
+            .cloned()
+            .or_else(|| field.refuse("the step has no region in which the service changes", help))
     };
     if !field.is_mapping() {
         return read_name(field).zip(of_step());

@@ -23,11 +23,11 @@ use crate::keys::{DEFAULTS, LIMITS, OBJECTIVES, SPEC};
 use crate::plan::work::DEFAULT_TIMEOUT_MS;
 use crate::plan::{Limits, OnFailure, Param, Pattern, Plan, RecoveryTime, Step, StepIndex};
 use crate::reference::Template;
+use crate::service::lock_of_service;
 use crate::since;
 use crate::size::{self, MAX_PLAN_BYTES, MAX_STEP_BYTES};
 use crate::step_source::StepSource;
 use crate::stored::Since;
-use crate::service::lock_of_service;
 
 /// The largest number of steps in a plan.
 const MAX_STEPS: usize = 10_000;

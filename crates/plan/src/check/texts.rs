@@ -8,8 +8,8 @@ use crate::expression::{Expression, ExpressionScope};
 use crate::fault::shortened;
 use crate::params::check::list_violation;
 use crate::reference::Template;
-use crate::stored::NEWEST;
 use crate::since;
+use crate::stored::NEWEST;
 
 /// Reads a text with references. They are checked when all steps are known.
 pub(super) fn template(field: Field<'_>) -> Option<Template> {

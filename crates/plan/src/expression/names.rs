@@ -194,9 +194,9 @@ impl NameChecker<'_> {
                 copies.extend(rest.first().map(|copy| (*copy).to_owned()));
                 Ok(())
             }
-            ["services", name, field, ..] if field != "regions" => {
-                Err(format!("a service has no `{field}`; write `services[\"{name}\"].regions.east == \"active\"`"))
-            }
+            ["services", name, field, ..] if field != "regions" => Err(format!(
+                "a service has no `{field}`; write `services[\"{name}\"].regions.east == \"active\"`"
+            )),
             ["run", SILENT, ..] => Ok(()),
             ["run", field, ..] if RunField::OF_END.contains(&field) => {
                 self.names.used.endings.insert(field.to_owned());

@@ -24,6 +24,7 @@ fn facts() -> Facts {
                 (text("north"), CopyFacts::default()),
             ]),
         )]),
+        services: BTreeMap::new(),
         answer: None,
         item: None,
     }

@@ -22,7 +22,11 @@ pub(crate) static SERVICE_SPEC: Object = Object {
     doc: "Where it can be active, and in how many regions.",
     keys: &[
         required("regions", ListOf(&Region), "The regions in which it can be active, 64 at most."),
-        required("active", ListOf(&Region), "The regions in which it is active. Counts only at the first registration."),
+        required(
+            "active",
+            ListOf(&Region),
+            "The regions in which it is active. Counts only at the first registration.",
+        ),
         key("limits", Shape::Object(&SERVICE_LIMITS), "In how many regions it may and must be active."),
         key("data", ListOf(&Name), "The datasets whose home follows the service."),
         key("check", Shape::Object(&SERVICE_CHECK), "Finds changes that no run has made."),
@@ -33,7 +37,11 @@ pub(crate) static SERVICE_LIMITS: Object = Object {
     name: "the limits of a service",
     doc: "A step that would break a limit waits until a person overrides it.",
     keys: &[
-        key("atMost", Whole(1, 64), "The most regions that may be active or unknown. One writer is `atMost: 1`."),
+        key(
+            "atMost",
+            Whole(1, 64),
+            "The most regions that may be active or unknown. One writer is `atMost: 1`.",
+        ),
         key("atLeast", Whole(1, 64), "The fewest regions that must be active and not silent."),
     ],
 };

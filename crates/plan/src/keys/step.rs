@@ -12,7 +12,9 @@ use super::work::{
     COMMAND, ESTIMATE, FENCED, IDEMPOTENT, NO_EFFECT, NOOP, PROBE_KEY, RETRY_KEY, STRICT, SUCCESS, TIMEOUT,
     UNDO_KEY, WAIT_KEY,
 };
-use super::{BARRIER, CHILD, FOR_EACH, IN_MODE, ISOLATES, ON_FAILURE, Object, SERVICE_CHANGE, Shape, key, required};
+use super::{
+    BARRIER, CHILD, FOR_EACH, IN_MODE, ISOLATES, ON_FAILURE, Object, SERVICE_CHANGE, Shape, key, required,
+};
 
 pub(crate) static STEP: Object = Object {
     name: "a step",

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use baton_engine::Command;
 use baton_engine::run::Run;
+use baton_plan::automation::Kind;
 
 use crate::marks::Mark;
 use crate::world::World;
@@ -64,7 +65,7 @@ fn alert_histories(world: &World) -> BTreeMap<String, AlertHistory> {
         let commands = entry.batch.iter().flat_map(|batch| &batch.commands);
         for (command, _) in commands.zip(replies).filter(|(_, reply)| reply.is_ok()) {
             let signal = match command {
-                Command::RegisterAutomation { .. } => {
+                Command::RegisterAutomation { automation, .. } if automation.kind() == Kind::Trigger => {
                     is_awaited = true;
                     continue;
                 }

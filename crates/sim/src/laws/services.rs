@@ -21,10 +21,16 @@ pub(crate) struct Sides {
 
 pub(super) fn check(world: &mut World, effect: &Effect) {
     let state = &world.applied_log.state;
-    let (Some((service, _)), Some((run, index))) = (state.service(SERVICE), find_step(world, effect)) else { return };
+    let (Some((service, _)), Some((run, index))) = (state.service(SERVICE), find_step(world, effect)) else {
+        return;
+    };
     let step = scope::step(run, &state.plans, index);
-    let Some(change) = step.service_changes.0.first().filter(|_| !(run.drill && step.has_stand_in())) else { return };
-    let is_awaited = run.steps[index].attempt().is_some_and(|attempt| attempt.token == effect.token && attempt.is_under_way());
+    let Some(change) = step.service_changes.0.first().filter(|_| !(run.drill && step.has_stand_in())) else {
+        return;
+    };
+    let is_awaited = run.steps[index]
+        .attempt()
+        .is_some_and(|attempt| attempt.token == effect.token && attempt.is_under_way());
     let (region, activates) = (change.region.to_string(), change.activates != effect.undo);
     let is_excused = is_excused(world);
     let sides = &mut world.law_state.sides;
@@ -47,10 +53,7 @@ pub(super) fn check(world: &mut World, effect: &Effect) {
 /// Whether a person has overridden a limit or stated an outcome, or the log may lack what has happened.
 fn is_excused(world: &World) -> bool {
     let decides = |event: &Event| {
-        matches!(
-            event,
-            Event::StepDecided { choice: Choice::Override | Choice::Resolve(_), .. }
-        )
+        matches!(event, Event::StepDecided { choice: Choice::Override | Choice::Resolve(_), .. })
     };
     let mut events = world.applied_log.state.runs.values().flat_map(|run| &run.timeline);
     events.any(|entry| decides(&entry.event))

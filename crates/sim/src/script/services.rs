@@ -15,10 +15,12 @@ pub(super) fn generate(rng: &mut Rng, plans: &mut [PlanSketch]) -> Entry {
         let is_plain = !["forEach", "lasts"].iter().any(|key| step.body.contains(key));
         if step.name.starts_with('s') && is_plain && step.body.contains("command: [act") && rng.u32(..3) > 0 {
             let key = if rng.bool() { "activates" } else { "deactivates" };
-            step.body += &format!(", {key}: {{service: {SERVICE}, region: {}}}", SIDES[rng.usize(..SIDES.len())]);
+            step.body +=
+                &format!(", {key}: {{service: {SERVICE}, region: {}}}", SIDES[rng.usize(..SIDES.len())]);
         }
     }
-    let limits = ["active: [one], limits: {atMost: 1}", "active: [one, two], limits: {atLeast: 1, atMost: 2}"];
+    let limits =
+        ["active: [one], limits: {atMost: 1}", "active: [one, two], limits: {atLeast: 1, atMost: 2}"];
     let file = format!(
         "{{apiVersion: baton/v1, kind: Service, metadata: {{name: {SERVICE}}}, spec: {{regions: [{}], {}}}}}\n",
         SIDES.join(", "),

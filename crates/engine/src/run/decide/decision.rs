@@ -61,7 +61,9 @@ impl State {
             (Decision::Reopen, Some(run)) if run.status == RunStatus::Failed => {
                 self.require_no_later_recovery(run, "retry", number)?
             }
-            (Decision::Step { choice: Choice::Repeat { .. }, .. }, Some(run)) if run.status == RunStatus::Failed && self.rules().guards_steps() => {
+            (Decision::Step { choice: Choice::Repeat { .. }, .. }, Some(run))
+                if run.status == RunStatus::Failed && self.rules().guards_steps() =>
+            {
                 return self.require_no_later_recovery(run, "retry", number);
             }
             _ => {}
@@ -87,7 +89,6 @@ impl State {
         let repeats = matches!(decision.choice, Choice::Repeat { .. });
         let reopens = repeats && run.status == RunStatus::Failed;
         if reopens {
-            
             self.check_reopenable(at, run)?;
         } else if run.status.has_ended() {
             let why = run.reason.as_deref().map(|reason| format!(" ({reason})")).unwrap_or_default();

@@ -24,7 +24,9 @@ impl Transition<'_> {
             (Status::Failed, Direction::Do) => self.retry_failed(index, decision),
             (Status::UndoFailed, _) => {
                 self.require_open_undo(index, decision)?;
-                if !state.awaits_override() && state.reason.as_ref().is_some_and(|reason| reason.cause().is_warning()) {
+                if !state.awaits_override()
+                    && state.reason.as_ref().is_some_and(|reason| reason.cause().is_warning())
+                {
                     self.accept_warning(index, decision);
                 }
                 self.attempt_or_ask(index, decision)

@@ -191,11 +191,9 @@ impl Transition<'_> {
         if self.step(index).undo.is_none() {
             self.end_undo(index);
 
-            if !self.run.steps[index].attempts.is_empty()
-                && !self.is_lasting(index)
-                && !self.is_steady_check(index)
-                && !(self.is_restoring() && self.run.steps[index].origin.frame == 0)
-            {
+            let is_check =
+                self.is_steady_check(index) || self.is_restoring() && self.run.steps[index].origin.frame == 0;
+            if !self.run.steps[index].attempts.is_empty() && !self.is_lasting(index) && !is_check {
                 let text = match self.run.steps[index].status {
                     Status::Succeeded => "it has no undo: its effect stays",
                     _ => "it has no undo: if it happened, its effect stays",

@@ -389,7 +389,11 @@ impl StepAdvisor<'_> {
     fn describe_question(&self, question: String) -> (String, Vec<ChoiceText>) {
         let no = self.failure_consequence();
         if self.step().awaits_override() {
-            return (question, [self.limit_choices(), vec![self.choice(Choice::Decline, format!("the step fails: {no}"))]].concat());
+            return (
+                question,
+                [self.limit_choices(), vec![self.choice(Choice::Decline, format!("the step fails: {no}"))]]
+                    .concat(),
+            );
         }
         if let Some(warning) = self.warning() {
             let again = if matches!(warning, Reason::ProcessEnded(_)) {

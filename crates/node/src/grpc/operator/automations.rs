@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_api::{
     ChangeAutomationRequest, ChangeAutomationResponse, ListAutomationsRequest, ListAutomationsResponse,
-    RegisterAutomationRequest, RegisterAutomationResponse, SendSignalRequest, SendSignalResponse, SetServiceRequest, SetServiceResponse,
-    SwitchAutomationRequest, SwitchAutomationResponse, TestTriggerRequest, TestTriggerResponse,
+    RegisterAutomationRequest, RegisterAutomationResponse, SendSignalRequest, SendSignalResponse,
+    SetServiceRequest, SetServiceResponse, SwitchAutomationRequest, SwitchAutomationResponse,
+    TestTriggerRequest, TestTriggerResponse,
 };
 use baton_engine::access::covers;
 use baton_engine::command::{AutomationChange, Signal};
@@ -35,7 +36,8 @@ const SCOPE_LABEL: &str = "baton.plans";
 const MAX_LABELS: usize = 64;
 const MAX_LABEL_BYTES: usize = 1024;
 
-const NO_SERVICES: &str = "this cluster has no services yet: upgrade all members, then run `baton cluster upgrade finalize`";
+const NO_SERVICES: &str =
+    "this cluster has no services yet: upgrade all members, then run `baton cluster upgrade finalize`";
 
 impl OperatorService {
     pub(super) async fn handle_register_automation(
@@ -144,7 +146,11 @@ impl OperatorService {
         Ok(SwitchAutomationResponse { revision })
     }
 
-    pub(super) async fn handle_set_service(&self, request: SetServiceRequest, caller: &Caller) -> Handled<SetServiceResponse> {
+    pub(super) async fn handle_set_service(
+        &self,
+        request: SetServiceRequest,
+        caller: &Caller,
+    ) -> Handled<SetServiceResponse> {
         self.require_version(since::SERVICES, NO_SERVICES)?;
         let SetServiceRequest { request_id, operator, name, region, active, reason } = request;
         self.require_role_for_plans(caller, "operator", &name, |state| state.plans_changing(&name))?;
@@ -355,7 +361,9 @@ fn parse_kind(word: &str) -> Result<Kind, Status> {
     let kinds = [Kind::Trigger, Kind::Notification, Kind::Drill, Kind::Dataset, Kind::Service];
     let found = kinds.into_iter().find(|kind| kind.word() == word);
     found.ok_or_else(|| {
-        Status::invalid_argument(format!("`{word}` must be `trigger`, `notification`, `drill`, `dataset` or `service`"))
+        Status::invalid_argument(format!(
+            "`{word}` must be `trigger`, `notification`, `drill`, `dataset` or `service`"
+        ))
     })
 }
 

@@ -46,7 +46,8 @@ impl OperatorService {
                     }
                 }
                 for service in checked.plan.sections().flat_map(baton_plan::Plan::changed_services) {
-                    if !self.cluster.read(|state| state.plans_changing(service)).contains(&checked.plan.name) {
+                    if !self.cluster.read(|state| state.plans_changing(service)).contains(&checked.plan.name)
+                    {
                         self.require_author_of_registered(caller, Kind::Service, service)?;
                     }
                 }

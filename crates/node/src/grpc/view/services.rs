@@ -39,5 +39,10 @@ fn region(if_lost: Option<api::PlanReadiness>, status: RegionStatus) -> api::Ser
 
 fn problem(problem: Problem) -> api::ReadinessProblem {
     let Problem { region, what, next, .. } = problem;
-    api::ReadinessProblem { region: region.unwrap_or_default(), what, next, ..api::ReadinessProblem::default() }
+    api::ReadinessProblem {
+        region: region.unwrap_or_default(),
+        what,
+        next,
+        ..api::ReadinessProblem::default()
+    }
 }

@@ -416,10 +416,17 @@ fn write_log(version: u32) -> Writer {
         writer.register_automation(SERVICE);
         writer.register(MOVE);
         let (service, region) = ("shop".to_owned(), "west".to_owned());
-        let check = Command::RecordServiceCheck { service: service.clone(), region: region.clone(), generation: 1, active: true };
+        let check = Command::RecordServiceCheck {
+            service: service.clone(),
+            region: region.clone(),
+            generation: 1,
+            active: true,
+        };
         writer.apply(check).expect("the drift is kept");
         let (request, reason) = (writer.request(), "it is a standby".to_owned());
-        writer.apply(Command::SetService { request, service, region, active: false, reason }).expect("it is set");
+        writer
+            .apply(Command::SetService { request, service, region, active: false, reason })
+            .expect("it is set");
         let start = Command::StartRun {
             request: writer.request(),
             plan: "move".into(),

@@ -40,7 +40,10 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     let active = BTreeSet::from_iter(names(field, "region", &known_region)?);
     let (at_most, at_least) = fields.get("limits").map(limits).unwrap_or_default();
     let count = active.len() as u32;
-    let broken = [("atMost", at_most.filter(|most| count > *most)), ("atLeast", at_least.filter(|least| count < *least))];
+    let broken = [
+        ("atMost", at_most.filter(|most| count > *most)),
+        ("atLeast", at_least.filter(|least| count < *least)),
+    ];
     if let Some((key, limit)) = broken.into_iter().find_map(|(key, limit)| Some((key, limit?))) {
         let message = format!("`active` lists {count} of the regions, but `limits.{key}` is {limit}");
         field.report(message, "correct the list or the limit");
@@ -56,7 +59,8 @@ fn names(field: Field<'_>, what: &str, read: &dyn Fn(Field<'_>) -> Option<String
         return field.refuse(message, "split the service");
     }
     let names: Vec<String> = all_valid(items.iter().map(|item| read(*item)))?;
-    let is_new = |(index, item): (usize, &Field<'_>)| is_valid_item(*item, what, &names[index], &names[..index]);
+    let is_new =
+        |(index, item): (usize, &Field<'_>)| is_valid_item(*item, what, &names[index], &names[..index]);
     (field.is_list() && items.iter().enumerate().all(is_new)).then_some(names)
 }
 
@@ -96,7 +100,12 @@ pub(super) fn as_plan(document: &Node) -> Option<Node> {
     ];
     step.extend(nodes.copy_entries(&["agent"], Some("check")));
     let params = nodes.map(vec![nodes.entry("region", nodes.map(vec![nodes.text_entry("type", "region")]))]);
-    Some(nodes.plan(vec![nodes.entry("params", params), nodes.entry("steps", nodes.list(vec![nodes.map(step)]))]))
+    Some(
+        nodes.plan(vec![
+            nodes.entry("params", params),
+            nodes.entry("steps", nodes.list(vec![nodes.map(step)])),
+        ]),
+    )
 }
 
 /// Maps the path of a problem in the generated plan to the path in the file.
