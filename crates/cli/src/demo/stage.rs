@@ -48,6 +48,8 @@ impl Stage {
     pub(crate) fn params(&self) -> anyhow::Result<BTreeMap<String, String>> {
         let program = std::env::current_exe()?.display().to_string();
         let params = [
+            ("from", FROM.to_owned()),
+            ("to", TO.to_owned()),
             ("w", self.world.display().to_string()),
             ("baton", program),
             ("from-port", self.from_port.to_string()),
