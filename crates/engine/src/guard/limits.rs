@@ -53,9 +53,10 @@ impl Transition<'_> {
         let Some(region) = ends_isolation.then(|| self.isolates(index)).flatten() else { return Vec::new() };
         let returning = self.services.by_name.iter().filter(|(_, record)| {
             record.sides.get(&region).is_some_and(|side| {
-                side.activity != Activity::Inactive
-                    && (side.is_isolated || side.isolated_by.as_ref() == Some(&self.run.id))
-                    || side.activity == Activity::Unknown(Doubt::Returned)
+                let was_off = side.is_isolated || side.activity == Activity::Unknown(Doubt::Returned);
+                let is_covered = side.isolated_by.as_ref() == Some(&self.run.id)
+                    || self.step(index).stops_machines.0 && was_off;
+                is_covered && side.activity != Activity::Inactive
             })
         });
         returning

@@ -16,6 +16,7 @@ use crate::run::foresee;
 use crate::run::schedule::transition::Transition;
 use crate::run::state::{Frame, Run};
 use crate::run::step::{Status, StepState};
+use crate::services::start::later_move;
 use crate::state::State;
 
 /// A run may have solved the problem, and an alert is resolved, or even sent, only some time later.
@@ -72,7 +73,8 @@ impl Transition<'_> {
 
     /// Pauses a queued run that could begin now, if another run has done its work and nobody was told. True if it did.
     pub(crate) fn ask_about_late_start(&mut self) -> bool {
-        let moved = self.later_move().filter(|_| is_real(self.run));
+        let moved = later_move(self.run, self.plans, self.services, self.run.started.index)
+            .filter(|_| is_real(self.run));
         let moved = moved.map(|last| (last.number, format!("{} has changed its service", last.run)));
         let other = moved.or_else(|| {
             self.later_repetition().map(|other| (other.number, format!("{} has ended", other.run)))
@@ -201,12 +203,13 @@ impl State {
                 && !other.is_undone
         };
         let later = self.recent_work.iter().take_while(|other| other.ended.index >= ended.index);
-        match later.filter(conflicts).find(|other| own.is_related(other, |_| false)) {
-            Some(other) if question != Some(other.number) => Err(Rejection::Refused(format!(
-                "cannot {verb} run `{id}`: {} has run since it ended, so two sides may be active at once; look at that run, and \
-                 confirm with `baton run {verb} {id} --question {}`",
-                other.run,
-                other.number,
+        let moved =
+            later_move(run, &self.plans, &self.services, ended.index).map(|last| (&last.run, last.number));
+        let recovered = later.filter(conflicts).find(|other| own.is_related(other, |_| false));
+        match moved.or(recovered.map(|other| (&other.run, other.number))) {
+            Some((other, number)) if question != Some(number) => Err(Rejection::Refused(format!(
+                "cannot {verb} run `{id}`: {other} has run since it ended, so two sides may be active at once; look at that run, and \
+                 confirm with `baton run {verb} {id} --question {number}`",
                 id = run.id
             ))),
             _ => Ok(()),

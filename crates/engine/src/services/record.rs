@@ -88,8 +88,23 @@ impl State {
         if reason.trim().is_empty() {
             return Err(Rejection::Invalid("a decision needs a reason; give it with `--reason`".into()));
         }
+        if let Some(run) = self.run_acting_on(name, region) {
+            return Err(Rejection::Refused(format!(
+                "a step of {run} is changing {name} in {region} right now; wait for its end with `baton run wait {run}`"
+            )));
+        }
         self.set_activity(at, (name, region), Some(&request.operator), Activity::of(is_active));
         Ok(Answer::Done)
+    }
+
+    /// The run whose attempt is changing a service in a region, on an agent that answers.
+    fn run_acting_on(&self, name: &str, region: &str) -> Option<&String> {
+        let Activity::Unknown(Doubt::Attempt { run, step, .. }) = &self.services.side(name, region)?.activity
+        else {
+            return None;
+        };
+        let attempt = self.runs.get(self.active.get(run)?)?.steps[*step].attempt()?;
+        (attempt.is_under_way() && !attempt.lapsed).then_some(run)
     }
 
     /// Refuses a service that is not registered, and a region that it does not have.
@@ -127,9 +142,14 @@ impl State {
             }
             Activity::Active | Activity::Inactive => drift,
             Activity::Unknown(Doubt::Drift { found_active: true }) => return None,
-            Activity::Unknown(Doubt::Restored { was_active: Some(was_active) }) => {
-                if *was_active == is_active { Activity::of(is_active) } else { drift }
+            Activity::Unknown(Doubt::Restored { was_active: Some(was_active) })
+                if *was_active != is_active =>
+            {
+                drift
             }
+            // Another side may have taken over since the backup.
+            Activity::Unknown(Doubt::Restored { was_active: Some(true) }) if !has_room() => return None,
+            Activity::Unknown(Doubt::Restored { was_active: Some(was_active) }) => Activity::of(*was_active),
             Activity::Unknown(_) if !is_active => return None,
             Activity::Unknown(_) => {
                 if has_room() {
@@ -220,7 +240,12 @@ impl State {
             });
         }
         if let Some(record) = self.services.get_mut(name) {
-            record.change(at, region, by, |side| side.activity = activity);
+            record.change(at, region, by, |side| {
+                if activity == Activity::Active {
+                    side.activate(at);
+                }
+                side.activity = activity;
+            });
         }
     }
 

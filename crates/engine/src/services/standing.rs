@@ -24,8 +24,11 @@ impl Regions<'_> {
     /// Whether the region was declared lost, its machines are off, or the isolation for this service holds.
     pub(crate) fn is_isolated(&self, region: &str, side: &Side) -> bool {
         let holds = |lost: &Lost| {
-            self.contacts.is_still_declared(region, lost)
-                || lost.isolated_by.is_some() && lost.at.index > self.restored
+            let has_lapsed = match lost.isolated_by {
+                None => !self.contacts.is_still_declared(region, lost),
+                Some(_) => lost.at.index <= self.restored,
+            };
+            !has_lapsed && lost.at.index > side.activated
         };
         let is_isolated_by = |run: &String| {
             self.contacts.isolated.get(&(region.to_owned(), run.clone())).is_some_and(holds)

@@ -11,13 +11,13 @@ use baton_plan::size::MAX_NAME_BYTES;
 use crate::access::name_matching;
 use crate::log::{Moment, Rejection, Request};
 use crate::plans::kind::PlanKind;
+use crate::plans::versions::Plans;
 use crate::readiness::scenario::Scenario;
 use crate::regions::isolating;
-use crate::run::schedule::transition::Transition;
 use crate::run::start::Start;
 use crate::run::state::Run;
 use crate::run::{foresee, scope};
-use crate::services::state::{Activity, Move};
+use crate::services::state::{Activity, Move, Services};
 use crate::services::steps::{Change, can_change_services};
 use crate::state::State;
 
@@ -119,12 +119,24 @@ impl State {
         planned
     }
 
-    /// Refuses a run that names a region which its service lacks, or that would begin now and change nothing.
+    /// Refuses a run that names a region which its service lacks, that activates a lost one, or that would begin now and change nothing.
     pub(crate) fn require_service_work(&self, run: &Run, is_delayed: bool) -> Result<(), Rejection> {
         let planned = self.planned_changes(run);
         for Planned { change, has_condition } in &planned {
             if !has_condition && !change.region.is_empty() {
                 self.require_side(&change.service, &change.region)?;
+                if change.activates
+                    && !is_delayed
+                    && self.lost.get(&change.region).is_some_and(|lost| lost.isolated_by.is_none())
+                {
+                    return Err(Rejection::Refused(format!(
+                        "plan `{}` would activate {} in {region}, which was declared lost; choose another region, or run \
+                         `baton region restore {region}` first",
+                        run.plan,
+                        change.service,
+                        region = change.region
+                    )));
+                }
             }
         }
         let Some(first) = planned.iter().find(|one| !one.has_condition) else { return Ok(()) };
@@ -201,15 +213,15 @@ impl State {
     }
 }
 
-impl Transition<'_> {
-    /// The newest run that has changed a service of this one since it was requested.
-    pub(crate) fn later_move(&self) -> Option<&Move> {
-        let versions =
-            isolating::versions(self.run, self.plans).filter(|version| !version.changing.is_empty());
-        let names: BTreeSet<&str> = versions.flat_map(|version| version.plan.changed_services()).collect();
-        let moves = names.into_iter().filter_map(|name| self.services.by_name.get(name)?.last_move.as_ref());
-        moves
-            .filter(|last| last.index > self.run.started.index && last.run != self.run.id)
-            .max_by_key(|last| last.index)
-    }
+/// The newest other run that has changed a service of this one after a log entry.
+pub(crate) fn later_move<'a>(
+    run: &Run,
+    plans: &Plans,
+    services: &'a Services,
+    index: u64,
+) -> Option<&'a Move> {
+    let versions = isolating::versions(run, plans).filter(|version| !version.changing.is_empty());
+    let names: BTreeSet<&str> = versions.flat_map(|version| version.plan.changed_services()).collect();
+    let moves = names.into_iter().filter_map(|name| services.by_name.get(name)?.last_move.as_ref());
+    moves.filter(|last| last.index > index && last.run != run.id).max_by_key(|last| last.index)
 }

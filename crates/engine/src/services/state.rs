@@ -64,6 +64,8 @@ pub(crate) struct Side {
     pub(crate) isolated_by: Option<String>,
     /// The region was isolated or lost after the last command.
     pub(crate) is_isolated: bool,
+    /// The log entry in which it was last activated. An earlier isolation or loss says nothing about it.
+    pub(crate) activated: u64,
 }
 
 /// What steps, people and checks have said about a service in a region.
@@ -131,7 +133,12 @@ impl Activity {
 
 impl Side {
     pub(super) fn new(is_active: bool) -> Side {
-        Side { activity: Activity::of(is_active), isolated_by: None, is_isolated: false }
+        Side { activity: Activity::of(is_active), isolated_by: None, is_isolated: false, activated: 0 }
+    }
+
+    /// Notes that something activates it now.
+    pub(super) fn activate(&mut self, at: Moment) {
+        (self.activated, self.isolated_by, self.is_isolated) = (at.index, None, false);
     }
 }
 

@@ -12,7 +12,7 @@ use crate::run::schedule::transition::Transition;
 use crate::run::scope::{OuterScope, RunScope};
 use crate::run::state::Run;
 use crate::run::step::{Attempt, Status};
-use crate::services::state::{Activation, Activity, Doubt, Move};
+use crate::services::state::{Activation, Activity, Doubt, Move, Side};
 
 /// A change that a step makes in its current direction.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,17 +64,20 @@ impl Transition<'_> {
         }
         for index in self.isolating_steps().into_iter().filter(|_| !self.run.drill).collect::<Vec<_>>() {
             if let Some(region) = self.isolates(index).filter(|region| self.isolation_holds(index, region)) {
-                self.note_isolation(&region);
+                let confirmed = self.run.steps[index].probing.as_ref().map_or(0, |asked| asked.asked_at);
+                self.note_isolation(&region, confirmed);
             }
         }
     }
 
-    /// Lets an isolation of the run count for the services that the run activates.
-    fn note_isolation(&mut self, region: &str) {
+    /// Lets an isolation of the run count for the services that the run activates. Its probe was asked in the entry `confirmed`.
+    fn note_isolation(&mut self, region: &str, confirmed: u64) {
         let steps = isolating::versions(self.run, self.plans).flat_map(|version| &version.plan.steps);
         for change in steps.flat_map(|step| &step.service_changes.0).filter(|change| change.activates) {
             let side = self.services.side(&change.service, region);
-            if side.is_some_and(|side| side.isolated_by.as_ref() != Some(&self.run.id))
+            let is_new =
+                |side: &Side| side.isolated_by.as_ref() != Some(&self.run.id) && side.activated < confirmed;
+            if side.is_some_and(is_new)
                 && let Some(record) = self.services.get_mut(&change.service)
             {
                 record.change(self.at, region, Some(&self.run.id), |side| {
@@ -157,6 +160,9 @@ impl Transition<'_> {
             before
                 .push(self.services.side(&change.service, &change.region).map(|side| side.activity.clone()));
             self.set_activity(&change, self.doubt(index));
+            if let Some(record) = self.services.get_mut(&change.service).filter(|_| change.activates) {
+                record.change(self.at, &change.region, None, |side| side.activate(self.at));
+            }
         }
         (!before.is_empty()).then_some(before)
     }

@@ -6,7 +6,7 @@ use super::texts::region;
 use super::values::read_name;
 use crate::keys::SERVICE_CHANGE;
 use crate::plan::{Action, ServiceChange, Step};
-use crate::reference::Template;
+use crate::reference::{Reference, Template};
 use crate::since;
 
 /// Reads both keys. `own_region` is the region of the step.
@@ -25,6 +25,14 @@ pub(super) fn read(step: &Step, own_region: Option<&Template>, fields: &Fields<'
         if changes.iter().any(|other| other.service == service && other.region == region) {
             let message = format!("the step activates and deactivates `{service}` in the same region");
             field.report_at_key(message, "name the other region: `deactivates: {service: …, region: …}`");
+        }
+        let needs_several = step.for_each.as_ref().is_some_and(|each| each.at_least != Some(1));
+        if needs_several && !region.references().any(|reference| *reference == Reference::Item) {
+            let message = format!(
+                "all items would change `{service}` in the same region, and the first to succeed would count for all"
+            );
+            let help = "write `atLeast: 1` if one is enough; or put `activates` on a step before the fan-out, and `deactivates` on one after it";
+            field.report_at_key(message, help);
         }
         changes.push(ServiceChange { service, region, activates });
     }
