@@ -75,7 +75,7 @@ fn commands_http_metrics_and_pages_agree_on_where_a_service_is_active() {
     assert_eq!(set("inactive").stderr, "");
 
     // The undo of a recovery must be confirmed after a later one.
-    let steps = "  steps:\n    - {name: cut, region: west, isolates: east, idempotent: true, command: 'true', probe: {command: 'true'}, undo: {idempotent: true, command: 'true'}}\n";
+    let steps = "  steps:\n    - {name: cut, region: west, isolates: south, idempotent: true, command: 'true', probe: {command: 'true'}, undo: {idempotent: true, command: 'true'}}\n";
     let run = &cluster.run_plan("cut", steps);
     cluster.wait_for_run(run, "succeeded");
     cluster.wait_for_run(&cluster.run("cut"), "succeeded");

@@ -131,7 +131,7 @@ impl State {
                 {
                     return Err(Rejection::Refused(format!(
                         "plan `{}` would activate {} in {region}, which was declared lost; choose another region, or run \
-                         `baton region restore {region}` first",
+                         `baton region restore {region} --reason \"…\"` first",
                         run.plan,
                         change.service,
                         region = change.region
@@ -157,7 +157,7 @@ impl State {
             active.filter(|one| one.is_active == Some(true)).map(|one| one.region).collect();
         Err(Rejection::Refused(format!(
             "{name} is already active in {} only, so plan `{}` would change nothing; if the record is wrong, correct it with \
-             `baton service set`",
+             `service set`",
             active.join(", "),
             run.plan
         )))

@@ -167,7 +167,7 @@ mod tests {
         ("RegisterAutomation", "author-shop author admin"),
         ("ChangeAutomation", "author-shop author admin"),
         ("DeclareLost", "operator author admin"),
-        ("SetService", "operator author admin"),
+        ("SetService", "operator-shop operator author-shop author admin"),
         ("SwitchAutomation", "operator author admin"),
         ("TransferLeader", "operator author admin"),
         ("ConfirmData", "operator author admin"),
@@ -225,7 +225,7 @@ mod tests {
         ),
         (Requirement::AnyRole, true, "Decide"),
         (Requirement::Signal, true, "SendSignal"),
-        (Requirement::Role("operator"), true, "StartRun"),
+        (Requirement::Role("operator"), true, "StartRun SetService"),
         (
             Requirement::RoleForAll("operator"),
             true,

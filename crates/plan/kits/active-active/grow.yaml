@@ -51,7 +51,7 @@ spec:
               if (peak == "") peak = highest
               exact = peak * own / all / each; replicas = int(exact) + (exact > int(exact))
               printf "peak=%s\nreplicas=%d\n", peak, (replicas > now ? replicas : now)
-            }' >>"$BATON_OUTPUT"
+            }' >> "$BATON_OUTPUT"
         - size
         - ${steps.peak.outputs.value:-}
     - name: scale

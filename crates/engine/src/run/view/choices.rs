@@ -381,7 +381,7 @@ impl StepAdvisor<'_> {
         let Some(Reason::ServiceLimit(warning)) = self.warning() else { return Vec::new() };
         let show = format!("baton service show {}", warning.service);
         vec![
-            Self::other(show, "shows why; if the record is wrong, correct it with `baton service set`"),
+            Self::other(show, "shows why; if the record is wrong, correct it with `service set`"),
             self.choice(Choice::Override, format!("it begins anyway. BEWARE: {warning}")),
         ]
     }
