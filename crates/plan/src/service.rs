@@ -85,6 +85,11 @@ impl Plan {
         self.steps.iter().flat_map(|step| &step.service_changes.0).map(|change| &*change.service).collect()
     }
 
+    /// The services from which its parameters take defaults, in the order of the parameters.
+    pub fn services_in_defaults(&self) -> impl Iterator<Item = &str> {
+        self.params.iter().filter_map(|param| Some(param.service_default()?.service))
+    }
+
     /// Adds the defaults that services supply. A value that only repeats the text of such a default is not given.
     pub fn with_service_defaults(
         &self,

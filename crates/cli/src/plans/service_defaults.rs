@@ -21,8 +21,7 @@ pub(crate) async fn service_defaults(
 ) -> Result<ServiceDefaults, Failure> {
     let mut values = ServiceDefaults::new();
     let Some(client) = cluster else { return Ok(values) };
-    let params = plans.iter().flat_map(|plan| &plan.params);
-    let names: BTreeSet<_> = params.filter_map(|param| Some(param.service_default()?.service)).collect();
+    let names: BTreeSet<_> = plans.into_iter().flat_map(Plan::services_in_defaults).collect();
     for name in names {
         match client.get_service(name, false).await {
             Ok(details) => drop(values.insert(name.to_owned(), details.service.defaults)),

@@ -51,7 +51,7 @@ impl Scenario {
     }
 }
 
-pub(super) fn param_flags(params: &BTreeMap<String, String>) -> String {
+pub(crate) fn param_flags(params: &BTreeMap<String, String>) -> String {
     params.iter().map(|(name, value)| format!(" --param {}", quoted(&format!("{name}={value}")))).collect()
 }
 

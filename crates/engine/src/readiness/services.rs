@@ -8,6 +8,7 @@ use baton_plan::automation::Kind;
 use crate::readiness::scenario::{Scenario, Survey};
 use crate::readiness::state::{CheckResult, Problem, ServiceRevision};
 use crate::services::RegionStatus;
+use crate::services::state::Activity;
 use crate::services::steps::Change;
 use crate::state::State;
 
@@ -21,9 +22,10 @@ pub(super) struct Moves {
 impl State {
     /// Each region in which a service is active, with the recovery from its loss if there is one.
     pub fn recoveries(&self, name: &str) -> Vec<(String, Option<Scenario>)> {
-        let states = self.service_facts(name).unwrap_or_default();
-        let active = states.into_iter().filter(|(_, state)| state == "active");
-        active.map(|(region, _)| (region.clone(), self.recovery_of(name, &region))).collect()
+        let sides = self.service(name).into_iter().flat_map(|(_, record)| &record.sides);
+        let active =
+            sides.filter(|(region, side)| *self.regions().activity(region, side) == Activity::Active);
+        active.map(|(region, _)| (region.clone(), self.recovery_of(name, region))).collect()
     }
 
     /// Whether the results of a survey are recorded: it is the regular check of a plan, or the recovery of a service.
@@ -66,10 +68,8 @@ impl State {
 
     /// The services that a plan and its child plans change or take defaults from.
     pub(super) fn service_revisions(&self, plan: &Plan) -> BTreeMap<String, ServiceRevision> {
-        let names = self.plan_and_children(plan).into_iter().flat_map(|plan| {
-            let read = plan.params.iter().filter_map(|param| Some(param.service_default()?.service));
-            read.chain(plan.changed_services())
-        });
+        let plans = self.plan_and_children(plan).into_iter();
+        let names = plans.flat_map(|plan| plan.services_in_defaults().chain(plan.changed_services()));
         names.map(|name| (name.to_owned(), self.service_revision(name))).collect()
     }
 

@@ -9,11 +9,11 @@ use baton_plan::plan::AgentChoice;
 use crate::agents::state::{Agent, Agents};
 use crate::automations::state::Automations;
 use crate::log::{Join, Stamp};
-use crate::regions::isolating;
 use crate::run::locks::Locks;
 use crate::run::resources::{Resource, Resources};
 use crate::run::state::Run;
 use crate::services::state::Services;
+use crate::services::steps::changed_services;
 use crate::state::State;
 
 /// With this many slots on equal agents, no run in a forecast waits for a slot.
@@ -37,14 +37,12 @@ impl State {
         let plans = run.frames.iter().map(|frame| &frame.plan).chain(run.pins.keys());
         let plans = plans.filter_map(|name| Some((name.clone(), self.plans.get(name)?.clone())));
         let (mut automations, mut services) = (Automations::default(), Services::default());
-        for version in isolating::versions(run, &self.plans).filter(|version| !version.changing.is_empty()) {
-            for name in version.plan.changed_services() {
-                let file = self.automations.by_name.get_key_value(&(Kind::Service, name.to_owned()));
-                automations.by_name.extend(file.map(|(key, file)| (key.clone(), Arc::clone(file))));
-                services.by_name.extend(
-                    self.services.by_name.get(name).map(|record| (name.to_owned(), Arc::clone(record))),
-                );
-            }
+        for name in changed_services(run, &self.plans) {
+            let file = self.automations.by_name.get_key_value(&(Kind::Service, name.to_owned()));
+            automations.by_name.extend(file.map(|(key, file)| (key.clone(), Arc::clone(file))));
+            services
+                .by_name
+                .extend(self.services.by_name.get(name).map(|record| (name.to_owned(), Arc::clone(record))));
         }
         let one = |set: &std::collections::BTreeSet<String>| set.get(id).cloned().into_iter().collect();
         State {

@@ -1,9 +1,9 @@
 //! What services mean for the start of a run: its defaults, and whether it is refused or asks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use baton_plan::Plan;
-use baton_plan::automation::{Kind, When};
+use baton_plan::automation::Kind;
 use baton_plan::plan::{Action, Step};
 use baton_plan::service::{ServiceDefault, ServiceDefaults, lock_of_service};
 use baton_plan::size::MAX_NAME_BYTES;
@@ -13,13 +13,13 @@ use crate::log::{Moment, Rejection, Request};
 use crate::plans::kind::PlanKind;
 use crate::plans::versions::Plans;
 use crate::readiness::scenario::Scenario;
-use crate::regions::isolating;
 use crate::run::start::Start;
 use crate::run::state::Run;
 use crate::run::{foresee, scope};
 use crate::services::state::{Activity, Move, Services};
-use crate::services::steps::{Change, can_change_services};
+use crate::services::steps::{Change, can_change_services, changed_services};
 use crate::state::State;
+use crate::triggers::fire::silent_region;
 
 /// The parameter that names the region which a plan leaves.
 const FROM: &str = "from";
@@ -51,8 +51,7 @@ impl State {
 
     /// The defaults that a plan and its child plans take from services.
     pub fn service_defaults(&self, plan: &Plan, lost: Option<&str>) -> ServiceDefaults {
-        let params = self.plan_and_children(plan).into_iter().flat_map(|plan| &plan.params);
-        let names = params.filter_map(|param| Some(param.service_default()?.service));
+        let names = self.plan_and_children(plan).into_iter().flat_map(Plan::services_in_defaults);
         names.map(|name| (name.to_owned(), self.defaults_of_service(name, lost))).collect()
     }
 
@@ -84,9 +83,8 @@ impl State {
     /// Refuses a plan that takes a default from a service, or changes one, that is not registered.
     pub(crate) fn require_services(&self, plan: &Plan) -> Result<(), Rejection> {
         for plan in self.plan_and_children(plan) {
-            let read = plan.params.iter().filter_map(|param| Some(param.service_default()?.service));
-            if let Some(name) = read.chain(plan.changed_services()).find(|name| self.service(name).is_none())
-            {
+            let mut names = plan.services_in_defaults().chain(plan.changed_services());
+            if let Some(name) = names.find(|name| self.service(name).is_none()) {
                 return Err(Rejection::NotFound(format!(
                     "plan `{}` needs service `{name}`, which is not registered; register it with `baton service register FILE`",
                     plan.name
@@ -185,7 +183,7 @@ impl State {
             BTreeMap::from([("region".to_owned(), region.to_owned()), ("since".to_owned(), "0".to_owned())]);
         let triggers = self.automations.enabled(Kind::Trigger).filter_map(|(_, one)| one.trigger());
         let triggered = triggers.filter_map(|trigger| {
-            let is_for_region = matches!(&trigger.when, When::Region { region: own, .. } if own == region);
+            let is_for_region = silent_region(trigger) == Some(region);
             let plan = &self.newest_version(&trigger.then.plan).filter(|_| is_for_region)?.plan;
             let is_related = plans.contains(&plan.name) || plan.children().next().is_some();
             Some((plan, trigger.params(&labels).ok().filter(|_| is_related)?))
@@ -220,8 +218,8 @@ pub(crate) fn later_move<'a>(
     services: &'a Services,
     index: u64,
 ) -> Option<&'a Move> {
-    let versions = isolating::versions(run, plans).filter(|version| !version.changing.is_empty());
-    let names: BTreeSet<&str> = versions.flat_map(|version| version.plan.changed_services()).collect();
-    let moves = names.into_iter().filter_map(|name| services.by_name.get(name)?.last_move.as_ref());
+    let moves = changed_services(run, plans)
+        .into_iter()
+        .filter_map(|name| services.by_name.get(name)?.last_move.as_ref());
     moves.filter(|last| last.index > index && last.run != run.id).max_by_key(|last| last.index)
 }

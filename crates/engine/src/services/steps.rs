@@ -1,5 +1,7 @@
 //! Keeps the records of services in step with the attempts of a run.
 
+use std::collections::BTreeSet;
+
 use baton_plan::plan::{Action, StepIndex};
 use baton_plan::size::MAX_NAME_BYTES;
 
@@ -26,6 +28,12 @@ pub(crate) struct Change {
 /// Whether any plan of the run changes a service.
 pub(crate) fn can_change_services(run: &Run, plans: &Plans) -> bool {
     isolating::versions(run, plans).any(|version| !version.changing.is_empty())
+}
+
+/// The services that the plans of the run change.
+pub(crate) fn changed_services<'a>(run: &'a Run, plans: &'a Plans) -> BTreeSet<&'a str> {
+    let versions = isolating::versions(run, plans).filter(|version| !version.changing.is_empty());
+    versions.flat_map(|version| version.plan.changed_services()).collect()
 }
 
 impl Transition<'_> {
@@ -62,7 +70,10 @@ impl Transition<'_> {
                 self.follow_step(index);
             }
         }
-        for index in self.isolating_steps().into_iter().filter(|_| !self.run.drill).collect::<Vec<_>>() {
+        if self.run.drill {
+            return;
+        }
+        for index in self.isolating_steps() {
             if let Some(region) = self.isolates(index).filter(|region| self.isolation_holds(index, region)) {
                 let confirmed = self.run.steps[index].probing.as_ref().map_or(0, |asked| asked.asked_at);
                 self.note_isolation(&region, confirmed);

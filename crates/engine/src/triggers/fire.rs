@@ -14,6 +14,7 @@ use crate::access::audit::AuditedCommand;
 use crate::automations::state::{Firing, FiringEnd, FiringResult, Registered};
 use crate::log::{Answer, Mode, Moment, Rejection, Request, Stamp};
 use crate::plans::retention::DAY_MS;
+use crate::readiness::scenario::param_flags;
 use crate::run::locks::Owner;
 use crate::run::start::Start;
 use crate::run::state::Run;
@@ -204,9 +205,7 @@ impl State {
             params = self.with_service_params(&version.plan, &params, silent_region(trigger));
         }
         let mode = if then.graceful { "graceful" } else { "ungraceful" };
-        let flags =
-            params.iter().map(|(param, value)| format!(" --param {}", quoted(&format!("{param}={value}"))));
-        format!("baton run start {} --mode {mode}{}", quoted(&then.plan), String::from_iter(flags))
+        format!("baton run start {} --mode {mode}{}", quoted(&then.plan), param_flags(&params))
     }
 
     /// Adds an automatic start to the audit, with its cause.
@@ -404,6 +403,6 @@ pub(crate) fn operator(trigger: &Trigger) -> String {
 }
 
 /// The region for whose silence a trigger waits.
-fn silent_region(trigger: &Trigger) -> Option<&str> {
+pub(crate) fn silent_region(trigger: &Trigger) -> Option<&str> {
     if let When::Region { region, .. } = &trigger.when { Some(region) } else { None }
 }

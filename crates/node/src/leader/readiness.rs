@@ -11,6 +11,7 @@ use std::time::Duration;
 use baton_engine::plans::PlanKind;
 use baton_engine::readiness::{CheckResult, Scenario, Survey};
 use baton_engine::{Command, State};
+use baton_plan::ready::DEFAULT_INTERVAL_MS;
 use tokio::time::{Instant, sleep};
 
 use self::answers::Answers;
@@ -22,7 +23,6 @@ use super::term::LeaderTerm;
 use crate::clock::wall_ms;
 use crate::locks::lock;
 use crate::raft::Cluster;
-use baton_plan::ready::DEFAULT_INTERVAL_MS;
 
 /// How many plans are checked together.
 pub(crate) const MAX_PLANS: usize = 8;

@@ -177,7 +177,7 @@ fn loss(DataLoss { data, copy, ms, objective_ms }: DataLoss) -> api::DataLoss {
     api::DataLoss { data, copy, ms, objective_ms }
 }
 
-fn problem(Problem { step, region, agent, what, next }: Problem) -> api::ReadinessProblem {
+pub(super) fn problem(Problem { step, region, agent, what, next }: Problem) -> api::ReadinessProblem {
     let [step, region, agent] = [step, region, agent].map(Option::unwrap_or_default);
     api::ReadinessProblem { step, region, agent, what, next }
 }

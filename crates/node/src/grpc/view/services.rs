@@ -2,10 +2,9 @@
 
 use baton_api as api;
 use baton_engine::State;
-use baton_engine::readiness::Problem;
 use baton_engine::services::RegionStatus;
 
-use super::readiness::recoveries;
+use super::readiness::{problem, recoveries};
 use crate::clock::wall_ms;
 
 pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
@@ -34,15 +33,5 @@ fn region(if_lost: Option<api::PlanReadiness>, status: RegionStatus) -> api::Ser
         reason: status.reason.unwrap_or_default(),
         silent: status.is_silent,
         if_lost,
-    }
-}
-
-fn problem(problem: Problem) -> api::ReadinessProblem {
-    let Problem { region, what, next, .. } = problem;
-    api::ReadinessProblem {
-        region: region.unwrap_or_default(),
-        what,
-        next,
-        ..api::ReadinessProblem::default()
     }
 }
