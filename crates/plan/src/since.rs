@@ -193,6 +193,12 @@ changes! {
     PROVEN_COPIES = 4 => accepts_proven_copies;
     /// Drills have `afterwards` and `except`.
     RESTORING_DRILLS = 4;
+    /// Verdicts of drills need evidence, and a success belongs to the plan version that had it.
+    FOUNDED_VERDICTS = 4 => founds_verdicts;
+    /// The question of a gate has the values that its condition read.
+    EXPLAINED_GATES = 4 => explains_gates;
+    /// The time of a step includes the wait for its probe, and a readiness result says what it covers.
+    PLAYED_READINESS = 4 => plays_readiness;
 
     // Cluster version 4: the cluster.
 

@@ -125,6 +125,7 @@ views! {
     ServiceReadiness => ServiceReadiness { service; recovery: view(wire.recovery.unwrap_or_default()) }
     PlanReadiness => PlanReadiness {
         plan, if_lost, ready, p50_ms, p90_ms, objective_ms, loss, problems, warnings, checked_at = checked_at_ms,
+        checked_in_depth, checked_in_part, waits,
     }
     ReadinessProblem => ReadinessProblem { step, region, agent, what, next }
     DataLoss => DataLoss { data, copy, ms, objective_ms }

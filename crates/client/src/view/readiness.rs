@@ -50,6 +50,12 @@ pub struct PlanReadiness {
     pub warnings: Vec<ReadinessProblem>,
     /// When it was checked.
     pub checked_at: Option<Time>,
+    /// The steps whose action was checked against its target.
+    pub checked_in_depth: Vec<String>,
+    /// The steps of which only a part was checked, such as the presence of their program.
+    pub checked_in_part: Vec<String>,
+    /// Where the plan intends to wait for people.
+    pub waits: Vec<ReadinessProblem>,
 }
 
 /// Something that a check has found.

@@ -121,6 +121,7 @@ fn plan(state: &State, survey: &Survey, mut result: CheckResult, now_wall_ms: i6
         problems: result.problems.into_iter().map(problem).collect(),
         warnings: warnings.map(problem).collect(),
         checked_at_ms: result.wall_ms,
+        ..api::PlanReadiness::default()
     }
 }
 
