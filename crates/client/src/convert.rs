@@ -11,7 +11,8 @@ use baton_api as api;
 
 use crate::view::{
     Cancellation, Chance, Choice, Danger, Dataset, DatasetList, DecisionResult, Doubt, Objectives, Plan,
-    PlanList, RunKind, RunSummary, RunView, Service, ServiceLimits, ServiceList, Template, Time, Verdict,
+    PlanList, RunKind, RunStatus, RunSummary, RunView, Service, ServiceLimits, ServiceList, Template, Time,
+    Verdict,
 };
 use crate::{DecisionKind, Error, legacy};
 
@@ -74,7 +75,8 @@ fn require<W, V: FromWire<W>>(field: Option<W>, what: &str) -> Result<V, Error> 
     field.map(view).ok_or_else(|| Error::Other(text()))
 }
 
-pub(crate) fn plan_list(answer: api::ListPlansResponse) -> PlanList {
+pub(crate) fn plan_list(mut answer: api::ListPlansResponse) -> PlanList {
+    answer.plans.iter_mut().for_each(legacy::infer_proof);
     view(answer)
 }
 
@@ -144,6 +146,7 @@ pub(crate) fn run(wire: api::RunView) -> Result<RunView, Error> {
     let summary: RunSummary = require(wire.summary, "run")?;
     let cancellation =
         if wire.for_expected_recovery { Cancellation::ForExpectedRecovery } else { Cancellation::Stopped };
+    let was_undone_after_success = wire.has_succeeded && summary.status() != RunStatus::Succeeded;
     let run = RunView {
         run: summary.run,
         plan: summary.plan,
@@ -160,6 +163,10 @@ pub(crate) fn run(wire: api::RunView) -> Result<RunView, Error> {
         missed_fault: wire.missed_fault.map(|missed| {
             (if missed.stopped { Verdict::Stopped } else { Verdict::Inconclusive }, missed.reason)
         }),
+        was_undone_after_success,
+        coverage: view(wire.coverage),
+        leader_drill: view(wire.leader_drill),
+        later_recovery: view(wire.later_recovery),
         cancellation: wire.canceled.then_some(cancellation),
         params: wire.params,
         operator: wire.operator,

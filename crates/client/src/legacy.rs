@@ -1,5 +1,7 @@
 //! Reads facts from sentences and names, where a coordinator sends them in no other form. No other module does that.
 
+use baton_api as api;
+
 use crate::view::{Cancellation, Choice, RunKind, RunView};
 
 /// Adds the facts that coordinators before 0.4.0 do not send.
@@ -16,6 +18,16 @@ fn cancellation(run: &RunView, kind: RunKind) -> Option<Cancellation> {
         return Some(Cancellation::ForExpectedRecovery);
     }
     Some(Cancellation::Stopped)
+}
+
+/// Coordinators before 0.4.0 say only when a plan last succeeded. A success since its registration counts for the newest
+/// version.
+pub(crate) fn infer_proof(plan: &mut api::PlanSummary) {
+    let at_ms = plan.last_run.iter().chain(&plan.last_drill).map(|success| success.ended_at_ms).max();
+    let at_ms = at_ms.filter(|at_ms| plan.proven.is_none() && *at_ms >= plan.registered_at_ms);
+    if let Some(at_ms) = at_ms {
+        plan.proven = Some(api::ProofView { version: plan.version, run: String::new(), at_ms });
+    }
 }
 
 /// Whether Baton made this plan from a part of another file. Coordinators before 0.4.0 list some of them.

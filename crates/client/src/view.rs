@@ -25,18 +25,18 @@ pub use automation::{
 };
 pub use cluster::{Agent, AgentRelease, ClusterStatus, Member, MemberRelease, Upgrade};
 pub use dataset::{CopyProblem, DataCopy, Dataset, DatasetList, Promotion};
-pub use drill::{DrillMark, DrillMarks, DrillTerms, Verdict};
+pub use drill::{Coverage, DrillMark, DrillMarks, DrillTerms, LeaderDrill, Verdict};
 pub use event::{Event, EventList};
 pub use footprint::Footprint;
 pub use outline::{Outline, OutlinedParam, OutlinedStep};
 pub use output::{OutputLine, OutputPiece};
 pub use plan::{
-    LastSuccess, Plan, PlanList, PlanSummary, Registration, Template, TemplateList, TemplateSummary,
+    LastSuccess, Plan, PlanList, PlanSummary, Proof, Registration, Template, TemplateList, TemplateSummary,
 };
 pub use readiness::{DataLoss, PlanReadiness, ReadinessList, ReadinessProblem, ServiceReadiness};
 pub use run::{
-    Cancellation, Chance, DecisionResult, Forecast, ObjectiveStatus, Objectives, Recovery, RunList,
-    RunSummary, RunView, StartedRun,
+    Cancellation, Chance, DecisionResult, Forecast, LaterRecovery, ObjectiveStatus, Objectives, Recovery,
+    RunList, RunSummary, RunView, StartedRun,
 };
 pub use service::{Service, ServiceDetails, ServiceLimits, ServiceList};
 pub use shared::{

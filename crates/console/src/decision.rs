@@ -43,13 +43,6 @@ pub(crate) fn parse<'a>(choice: &str, step: &'a str) -> Option<(DecisionKind, Op
     Some((decision, Some(step).filter(|step| !step.is_empty() && !decision.is_about_run())))
 }
 
-/// The warning in the refusal of an undo or a retry after a later recovery, and the number that confirms it. The cluster
-/// sends both only as text.
-pub(crate) fn parse_warning(refusal: &str) -> Option<(&str, u64)> {
-    let (warning, advice) = refusal.split_once("; look at that run")?;
-    Some((warning, advice.rsplit_once("--question ")?.1.trim_end_matches('`').parse().ok()?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,7 +4,7 @@ use axum::extract::{Form, Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use baton_client::view::Danger;
-use baton_client::{Error, Origin, Start, StartOptions, new_request_id};
+use baton_client::{DecisionKind, Error, Origin, Start, StartOptions, new_request_id};
 use serde::Deserialize;
 
 use crate::app::{App, AppState, PageOptions};
@@ -80,10 +80,14 @@ pub(crate) async fn decide(
             question.map_err(|_| Error::Usage("the form is invalid; reload the page".to_owned()))?;
         let result = client.send_decision(decision, &run, step, question, reason, &origin).await;
         // Only a decision about the whole run can confirm this warning.
-        if let (Err(Error::Refused(refusal)), None) = (&result, step)
-            && let Some((warning, number)) = decision::parse_warning(refusal)
+        if let (Err(Error::Refused(_)), DecisionKind::Undo | DecisionKind::Retry, None) =
+            (&result, decision, step)
+            && let Some(later) = client.get_run(&run, false).await?.later_recovery
+            && question != Some(later.question)
         {
-            return Err(Notice::Warning(warning.to_owned(), number));
+            let warning =
+                format!("{} has run since {run} ended, so two sides may be active at once", later.run);
+            return Err(Notice::Warning(warning, later.question));
         }
         Ok(format!("{}?at={}", address::run(&run), result?.revision))
     };

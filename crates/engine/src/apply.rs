@@ -2,7 +2,7 @@
 
 use crate::access::name_matching;
 use crate::log::chain;
-use crate::log::{AdminAction, Answer, Batch, Command, Moment, Rejection, Reply, Stamp};
+use crate::log::{AdminAction, Answer, Batch, Command, Moment, Rejection, Reply, Stamp, Subject};
 use crate::run::start::Start;
 use crate::state::State;
 
@@ -180,7 +180,15 @@ impl State {
                 self.answer_probe(at, instance, key, *answer, reason)
             }
             Command::Evaluate { run, step, subject, result } => {
-                self.evaluate(at, run, step, *subject, result)
+                self.evaluate(at, run, step, *subject, result, &[])
+            }
+            Command::CloseGate { run, step, findings } => {
+                self.evaluate(at, run, step, Subject::Gate, &Ok(false), findings)
+            }
+            Command::RecordLeaderDrill { request, run, result } => {
+                self.apply_once(at, request, &("record leader drill", run), |state| {
+                    state.record_leader_drill(at, run, result)
+                })
             }
             Command::Tick => self.tick(at),
             Command::Recount { instance, held, over } => self.recount(at, instance, held, over),

@@ -3,9 +3,10 @@
 pub(crate) mod afterwards;
 pub(crate) mod alerts;
 pub(crate) mod checks;
+pub(crate) mod evidence;
 pub(crate) mod faults;
 pub(crate) mod give_way;
-pub(crate) mod missed_fault;
+pub(crate) mod leader;
 pub(crate) mod prepare;
 pub(crate) mod real_runs;
 pub(crate) mod schedule;

@@ -71,7 +71,8 @@
 //! | What would a copy of a dataset lose? When does its home move? | `data/copies`; `data/record` |
 //! | When does a drill start, and what does it check while it runs? | `drills/schedule`, `drills/checks` |
 //! | What does a drill do when a real run starts? | `drills/real_runs`, `drills/give_way` |
-//! | When does a drill that succeeded not count? | `drills/missed_fault` |
+//! | How much did a drill execute, and when does it prove nothing? | `drills/evidence` |
+//! | Which version of a plan has succeeded? | `plans/proof` |
 //! | How does a drill restore what it moved? | `drills/afterwards` |
 //! | What does a restored cluster ask its agents, and what follows from the answers? | `restore/state`; `restore/reconcile` |
 //! | What must hold in every state? | [`invariants`]; `tests/laws` has the laws, and `tests/interactions` examples as scripts |

@@ -2,6 +2,7 @@
 
 pub(crate) mod deletion;
 pub(crate) mod kind;
+pub(crate) mod proof;
 pub(crate) mod register;
 pub mod retention;
 pub(crate) mod size_limits;
@@ -9,4 +10,4 @@ pub(crate) mod versions;
 
 pub use self::kind::PlanKind;
 pub use self::size_limits::check_start;
-pub use self::versions::{PlanHistory, PlanVersion, Plans, TemplateVersion};
+pub use self::versions::{PlanHistory, PlanVersion, Plans, Proof, TemplateVersion};

@@ -2,10 +2,12 @@
 
 mod bounds;
 mod describe;
+mod explain;
 mod facts;
 mod memory;
 mod names;
 mod satisfiable;
+mod terms;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
@@ -21,8 +23,13 @@ use names::Names;
 use satisfiable::possible;
 
 use crate::fault::shortened;
+use crate::size;
 use crate::stack::with_large_stack;
 use crate::stored::Since;
+
+/// The limits of an explanation, which the log and the timeline keep.
+const MAX_FINDINGS: usize = 10;
+const MAX_FINDING_BYTES: usize = 600;
 
 /// A valid condition. It is compared, hashed and written as JSON by its source alone.
 #[derive(Debug, Clone, Eq)]
@@ -187,6 +194,29 @@ impl Expression {
             Some(describe::describe(program.expression(), facts))
         };
         with_large_stack(describe).ok().flatten().unwrap_or(Description::Unavailable)
+    }
+
+    /// Why the condition is false: a clause for each comparison that makes it so, with its values and their units. Do not
+    /// call it while a log entry is applied.
+    pub fn explain(&self, facts: &Facts) -> Vec<String> {
+        let explain = || {
+            Some(explain::explain(compile(&self.source, ExpressionScope::Answer).ok()?.0.expression(), facts))
+        };
+        let found = with_large_stack(explain).ok().flatten().filter(|found| !found.is_empty());
+        let mut findings = Vec::new();
+        for finding in found.unwrap_or_else(|| vec![None]) {
+            let source = || self.source.split_whitespace().collect::<Vec<_>>().join(" ");
+            let mut finding = finding.unwrap_or_else(|| format!("`{}` is false", source()));
+            size::cut(&mut finding, MAX_FINDING_BYTES);
+            if !findings.contains(&finding) {
+                findings.push(finding);
+            }
+        }
+        if findings.len() > MAX_FINDINGS {
+            let more = findings.drain(MAX_FINDINGS - 1..).count();
+            findings.push(format!("{more} more parts are false"));
+        }
+        findings
     }
 
     fn answer(&self, facts: &Facts) -> Result<bool, String> {

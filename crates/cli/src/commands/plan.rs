@@ -107,6 +107,9 @@ pub(crate) enum Command {
         /// The plan's version [default: the newest]
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
         plan_version: Option<u32>,
+        /// Print it only if this version has succeeded in a run or a drill; otherwise exit with 3
+        #[arg(long)]
+        proven: bool,
         #[command(flatten)]
         read: ReadArgs,
     },
@@ -147,10 +150,18 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::List(read) => {
             output::print(&read.connection.client()?.list_plans(read.stale).await?, read.output)
         }
-        Command::Get { name, plan_version, read } => {
+        Command::Get { name, plan_version, proven, read } => {
             let (name, version) = split_version(&name);
             let plan =
                 read.connection.client()?.get_plan(&name, plan_version.or(version), read.stale).await?;
+            if proven && !plan.summary.is_proven() {
+                let version = plan.summary.plan_version;
+                let message = format!(
+                    "version {version} of plan {name} is not proven: no run or drill has shown that it works"
+                );
+                return Err(Failure::new(Exit::InvalidPlan, message)
+                    .hint(format!("drill it: baton drill run {name}")));
+            }
             output::print(&plan, read.output)
         }
         Command::Templates(arguments) => templates::list(arguments).await,

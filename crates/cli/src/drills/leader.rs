@@ -9,6 +9,7 @@ mod gap;
 mod report;
 
 use std::collections::BTreeSet;
+use std::mem::take;
 use std::time::Duration;
 
 use baton_client::view::{AgentStatus, ClusterStatus, RunView, StepStatus};
@@ -32,6 +33,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_REPEATED_ROUNDS: u32 = 3;
 /// More than the number of events that a canary run has.
 const MAX_EVENTS: u32 = 100_000;
+/// Each run keeps the findings, which can name many steps.
+const MAX_REASON_BYTES: usize = 2 << 10;
 
 /// Values of `--how`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -158,7 +161,13 @@ impl Drill {
         let region =
             |id| status.members.iter().find(|member| member.id == id).map(|member| member.region.clone());
         let member = |id| Coordinator { id, region: region(id).unwrap_or_default() };
-        Ok(Ok(Round { how: self.options.how.word(), from: member(from), to: member(gap.to), gap_ms: gap.ms }))
+        Ok(Ok(Round {
+            run,
+            how: self.options.how.word(),
+            from: member(from),
+            to: member(gap.to),
+            gap_ms: gap.ms,
+        }))
     }
 
     fn report_round(&mut self, round: Round) {
@@ -234,7 +243,7 @@ impl Drill {
         }
     }
 
-    /// Counts the effects at the agents, and decides the verdict.
+    /// Counts the effects at the agents, decides the verdict, and records it.
     pub(crate) async fn into_report(mut self) -> Result<Report, Failure> {
         let deadline = Instant::now() + RETURN_TIMEOUT;
         let (found, absent) = loop {
@@ -258,7 +267,23 @@ impl Drill {
             self.notes.push(format!("{note}: {}", absent.join(", ")));
         }
         let counts = EffectCounts::count(&self.finished_runs, &found.marks, &absent);
-        Ok(Report::new(self.rounds, counts, self.notes, (self.options.times, self.options.max_gap)))
+        let (rounds, notes) = (take(&mut self.rounds), take(&mut self.notes));
+        let report = Report::new(rounds, counts, notes, (self.options.times, self.options.max_gap));
+        if let Err(error) = self.record(&report).await {
+            stderr::print_line(format!("warning: the cluster has not recorded the verdict: {error}"));
+        }
+        Ok(report)
+    }
+
+    async fn record(&self, report: &Report) -> Result<(), Error> {
+        let mut reason = report.findings().join("; ");
+        baton_plan::size::cut(&mut reason, MAX_REASON_BYTES);
+        for run in &self.runs {
+            self.client
+                .record_leader_drill(run, (report.verdict, &reason), report.gap_ms(run), &self.origin())
+                .await?;
+        }
+        Ok(())
     }
 
     /// Ends the run that is under way and removes the marks, after an interruption.

@@ -1,6 +1,6 @@
 //! Formats the results of drills.
 
-use baton_client::view::{Firing, RunView, StepKind, Time, Verdict};
+use baton_client::view::{Coverage, Firing, RunView, StepKind, Time, Verdict};
 use serde::Serialize;
 
 use crate::failure::Exit;
@@ -18,6 +18,10 @@ pub(crate) struct DrillReport {
     /// How long the recovery took.
     recovery_ms: u64,
     objective_ms: Option<u64>,
+    coverage: Option<Coverage>,
+    /// In a run of a leader drill: for how long no step was granted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gap_ms: Option<u64>,
     steps: Vec<StepTime>,
 }
 
@@ -48,17 +52,23 @@ impl DrillReport {
             started_at: run.started_at,
             recovery_ms: run.recovery.elapsed_ms,
             objective_ms: run.objectives.rto_ms,
+            coverage: run.coverage,
+            gap_ms: run.leader_drill.as_ref().and_then(|drill| drill.gap_ms),
             steps: steps.map(step).collect(),
         }
     }
 
-    /// The exit code is 0 only if the drill checked something and passed.
     pub(crate) fn exit(&self) -> Exit {
-        match self.verdict {
-            Verdict::Passed => Exit::Done,
-            Verdict::Failed => Exit::RunFailed,
-            Verdict::Inconclusive | Verdict::Stopped | Verdict::Running => Exit::Refused,
-        }
+        exit(self.verdict)
+    }
+}
+
+/// The exit code is 0 only if the drill checked something and passed.
+pub(crate) fn exit(verdict: Verdict) -> Exit {
+    match verdict {
+        Verdict::Passed => Exit::Done,
+        Verdict::Failed => Exit::RunFailed,
+        Verdict::Inconclusive | Verdict::Stopped | Verdict::Running => Exit::Refused,
     }
 }
 
@@ -113,6 +123,7 @@ impl Data for DrillList {
                 Some(why) => format!("skipped: {}", printable(why)),
                 None => or_dash(row.last.as_ref().map(|last| last.verdict.word())),
             })
+            .column("COVERAGE", |row| or_dash(row.last.as_ref().and_then(|last| last.coverage)))
             .text()
     }
 

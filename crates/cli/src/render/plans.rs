@@ -14,6 +14,11 @@ impl Data for PlanList {
         Table::of(&self.plans)
             .column("PLAN", |plan| &plan.plan)
             .column("VERSION", |plan| plan.plan_version)
+            .column("PROVEN", |plan| match &plan.proven {
+                _ if plan.is_proven() => "yes".to_owned(),
+                Some(proof) => format!("no (version {} was)", proof.version),
+                None => "no".to_owned(),
+            })
             .column("STEPS", |plan| plan.steps)
             .column("RUNS", |plan| plan.runs)
             .column("OWNER", |plan| or_dash(plan.owner.as_ref()))

@@ -3,8 +3,8 @@
 use baton_api as api;
 
 use super::WRITE_WITHOUT_ID;
-use crate::view::{DrillMark, DrillMarks, DrillTerms};
-use crate::{Client, Error};
+use crate::view::{DrillMark, DrillMarks, DrillTerms, Verdict};
+use crate::{Client, Error, Origin};
 
 impl Client {
     /// Whether the leader can be taken away now by `transfer`, `freeze` or `kill`. A recovery in progress prevents it
@@ -32,6 +32,28 @@ impl Client {
     #[deprecated(note = "use `depose_leader`")]
     pub async fn take_leader_away(&self, from: u64, how: &str, despite_runs: bool) -> Result<(), Error> {
         self.depose_leader(from, how, despite_runs).await
+    }
+
+    /// Keeps the verdict of a leader drill with one of its runs, together with the gap in that run.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] before cluster version 4, and if the run has a verdict; else as for every write.
+    pub async fn record_leader_drill(
+        &self,
+        run: &str,
+        (verdict, reason): (Verdict, &str),
+        gap_ms: Option<u64>,
+        origin: &Origin,
+    ) -> Result<(), Error> {
+        let passed =
+            matches!(verdict, Verdict::Passed | Verdict::Failed).then_some(verdict == Verdict::Passed);
+        let request = api::RecordLeaderDrillRequest {
+            request_id: origin.request_id.clone(),
+            operator: origin.operator.clone(),
+            run: run.to_owned(),
+            result: Some(api::LeaderDrillView { passed, reason: reason.to_owned(), gap_ms }),
+        };
+        self.ask(Some(&origin.request_id), request, rpc!(record_leader_drill)).await.map(drop)
     }
 
     /// The marks that steps of these runs left at the agents, which forget them if `remove` is set.

@@ -31,8 +31,10 @@ views! {
     ListPlansResponse => PlanList { plans, last_backup_at = last_backup_ms, revision }
     PlanSummary => PlanSummary {
         plan = name, plan_version = version, owner, description, steps, runs, registered_at = registered_at_ms,
-        objective_ms = rto_ms, last_run, last_drill,
+        objective_ms = rto_ms, last_run, last_drill;
+        proven: view(wire.proven.filter(|proof| proof.version > 0)),
     }
+    ProofView => Proof { version, run, at = at_ms }
     Practice => LastSuccess { ended_at = ended_at_ms, recovery_ms }
     ListTemplatesResponse => TemplateList { templates, revision }
     TemplateSummary => TemplateSummary {
@@ -47,6 +49,12 @@ views! {
         steps_done, drill, needs_operator, has_question,
     }
     RecoveryView => Recovery { elapsed_ms, since_outage_ms, over, stop }
+    CoverageView => Coverage { steps, executed, stand_ins }
+    LeaderDrillView => LeaderDrill {
+        reason, gap_ms;
+        verdict: wire.passed.map_or(Verdict::Inconclusive, |passed| if passed { Verdict::Passed } else { Verdict::Failed }),
+    }
+    LaterRecoveryView => LaterRecovery { run, question }
     SpreadView => DurationRange { p50_ms, p90_ms }
     ForecastView => Forecast {
         chance_met = met_permille, runs;

@@ -1,7 +1,9 @@
 //! Drills: of the leader, and of plans.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Cancellation, RunKind, RunStatus, RunView, StepStatus, StepView};
@@ -11,6 +13,9 @@ const STEADY_BEFORE: &str = "steady-before";
 const STEADY_DURING: &str = "steady-during";
 const STEADY_AFTER: &str = "steady-after";
 const EXPECT: &str = "expect";
+
+/// The plan that `baton drill leader` registers.
+const LEADER_PLAN: &str = "drill-leader";
 
 /// Whether the leader can be taken away now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,15 +46,57 @@ pub struct DrillMark {
     pub agent: String,
 }
 
-/// How the drill of a plan ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+/// The result of a leader drill, as each of its runs keeps it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct LeaderDrill {
+    /// The verdict of the whole drill.
+    pub verdict: Verdict,
+    /// What the whole drill found.
+    pub reason: String,
+    /// For how long no step of this run was granted; `None` if the leader stayed.
+    pub gap_ms: Option<u64>,
+}
+
+/// How much of its plan a drill executed. Items and the steps of child plans count one by one.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Coverage {
+    /// The steps that do something.
+    pub steps: u32,
+    /// Those of them that succeeded.
+    pub executed: u32,
+    /// The executed steps that did something else than in a real run.
+    pub stand_ins: u32,
+}
+
+/// Such as "2 of 6 steps executed".
+impl fmt::Display for Coverage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} of {} step{} executed",
+            self.executed,
+            self.steps,
+            if self.steps == 1 { "" } else { "s" }
+        )?;
+        match self.stand_ins {
+            0 => Ok(()),
+            1 => write!(f, ", 1 as a stand-in"),
+            count => write!(f, ", {count} as stand-ins"),
+        }
+    }
+}
+
+/// How a drill ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
     /// It succeeded, and its objectives were checked.
     Passed,
     /// A step failed, the system did not stay steady, the expected recovery did not happen, or it took too long.
     Failed,
-    /// Nothing was checked, or the system was not steady before.
+    /// Nothing was executed or checked, a fault was not in place, or the system was not steady before.
     Inconclusive,
     /// A person, a signal or a real run stopped it.
     Stopped,
@@ -77,26 +124,54 @@ impl RunView {
             && [STEADY_BEFORE, STEADY_DURING, STEADY_AFTER].contains(&step.step.as_str())
     }
 
-    /// Judges the run as a drill, and says why where that is not obvious. `duration` writes milliseconds for people.
+    /// Judges the run as a drill. The text says why where that is not obvious, and how many steps were executed.
+    /// `duration` writes milliseconds for people.
     pub fn drill_verdict(&self, duration: impl Fn(u64) -> String) -> (Verdict, String) {
+        if let Some(drill) = &self.leader_drill {
+            let gap = drill.gap_ms.map(|ms| format!("; the gap in this run was {ms} ms"));
+            return (drill.verdict, format!("{}{}", drill.reason, gap.unwrap_or_default()));
+        }
+        match (self.judge(duration), self.coverage) {
+            ((verdict, why), Some(coverage)) if why.is_empty() => (verdict, coverage.to_string()),
+            ((verdict, why), Some(coverage)) => (verdict, format!("{why} ({coverage})")),
+            (judged, None) => judged,
+        }
+    }
+
+    /// Whether it has succeeded. An undo afterwards does not change that.
+    pub fn has_succeeded(&self) -> bool {
+        self.status() == RunStatus::Succeeded || self.was_undone_after_success
+    }
+
+    /// Whether it is a run of a leader drill that has not recorded its verdict. That happens after the last round.
+    pub fn lacks_leader_verdict(&self) -> bool {
+        self.plan == LEADER_PLAN && self.leader_drill.is_none()
+    }
+
+    fn judge(&self, duration: impl Fn(u64) -> String) -> (Verdict, String) {
         let reason = self.reason.clone().unwrap_or_default();
         let expect = self.step(EXPECT).filter(|_| self.kind == RunKind::Drill);
         let is_checked =
             self.objectives.rto_ms.is_some() || self.step(STEADY_AFTER).is_some() || expect.is_some();
         match self.status() {
-            _ if !self.has_ended() => (Verdict::Running, reason),
-            RunStatus::Succeeded => match self.objectives.rto_ms {
-                Some(rto_ms) if self.recovery.elapsed_ms > rto_ms => {
+            _ if self.has_succeeded() => match (self.objectives.rto_ms, &self.missed_fault) {
+                (Some(rto_ms), _) if self.recovery.elapsed_ms > rto_ms => {
                     let took = duration(self.recovery.elapsed_ms);
                     (Verdict::Failed, format!("it took {took}, and the objective is {}", duration(rto_ms)))
                 }
-                _ if is_checked => self.missed_fault.clone().unwrap_or((Verdict::Passed, reason)),
+                (_, Some(flaw)) => flaw.clone(),
+                _ if is_checked && self.exceptions > 0 => (Verdict::Passed, "with exceptions".into()),
+                _ if is_checked => (Verdict::Passed, String::new()),
+                _ if self.lacks_leader_verdict() => {
+                    (Verdict::Inconclusive, "its leader drill has recorded no verdict".into())
+                }
                 _ => {
                     let why =
                         "nothing was checked: give the plan `objectives.rto`, or the drill a steady state";
                     (Verdict::Inconclusive, why.into())
                 }
             },
+            _ if !self.has_ended() => (Verdict::Running, reason),
             // The run is `failed` instead if one of its steps was not undone.
             RunStatus::Undone if self.cancellation == Some(Cancellation::ForExpectedRecovery) => {
                 let run = expect.and_then(|step| step.outputs.get("run")).map_or("", String::as_str);
@@ -109,7 +184,7 @@ impl RunView {
             _ if self.step(STEADY_BEFORE).is_some_and(|step| step.status() == StepStatus::Failed) => {
                 (Verdict::Inconclusive, "the system was not steady before the drill".into())
             }
-            _ => (Verdict::Failed, reason),
+            _ => self.missed_fault.clone().unwrap_or((Verdict::Failed, reason)),
         }
     }
 

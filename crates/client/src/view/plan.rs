@@ -61,6 +61,27 @@ pub struct PlanSummary {
     pub last_run: Option<LastSuccess>,
     /// The last drill that succeeded.
     pub last_drill: Option<LastSuccess>,
+    /// The newest version up to this one that has succeeded, with the child plans as they are now.
+    pub proven: Option<Proof>,
+}
+
+impl PlanSummary {
+    /// Whether this version has succeeded, in a real run or in a drill.
+    pub fn is_proven(&self) -> bool {
+        self.proven.as_ref().is_some_and(|proof| proof.version == self.plan_version)
+    }
+}
+
+/// The last success of a version of a plan.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Proof {
+    /// The version.
+    pub version: u32,
+    /// The run or the drill; `None` if it ended before cluster version 4.
+    pub run: Option<String>,
+    /// When it ended.
+    pub at: Option<Time>,
 }
 
 /// A run that has succeeded.

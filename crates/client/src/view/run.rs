@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
-    Approval, DurationRange, Lock, Mode, Promotion, RunKind, RunStatus, StepKind, StepStatus, StepView, Time,
-    Verdict,
+    Approval, Coverage, DurationRange, LeaderDrill, Lock, Mode, Promotion, RunKind, RunStatus, StepKind,
+    StepStatus, StepView, Time, Verdict,
 };
 
 /// The result of starting a run.
@@ -120,9 +120,21 @@ pub struct RunView {
     /// The copies that it has promoted, and what was lost.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub promotions: Vec<Promotion>,
-    /// The verdict of a drill whose fault ended too early for it to prove anything, and the reason.
+    /// The verdict of a drill that proves nothing, and the reason: its fault was not in place, or it executed no step.
     #[serde(skip)]
     pub missed_fault: Option<(Verdict, String)>,
+    /// It had succeeded when its undo began.
+    #[serde(skip)]
+    pub was_undone_after_success: bool,
+    /// For a drill that has ended: how much of its plan it executed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<Coverage>,
+    /// For a run of a leader drill: the result.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader_drill: Option<LeaderDrill>,
+    /// A recovery since its end, with which its undo or its retry would conflict.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub later_recovery: Option<LaterRecovery>,
     /// Set if the run was canceled, also while it is still stopping or being undone.
     #[serde(skip)]
     pub cancellation: Option<Cancellation>,
@@ -162,6 +174,16 @@ pub struct RunView {
     pub trace_id: Option<String>,
     /// The log index of this state.
     pub revision: u64,
+}
+
+/// A recovery that has run since another run ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct LaterRecovery {
+    /// Its id.
+    pub run: String,
+    /// An undo or a retry of the earlier run is refused unless it names this question.
+    pub question: u64,
 }
 
 /// Why a run was canceled.

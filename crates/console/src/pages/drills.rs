@@ -33,9 +33,10 @@ impl Data {
             tokio::try_join!(client.list_automations("drill", None, true), client.list_runs(&filter, true))?;
         let mut drills = Vec::new();
         for run in runs.runs.iter().filter(|run| run.drill).take(MAX_DRILLS) {
-            // An ended drill is read only once.
+            // A drill is read only once after it has its verdict.
+            let is_final = |known: &RunView| known.has_ended() && !known.lacks_leader_verdict();
             let known = before.and_then(|before| before.drills.iter().find(|known| known.run == run.run));
-            drills.extend(match known.filter(|known| known.ended_at == run.ended_at && known.has_ended()) {
+            drills.extend(match known.filter(|known| known.ended_at == run.ended_at && is_final(known)) {
                 Some(known) => Some(Arc::clone(known)),
                 None => client.get_kept_run(&run.run, true).await?.map(Arc::new),
             });

@@ -339,7 +339,8 @@ fn plan_risks(list: &PlanList) -> impl Iterator<Item = Markup> {
         let record = TrackRecord::of(plan);
         let problem = match record {
             TrackRecord::NeverSucceeded => html! { " has never succeeded, not even as a drill" },
-            TrackRecord::TooSlow(last) => {
+            TrackRecord::Unproven => html! { " is not proven in its version " (plan.plan_version) },
+TrackRecord::TooSlow(last) => {
                 html! { " took " (duration(last.recovery_ms)) " last time, but its objective is " (optional_duration(plan.objective_ms)) }
             }
             TrackRecord::LongAgo(last) => html! { " last succeeded on " (date_time(Some(last.ended_at))) },

@@ -12,6 +12,8 @@ const MAX_AGE_MS: i64 = 90 * 86_400_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum TrackRecord {
     NeverSucceeded,
+    /// It has changed since its last success.
+    Unproven,
     TooSlow(LastSuccess),
     LongAgo(LastSuccess),
     Recent,
@@ -26,6 +28,7 @@ impl TrackRecord {
     pub(super) fn of(plan: &PlanSummary) -> TrackRecord {
         match last_success(plan) {
             None => TrackRecord::NeverSucceeded,
+            Some(_) if !plan.is_proven() => TrackRecord::Unproven,
             Some(last) if plan.objective_ms.is_some_and(|ms| last.recovery_ms > ms) => {
                 TrackRecord::TooSlow(last)
             }
@@ -37,6 +40,7 @@ impl TrackRecord {
     pub(super) fn badge(self) -> Badge {
         match self {
             TrackRecord::NeverSucceeded => Badge::new("bad", "risk", "never succeeded"),
+            TrackRecord::Unproven => Badge::new("you", "risk", "version not proven"),
             TrackRecord::TooSlow(_) => Badge::new("you", "risk", "too slow last time"),
             TrackRecord::LongAgo(_) => Badge::new("you", "risk", "succeeded long ago"),
             TrackRecord::Recent => Badge::new("done", "done", "succeeded recently"),

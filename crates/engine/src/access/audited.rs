@@ -96,6 +96,9 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
             };
             (request, what, agent.clone(), reason.as_str())
         }
+        Command::RecordLeaderDrill { request, run, result } => {
+            (request, "record leader drill", run.clone(), result.reason.as_str())
+        }
         Command::SetRetention { request, keep_ms, reason } => {
             let keep = keep_ms.map_or_else(|| "forever".to_owned(), |ms| format!("{} days", ms / DAY_MS));
             (request, "keep ended runs", keep, reason.as_str())
@@ -110,6 +113,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::Report { .. }
         | Command::AnswerProbe { .. }
         | Command::Evaluate { .. }
+        | Command::CloseGate { .. }
         | Command::Tick
         | Command::BeginEpoch { .. }
         | Command::Recount { .. }

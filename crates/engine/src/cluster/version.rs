@@ -25,6 +25,9 @@ impl State {
         if !before.guards_steps() && self.rules().guards_steps() {
             self.adopt_confirmations();
         }
+        if !before.founds_verdicts() && self.rules().founds_verdicts() {
+            self.adopt_proofs();
+        }
         // New rules can change steps that wait, and members differ in when they would look at those again.
         if self.rules() != before && self.rules().types_causes() {
             self.rebuild_indexes();

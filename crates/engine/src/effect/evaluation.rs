@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use baton_plan::expression::{AnswerFacts, Expression, Facts, StepFacts};
 use baton_plan::plan::{Action, StepIndex};
 use baton_plan::since::Rules;
+use baton_plan::size;
 
 use crate::effect::orders::Evaluation;
 use crate::guard::precedence;
-use crate::log::{RunStatus, Subject};
+use crate::log::{Command, RunStatus, Subject};
 use crate::plans::versions::Plans;
 use crate::regions::isolating;
 use crate::run::scope;
@@ -16,6 +17,9 @@ use crate::run::scope::{RunScope, mode, mode_word, step, version};
 use crate::run::state::Run;
 use crate::run::step::Status;
 use crate::state::State;
+
+/// The longest reason why an expression has no value. It can quote the values.
+const MAX_REASON_BYTES: usize = 8 << 10;
 
 impl State {
     /// All expressions that must be evaluated. Each has its own copy of the facts.
@@ -51,6 +55,21 @@ impl State {
         let read = self.service_names().filter(|name| expression.reads(&["services", name]) == Some(true));
         facts.services = read.filter_map(|name| Some((name.to_owned(), self.service_facts(name)?))).collect();
         Some(Evaluation { run: id.to_owned(), step, subject, expression, facts })
+    }
+}
+
+impl Evaluation {
+    /// Evaluates the expression, and returns the command with its value. Do not call it while a log entry is applied.
+    pub fn answer(self, rules: Rules) -> Command {
+        let Evaluation { run, step, subject, expression, facts } = self;
+        let mut result = expression.evaluate(&facts);
+        if subject == Subject::Gate && result == Ok(false) && rules.explains_gates() {
+            return Command::CloseGate { run, step, findings: expression.explain(&facts) };
+        }
+        if let Err(reason) = &mut result {
+            size::cut(reason, MAX_REASON_BYTES);
+        }
+        Command::Evaluate { run, step, subject, result }
     }
 }
 

@@ -193,7 +193,20 @@ impl State {
         verb: &str,
         question: Option<u64>,
     ) -> Result<(), Rejection> {
-        let Some(ended) = run.ended.filter(|_| self.rules().guards_steps()) else { return Ok(()) };
+        match self.later_recovery(run) {
+            Some((other, number)) if question != Some(number) => Err(Rejection::Refused(format!(
+                "cannot {verb} run `{id}`: {other} has run since it ended, so two sides may be active at once; look at that run, and \
+                 confirm with `baton run {verb} {id} --question {number}`",
+                id = run.id
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// A recovery since the end of this run with which its undo or its retry would conflict, and the number that confirms
+    /// them.
+    pub fn later_recovery(&self, run: &Run) -> Option<(String, u64)> {
+        let ended = run.ended.filter(|_| self.rules().guards_steps())?;
         let own = work_of(run, &self.plans, self.rules(), |_| false);
         let conflicts = |other: &&RunWork| {
             let are_recoveries =
@@ -206,13 +219,8 @@ impl State {
         let moved =
             later_move(run, &self.plans, &self.services, ended.index).map(|last| (&last.run, last.number));
         let recovered = later.filter(conflicts).find(|other| own.is_related(other, |_| false));
-        match moved.or(recovered.map(|other| (&other.run, other.number))) {
-            Some((other, number)) if question != Some(number) => Err(Rejection::Refused(format!(
-                "cannot {verb} run `{id}`: {other} has run since it ended, so two sides may be active at once; look at that run, and \
-                 confirm with `baton run {verb} {id} --question {number}`",
-                id = run.id
-            ))),
-            _ => Ok(()),
-        }
+        moved
+            .or(recovered.map(|other| (&other.run, other.number)))
+            .map(|(other, number)| (other.clone(), number))
     }
 }

@@ -399,6 +399,35 @@ pub enum Command {
         /// The answer.
         active: bool,
     },
+    /// The leader has found that a gate does not hold.
+    CloseGate {
+        /// The run.
+        run: String,
+        /// The step's name.
+        step: String,
+        /// Each comparison that is false, with its values.
+        findings: Vec<String>,
+    },
+    /// The program that led a leader drill reports the result, for one of the drill's runs.
+    RecordLeaderDrill {
+        /// Who asks.
+        request: Request,
+        /// The run.
+        run: String,
+        /// The result.
+        result: LeaderDrill,
+    },
+}
+
+/// The result of a leader drill, as each of its runs keeps it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeaderDrill {
+    /// Whether the whole drill passed; `None` if it was inconclusive.
+    pub passed: Option<bool>,
+    /// What the whole drill found, for people.
+    pub reason: String,
+    /// For how long no step of this run was granted; `None` if the leader stayed.
+    pub gap_ms: Option<u64>,
 }
 
 /// Why an epoch began.

@@ -58,6 +58,7 @@ impl Command {
             | Command::ChangeAccess { request, .. }
             | Command::ConfirmData { request, .. }
             | Command::ChangeAgent { request, .. }
+            | Command::RecordLeaderDrill { request, .. }
             | Command::SetRetention { request, .. } => Some(request),
             _ => None,
         }

@@ -56,6 +56,8 @@ impl Command {
             Command::ChangeAgent { .. } => since::DRAINING,
             Command::SetRetention { .. } => since::RETENTION,
             Command::RecordReadiness { .. } => since::READINESS,
+            Command::CloseGate { .. } => since::EXPLAINED_GATES,
+            Command::RecordLeaderDrill { .. } => since::FOUNDED_VERDICTS,
             Command::Ready { .. } => since::LASTING_STEPS,
             Command::RegisterTemplate { template, .. } if template.ready.0.is_some() => since::READINESS,
             Command::RegisterTemplate { template, .. } if template.work.is_fault() => since::LASTING_STEPS,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use baton_plan::StepTemplate;
 use baton_plan::graph::Graph;
 use baton_plan::plan::{Plan, Step, StepIndex};
-use baton_plan::stored::since_3;
+use baton_plan::stored::{since_3, since_4};
 use serde::{Deserialize, Serialize};
 
 use crate::log::Moment;
@@ -128,6 +128,20 @@ pub struct PlanHistory {
     /// By version: the cluster time at which the last run ended that had used it.
     #[serde(with = "since_3")]
     pub used_ms: BTreeMap<u32, u64>,
+    /// By version: its last success.
+    #[serde(with = "since_4")]
+    pub(super) proofs: BTreeMap<u32, Proof>,
+}
+
+/// A run or a drill in which a version of a plan has succeeded.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Proof {
+    /// The run; `None` if it ended before cluster version 4.
+    pub run: Option<String>,
+    /// When it ended, Unix milliseconds.
+    pub wall_ms: i64,
+    /// The versions of the child plans that it used.
+    pub(super) children: BTreeMap<String, u32>,
 }
 
 /// The assumed longest run. A version without a recorded last use counts as used for this long after it was replaced.
@@ -151,6 +165,7 @@ impl PlanHistory {
             if used_ms.max(replaced_ms) < until_ms && !version.is_deleted() && !is_in_use(version.version) {
                 *version = Arc::new(version.without_content());
                 self.used_ms.remove(&version.version);
+                self.proofs.remove(&version.version);
             }
         }
     }

@@ -94,6 +94,8 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
     let (one, held, over): (_, &[AttemptKey], &[AttemptKey]) = match command {
         Command::Decide { run, .. }
         | Command::Evaluate { run, .. }
+        | Command::CloseGate { run, .. }
+        | Command::RecordLeaderDrill { run, .. }
         | Command::RecordForecast { run, .. }
         | Command::WarnOfMiss { run, .. } => (Some(run), &[], &[]),
         Command::Begin { key, .. }

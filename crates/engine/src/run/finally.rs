@@ -27,6 +27,7 @@ impl State {
         for id in BTreeSet::clone(&self.touched) {
             let Some(run) = self.runs.get(&id).filter(|run| run.ended == Some(at)).cloned() else { continue };
             self.note_outcome(&run, at);
+            self.note_proof(&run, at);
             if self.rules().has_retention() {
                 self.note_use(&run, at);
             }

@@ -60,6 +60,21 @@ pub(crate) fn needs<'a>(
     step(run, plans, index).needs.iter().map(move |need| first + need)
 }
 
+/// The steps of the same plan that need this one. Others need a whole fan-out, never one of its items.
+pub(crate) fn dependents<'a>(
+    run: &Run,
+    plans: &'a Plans,
+    index: StepIndex,
+) -> impl Iterator<Item = StepIndex> + use<'a> {
+    let origin = &run.steps[index].origin;
+    let first = run.frames[origin.frame].first;
+    let direct: &'a [StepIndex] = match origin.item {
+        None => version(run, plans, origin.frame).graph.dependents(origin.definition),
+        Some(_) => &[],
+    };
+    direct.iter().map(move |definition| first + definition)
+}
+
 /// The steps with `lasts` that a step, or the step of its child plan, needs directly. Faults are not among them.
 pub(crate) fn needed_processes<'a>(
     run: &'a Run,
@@ -119,19 +134,21 @@ pub fn is_in_mode(run: &Run, plans: &Plans, index: StepIndex, rules: Rules) -> b
 
 /// The work of a step in its current direction: its undo, its variant, or its ordinary work.
 pub fn work<'a>(run: &Run, plans: &'a Plans, index: StepIndex) -> &'a Work {
-    let step = step(run, plans, index);
-    let state = &run.steps[index];
-    let chosen = match state.status {
-        Status::Waiting => variant(run, plans, index),
-        _ => state.variant,
-    };
-    match (state.direction, &step.undo) {
+    match (run.steps[index].direction, &step(run, plans, index).undo) {
         (Direction::Undo, Some(undo)) => undo,
-        _ => {
-            let variant = step.variants.iter().find(|variant| Some(variant.setting) == chosen);
-            variant.map_or(&step.work, |variant| &variant.work)
-        }
+        _ => forward_work(run, plans, index),
     }
+}
+
+/// What the step does in the forward direction, also while it is being undone.
+pub fn forward_work<'a>(run: &Run, plans: &'a Plans, index: StepIndex) -> &'a Work {
+    let step = step(run, plans, index);
+    let chosen = match run.steps[index].status {
+        Status::Waiting => variant(run, plans, index),
+        _ => run.steps[index].variant,
+    };
+    let variant = step.variants.iter().find(|variant| Some(variant.setting) == chosen);
+    variant.map_or(&step.work, |variant| &variant.work)
 }
 
 /// Whether the run continues if the step fails, according to its variant.

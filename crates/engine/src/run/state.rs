@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::data::state::Promotion;
 use crate::derived::Derived;
 use crate::drills::state::DrillChecks;
-use crate::log::{Event, Mode, Moment, RunStatus, TimelineEntry};
+use crate::log::{Event, LeaderDrill, Mode, Moment, RunStatus, TimelineEntry};
 use crate::plans::kind::PlanKind;
 use crate::run::forecast::{Forecast, Objective};
 use crate::run::index::dirty_steps::DirtySteps;
@@ -216,6 +216,9 @@ pub struct Run {
     /// How much of each step's work the records of services reflect.
     #[serde(with = "since_4")]
     pub(crate) service_progress: BTreeMap<StepIndex, Progress>,
+    /// For a run of a leader drill: the result, once the drill has ended.
+    #[serde(with = "since_4")]
+    pub leader_drill: Option<Box<LeaderDrill>>,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: Derived<DirtySteps>,

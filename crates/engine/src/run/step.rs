@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use baton_plan::plan::{Setting, StepIndex};
-use baton_plan::stored::{since_2, since_3};
+use baton_plan::stored::{since_2, since_3, since_4};
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -302,6 +302,9 @@ pub struct StepState {
     /// Once it is undone, or has nothing to undo, it is done again.
     #[serde(with = "since_2")]
     pub(super) repeat_after_undo: bool,
+    /// If it is a gate that does not hold: the comparisons that are false, with their values.
+    #[serde(with = "since_4")]
+    pub(super) findings: MostlyEmpty<Vec<String>>,
 }
 
 /// From when to when a step was under way.

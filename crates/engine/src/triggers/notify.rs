@@ -8,6 +8,7 @@ use baton_plan::automation::{Kind, Notification, NotificationEvent};
 
 use crate::log::{Event, Moment, Request, RunStatus, SYSTEM_OPERATOR, TimelineEntry};
 use crate::plans::kind::PlanKind;
+use crate::run::scope;
 use crate::run::start::Start;
 use crate::run::state::Run;
 use crate::state::State;
@@ -100,7 +101,16 @@ impl State {
             if needs && !run.people_notified {
                 let reason = self.why(run).unwrap_or_default();
                 let message = about(run, NotificationEvent::NeedsPerson, run.timeline.len() as u64);
-                notices.push(NotificationMessage { reason, ..message });
+                let gate =
+                    run.open.iter().find_map(|index| Some((*index, run.gate_question(&self.plans, *index)?)));
+                notices.push(match gate {
+                    None => NotificationMessage { reason, ..message },
+                    Some((index, question)) => NotificationMessage {
+                        step: scope::name(run, &self.plans, index),
+                        reason: format!("{question} ({reason})"),
+                        ..message
+                    },
+                });
             }
             if let Some(run) = self.runs.get_mut(&id).filter(|run| run.people_notified != needs) {
                 Arc::make_mut(run).people_notified = needs;

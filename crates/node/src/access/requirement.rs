@@ -229,7 +229,7 @@ mod tests {
         (
             Requirement::RoleForAll("operator"),
             true,
-            "DeclareLost RestoreRegion SwitchAutomation TransferLeader ConfirmData ChangeAgent TakeLeaderAway",
+            "DeclareLost RestoreRegion SwitchAutomation TransferLeader ConfirmData ChangeAgent TakeLeaderAway RecordLeaderDrill",
         ),
         (Requirement::Role("author"), true, "RegisterPlan RegisterAutomation ChangeAutomation"),
         (Requirement::RoleForAll("author"), true, "SetCapacity"),

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_engine::command::Subject;
-use baton_engine::{Command, Evaluation};
-use baton_plan::expression::{Expression, Facts};
+use baton_engine::{Command, Evaluation, State};
+
 use baton_plan::plan::StepIndex;
-use baton_plan::size;
+use baton_plan::since::Rules;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 
@@ -20,8 +20,6 @@ use crate::leader::term::LeaderTerm;
 const MAX_EVALUATING: usize = 4;
 /// How many wait for measurements of datasets at once, each with such a copy.
 const MAX_MEASURING: usize = 16;
-/// The longest reason why an expression has no value. It can quote the values.
-const MAX_REASON_BYTES: usize = 8 << 10;
 
 /// Identifies an expression: its run, its step and its purpose.
 type Question = (String, StepIndex, Subject);
@@ -82,33 +80,31 @@ async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &
         copies::add_facts(term, named, &mut evaluation.facts).await;
         turn = take_turn().await.ok()?;
     }
-    let Evaluation { run, step, subject, expression, facts } = evaluation;
-    let result = run_blocking(move || evaluate_with_deadline(expression, facts, turn)).await;
-    let mut result = result.unwrap_or_else(|_| Err("its evaluation was interrupted".into()));
-    if let Err(reason) = &mut result {
-        size::cut(reason, MAX_REASON_BYTES);
-    }
-    term.propose_until_known(Command::Evaluate { run, step, subject, result }).await;
+    let (run, step, subject) = (run.clone(), evaluation.step.clone(), *subject);
+    let rules = term.cluster.read(State::rules);
+    let answer = run_blocking(move || evaluate_with_deadline(evaluation, rules, turn)).await;
+    let answer = answer.unwrap_or_else(|_| Err("its evaluation was interrupted".into()));
+    let command = answer.unwrap_or_else(|why| Command::Evaluate { run, step, subject, result: Err(why) });
+    term.propose_until_known(command).await;
     Some(())
 }
 
 /// Evaluates with a deadline, so that an expression cannot hold up its step. The turn lasts as long as the thread.
 fn evaluate_with_deadline(
-    expression: Expression,
-    facts: Facts,
+    evaluation: Evaluation,
+    rules: Rules,
     turn: OwnedSemaphorePermit,
-) -> Result<bool, String> {
+) -> Result<Command, String> {
     if !has_threads() {
-        return expression.evaluate(&facts);
+        return Ok(evaluation.answer(rules));
     }
     let (answer, answered) = std::sync::mpsc::channel();
     let evaluate = move || {
         // Nobody receives the answer after the deadline.
-        let _ = answer.send(expression.evaluate(&facts));
-        drop((facts, turn));
+        let _ = answer.send(evaluation.answer(rules));
+        drop(turn);
     };
     let spawned = std::thread::Builder::new().name("condition".into()).spawn(evaluate);
     spawned.map_err(|error| format!("no thread could be started for it: {error}"))?;
-    let waited = answered.recv_timeout(Duration::from_secs(2));
-    waited.unwrap_or_else(|_| Err("it took longer than 2 s".into()))
+    answered.recv_timeout(Duration::from_secs(2)).map_err(|_| "it took longer than 2 s".into())
 }

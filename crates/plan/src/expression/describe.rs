@@ -1,10 +1,11 @@
 //! Puts a condition into words, for people who follow a plan by hand. Parts that the facts decide are left out.
 
-use cel::common::ast::{CallExpr, Expr};
+use cel::common::ast::Expr;
 use cel::{Context, IdedExpr, Value};
 
 use super::facts::Facts;
-use super::names::{SILENT, path};
+use super::names::path;
+use super::terms::{Terms, comparison, format_value};
 
 /// What a condition means, given some of its values.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,27 +18,13 @@ pub enum Description {
     Unavailable,
 }
 
-/// Each comparison with its words, and with those of its opposite.
-const COMPARISONS: [(&str, [&str; 2]); 10] = [
-    ("_==_", ["is", "is not"]),
-    ("_!=_", ["is not", "is"]),
-    ("_<_", ["is less than", "is at least"]),
-    ("_<=_", ["is at most", "is more than"]),
-    ("_>_", ["is more than", "is at most"]),
-    ("_>=_", ["is at least", "is less than"]),
-    ("@in", ["is among", "is not among"]),
-    ("contains", ["contains", "does not contain"]),
-    ("startsWith", ["starts with", "does not start with"]),
-    ("endsWith", ["ends with", "does not end with"]),
-];
-
 pub(super) fn describe(condition: &IdedExpr, facts: &Facts) -> Description {
     if tests_presence(&condition.expr) {
         return Description::Unavailable;
     }
     let mut context = Context::default();
     match facts.bind(&mut context).and_then(|()| super::memory::check(condition, &context)) {
-        Ok(()) => Describer { context: &context }.clause(condition, false).0,
+        Ok(()) => Terms { context: &context }.clause(condition, false).0,
         Err(_) => Description::Unavailable,
     }
 }
@@ -45,11 +32,7 @@ pub(super) fn describe(condition: &IdedExpr, facts: &Facts) -> Description {
 /// A description, and its outermost conjunction if it has one.
 type Part = (Description, Option<&'static str>);
 
-struct Describer<'a, 'p, 'v> {
-    context: &'a Context<'p, 'v>,
-}
-
-impl Describer<'_, '_, '_> {
+impl Terms<'_, '_, '_> {
     fn clause(&self, part: &IdedExpr, negated: bool) -> Part {
         if let Expr::Call(call) = &part.expr {
             match (call.func_name.as_str(), call.args.as_slice()) {
@@ -71,52 +54,20 @@ impl Describer<'_, '_, '_> {
     }
 
     fn test(&self, part: &IdedExpr, negated: bool) -> Option<String> {
-        match &part.expr {
-            Expr::Select(select) if select.test => match path(&part.expr, &[])?[..] {
-                ["steps", step, "outputs", key] => {
-                    Some(format!("step {step} printed {} value of {key}", if negated { "no" } else { "a" }))
-                }
-                _ => None,
-            },
-            Expr::Call(call) if call.func_name != "_[_]" => {
-                let (_, verbs) = COMPARISONS.iter().find(|(name, _)| *name == call.func_name)?;
-                let [left, right] = operands(call)?;
-                Some(format!("{} {} {}", self.term(left)?, verbs[usize::from(negated)], self.term(right)?))
-            }
-            _ => Some(format!("{} is {}", self.term(part)?, !negated)),
-        }
+        let Some((left, verb, right)) = comparison(part, negated) else { return self.flag(part, !negated) };
+        Some(format!("{} {verb} {}", self.term(left, right)?, self.term(right, left)?))
     }
 
-    fn term(&self, part: &IdedExpr) -> Option<String> {
-        let path = path(&part.expr, &[]).unwrap_or_default();
-        if let Ok(value) = self.context.resolve(part) {
-            let value = format_value(&value)?;
-            return Some(match path[..] {
-                ["objectives", name] => format!("{value} (the {} in seconds)", name.to_uppercase()),
-                _ => value,
-            });
-        }
-        Some(match (&path[..], &part.expr) {
-            (_, Expr::Select(select)) if select.test => return None,
-            (["steps", step, "status"], _) => format!("the status of step {step}"),
-            (["steps", step, "outputs", key], _) => format!("the value of {key} that step {step} printed"),
-            (["data", name, region, field], _) => format!("{field} of the copy of {name} in {region}"),
-            (["params", name], _) => format!("the parameter {name}"),
-            (["run", SILENT], _) => "the regions that do not answer".to_owned(),
-            (["run", "status"], _) => "the result of the steps above".to_owned(),
-            (_, Expr::Ident(name)) => match name.as_str() {
-                "exit_code" => "the exit code",
-                "stdout" => "the output",
-                "stderr" => "the error output",
-                "item" => "the item",
-                _ => return None,
-            }
-            .to_owned(),
-            (_, Expr::Call(call)) => match (call.func_name.as_str(), call.args.as_slice()) {
-                ("int" | "uint" | "double" | "string", [inner]) => self.term(inner)?,
-                _ => return None,
-            },
-            _ => return None,
+    /// One side of a comparison: its value if that is known, otherwise its name.
+    fn term(&self, part: &IdedExpr, other: &IdedExpr) -> Option<String> {
+        let Some(value) = self.value(part) else { return self.name(part) };
+        let duration = self.is_of_copy(other).then(|| self.duration(part, 1.0)).flatten();
+        Some(match (duration, self.objective(part)) {
+            (Some(duration), Some((name, 1.0))) => format!("{duration} (the {name})"),
+            (Some(duration), _) => duration,
+            (None, Some((name, 1.0))) => format!("{} (the {name} in milliseconds)", format_value(&value)?),
+            (None, Some((name, _))) => format!("{} (the {name} in seconds)", format_value(&value)?),
+            (None, None) => format_value(&value)?,
         })
     }
 }
@@ -155,26 +106,6 @@ fn join(parts: [Part; 2], is_or: bool) -> Part {
     }
 }
 
-/// The two sides of an operator, or the target and the argument of a method.
-fn operands(call: &CallExpr) -> Option<[&IdedExpr; 2]> {
-    call.target.as_deref().into_iter().chain(&call.args).collect::<Vec<_>>().try_into().ok()
-}
-
-fn format_value(value: &Value) -> Option<String> {
-    Some(match value {
-        Value::Int(number) => number.to_string(),
-        Value::UInt(number) => number.to_string(),
-        Value::Float(number) => number.to_string(),
-        Value::Bool(value) => value.to_string(),
-        Value::String(text) if text.is_empty() => "empty".to_owned(),
-        Value::String(text) => format!("{text:?}"),
-        Value::List(items) => {
-            format!("[{}]", items.iter().map(format_value).collect::<Option<Vec<_>>>()?.join(", "))
-        }
-        _ => return None,
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -200,6 +131,10 @@ mod tests {
             ("params.to == 'west' && steps.a.status != 'failed'", "the status of step a is not \"failed\""),
             ("params.to in run.silent", "\"west\" is among the regions that do not answer"),
             ("!has(steps.a.outputs.k)", "step a printed no value of k"),
+            (
+                "data.orders[params.to].loss_ms <= objectives.rpo * 1000.0 && data.orders[params.to].ready",
+                "what west would lose of orders is at most 30s (the RPO) and the copy of orders in west can take over",
+            ),
             ("!params['dry-run']", "the parameter dry-run is false"),
             (
                 "!(exit_code > 1 || stdout.contains('no') && item != params.to)",

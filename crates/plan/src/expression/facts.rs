@@ -32,7 +32,7 @@ pub struct Facts {
 }
 
 /// What a condition reads for an unknown duration. It exceeds every limit, so a gate waits for a person.
-const UNKNOWN_MS: i64 = 1 << 53;
+pub(super) const UNKNOWN_MS: i64 = 1 << 53;
 
 /// The values of a copy that a condition can use. `None` means unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::action::Action;
 use super::command::{Command, Probe};
 use crate::expression::Expression;
-use crate::native::Kind;
+use crate::native::{FieldValue, Kind};
 use crate::reference::Template;
 
 /// The default timeout of an attempt, in milliseconds.
@@ -58,6 +58,21 @@ impl Work {
     /// Whether it injects a fault.
     pub fn is_fault(&self) -> bool {
         matches!(&self.action, Action::Command(Command::Native(native)) if native.kind == Kind::Fault)
+    }
+
+    /// Whether it is a fault that kills a process. Its effect does not end with its step.
+    pub fn is_kill(&self) -> bool {
+        let Action::Command(Command::Native(native)) = &self.action else { return false };
+        let is_kill =
+            |kind: &FieldValue| matches!(kind, FieldValue::Text(text) if text.as_literal() == Some("kill"));
+        self.is_fault() && native.get("kind").is_some_and(is_kill)
+    }
+
+    /// Whether it can notice what a fault does: it runs a command, or asks a person.
+    pub fn is_check(&self) -> bool {
+        use Action::{Approval, Command, Manual, WaitStable, WaitUntil};
+        matches!(self.action, Command(_) | WaitUntil { .. } | WaitStable { .. } | Approval(_) | Manual(_))
+            && !self.is_fault()
     }
 
     /// All commands: that of the action or the question of a wait, and that of the probe.

@@ -7,6 +7,7 @@ use crate::arguments::operator::Person;
 use crate::commands::flags::QueryArgs;
 use crate::commands::shutdown_signal;
 use crate::drills::leader::{Drill, DrillOptions, How};
+use crate::drills::verdict;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Format};
 
@@ -46,5 +47,5 @@ pub(super) async fn run(arguments: LeaderArgs) -> Result<Exit, Failure> {
     }
     let report = drill.into_report().await?;
     output::print(&report, query.output)?;
-    Ok(report.exit())
+    Ok(verdict::exit(report.verdict))
 }

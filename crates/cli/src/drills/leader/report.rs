@@ -3,23 +3,14 @@
 use std::fmt::{self, Write};
 use std::time::Duration;
 
+use baton_client::view::Verdict;
 use owo_colors::OwoColorize;
 use serde::{Serialize, Serializer};
 
 use super::effects::EffectCounts;
-use crate::failure::Exit;
+
 use crate::output::Data;
 use crate::render::{Table, printable};
-
-/// What the drill has shown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Verdict {
-    Passed,
-    Failed,
-    /// No fault was found, but not all rounds were completed.
-    Inconclusive,
-}
 
 /// A coordinator in a round. It is serialized as its id.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,6 +22,8 @@ pub(super) struct Coordinator {
 /// One change of leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct Round {
+    #[serde(skip)]
+    pub(super) run: String,
     pub(super) how: &'static str,
     pub(super) from: Coordinator,
     pub(super) to: Coordinator,
@@ -93,12 +86,19 @@ impl Report {
         Report { verdict, rounds, gap_ms, steps, repeated, lost, in_doubt, notes }
     }
 
-    pub(crate) fn exit(&self) -> Exit {
-        match self.verdict {
-            Verdict::Passed => Exit::Done,
-            Verdict::Failed => Exit::RunFailed,
-            Verdict::Inconclusive => Exit::Refused,
-        }
+    /// For how long no step of this run was granted.
+    pub(super) fn gap_ms(&self, run: &str) -> Option<u64> {
+        self.rounds.iter().find(|round| round.run == run).map(|round| round.gap_ms)
+    }
+
+    /// The findings, one per line.
+    pub(super) fn findings(&self) -> Vec<String> {
+        let Report { steps, repeated, lost, in_doubt, gap_ms, .. } = self;
+        let gaps = gap_ms.median.zip(gap_ms.max);
+        let gaps = gaps
+            .map(|(median, max)| format!("no step was granted for {median} ms (median), {max} ms at most"));
+        let counts = format!("{steps} steps: {repeated} repeated, {lost} lost, {in_doubt} in doubt");
+        gaps.into_iter().chain([counts]).chain(self.notes.iter().cloned()).collect()
     }
 }
 
@@ -115,27 +115,18 @@ impl Data for Report {
                 .column("GAP", |(_, round)| format!("{} ms", round.gap_ms));
             page = table.text() + "\n";
         }
-        if let Gaps { median: Some(median), max: Some(max) } = self.gap_ms {
-            let _ = writeln!(page, "no step was granted for {median} ms (median), {max} ms at most");
-        }
-        let Report { steps, repeated, lost, in_doubt, .. } = self;
-        let _ = writeln!(page, "{steps} steps: {repeated} repeated, {lost} lost, {in_doubt} in doubt");
-        self.notes.iter().for_each(|note| _ = writeln!(page, "{}", printable(note)));
+        self.findings().iter().for_each(|finding| _ = writeln!(page, "{}", printable(finding)));
+        let word = self.verdict.word();
         let _ = match self.verdict {
-            Verdict::Passed => writeln!(page, "{}", "passed".green()),
-            Verdict::Failed => writeln!(page, "{}", "failed".red().bold()),
-            Verdict::Inconclusive => writeln!(page, "{}", "inconclusive".yellow()),
+            Verdict::Passed => writeln!(page, "{}", word.green()),
+            Verdict::Failed => writeln!(page, "{}", word.red().bold()),
+            _ => writeln!(page, "{}", word.yellow()),
         };
         page
     }
 
     fn names(&self) -> Vec<String> {
-        let verdict = match self.verdict {
-            Verdict::Passed => "passed",
-            Verdict::Failed => "failed",
-            Verdict::Inconclusive => "inconclusive",
-        };
-        vec![verdict.to_owned()]
+        vec![self.verdict.word().to_owned()]
     }
 }
 
@@ -153,7 +144,7 @@ impl Serialize for Coordinator {
 
 impl fmt::Display for Round {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Round { how: _, from, to, gap_ms } = self;
+        let Round { from, to, gap_ms, .. } = self;
         write!(f, "coordinator {to} took over from {from}; no step was granted for {gap_ms} ms")
     }
 }

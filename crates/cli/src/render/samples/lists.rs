@@ -34,6 +34,7 @@ pub(crate) fn plans() -> PlanList {
         objective_ms: None,
         last_run: None,
         last_drill: None,
+        proven: None,
     };
     let bare =
         PlanSummary { plan: "bare".into(), plan_version: 1, owner: None, description: None, ..plan.clone() };

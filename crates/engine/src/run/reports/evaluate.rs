@@ -15,6 +15,7 @@ impl State {
         step: &str,
         subject: Subject,
         result: &Result<bool, String>,
+        findings: &[String],
     ) -> Reply {
         let run = self.run(id)?;
         let index = self.find_step(run, step)?;
@@ -39,7 +40,10 @@ impl State {
             match (subject, result) {
                 (Subject::Success(_), _) => transition.apply_success_value(index, result),
                 (Subject::When, Ok(value)) => transition.state(index).when = Some(*value),
-                (Subject::Gate, Ok(value)) => transition.state(index).gate = Some(*value),
+                (Subject::Gate, Ok(value)) => {
+                    let state = transition.state(index);
+                    (state.gate, state.findings) = (Some(*value), findings.to_vec().into());
+                }
                 (_, Err(why)) => {
                     transition.fail(index, format!("its condition could not be evaluated: {why}"))
                 }

@@ -2,16 +2,41 @@
 
 use baton_plan::plan::{Action, Approval, Gate, StepIndex, TimeoutAnswer};
 use baton_plan::reference::Template;
+use baton_plan::size;
 
 use crate::access::name_matching::is_same_person;
 use crate::legacy::Recorded;
 use crate::log::{Event, Request};
+use crate::plans::versions::Plans;
 use crate::run::rare::MostlyEmpty;
 use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
-use crate::run::scope::RunScope;
+use crate::run::scope::{self, RunScope};
+use crate::run::state::Run;
 use crate::run::step::{Signoff, Status};
+
+/// A question has only the start of a longer description.
+const MAX_DESCRIPTION_BYTES: usize = 1 << 10;
+
+impl Run {
+    /// What a gate asks that does not hold: its description, and what is false. `None` if that was not recorded.
+    pub fn gate_question(&self, plans: &Plans, index: StepIndex) -> Option<String> {
+        let state = &self.steps[index];
+        if state.gate != Some(false) || state.findings.is_empty() {
+            return None;
+        }
+        let findings = state.findings.join(", and ");
+        let description = scope::step(self, plans, index).description.as_deref().unwrap_or_default();
+        let mut description = Vec::from_iter(description.split_whitespace()).join(" ");
+        if description.is_empty() {
+            return Some(format!("the gate does not hold: {findings}"));
+        }
+        size::cut(&mut description, MAX_DESCRIPTION_BYTES);
+        let stop = if description.ends_with(['.', '?', '!', '…']) { "" } else { "." };
+        Some(format!("{description}{stop} The gate does not hold: {findings}"))
+    }
+}
 
 impl Transition<'_> {
     /// Asks people. The question ends after the timeout, if there is one.
@@ -58,8 +83,10 @@ impl Transition<'_> {
             None => return Err(Blocker::Condition),
             Some(true) => self.succeed(index, None),
             Some(false) => {
-                let why = format!("the gate does not hold: {}", gate.expression.source());
-                self.await_people(index, why, gate.timeout_ms);
+                let question = self.run.gate_question(self.plans, index);
+                let question = question
+                    .unwrap_or_else(|| format!("the gate does not hold: {}", gate.expression.source()));
+                self.await_people(index, question, gate.timeout_ms);
             }
         }
         Ok(())

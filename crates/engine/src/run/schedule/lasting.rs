@@ -83,7 +83,10 @@ impl Transition<'_> {
         let Some(attempt) = state.current() else { return false };
         let is_ready = attempt.is_ready();
         let is_stopping = attempt.stopping;
-        let reason = if is_stopping {
+        // A fault that did not end as it was told to may have been gone long before.
+        let has_died =
+            self.rules.founds_verdicts() && self.work(index).is_fault() && outcome != Outcome::Succeeded;
+        let reason = if is_stopping && (attempt.is_aborted || !has_died) {
             state.reason_text()
         } else {
             Some(ending.reason.clone()).filter(|reason| !reason.is_empty())
@@ -94,7 +97,7 @@ impl Transition<'_> {
         } else if is_stopping && !self.is_going_forward(index) && !self.has_served(index) {
             // If the run is continued, the step starts again for those that still need it.
             self.cancel_step(index);
-        } else if outcome == Outcome::Succeeded || is_ready && is_stopping {
+        } else if outcome == Outcome::Succeeded || is_ready && is_stopping && !has_died {
             // Other steps may have read the outputs that were there when it became ready.
             let mut outputs = ending.outputs.clone();
             if is_ready {

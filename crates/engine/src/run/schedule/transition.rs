@@ -260,16 +260,9 @@ impl<'a> Transition<'a> {
         }
     }
 
-    /// The steps of the same plan that need this one. Others need a whole fan-out, never one of its items.
+    /// The steps of the same plan that need this one.
     pub(crate) fn dependents(&self, index: StepIndex) -> impl Iterator<Item = StepIndex> + use<'a> {
-        let origin = &self.run.steps[index].origin;
-        let first = self.run.frames[origin.frame].first;
-        let graph = &self.version(origin.frame).graph;
-        let direct: &'a [StepIndex] = match origin.item {
-            None => graph.dependents(origin.definition),
-            Some(_) => &[],
-        };
-        direct.iter().map(move |definition| first + definition)
+        scope::dependents(self.run, self.plans, index)
     }
 
     /// Marks a step as done, which includes skipped and failed optional ones. Steps that need it may become runnable.

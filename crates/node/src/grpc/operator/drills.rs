@@ -7,9 +7,11 @@ use baton_api::{
     self as api, DrillMarksRequest, DrillTermsRequest, TakeLeaderAwayRequest, TakeLeaderAwayResponse,
     TransferLeaderRequest,
 };
+use baton_engine::command::{Command, LeaderDrill};
+use baton_plan::since;
 use tonic::Status;
 
-use super::{Handled, OperatorService};
+use super::{Handled, OperatorService, without_roles};
 use crate::drill::terms::DrillFault;
 use crate::drill::{fault, marks};
 
@@ -59,6 +61,19 @@ impl OperatorService {
             DrillFault::Kill => inject_after_response(|| fault::kill()),
         }
         Ok(TakeLeaderAwayResponse {})
+    }
+
+    pub(super) async fn handle_record_leader_drill(
+        &self,
+        request: api::RecordLeaderDrillRequest,
+    ) -> Handled<api::RecordLeaderDrillResponse> {
+        let refusal = "verdicts of leader drills are kept from cluster version 4 on: run `baton cluster upgrade finalize`";
+        self.require_version(since::FOUNDED_VERDICTS, refusal)?;
+        let api::RecordLeaderDrillRequest { request_id, operator, run, result } = request;
+        let api::LeaderDrillView { passed, reason, gap_ms } = result.unwrap_or_default();
+        let (request, result) = (without_roles(request_id, operator), LeaderDrill { passed, reason, gap_ms });
+        self.commit(Command::RecordLeaderDrill { request, run, result }).await?;
+        Ok(api::RecordLeaderDrillResponse {})
     }
 
     pub(super) async fn handle_get_drill_marks(

@@ -82,11 +82,9 @@ impl OperatorService {
         let revision = self.revision(request.stale).await?;
         self.cluster.read(|state| {
             let plans = state.plans.iter().filter(|(name, _)| !PlanKind::of(name).is_internal());
-            let readiness = &state.readiness;
-            let newest = plans.filter_map(|(name, history)| {
-                Some(view::plan(history, history.version(None)?, readiness.plans.get(name)))
-            });
-            let last_backup_ms = readiness.backup_wall_ms;
+            let newest =
+                plans.filter_map(|(_, history)| Some(view::plan(state, history, history.version(None)?)));
+            let last_backup_ms = state.readiness.backup_wall_ms;
             Ok(ListPlansResponse { plans: newest.collect(), revision, last_backup_ms })
         })
     }
@@ -108,7 +106,7 @@ impl OperatorService {
             let checked = serde_json::to_string(&found.plan).map_err(|error| {
                 Status::internal(format!("plan `{name}` cannot be written as JSON: {error}"))
             })?;
-            let plan = Some(view::plan(history, found, state.readiness.plans.get(&name)));
+            let plan = Some(view::plan(state, history, found));
             Ok(GetPlanResponse { plan, source: found.source.clone(), revision, checked })
  })
     }

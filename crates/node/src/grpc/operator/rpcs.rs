@@ -154,6 +154,8 @@ rpcs! {
         Changes, RoleForAll("operator"), handle_take_leader_away;
     get_drill_marks(DrillMarksRequest) -> DrillMarks:
         Reads, Role("viewer"), handle_get_drill_marks;
+    record_leader_drill(RecordLeaderDrillRequest) -> RecordLeaderDrillResponse:
+        Changes, RoleForAll("operator"), handle_record_leader_drill, claims(operator);
 
     change_access(ChangeAccessRequest) -> ChangeAccessResponse:
         Changes, RoleForAll("admin"), handle_change_access, claims(operator);

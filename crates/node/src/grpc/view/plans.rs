@@ -1,18 +1,21 @@
 //! Summaries of plans and step templates, without their source text.
 
 use baton_api as api;
+use baton_engine::State;
 use baton_engine::plans::{PlanHistory, PlanVersion};
-use baton_engine::readiness::{PlanSuccesses, Success};
+use baton_engine::readiness::Success;
 
 use crate::grpc::catalogue::CatalogueEntry;
 
 /// One version of a plan, and when it was last practised.
-pub(crate) fn plan(
-    history: &PlanHistory,
-    version: &PlanVersion,
-    practice: Option<&PlanSuccesses>,
-) -> api::PlanSummary {
+pub(crate) fn plan(state: &State, history: &PlanHistory, version: &PlanVersion) -> api::PlanSummary {
     let plan = &version.plan;
+    let practice = state.readiness.plans.get(&plan.name);
+    let proof = state.proof(&plan.name, version.version).map(|(version, proof)| api::ProofView {
+        version,
+        run: proof.run.unwrap_or_default(),
+        at_ms: proof.wall_ms,
+    });
     let success =
         |success: Success| api::Practice { ended_at_ms: success.wall_ms, recovery_ms: success.recovery_ms };
     api::PlanSummary {
@@ -26,6 +29,7 @@ pub(crate) fn plan(
         rto_ms: plan.recovery.rto_ms().unwrap_or(0),
         last_run: practice.and_then(|practice| practice.run).map(success),
         last_drill: practice.and_then(|practice| practice.drill).map(success),
+        proven: Some(proof.unwrap_or_default()),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Views of a run and its timeline.
 
 use baton_api as api;
+use baton_engine::command::LeaderDrill;
 use baton_engine::event::{Event, TimelineEntry};
 use baton_engine::forecast::{DurationRange, Forecast};
 use baton_engine::locks::Owner;
@@ -93,6 +94,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
     let steps = &version.plan.steps;
     let first = critical.first().filter(|_| steps.iter().any(|step| step.estimate_ms.is_some()));
     let cancel = run.timeline.iter().rfind(|entry| matches!(entry.event, Event::RunCanceling { .. }));
+    let has_succeeded = run.has_succeeded();
     api::RunView {
         summary: Some(summary(state, run)),
         kind: run.kind().word().into(),
@@ -104,8 +106,25 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
         alarms: alarms(run),
         promotions: run.promotions.iter().map(datasets::promotion).collect(),
         missed_fault: state
-            .missed_fault(run)
-            .map(|missed| api::MissedFaultView { stopped: missed.is_stopped, reason: missed.reason }),
+            .flaw(run)
+            .map(|flaw| api::MissedFaultView { stopped: flaw.is_stopped, reason: flaw.reason }),
+        has_succeeded,
+        coverage: (run.drill && (has_succeeded || run.status.has_ended())).then(|| {
+            let coverage = run.coverage(&state.plans);
+            api::CoverageView {
+                steps: coverage.steps,
+                executed: coverage.executed,
+                stand_ins: coverage.stand_ins,
+            }
+        }),
+        leader_drill: run
+            .leader_drill
+            .as_deref()
+            .cloned()
+            .map(|LeaderDrill { passed, reason, gap_ms }| api::LeaderDrillView { passed, reason, gap_ms }),
+        later_recovery: state
+            .later_recovery(run)
+            .map(|(run, question)| api::LaterRecoveryView { run, question }),
         params: run.frames[0].params.clone(),
         elapsed_ms: run.elapsed_ms(now_ms),
         rto_ms: run.objective_ms(&state.plans).unwrap_or(0),

@@ -7,10 +7,10 @@ use baton_engine::choices::Prompt;
 use baton_engine::locks::Owner;
 use baton_engine::regions::region;
 use baton_engine::run::Run;
-use baton_engine::scope::{self, RunScope};
+use baton_engine::scope::{self, RunScope, forward_work};
 use baton_engine::step::{Attempt, Outcome, Status};
 use baton_engine::{State, plans::Plans};
-use baton_plan::plan::{Action, Step, StepIndex, Work};
+use baton_plan::plan::{Action, Step, StepIndex};
 use baton_plan::reference::Template;
 use baton_plan::size::MAX_STEP_BYTES;
 
@@ -135,17 +135,6 @@ fn overdue_hint(state: &State, run: &Run, index: StepIndex, now_ms: u64) -> Opti
     })
 }
 
-/// What the step does in the forward direction, also while it is being undone.
-fn forward_work<'a>(run: &Run, plans: &'a Plans, index: StepIndex) -> &'a Work {
-    let described = scope::step(run, plans, index);
-    let chosen = match run.steps[index].status {
-        Status::Waiting => scope::variant(run, plans, index),
-        _ => run.steps[index].variant,
-    };
-    let variant = described.variants.iter().find(|variant| Some(variant.setting) == chosen);
-    variant.map_or(&described.work, |variant| &variant.work)
-}
-
 /// The steps of the same plan that must be done first. Items of a fan-out have none, because they begin with the whole
 /// fan-out.
 fn needs(run: &Run, plans: &Plans, index: StepIndex) -> Vec<String> {
@@ -198,9 +187,12 @@ pub(crate) fn approval(state: &State, run: &Run, index: StepIndex, now_ms: u64) 
             (text(&asked.message), asked.approvers, asked.roles.clone(), asked.two_person)
         }
         Action::Manual(manual) => (text(&manual.instructions), 1, manual.roles.clone(), false),
-        Action::Gate(gate) if seen.gate == Some(false) => {
-            (gate.expression.source().to_owned(), 1, Vec::new(), false)
-        }
+        Action::Gate(gate) if seen.gate == Some(false) => (
+            run.gate_question(&state.plans, index).unwrap_or_else(|| gate.expression.source().to_owned()),
+            1,
+            Vec::new(),
+            false,
+        ),
         _ => return None,
     };
     let deadline_ms = seen.deadline_ms.filter(|_| seen.status == Status::AwaitingApproval);
