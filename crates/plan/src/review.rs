@@ -145,6 +145,7 @@ fn review_recovery(reviewer: &mut Reviewer<'_>) {
     completeness::review(reviewer);
     shape::review_regions(reviewer);
     shape::review_resources(reviewer);
+    shape::review_faults(reviewer);
     joins::review(reviewer);
 }
 

@@ -30,7 +30,7 @@ const SERVICE_LABEL: &str = "service";
 /// Subcommands of `baton report`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Show each plan's objective, its recovery times, its last run and drill, and what was never practised
+    /// Show each plan's objectives, its recovery times and losses, its last run and drill, and what was never practised
     ///
     /// Plans that have never succeeded come first, because nothing shows that they work. Below the table, the report
     /// lists steps that no run or drill has ever executed, steps that are getting slower, and, with --inventory,
@@ -57,8 +57,8 @@ pub(crate) struct ObjectivesArgs {
     /// Print a status page instead, which shows whether each objective is met
     #[arg(long = "format", value_name = "FORMAT", value_enum, conflicts_with = "inventory")]
     page: Option<Page>,
-    /// Exit with 3 unless each plan with an objective met it in its latest run or drill, and each service of
-    /// --inventory has a plan
+    /// Exit with 3 unless each plan with objectives has succeeded in its newest version and met them in its latest run
+    /// or drill, and each service of --inventory has a plan
     #[arg(long)]
     strict: bool,
     #[command(flatten)]
@@ -108,7 +108,9 @@ async fn objectives(arguments: ObjectivesArgs) -> Result<Exit, Failure> {
     for summary in client.list_plans(false).await?.plans {
         let plan = executable_plan(&client.get_plan(&summary.plan, None, false).await?)?;
         covered.extend(covered_services(&plan));
-        plans.push(line(&client, &plan, since).await?);
+        let mut line = line(&client, &plan, since).await?;
+        line.practice.unproven_version = (!summary.is_proven()).then_some(summary.plan_version);
+        plans.push(line);
     }
     plans.sort_by_key(|line| (line.practice.median_ms.is_some(), line.plan.clone()));
     let is_open = |service: &String| !covered.contains(&service.to_lowercase());
@@ -160,6 +162,8 @@ impl Data for Report {
             .column("OBJECTIVE", |line| or_dash(line.practice.objective_ms.map(span)))
             .column("TOOK", |line| or_dash(line.practice.median_ms.map(span)))
             .column("WORST", |line| or_dash(line.practice.worst_ms.map(span)))
+            .column("RPO", |line| or_dash(line.practice.rpo_ms.map(span)))
+            .column("WORST LOSS", |line| or_dash(line.practice.worst_loss()))
             .column("MET", |line| or_dash(line.practice.met_count()))
             .column("SINCE OUTAGE", |line| or_dash(line.practice.mean_since_outage_ms.map(span)))
             .column("WITHIN FORECAST", |line| match line.practice.forecasts.made {
@@ -180,13 +184,16 @@ impl Data for Report {
 impl Report {
     /// Why `--strict` fails.
     fn failure(&self) -> Option<Failure> {
-        let judged = self.plans.iter().filter(|line| line.practice.objective_ms.is_some());
-        let unproven = judged.filter(|line| !line.practice.latest_met).map(|line| match line.practice.runs {
-            0 if line.practice.last_run.or(line.practice.last_drill).is_some() => {
-                format!("no run of plan {} that is still kept has proven its objective", line.plan)
-            }
-            0 => format!("plan {} has never proven its objective", line.plan),
-            _ => format!("plan {} did not meet its objective the last time", line.plan),
+        let judged = self.plans.iter().filter(|line| line.practice.has_objective());
+        let unproven = judged.filter_map(|Line { plan, practice, .. }| {
+            Some(match (practice.runs, practice.unproven_version) {
+                (0, _) if practice.last_run.or(practice.last_drill).is_some() => {
+                    format!("no run of plan {plan} that is still kept has proven its objective")
+                }
+                (0, _) => format!("plan {plan} has never proven its objective"),
+                _ if !practice.latest_met => format!("plan {plan} did not meet its objective the last time"),
+                (_, version) => format!("version {} of plan {plan} is not proven", version?),
+            })
         });
         let uncovered =
             self.uncovered.iter().flatten().map(|service| format!("no plan covers service {service}"));
@@ -198,6 +205,9 @@ impl Report {
     fn findings(&self) -> String {
         let mut text = String::new();
         for Line { plan, practice, .. } in &self.plans {
+            if let Some(version) = practice.unproven_version.filter(|_| practice.median_ms.is_some()) {
+                let _ = writeln!(text, "{plan}: version {version} is not proven");
+            }
             let never: Vec<_> = practice.unexercised_steps().map(|step| step.step.as_str()).collect();
             if !never.is_empty() && practice.median_ms.is_some() {
                 let _ = writeln!(text, "{plan}: never exercised: {}", never.join(", "));

@@ -2,26 +2,37 @@
 //! getting slower, and how accurate the forecasts were.
 
 use baton_client::view::{Direction, Outcome, RunStatus, RunView, StepKind, StepStatus, StepView, Time};
+use baton_engine::scope::is_part_of;
 use baton_plan::plan::Plan;
 use serde::Serialize;
 
+use super::loss_ms;
 use super::trend::growth;
+use crate::render::span;
 
 const DAY_MS: f64 = 86_400_000.0;
 
 /// The statistics of a plan.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Practice {
+    /// The plan's newest version, unless that has succeeded.
+    pub(crate) unproven_version: Option<u32>,
     pub(crate) objective_ms: Option<u64>,
     /// The median and the longest recovery time of the runs and drills that succeeded.
     pub(crate) median_ms: Option<u64>,
     pub(crate) worst_ms: Option<u64>,
-    /// The share of `runs` that met the objective.
+    /// The recovery point objective: the plan's, or else the strictest of the datasets that its runs promoted.
+    pub(crate) rpo_ms: Option<u64>,
+    /// The largest loss that a run has measured.
+    pub(crate) worst_loss_ms: Option<u64>,
+    /// How many runs promoted a copy without knowing the loss.
+    pub(crate) unknown_losses: usize,
+    /// The share of `runs` that met both objectives.
     pub(crate) met: Option<f64>,
     pub(crate) runs_met: usize,
     /// The runs and drills that either recovered or failed.
     pub(crate) runs: usize,
-    /// Whether the latest of them met the objective; false if there is none.
+    /// Whether the latest of them met both objectives; false if there is none.
     pub(crate) latest_met: bool,
     /// The mean time from the start of the outage to the end of the recovery, in the runs that a trigger started.
     pub(crate) mean_since_outage_ms: Option<u64>,
@@ -58,17 +69,28 @@ impl Practice {
     /// Computes the statistics from ended runs, which must be sorted newest first.
     pub(crate) fn of(plan: &Plan, runs: &[RunView], now: Time) -> Practice {
         let counted = runs.iter().filter(|run| run.missed_fault.is_none());
-        let succeeded: Vec<_> = counted.clone().filter(|run| run.status() == RunStatus::Succeeded).collect();
+        let succeeded: Vec<_> = counted.clone().filter(|run| is_success(run)).collect();
         let mut took: Vec<_> = succeeded.iter().map(|run| run.recovery.elapsed_ms).collect();
         took.sort_unstable();
         let objective_ms = plan.recovery.rto_ms();
-        // A run that a person undid without a failure does not count.
+        // A real run that a person undid without a failure does not count.
         let judged: Vec<_> = counted
-            .filter(|run| has_failed(run) || run.recovery.over && run.status() != RunStatus::Undone)
+            .filter(|run| {
+                has_failed(run) || run.recovery.over && (run.status() != RunStatus::Undone || is_success(run))
+            })
             .collect();
+        let promotions = || judged.iter().flat_map(|run| &run.promotions);
+        let rpo_ms =
+            plan.rpo_ms.or_else(|| promotions().filter_map(|promotion| promotion.objective_ms).min());
+        let has_objective = objective_ms.or(rpo_ms).is_some();
         let meets = |run: &RunView| {
-            run.recovery.over && objective_ms.is_some_and(|most_ms| run.recovery.elapsed_ms <= most_ms)
+            has_objective
+                && run.recovery.over
+                && objective_ms.is_none_or(|most_ms| run.recovery.elapsed_ms <= most_ms)
+                && keeps_rpo(plan, run)
         };
+        let is_unknown = |run: &&&RunView| run.promotions.iter().any(|promotion| promotion.loss_ms.is_none());
+        let known_losses = promotions().filter_map(|promotion| promotion.loss_ms);
         let runs_met = judged.iter().filter(|run| meets(run)).count();
         let outages =
             judged.iter().filter(|run| run.recovery.over).filter_map(|run| run.recovery.since_outage_ms);
@@ -78,11 +100,14 @@ impl Practice {
         let point = |run: &&RunView| Some((run.ended_at?.as_ms(), run.recovery.elapsed_ms));
         let whole: Vec<_> = succeeded.iter().filter_map(point).collect();
         Practice {
+            unproven_version: None,
             objective_ms,
             median_ms,
             worst_ms: took.last().copied(),
-            met: (objective_ms.is_some() && !judged.is_empty())
-                .then(|| share(runs_met as u64, judged.len() as u64)),
+            rpo_ms,
+            worst_loss_ms: judged.iter().filter_map(|run| loss_ms(plan, run)).chain(known_losses).max(),
+            unknown_losses: judged.iter().filter(is_unknown).count(),
+            met: (has_objective && !judged.is_empty()).then(|| share(runs_met as u64, judged.len() as u64)),
             runs_met,
             runs: judged.len(),
             latest_met: judged.first().is_some_and(|run| meets(run)),
@@ -101,13 +126,44 @@ impl Practice {
 
     /// How often the objective was met, such as "0 of 1"; `None` without an objective.
     pub(crate) fn met_count(&self) -> Option<String> {
-        self.objective_ms.map(|_| format!("{} of {}", self.runs_met, self.runs))
+        self.has_objective().then(|| format!("{} of {}", self.runs_met, self.runs))
+    }
+
+    pub(crate) fn has_objective(&self) -> bool {
+        self.objective_ms.or(self.rpo_ms).is_some()
+    }
+
+    /// The largest loss for people.
+    pub(crate) fn worst_loss(&self) -> Option<String> {
+        match self.worst_loss_ms {
+            _ if self.unknown_losses > 0 => Some("unknown".to_owned()),
+            Some(0) => Some("nothing".to_owned()),
+            Some(ms) => Some(span(ms)),
+            None => self.rpo_ms.map(|_| "not measured".to_owned()),
+        }
     }
 
     /// The steps that no run and no drill has ever done.
     pub(crate) fn unexercised_steps(&self) -> impl Iterator<Item = &StepHistory> {
         self.steps.iter().filter(|step| step.last_run.is_none() && step.last_drill.is_none())
     }
+}
+
+/// Undoing a drill is a part of the exercise. A person who undoes a real run may have found it wrong.
+fn is_success(run: &RunView) -> bool {
+    if run.drill { run.has_succeeded() } else { run.status() == RunStatus::Succeeded }
+}
+
+/// Whether a run lost no more than its objectives allow. A promotion with an unknown loss has not kept them.
+fn keeps_rpo(plan: &Plan, run: &RunView) -> bool {
+    if run.promotions.is_empty() {
+        return loss_ms(plan, run).zip(plan.rpo_ms).is_none_or(|(loss_ms, most_ms)| loss_ms <= most_ms);
+    }
+    run.promotions.iter().all(|promotion| {
+        promotion
+            .objective_ms
+            .is_none_or(|most_ms| promotion.loss_ms.is_some_and(|loss_ms| loss_ms <= most_ms))
+    })
 }
 
 /// Whether the run, a step, or the last attempt of a step before its undo has failed.
@@ -147,10 +203,14 @@ fn step_history(step: &baton_plan::plan::Step, runs: &[RunView]) -> StepHistory 
     let name = &step.name;
     let done = |run: &&RunView| {
         // A drill with `afterwards: undo` succeeds after it has undone its steps.
-        let is_restored =
-            |status| status == StepStatus::Undone && run.drill && run.status() == RunStatus::Succeeded;
-        run.step(name)
-            .is_some_and(|step| step.status() == StepStatus::Succeeded || is_restored(step.status()))
+        let has_run = |step: &StepView| {
+            step.status() == StepStatus::Succeeded
+                || step.status() == StepStatus::Undone && run.drill && is_success(run)
+        };
+        // A fan-out or a child plan succeeds even if all of its members were skipped.
+        let is_group = |step: &StepView| matches!(step.kind(), StepKind::ForEach | StepKind::Plan);
+        let mut parts = run.steps.iter().filter(|step| is_part_of(&step.step, name) && !is_group(step));
+        run.step(name).is_some_and(has_run) && parts.any(has_run)
     };
     let done: Vec<_> = runs.iter().filter(|run| !(run.drill && step.has_stand_in())).filter(done).collect();
     let last = |drill| done.iter().find(|run| run.drill == drill).and_then(|run| run.ended_at);
@@ -171,7 +231,7 @@ fn share(some: u64, all: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use baton_client::view::{Recovery, Verdict};
+    use baton_client::view::{Promotion, Recovery, Verdict};
 
     use super::*;
     use crate::render::samples::{running, step, time};
@@ -197,6 +257,46 @@ mod tests {
         let practice = Practice::of(&plan, &runs, Time::from_ms(0));
         assert_eq!((practice.met_count().as_deref(), practice.met), (Some("3 of 4"), Some(0.75)));
         assert_eq!((practice.latest_met, practice.mean_since_outage_ms), (false, Some(15_000)));
+    }
+
+    #[test]
+    fn a_run_must_meet_both_objectives() {
+        let plan = "{apiVersion: baton/v1, kind: Plan, metadata: {name: shop}, spec: {objectives: {rto: 40s, rpo: 5s}, steps: [{name: a, wait: 1s}]}}";
+        let plan = baton_plan::check(plan).unwrap().plan;
+        let judge = |losses: &[Option<u64>]| {
+            let promotion = |loss_ms: &Option<u64>| Promotion {
+                data: "orders".into(),
+                from: "east".into(),
+                to: "west".into(),
+                loss_ms: *loss_ms,
+                objective_ms: Some(5000),
+            };
+            let run = RunView {
+                status: "succeeded".into(),
+                recovery: Recovery { elapsed_ms: 1000, since_outage_ms: None, over: true, stop: None },
+                promotions: losses.iter().map(promotion).collect(),
+                ..running()
+            };
+            let practice = Practice::of(&plan, &[run], Time::from_ms(0));
+            (practice.latest_met, practice.worst_loss().unwrap())
+        };
+        assert_eq!(judge(&[Some(0), Some(5000)]), (true, span(5000)));
+        assert_eq!(judge(&[Some(0), Some(6000)]), (false, span(6000)));
+        assert_eq!(judge(&[Some(0), None]), (false, "unknown".into()));
+        assert_eq!(judge(&[]), (true, "not measured".into()));
+    }
+
+    #[test]
+    fn a_child_plan_whose_steps_were_all_skipped_is_not_exercised() {
+        let plan = "{apiVersion: baton/v1, kind: Plan, metadata: {name: shop}, spec: {steps: [{name: db, plan: {name: db}}]}}";
+        let plan = baton_plan::check(plan).unwrap().plan;
+        let unexercised = |status| {
+            let group = StepView { kind: "plan".into(), ..step("db", "succeeded", "west", vec![]) };
+            let steps = vec![group, step("db/promote", status, "west", vec![])];
+            let run = RunView { status: "succeeded".into(), ended_at: time(0), steps, ..running() };
+            Practice::of(&plan, &[run], Time::from_ms(0)).unexercised_steps().count()
+        };
+        assert_eq!((unexercised("skipped"), unexercised("succeeded")), (1, 0));
     }
 
     #[test]

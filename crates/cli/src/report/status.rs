@@ -14,7 +14,7 @@ pub(crate) fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice
     let _ = write!(
         page,
         "<p>How long recoveries may take, and how long they took, in real runs and in drills. As of {}.\n<table>\n\
-         <tr><th>plan<th>objective<th>median<th>longest<th>last proven<th>state\n",
+         <tr><th>plan<th>objective<th>median<th>longest<th>allowed loss<th>worst loss<th>last proven<th>state\n",
         day(Some(now))
     );
     for (name, practice) in plans {
@@ -22,11 +22,13 @@ pub(crate) fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice
         let proven = practice.last_run.max(practice.last_drill);
         let _ = writeln!(
             page,
-            "<tr><th scope=\"row\">{}<td>{}<td>{}<td>{}<td class=\"day\">{}<td>{}",
+            "<tr><th scope=\"row\">{}<td>{}<td>{}<td>{}<td>{}<td>{}<td class=\"day\">{}<td>{}",
             escape_html(name),
             time(practice.objective_ms),
             time(practice.median_ms),
             time(practice.worst_ms),
+            time(practice.rpo_ms),
+            or_dash(practice.worst_loss()),
             day(proven),
             state(practice)
         );
@@ -40,6 +42,10 @@ fn state(practice: &Practice) -> String {
         (_, None, _) => "no objective".to_owned(),
         (_, Some(met), None) => format!("met in {met}"),
         (_, Some(met), at) => format!("met in {met}; if the trend continues, missed from {}", day(at)),
+    };
+    let state = match practice.unproven_version {
+        Some(version) if practice.runs > 0 => format!("{state}; version {version} is not proven"),
+        _ => state,
     };
     match practice.unexercised_steps().count() {
         left_out @ 1.. if practice.last_run.is_none() && practice.last_drill.is_some() => {
@@ -72,6 +78,8 @@ mod tests {
         assert_eq!(state(&practice(0, 0, None)), "never proven");
         assert_eq!(state(&practice(0, 1, None)), "met in 0 of 1");
         assert_eq!(state(&practice(999, 1000, None)), "met in 999 of 1000");
+        let changed = Practice { unproven_version: Some(2), ..practice(1, 1, None) };
+        assert_eq!(state(&changed), "met in 1 of 1; version 2 is not proven");
         let later = Some(Time::from_ms(0));
         assert_eq!(
             state(&practice(9, 9, later)),

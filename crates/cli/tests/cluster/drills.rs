@@ -1,4 +1,4 @@
-//! `baton drill leader`, against clusters of real processes.
+//! `baton drill`, against clusters of real processes.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -49,6 +49,11 @@ fn a_leader_that_hands_over_repeats_nothing() {
     let runs = runs["runs"].as_array().expect("runs");
     assert!(runs.iter().all(|run| run["plan"] == "drill-leader" && run["status"] == "succeeded"), "{runs:?}");
     assert!(REGIONS.iter().all(|(agent, _)| !marks(&cluster, agent).exists()), "marks are left");
+    let recorded = cluster.json(&["drill", "report", "drill-leader-2"]);
+    assert_eq!(
+        (&recorded["verdict"], &recorded["gap_ms"]),
+        (&report["verdict"], &report["rounds"][1]["gap_ms"])
+    );
 }
 
 #[test]
@@ -106,6 +111,7 @@ fn a_second_effect_fails_the_drill() {
     let report = drill(&cluster.servers(), &["--times", "1"]).with_code(8).json();
     assert_eq!((&report["verdict"], &report["repeated"]), (&"failed".into(), &1.into()), "{report}");
     assert_contains(report["notes"][0].as_str().expect("a note"), &["drill-leader-1/west-1"]);
+    assert_eq!(cluster.json(&["drill", "report", "drill-leader-1"])["verdict"], "failed");
 }
 
 #[test]
@@ -124,4 +130,39 @@ fn an_interrupted_drill_cleans_up() {
     let running = cluster.json(&["run", "list", "--status", "running"]);
     assert_eq!(running["runs"].as_array().map(Vec::len), Some(0), "{running}");
     assert!(!marks(&cluster, "east-1").exists());
+}
+
+#[test]
+fn a_drill_states_its_coverage_and_proves_only_its_version() {
+    let cluster = Cluster::start(&[("w1", "west")], "");
+    let promote = "    - {name: promote, modes: [graceful, ungraceful], region: west, idempotent: false, command: 'false'}\n";
+    let look = "    - {name: look, region: west, idempotent: true, command: 'true', undo: {noop: {}}}\n";
+    let register =
+        |steps: &str| cluster.plan("shop", &format!("  objectives: {{rto: 10m}}\n  steps:\n{steps}"));
+    let get = || cluster.baton(&["plan", "get", "shop", "--proven"]);
+    let report = || cluster.baton(&["report", "objectives", "--strict"]);
+    let proven = || cluster.json(&["plan", "list"])["plans"][0]["proven"].clone();
+
+    register(promote);
+    let empty = cluster.baton(&["drill", "run", "shop"]).with_code(7).stdout;
+    assert_contains(&empty, &["inconclusive: it executed no step (0 of 1 step executed)"]);
+    assert_eq!((get().with_code(3).stdout, proven()), (String::new(), Value::Null));
+    report().fails_with(3, "never proven");
+
+    register(&format!("{promote}{look}"));
+    assert_contains(
+        &cluster.baton(&["drill", "run", "shop"]).success().stdout,
+        &["passed: 1 of 2 steps executed"],
+    );
+    cluster.baton(&["run", "undo", "shop-2"]).success();
+    cluster.wait_for_run("shop-2", "undone");
+    assert_eq!(cluster.json(&["drill", "report", "shop-2"])["verdict"], "passed");
+    assert_contains(&get().success().stdout, &["name: look"]);
+    report().success();
+
+    register(look);
+    get().with_code(3);
+    cluster.baton(&["plan", "get", "shop@2", "--proven"]).success();
+    assert_eq!((&proven()["version"], &proven()["run"]), (&2.into(), &"shop-2".into()));
+    report().fails_with(3, "version 3 of plan shop is not proven");
 }

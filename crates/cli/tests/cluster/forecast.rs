@@ -219,7 +219,13 @@ fn the_report_of_an_automatic_run_has_its_real_path_its_outage_and_the_accepted_
     let report = cluster.baton(&["run", "report", "shop-1"]).success().stdout;
     assert_contains(&report, &["lag → loss → promote", "since the outage began"]);
     assert_contains(&report, &["above the objective of 2.0s; accepted by ada"]);
-    let objectives = cluster.json(&["report", "objectives", "--strict"]);
+    // An accepted loss still misses the objective.
+    cluster.baton(&["report", "objectives", "--strict"]).fails_with(3, "did not meet its objective");
+    let objectives = cluster.json(&["report", "objectives"]);
+    assert_eq!(
+        (&objectives["plans"][0]["rpo_ms"], &objectives["plans"][0]["worst_loss_ms"]),
+        (&2000.into(), &3000.into())
+    );
     assert_eq!(objectives["plans"][0]["mean_since_outage_ms"], ended["recovery"]["since_outage_ms"]);
     let triggers = cluster.baton(&["trigger", "list"]).success().stdout;
     assert!(triggers.contains("started shop-1: succeeded"), "{triggers}");

@@ -64,7 +64,7 @@ pub struct LeaderDrill {
 pub struct Coverage {
     /// The steps that do something.
     pub steps: u32,
-    /// Those of them that succeeded.
+    /// Those of them that succeeded. In a drill that did not succeed, those that began.
     pub executed: u32,
     /// The executed steps that did something else than in a real run.
     pub stand_ins: u32,
@@ -148,18 +148,37 @@ impl RunView {
         self.plan == LEADER_PLAN && self.leader_drill.is_none()
     }
 
+    /// The verdict if a promotion has not provably kept its recovery point objective.
+    fn judge_losses(&self, duration: impl Fn(u64) -> String) -> Option<(Verdict, String)> {
+        self.promotions.iter().find_map(|promotion| match (promotion.loss_ms, promotion.objective_ms?) {
+            (None, _) => {
+                Some((Verdict::Inconclusive, format!("what it lost of {} is unknown", promotion.data)))
+            }
+            (Some(loss_ms), most_ms) => (loss_ms > most_ms).then(|| {
+                let (loss, most) = (duration(loss_ms), duration(most_ms));
+                (
+                    Verdict::Failed,
+                    format!("it lost up to {loss} of {}, and the objective is {most}", promotion.data),
+                )
+            }),
+        })
+    }
+
     fn judge(&self, duration: impl Fn(u64) -> String) -> (Verdict, String) {
         let reason = self.reason.clone().unwrap_or_default();
         let expect = self.step(EXPECT).filter(|_| self.kind == RunKind::Drill);
         let is_checked =
             self.objectives.rto_ms.is_some() || self.step(STEADY_AFTER).is_some() || expect.is_some();
         match self.status() {
-            _ if self.has_succeeded() => match (self.objectives.rto_ms, &self.missed_fault) {
+            _ if self.has_succeeded() => match (
+                self.objectives.rto_ms,
+                self.missed_fault.clone().or_else(|| self.judge_losses(&duration)),
+            ) {
                 (Some(rto_ms), _) if self.recovery.elapsed_ms > rto_ms => {
                     let took = duration(self.recovery.elapsed_ms);
                     (Verdict::Failed, format!("it took {took}, and the objective is {}", duration(rto_ms)))
                 }
-                (_, Some(flaw)) => flaw.clone(),
+                (_, Some(flaw)) => flaw,
                 _ if is_checked && self.exceptions > 0 => (Verdict::Passed, "with exceptions".into()),
                 _ if is_checked => (Verdict::Passed, String::new()),
                 _ if self.lacks_leader_verdict() => {

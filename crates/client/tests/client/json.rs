@@ -86,3 +86,16 @@ fn a_drill_does_not_pass_if_its_fault_was_gone() {
     assert_eq!(verdict(Some(Verdict::Inconclusive)), "inconclusive");
     assert_eq!(verdict(Some(Verdict::Stopped)), "stopped");
 }
+
+#[test]
+fn a_drill_does_not_pass_unless_its_loss_is_within_the_objective() {
+    let verdict = |loss_ms| {
+        let (data, from, to) = ("orders".into(), "east".into(), "west".into());
+        let promotions = vec![Promotion { data, from, to, loss_ms, objective_ms: Some(5000) }];
+        RunView { status: "succeeded".into(), promotions, ..run() }
+            .drill_verdict(|ms| ms.to_string())
+            .0
+            .word()
+    };
+    assert_eq!([Some(5000), Some(5001), None].map(verdict), ["passed", "failed", "inconclusive"]);
+}

@@ -27,7 +27,7 @@ pub struct Flaw {
 pub struct Coverage {
     /// The steps that do something.
     pub steps: u32,
-    /// Those of them that succeeded.
+    /// Those of them that succeeded. In a run that did not succeed, those that began.
     pub executed: u32,
     /// Those of them in which a drill did something else than a real run would.
     pub stand_ins: u32,
@@ -56,9 +56,12 @@ impl Run {
         let is_all_idle = working.is_empty();
         let steps = if is_all_idle { idle } else { working };
         let action = |index: StepIndex| &scope::forward_work(self, plans, index).action;
-        let executed = steps
-            .iter()
-            .filter(|index| self.has_executed(**index) && (is_all_idle || !is_idle(action(**index))));
+        let has_succeeded = self.has_succeeded();
+        let counts = |index: StepIndex| {
+            if has_succeeded { self.has_executed(index) } else { self.steps[index].has_begun() }
+        };
+        let executed =
+            steps.iter().filter(|index| counts(**index) && (is_all_idle || !is_idle(action(**index))));
         let is_stand_in = |index: &&StepIndex| self.drill && scope::step(self, plans, **index).has_stand_in();
         Coverage {
             steps: steps.len() as u32,
@@ -76,7 +79,10 @@ impl Run {
     fn has_executed(&self, index: StepIndex) -> bool {
         match self.steps[index].direction {
             Direction::Do => self.steps[index].status == Status::Succeeded,
-            Direction::Undo => self.doings(index).next_back().is_none_or(has_worked),
+            // A probe or a person may have settled an unknown outcome.
+            Direction::Undo => self.doings(index).next_back().is_none_or(|last| {
+                has_worked(last) || last.outcome == Some(Outcome::Unknown) && self.has_succeeded()
+            }),
         }
     }
 

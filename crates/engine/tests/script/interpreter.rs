@@ -2,7 +2,7 @@
 
 use baton_engine::Command;
 use baton_engine::command::{
-    AgentChange, AutomationChange, Cause, Choice, Decision, Resolution, Signal, Subject,
+    AgentChange, AutomationChange, Cause, Choice, Decision, LeaderDrill, Resolution, Signal, Subject,
 };
 use baton_plan::stored::FormatVersion;
 
@@ -180,11 +180,7 @@ impl Script {
             }
             "evaluate-all" => {
                 let asked = self.state.evaluations().into_iter();
-                let answers = asked.map(|one| {
-                    let result = one.expression.evaluate(&one.facts);
-                    Command::Evaluate { run: one.run, step: one.step, subject: one.subject, result }
-                });
-                let answers: Vec<_> = answers.collect();
+                let answers: Vec<_> = asked.map(|one| one.answer(self.state.rules())).collect();
                 return answers.into_iter().flat_map(|answer| self.apply(answer)).collect();
             }
             "wait" => {
@@ -203,6 +199,14 @@ impl Script {
                 return waiting
                     .map(|one| format!("{}/{}: {}", one.run, one.step, one.expression.source()))
                     .collect();
+            }
+            "evidence" => return self.evidence(words[1]),
+            "proven" => return vec![self.proven(words[1])],
+            // `leader-drill RUN passed|failed GAP`
+            "leader-drill" => {
+                let (passed, gap_ms) = (Some(words[2] == "passed"), Some(number(words[3])));
+                let result = LeaderDrill { passed, reason: words[2].into(), gap_ms };
+                Command::RecordLeaderDrill { request: self.request(), run: words[1].into(), result }
             }
             "show" => return self.show(words[1]),
             "took" => return self.took(words[1]),

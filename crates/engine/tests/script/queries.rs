@@ -93,6 +93,34 @@ impl Script {
         format!("{}ms, {counts}", recovery.elapsed_ms)
     }
 
+    /// What a drill has shown.
+    pub(super) fn evidence(&self, id: &str) -> Vec<String> {
+        let run = &self.state.runs[id];
+        let coverage = run.coverage(&self.state.plans);
+        let executed =
+            format!("{} of {} executed, {} stand-ins", coverage.executed, coverage.steps, coverage.stand_ins);
+        let flaw = self.state.flaw(run).map(|flaw| {
+            format!("{}: {}", if flaw.is_stopped { "stopped" } else { "inconclusive" }, flaw.reason)
+        });
+        [executed]
+            .into_iter()
+            .chain(flaw)
+            .chain(run.leader_drill.iter().map(|drill| format!("{drill:?}")))
+            .collect()
+    }
+
+    /// Whether the newest version of a plan is proven, which one was, and whether a drill counts as a success.
+    pub(super) fn proven(&self, plan: &str) -> String {
+        let proof = self.state.proof(plan, u32::MAX);
+        let proof = proof.map(|(version, proof)| {
+            format!("; version {version} by {}", proof.run.as_deref().unwrap_or("an old run"))
+        });
+        let is_drilled =
+            self.state.readiness.plans.get(plan).is_some_and(|successes| successes.drill.is_some());
+        let answer = if self.state.is_proven(plan) { "yes" } else { "no" };
+        format!("{answer}{}{}", proof.unwrap_or_default(), if is_drilled { "; a drill counts" } else { "" })
+    }
+
     /// How long each step took, from its beginning to its end.
     pub(super) fn took(&self, id: &str) -> Vec<String> {
         let run = &self.state.runs[id];

@@ -45,7 +45,8 @@ impl Terms<'_, '_, '_> {
     }
 
     fn compare(&self, part: &IdedExpr, wanted: bool) -> Option<String> {
-        let (left, verb, right) = comparison(part, !wanted)?;
+        // The words say what is the case. A demand would be wrong for one of several alternatives.
+        let (left, verb, right) = comparison(part, wanted)?;
         let is_limit = |part: &IdedExpr| {
             self.objective(part).is_some() || matches!(unconverted(part).expr, Expr::Literal(_))
         };
@@ -64,14 +65,17 @@ impl Terms<'_, '_, '_> {
             Some(duration) => duration,
             None => self.text(right)?,
         };
-        let demand = match (self.objective(right), self.name(right)) {
-            (Some(_), _) if matches!(verb, "is at most" | "is less than") => {
-                format!("the objective is {limit}")
+        let name = self.name(right).map(|name| format!(" ({name})")).unwrap_or_default();
+        let relation = match verb {
+            "is more than" | "is at least" if self.objective(right).is_some() => {
+                format!("; the objective is {limit}")
             }
-            (_, Some(name)) => format!("it must {} {limit} ({name})", infinitive(verb)),
-            (_, None) => format!("it must {} {limit}", infinitive(verb)),
+            _ if self.is_unknown(left) => format!("; it is compared with {limit}{name}"),
+            "is" if name.is_empty() => String::new(),
+            "is not" => format!(", not {limit}{name}"),
+            _ => format!(", which {verb} {limit}{name}"),
         };
-        Some(format!("{}; {demand}", self.state(left, unit_ms)?))
+        Some(self.state(left, unit_ms)? + &relation)
     }
 
     /// The clause that says which value a part has.
@@ -126,17 +130,6 @@ fn mirrored(verb: &'static str) -> Option<&'static str> {
     })
 }
 
-/// The words of a comparison after "must".
-fn infinitive(verb: &str) -> String {
-    let (first, rest) = verb.split_at(verb.find(' ').unwrap_or(verb.len()));
-    match (first, rest.strip_prefix(" not")) {
-        ("is", Some(rest)) => format!("not be{rest}"),
-        ("is", None) => format!("be{rest}"),
-        (_, Some(rest)) => format!("not{rest}"),
-        (_, None) => format!("{}{rest}", first.trim_end_matches('s')),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use crate::expression::{CopyFacts, Expression, Facts, StepFacts};
@@ -174,7 +167,7 @@ mod tests {
             ),
             (
                 "data.orders.west.sync == true || !(data.orders.west.behind_ms > 1000)",
-                "the copy of orders in west is not synchronous | the lag of orders in west is 1s500ms; it must be at most 1s",
+                "the copy of orders in west is not synchronous | the lag of orders in west is 1s500ms, which is more than 1s",
             ),
             (
                 "double(steps.lag.outputs.seconds) <= objectives.rpo",
@@ -182,17 +175,18 @@ mod tests {
             ),
             (
                 "int(steps.lag.outputs.seconds) < params.most",
-                "the value of seconds that step lag printed is 4711; it must be less than 3 (the parameter most)",
+                "the value of seconds that step lag printed is 4711, which is at least 3 (the parameter most)",
             ),
-            ("params.to != 'west'", "the parameter to is \"west\"; it must not be \"west\""),
+            ("params.to == 'east'", "the parameter to is \"west\", not \"east\""),
+            ("params.to != 'west'", "the parameter to is \"west\""),
             ("has(steps.lag.outputs.x) && steps.lag.outputs.x == '1'", "step lag printed no value of x"),
             (
                 "steps.lag.outputs.note.startsWith('b')",
-                r#"the value of note that step lag printed is "a\n\u{1b}[2Jb"; it must start with "b""#,
+                r#"the value of note that step lag printed is "a\n\u{1b}[2Jb", which does not start with "b""#,
             ),
             (
                 "params.most > 5 ? true : params.to in ['east']",
-                "the parameter to is \"west\"; it must be among [\"east\"]",
+                "the parameter to is \"west\", which is not among [\"east\"]",
             ),
         ] {
             assert_eq!(explain(source), expected, "{source}");

@@ -51,8 +51,9 @@ pub(super) const ONE_REGION: &str = "B301";
 pub(super) const UNREACHABLE: &str = "B302";
 pub(super) const SLOW_JOIN: &str = "B303";
 pub(super) const NEVER_DRAWN: &str = "B304";
+pub(super) const UNSEEN_FAULT: &str = "B305";
 
-const CODES: [Code; 19] = [
+const CODES: [Code; 20] = [
     code(
         UNFENCED,
         Damage,
@@ -92,6 +93,7 @@ const CODES: [Code; 19] = [
     code(UNREACHABLE, Delay, "a step that can never be done, or never succeed"),
     code(SLOW_JOIN, Delay, "a step that makes others wait for more than they may need"),
     code(NEVER_DRAWN, Unclear, "a resource that no step draws on"),
+    code(UNSEEN_FAULT, Unclear, "a fault that can end before the checks that follow it begin"),
 ];
 
 /// The risk of a code.

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::codes::{NEVER_DRAWN, ONE_REGION, UNREACHABLE};
+use super::codes::{NEVER_DRAWN, ONE_REGION, UNREACHABLE, UNSEEN_FAULT};
 use super::{Reviewer, is_by_agent};
 use crate::expression::{Expression, Facts};
-use crate::plan::{Role, Setting, Step, StepIndex, StepPart};
+use crate::plan::{Action, Role, Setting, Step, StepIndex, StepPart};
 use crate::reference::{Reference, Template};
 
 pub(super) fn review_regions(reviewer: &mut Reviewer<'_>) {
@@ -84,5 +84,28 @@ pub(super) fn review_resources(reviewer: &mut Reviewer<'_>) {
         let message = format!("no step draws on resource `{}`, so it limits nothing", resource.name);
         let help = format!("add `draws: {{{}: 1}}` to the steps that it is for, or remove it", resource.name);
         reviewer.add_finding(NEVER_DRAWN, None, message, &help);
+    }
+}
+
+/// Reports a fault that checks need only through other steps. Only a direct need keeps it in place.
+pub(super) fn review_faults(reviewer: &mut Reviewer<'_>) {
+    let steps = &reviewer.plan.steps;
+    let is_check = |index: &StepIndex| {
+        steps[*index].work.is_check() || matches!(steps[*index].work.action, Action::Child(_))
+    };
+    for (fault, step) in reviewer.steps().filter(|(_, step)| step.work.is_fault() && !step.work.is_kill()) {
+        if reviewer.graph.dependents(fault).iter().any(is_check) {
+            continue;
+        }
+        let checks: Vec<_> = (0..steps.len()).filter(is_check).map(|check| (fault, check)).collect();
+        let follows = reviewer.graph.are_upstream(&checks);
+        if let Some(((_, first), _)) = checks.iter().zip(follows).find(|(_, follows)| *follows) {
+            let (name, check) = (&step.name, &steps[*first].name);
+            let message = format!(
+                "the fault `{name}` can end before `{check}` has checked anything, because only a direct need keeps it in place"
+            );
+            let help = format!("add `{name}` to the `needs` of `{check}`");
+            reviewer.add_finding(UNSEEN_FAULT, Some(fault), message, &help);
+        }
     }
 }

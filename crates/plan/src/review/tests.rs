@@ -497,3 +497,20 @@ fn a_step_is_the_promotion_only_if_it_stands_out() {
     assert_eq!(choose("orders", &["announce-failover, idempotent: true", "make-primary"]), None);
     assert_eq!(choose("orders, mail", &["promote-orders", "promote-mail, uses: postgres-promote"]), Some(0));
 }
+
+#[test]
+fn a_fault_must_be_held_by_a_check() {
+    let found = |fault: &str, needs: &str| {
+        let spec = format!(
+            "  steps:
+    - {{name: fault, region: west, lasts: 1m, {fault}}}
+    - {{name: settle, needs: [fault], wait: 1s}}
+    - {{name: check, needs: [{needs}], region: west, idempotent: true, command: [check]}}"
+        );
+        steps_with("B305", &spec)
+    };
+    let cut = "uses: fault-cut, with: {to: 10.0.0.1}";
+    assert_eq!(found(cut, "settle"), ["fault"]);
+    assert!(found(cut, "fault, settle").is_empty());
+    assert!(found("uses: fault-kill, with: {pid_file: /run/db.pid}", "settle").is_empty());
+}

@@ -108,7 +108,7 @@ pub(crate) async fn run(arguments: &CheckArgs) -> Result<Exit, Failure> {
 }
 
 /// A registered dataset, with its current home.
-async fn fetch_dataset(
+pub(super) async fn fetch_dataset(
     client: &Client,
     name: &str,
     templates: &mut Templates,

@@ -17,6 +17,8 @@ use clap::ValueEnum;
 
 pub(super) use content::Runbook;
 
+use self::values::Datasets;
+use super::check::fetch_dataset;
 use crate::arguments::connection::Connection;
 use crate::arguments::file_name;
 use crate::commands::run::start::{Mode, collect_params, parse_key_value};
@@ -24,6 +26,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::{self, Format as Output};
 use crate::plans::plan_file::load_plan;
 use crate::plans::service_defaults::{cluster_of, service_defaults};
+use crate::plans::templates::Templates;
 
 /// Flags of `baton plan runbook`.
 #[derive(Debug, clap::Args)]
@@ -52,6 +55,8 @@ pub(super) struct ScenarioArgs {
     /// Show the steps of a drill
     #[arg(long)]
     drill: bool,
+    #[arg(skip)]
+    datasets: Datasets,
 }
 
 /// Values of `--format`.
@@ -62,14 +67,21 @@ enum Format {
 }
 
 impl ScenarioArgs {
-    /// Adds the values that services supply now. Returns the parameters for which they have none.
-    pub(super) async fn add_service_defaults(
+    /// Adds the values that services supply now, and the datasets. Returns the parameters for which services have no value.
+    pub(super) async fn add_registered(
         &mut self,
         plan: &Plan,
         version: Option<u32>,
         connection: &Connection,
     ) -> Result<Vec<String>, Failure> {
-        let values = service_defaults(vec![plan], cluster_of(connection, version)?.as_ref()).await?;
+        let cluster = cluster_of(connection, version)?;
+        if let Some(client) = &cluster {
+            for data in &plan.data.0 {
+                let dataset = fetch_dataset(client, &data.name, &mut Templates::default()).await?;
+                self.datasets.extend(dataset.map(|dataset| (data.name.clone(), dataset)));
+            }
+        }
+        let values = service_defaults(vec![plan], cluster.as_ref()).await?;
         let params = plan.with_service_defaults(&collect_params(&self.params)?, &values);
         let missing = plan
             .params
@@ -88,15 +100,22 @@ impl ScenarioArgs {
             Some(Mode::Ungraceful) => &[Setting::Ungraceful],
             Some(Mode::Graceful) => &[Setting::Graceful],
         };
-        Ok(Runbook::new(plan, version, &params, modes, self.drill))
+        Ok(Runbook::new(plan, version, &params, &self.datasets, modes, self.drill))
     }
 }
 
 pub(crate) async fn run(mut arguments: RunbookArgs) -> Result<Exit, Failure> {
     let (plan, version) = load_plan(&arguments.plan, None, &arguments.connection, Output::Table).await?;
-    for name in arguments.scenario.add_service_defaults(&plan, version, &arguments.connection).await? {
+    for name in arguments.scenario.add_registered(&plan, version, &arguments.connection).await? {
         output::stderr::print_line(format!(
             "note: the region of `{name}` is not known, so it is a variable; fill it in with `--param {name}=REGION`"
+        ));
+    }
+    for data in plan.data.0.iter().filter(|data| !arguments.scenario.datasets.contains_key(&data.name)) {
+        output::stderr::print_line(format!(
+            "note: dataset `{}` is not known, so the runbook lacks the commands that measure its copies; register it, and \
+             name the cluster with `--servers`",
+            data.name
         ));
     }
     let runbook = arguments.scenario.runbook(&plan, version)?;

@@ -44,7 +44,7 @@ struct PlanDetails {
 pub(crate) async fn run(arguments: ShowArgs) -> Result<Exit, Failure> {
     let ShowArgs { plan, plan_version, mut scenario, query } = arguments;
     let (plan, plan_version) = load_plan(&plan, plan_version, &query.connection, query.output.format).await?;
-    scenario.add_service_defaults(&plan, plan_version, &query.connection).await?;
+    scenario.add_registered(&plan, plan_version, &query.connection).await?;
     let runbook = scenario.runbook(&plan, plan_version)?;
     output::print(&PlanDetails { plan_version, plan, runbook }, query.output)
 }

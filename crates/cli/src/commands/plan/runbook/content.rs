@@ -8,7 +8,7 @@ use baton_plan::plan::{Plan, Setting};
 
 use super::instruction::{Instruction, Line, instructions, policy};
 use super::shell::word;
-use super::values::{Scenario, param_variable};
+use super::values::{Datasets, Scenario, param_variable};
 
 /// A plan for people who carry it out by hand.
 #[derive(Debug)]
@@ -44,6 +44,7 @@ impl Runbook {
         plan: &Plan,
         version: Option<u32>,
         params: &BTreeMap<String, String>,
+        datasets: &Datasets,
         modes: &[Setting],
         drill: bool,
     ) -> Runbook {
@@ -62,7 +63,7 @@ impl Runbook {
             let value = value.unwrap_or_else(|| format!("not given: ${}", param_variable(&param.name)));
             [param.name.clone(), value, param.description.clone().unwrap_or_default()]
         });
-        let scenario = |mode: &Setting| Scenario { plan, params, mode: *mode, drill };
+        let scenario = |mode: &Setting| Scenario { plan, params, datasets, mode: *mode, drill };
         let mut procedures: Vec<_> = modes.iter().map(|mode| procedure(scenario(mode))).collect();
         if let [one, other] = &mut procedures[..]
             && (&one.preparation, &one.steps, &one.finally)
@@ -94,7 +95,7 @@ fn procedure(scenario: Scenario<'_>) -> Procedure {
 
 /// The variables that are the same for all steps, as far as a step can read them.
 fn preparation(scenario: Scenario<'_>, steps: &[&Instruction]) -> Option<Line> {
-    let Scenario { plan, params, mode, drill } = scenario;
+    let Scenario { plan, params, mode, drill, .. } = scenario;
     let is_read = |name: &str| steps.iter().any(|step| step.reads(name));
     let mut variables = vec![
         ("BATON_RUN".to_owned(), Some(format!("{}-by-hand-$(date -u +%Y%m%d%H%M)", plan.name))),

@@ -1,9 +1,10 @@
 //! One step of a runbook: what a person types, checks and decides in place of Baton.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::time::Duration;
 
+use baton_plan::dataset::LagProbe;
 use baton_plan::duration;
 use baton_plan::expression::{Description, Expression};
 use baton_plan::graph::Graph;
@@ -17,6 +18,7 @@ use super::values::{Scenario, output_variable, param_variable};
 /// The label of a step's `success`, which is the only condition that sees the parameters of a step template.
 const SUCCESS: &str = "Success";
 const UNDO: &str = "To undo";
+const MEASURE: &str = "Measure";
 
 /// One step.
 #[derive(Debug, PartialEq)]
@@ -109,6 +111,8 @@ impl Writer<'_> {
         let step = self.step;
         let mut lines = Vec::new();
         lines.extend((!after.is_empty()).then(|| line("After", after)));
+        let gate = if let Action::Gate(gate) = &work.action { Some(&gate.expression) } else { None };
+        lines.extend(self.measurements(step.when.iter().chain(gate)));
         lines.extend(self.only_if(step.when.as_ref(), " Otherwise skip the step."));
         lines.extend(self.location().map(|location| line("Where", location)));
         lines.extend(step.for_each.iter().flat_map(|for_each| self.repetition(for_each)));
@@ -367,6 +371,54 @@ impl Writer<'_> {
         }
     }
 
+    /// How to measure the copies that these conditions read.
+    fn measurements<'e>(&self, conditions: impl Iterator<Item = &'e Expression>) -> Vec<Line> {
+        let scenario = self.scenario;
+        let mut copies: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for condition in conditions.filter(|one| !matches!(scenario.describe(one), Description::Decided(_))) {
+            let names = condition.references();
+            for (data, regions) in names.data {
+                // A condition such as `data.orders[params.to]` names its copy through a parameter.
+                let values = names.params.iter().filter_map(|name| scenario.params.get(name).cloned());
+                copies.entry(data).or_default().extend(values.chain(regions));
+            }
+        }
+        let mut lines = Vec::new();
+        for (data, regions) in copies {
+            let all = scenario.datasets.get(&data).into_iter().flat_map(|dataset| &dataset.copies);
+            let is_named = all.clone().any(|(region, _)| regions.contains(region));
+            let read = all.filter(|(region, _)| !is_named || regions.contains(*region));
+            let before = lines.len();
+            lines.extend(
+                read.filter_map(|(region, copy)| {
+                    Some(self.measurement(&data, region, copy.behind.as_ref()?))
+                }),
+            );
+            if lines.len() == before {
+                let text = format!(
+                    "This page has no probe of {data}. Measure the copy with the tools of its database or backup, or, while \
+                     Baton answers, run:"
+                );
+                lines.push(code(MEASURE, text, words(&["baton", "data", "show", &data])));
+            }
+        }
+        lines
+    }
+
+    fn measurement(&self, data: &str, region: &str, probe: &LagProbe) -> Line {
+        let scenario = Scenario { params: &probe.params, ..self.scenario };
+        let params =
+            probe.params.iter().map(|(name, value)| format!("{}={} ", param_variable(name), word(value)));
+        let variables = params.chain(["BATON_OUTPUT=/dev/stdout ".to_owned()]).collect();
+        let agent = probe.agent.as_ref().map_or("an agent".to_owned(), |agent| format!("agent {agent}"));
+        let text = format!(
+            "The copy of {data} in {region}. It would lose what is newer than its last write: loss_ms, or else behind_ms, \
+             in milliseconds up to now. It cannot take over if there is a problem. In region {}, on the host of {agent}, run:",
+            probe.region
+        );
+        code(MEASURE, text, script(&probe.command, &|text| scenario.fill(text), variables, false).script)
+    }
+
     fn gate(&self, label: &'static str, condition: &Expression) -> Line {
         let closed = "With these parameters, the gate is closed. Continue only if someone accepts the risk.";
         let otherwise = " Otherwise someone must accept the risk first.";
@@ -388,43 +440,50 @@ impl Writer<'_> {
     }
 
     fn command(&self, command: &Command, is_question: bool) -> Translation {
-        let fill = |text: &Template| self.scenario.fill_in(self.step, text);
-        let (mut command, mut variables, mut folder, mut prefix) = (command, Vec::new(), None, String::new());
         // The parameters of a step template hide those of the plan, so they must not stay in the shell.
-        for binding in self.step.with.iter().filter(|_| !self.is_builtin()) {
-            let value = word(&self.scenario.fill(&binding.value));
-            variables.push(format!("{}={value} ", param_variable(&binding.name)));
-        }
-        let program = loop {
-            match command {
-                Command::Native(native) => {
-                    let Ok(fields) = native.render(|text| Ok::<_, Infallible>(fill(text)));
-                    let fields = serde_json::from_str(&fields).unwrap_or_default();
-                    return translate(native.kind, &fields, is_question);
-                }
-                // A shell of its own keeps `exit` and `set -e` away from the person's shell.
-                Command::Shell(script) => break words(&["sh", "-c", script.trim()]),
-                Command::Argv(arguments) => break words(&arguments.iter().map(fill).collect::<Vec<_>>()),
-                Command::Secretive { run, secrets } => {
-                    let sources = secrets.iter().map(|(name, source)| (name, fill(source)));
-                    let sources = sources.filter(|(_, source)| !source.is_empty());
-                    variables.extend(sources.map(|(name, source)| format!("{name}={} ", secret(&source))));
-                    command = run;
-                }
-                Command::Placed { run, env, workdir, user } => {
-                    variables
-                        .extend(env.iter().map(|(name, value)| format!("{name}={} ", word(&fill(value)))));
-                    folder = workdir.as_ref().map(fill);
-                    prefix.extend(user.as_ref().map(|user| format!("runuser -u {} -- ", word(&fill(user)))));
-                    command = run;
-                }
-            }
-        };
-        let mut script = format!("{}{prefix}{program}", variables.concat());
-        if let Some(folder) = folder {
-            script = format!("(cd {} && {script})", word(&folder));
-        }
-        let expected = if is_question { "the exit code is 0 (1 means no)" } else { "the exit code is 0" };
-        Translation { script, expected: expected.to_owned() }
+        let variables = self.step.with.iter().filter(|_| !self.is_builtin()).map(|binding| {
+            format!("{}={} ", param_variable(&binding.name), word(&self.scenario.fill(&binding.value)))
+        });
+        script(command, &|text| self.scenario.fill_in(self.step, text), variables.collect(), is_question)
     }
+}
+
+/// A command for a shell. `variables` are the assignments before a program.
+fn script(
+    mut command: &Command,
+    fill: &dyn Fn(&Template) -> String,
+    mut variables: Vec<String>,
+    is_question: bool,
+) -> Translation {
+    let (mut folder, mut prefix) = (None, String::new());
+    let program = loop {
+        match command {
+            Command::Native(native) => {
+                let Ok(fields) = native.render(|text| Ok::<_, Infallible>(fill(text)));
+                let fields = serde_json::from_str(&fields).unwrap_or_default();
+                return translate(native.kind, &fields, is_question);
+            }
+            // A shell of its own keeps `exit` and `set -e` away from the person's shell.
+            Command::Shell(script) => break words(&["sh", "-c", script.trim()]),
+            Command::Argv(arguments) => break words(&arguments.iter().map(fill).collect::<Vec<_>>()),
+            Command::Secretive { run, secrets } => {
+                let sources = secrets.iter().map(|(name, source)| (name, fill(source)));
+                let sources = sources.filter(|(_, source)| !source.is_empty());
+                variables.extend(sources.map(|(name, source)| format!("{name}={} ", secret(&source))));
+                command = run;
+            }
+            Command::Placed { run, env, workdir, user } => {
+                variables.extend(env.iter().map(|(name, value)| format!("{name}={} ", word(&fill(value)))));
+                folder = workdir.as_ref().map(fill);
+                prefix.extend(user.as_ref().map(|user| format!("runuser -u {} -- ", word(&fill(user)))));
+                command = run;
+            }
+        }
+    };
+    let mut script = format!("{}{prefix}{program}", variables.concat());
+    if let Some(folder) = folder {
+        script = format!("(cd {} && {script})", word(&folder));
+    }
+    let expected = if is_question { "the exit code is 0 (1 means no)" } else { "the exit code is 0" };
+    Translation { script, expected: expected.to_owned() }
 }

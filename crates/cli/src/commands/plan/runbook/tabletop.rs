@@ -57,7 +57,7 @@ fn parse_input(line: &str) -> Input<'_> {
 
 pub(crate) async fn run(mut arguments: TabletopArgs) -> Result<Exit, Failure> {
     let (plan, version) = load_plan(&arguments.plan, None, &arguments.connection, Format::Table).await?;
-    arguments.scenario.add_service_defaults(&plan, version, &arguments.connection).await?;
+    arguments.scenario.add_registered(&plan, version, &arguments.connection).await?;
     // Without --mode, the first is the one that a run has by default.
     let procedure = arguments.scenario.runbook(&plan, version)?.procedures.swap_remove(0);
     let steps: Vec<_> = procedure.steps.iter().chain(&procedure.finally).collect();
@@ -111,7 +111,8 @@ mod tests {
     fn the_report_has_what_was_open_and_what_was_not_reached() {
         assert_eq!([" ", "Stop", "who?"].map(parse_input), [Input::Next, Input::Stop, Input::Open("who?")]);
         let plan = "{apiVersion: baton/v1, kind: Plan, metadata: {name: shop}, spec: {steps: [{name: a, manual: Call.}, {name: b, needs: [a], wait: 1s}]}}";
-        let scenario = ScenarioArgs { params: Vec::new(), mode: None, drill: false };
+        let scenario =
+            ScenarioArgs { datasets: Default::default(), params: Vec::new(), mode: None, drill: false };
         let runbook = scenario.runbook(&baton_plan::check(plan).unwrap().plan, None).unwrap();
         let discussions =
             [Discussion { took: Duration::from_secs(61), open: vec!["whose number | key?".into()] }];

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
+use baton_plan::Automation;
 use baton_plan::plan::Setting;
 
 use super::content::Runbook;
+use super::values::Datasets;
 use super::{html, markdown, text};
 
 const BOTH: [Setting; 2] = [Setting::Ungraceful, Setting::Graceful];
@@ -15,7 +17,48 @@ fn runbook(spec: &str, given: &[(&str, &str)], modes: &[Setting], drill: bool) -
         format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: shop, owner: sre}}\nspec:{spec}");
     let plan = baton_plan::check(&source).unwrap().plan;
     let given: BTreeMap<_, _> = given.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
-    Runbook::new(&plan, Some(3), &plan.known_params(&given).unwrap(), modes, drill)
+    Runbook::new(&plan, Some(3), &plan.known_params(&given).unwrap(), &datasets(), modes, drill)
+}
+
+fn datasets() -> Datasets {
+    let source = r#"
+apiVersion: baton/v1
+kind: Dataset
+metadata: {name: orders}
+spec:
+  home: east
+  copies:
+    west: {by: log, behind: {command: 'echo behind_ms=12 >> "$BATON_OUTPUT"'}}
+    north: {by: log, behind: {uses: postgres-lag, with: {host: db.north}}}
+"#;
+    let Ok(Automation::Dataset(dataset)) = baton_plan::check_automation(source, baton_plan::builtin()) else {
+        panic!("{source}")
+    };
+    [("orders".to_owned(), dataset)].into()
+}
+
+#[test]
+fn a_gate_on_a_dataset_has_the_command_that_measures_its_copy() {
+    let spec = "
+  data: [orders, mail]
+  objectives: {rpo: 5s}
+  params: {to: {type: region}}
+  steps:
+    - {name: loss, gate: 'data.orders[params.to].loss_ms <= objectives.rpo * 1000.0'}
+    - {name: mail, needs: [loss], gate: data.mail.west.ready}
+";
+    let scripts = |given: &[(&str, &str)], step: usize| {
+        let step = runbook(spec, given, &BOTH, false).procedures.remove(0).steps.remove(step);
+        step.lines.into_iter().filter_map(|line| line.code).collect::<Vec<_>>()
+    };
+    let [west] = &scripts(&[("to", "west")], 0)[..] else { panic!("one command") };
+    let printed = Command::new("sh").args(["-euc", &format!("{west} | cat")]).output().unwrap().stdout;
+    assert_eq!(String::from_utf8_lossy(&printed), "behind_ms=12\n");
+    assert!(scripts(&[("to", "north")], 0)[0].contains("psql -X -h db.north"));
+    assert_eq!(scripts(&[], 0).len(), 2);
+    assert_eq!(scripts(&[], 1), ["baton data show mail"]);
+    let page = markdown::page(&runbook(spec, &[("to", "west")], &BOTH, false));
+    assert!(page.contains("Continue if what west would lose of orders is at most 5s (the RPO)."), "{page}");
 }
 
 #[test]

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use baton_plan::dataset::Dataset;
 use baton_plan::expression::{Description, Expression, Facts, StepFacts};
 use baton_plan::plan::{Plan, Setting, Step, Work};
 use baton_plan::reference::{RunField, Scope, Template};
 
 use super::shell::variable;
+
+/// The registered datasets of a plan, by name.
+pub(super) type Datasets = BTreeMap<String, Dataset>;
 
 /// A plan with the parameters and the mode for which its runbook is written.
 #[derive(Clone, Copy)]
@@ -14,6 +18,7 @@ pub(super) struct Scenario<'a> {
     pub(super) plan: &'a Plan,
     /// The parameters that have a value.
     pub(super) params: &'a BTreeMap<String, String>,
+    pub(super) datasets: &'a Datasets,
     pub(super) mode: Setting,
     pub(super) drill: bool,
 }
