@@ -170,7 +170,7 @@ impl Evidence<'_> {
             let fault = scope::needs(run, self.plans, index).filter(is_fault).find(ended_before)?;
             let reason = format!(
                 "{} began after the fault {} had ended; raise its `lasts`, or allow several faults at once with \
-                 `baton resource set faults N`",
+                 `baton resource set faults 2`",
                 self.name(index),
                 self.name(fault)
             );
