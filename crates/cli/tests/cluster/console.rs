@@ -243,3 +243,25 @@ fn isolating_a_region_that_answers_needs_its_name() {
     cluster.baton(&printed.split(' ').skip(1).collect::<Vec<_>>()).success();
     cluster.wait_for_step(run, "ok", "succeeded");
 }
+
+#[test]
+fn a_gate_asks_with_its_description_and_its_values() {
+    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let console = cluster.enable_console(1);
+    let spec = "  objectives: {rpo: 30s}
+  steps:
+    - {name: lag, region: west, idempotent: true, command: 'echo seconds=160 >> $BATON_OUTPUT'}
+    - {name: loss, needs: [lag], description: Accept <it>., gate: double(steps.lag.outputs.seconds) <= objectives.rpo}
+";
+    let run = cluster.run_plan("shop", spec);
+    cluster.wait_for_step(&run, "loss", "awaiting_approval");
+    let question = "Accept <it>. The gate does not hold: the value of seconds that step lag printed is 160 (2m40s); \
+                    the objective is 30s";
+    assert_eq!(cluster.step(&run, "loss")["approval"]["message"], question);
+    let escaped = question.replace("<it>", "&lt;it&gt;");
+    for (path, text) in [(format!("/runs/{run}"), &*escaped), (format!("/api/v1/runs/{run}"), question)] {
+        cluster.wait_until(&path, || {
+            request(&console, "GET", &path, "", "").is_some_and(|page| page.text.contains(text))
+        });
+    }
+}

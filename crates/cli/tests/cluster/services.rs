@@ -120,3 +120,22 @@ fn a_limit_is_overridden_in_the_browser_and_its_service_comes_first() {
     }
     browser.assert_no_errors();
 }
+
+#[test]
+fn the_console_asks_before_it_undoes_a_move_that_another_has_followed() {
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SLOW_ELECTIONS);
+    let console = cluster.enable_console(1);
+    cluster.wait_until_ready();
+    cluster.register("service", "shop", &service_file("shop"));
+    cluster.plan("move", &MOVE_SPEC.replace("command: 'true'", "command: 'true', undo: {noop: {}}"));
+    for _ in 0..2 {
+        cluster.wait_for_run(&cluster.run("move"), "succeeded");
+    }
+    let later = cluster.show("move-1")["later_recovery"].clone();
+    assert_eq!(later["run"], "move-2");
+    let undo = "choice=undo&reason=wrong&operator=ana";
+    let warned = post(&console, "/runs/move-1", undo).text;
+    let checkbox = format!(r#"name="question" value="{}""#, later["question"]);
+    assert!(warned.contains("move-2 has run since move-1 ended") && warned.contains(&checkbox), "{warned}");
+    assert_eq!(post(&console, "/runs/move-1", &format!("{undo}&question={}", later["question"])).status, 303);
+}
