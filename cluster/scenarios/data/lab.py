@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 BATON = os.environ.get("BATON", "baton")
-POSTGRES = Path("/usr/lib/postgresql/15/bin")
+POSTGRES = Path(os.environ.get("PGBIN", "/usr/lib/postgresql/15/bin"))
 PATIENCE_S = 90
 Json = dict[str, Any]
 T = TypeVar("T")
@@ -123,13 +123,14 @@ class Lab:
 class Postgres:
     """A PostgreSQL server; a standby if it has a primary."""
 
-    def __init__(self, lab: Lab, settings: str = "", primary: "Postgres | None" = None) -> None:
+    def __init__(self, lab: Lab, settings: str = "", primary: "Postgres | None" = None, name: str = "west", via: int = 0) -> None:
+        """A standby connects under this `name`, if any, and to the port `via`, if any."""
         self.port = free_port()
         self.data = lab.dir / f"postgres-{self.port}"
         self.data.mkdir(0o700)
         shutil.chown(self.data, "postgres")
         if primary:
-            source = f"host=127.0.0.1 port={primary.port} application_name=west"
+            source = f"host=127.0.0.1 port={via or primary.port}" + (f" application_name={name}" if name else "")
             run(POSTGRES / "pg_basebackup", "-d", source, "-D", self.data, "-R", "-N", "-c", "fast", user="postgres")
         else:
             run(POSTGRES / "initdb", "-N", "-A", "trust", self.data, user="postgres")
@@ -138,8 +139,8 @@ class Postgres:
         lab.cleanups.append(self.stop)
         self.start()
 
-    def start(self) -> None:
-        run(POSTGRES / "pg_ctl", "-D", self.data, "-l", self.data / "log", "start", user="postgres")
+    def start(self, *wrapper: str) -> None:
+        run(*wrapper, POSTGRES / "pg_ctl", "-D", self.data, "-l", self.data / "log", "start", user="postgres")
 
     def stop(self) -> None:
         if (self.data / "postmaster.pid").exists():

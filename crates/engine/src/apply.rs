@@ -60,6 +60,7 @@ impl State {
         self.offer_locks(at);
         self.follow_promotions(at);
         self.follow_activations(at);
+        self.follow_stops(at);
         self.follow_expected_runs(at);
         self.follow_ended_runs(at);
         self.spread_isolations(at);

@@ -1,5 +1,8 @@
 //! What Baton says about the copies of a dataset, before and after the loss of their home.
 
+#[path = "datasets/positions.rs"]
+mod positions;
+
 use std::collections::BTreeMap;
 
 use baton_engine::command::{ContactUpdate, Mode, Request};
@@ -25,12 +28,20 @@ struct Cluster {
     index: u64,
     time_ms: u64,
     home_heard_wall_ms: Option<i64>,
+    wall_offset_ms: i64,
+    term: u64,
 }
 
 impl Cluster {
     fn new() -> Cluster {
-        let mut cluster =
-            Cluster { state: State::new(NEWEST), index: 0, time_ms: 0, home_heard_wall_ms: None };
+        let mut cluster = Cluster {
+            state: State::new(NEWEST),
+            index: 0,
+            time_ms: 0,
+            home_heard_wall_ms: None,
+            wall_offset_ms: 0,
+            term: 1,
+        };
         cluster.apply(Command::BeginTerm { node: 1 });
         let plan = Box::new(check(PLAN).expect("a valid plan").plan);
         cluster.apply(Command::RegisterPlan { request: cluster.request(), plan, source: PLAN.into() });
@@ -44,13 +55,14 @@ impl Cluster {
     }
 
     fn wall_ms(&self) -> i64 {
-        START_MS + i64::try_from(self.time_ms).expect("a short test")
+        START_MS + self.wall_offset_ms + i64::try_from(self.time_ms).expect("a short test")
     }
 
     fn apply(&mut self, command: Command) {
         self.index += 1;
         let stamp = Stamp { time_ms: self.time_ms, wall_ms: self.wall_ms() };
-        let replies = self.state.apply(self.index, &Batch { stamp, term: 1, commands: vec![command] });
+        let replies =
+            self.state.apply(self.index, &Batch { stamp, term: self.term, commands: vec![command] });
         assert!(replies[0].is_ok(), "{replies:?}");
     }
 
@@ -232,25 +244,6 @@ fn people_are_notified_once_each_time_that_a_copy_falls_behind() {
 }
 
 #[test]
-fn only_news_and_one_value_a_minute_are_replicated() {
-    let mut cluster = Cluster::new();
-    cluster.measure("west", "behind_ms=4000");
-    for (time_ms, behind_ms, is_news) in [
-        (2000, 4900, false),
-        (2000, 5001, true),
-        (2000, 2000, true),
-        (59_000, 4000, false),
-        (60_000, 4000, true),
-    ] {
-        cluster.time_ms = time_ms;
-        let command = cluster.measurement("west", &format!("behind_ms={behind_ms}"));
-        let Command::RecordCopy { state, .. } = command else { unreachable!() };
-        let copy = cluster.state.copy("orders", "west").expect("a copy");
-        assert_eq!(copy.needs_record(&state, cluster.wall_ms()), is_news, "{time_ms} {behind_ms}");
-    }
-}
-
-#[test]
 fn a_promotion_moves_the_home_and_discards_the_old_values() {
     let mut cluster = Cluster::new();
     cluster.measure("west", "behind_ms=400");
@@ -260,7 +253,8 @@ fn a_promotion_moves_the_home_and_discards_the_old_values() {
 
     cluster.time_ms += 1000;
     let (data, from, to) = ("orders".into(), "east".into(), "west".into());
-    let promotion = Promotion { data, from, to, loss_ms: Some(400), objective_ms: Some(5000) };
+    let promotion =
+        Promotion { data, from, to, loss_ms: Some(400), objective_ms: Some(5000), loss_if_writing_ms: None };
     assert_eq!(cluster.run("west", false), [promotion]);
     cluster.apply(late);
     assert_eq!((cluster.status("near").behind_ms, cluster.status("east").behind_ms), (None, None));
@@ -272,6 +266,26 @@ fn a_promotion_moves_the_home_and_discards_the_old_values() {
     assert_eq!(cluster.run("east", false)[0].loss_ms, None);
     cluster.register(&DATASET.replace("home: east", "home: near"));
     assert_eq!(cluster.home(), "near");
+}
+
+#[test]
+fn a_promotion_adds_the_age_of_a_reported_lag() {
+    let mut cluster = Cluster::new();
+    cluster.measure("west", "behind_ms=400");
+    cluster.time_ms += 10_000;
+    assert_eq!(cluster.run("west", false)[0].loss_ms, Some(10_400));
+}
+
+#[test]
+fn a_plan_whose_copy_has_become_the_home_is_at_risk() {
+    let mut cluster = Cluster::new();
+    cluster.run("west", false);
+    let params = BTreeMap::from([("to".to_owned(), "west".to_owned())]);
+    let risk = cluster.state.data_risk(&check(PLAN).unwrap().plan, &params, Some("east"), cluster.wall_ms());
+    assert_eq!(
+        risk.problems[0].what,
+        "the plan promotes west, but run move-1 has moved orders there already"
+    );
 }
 
 #[test]

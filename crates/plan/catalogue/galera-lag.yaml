@@ -5,7 +5,8 @@
 # Probe:      none is needed.
 # Undo:       none is needed.
 # Traps:      a node that was bootstrapped alone is a primary component too, so `members` says how many nodes make a real one. Two of
-#             those must not be in one region, unless that region is the home. Writes that wait in the receive queue are not counted.
+#             those must not be in one region, unless that region is the home. Give the dataset an entry for its home,
+#             so that Baton also compares both nodes. Without one, writes that wait in the receive queue are not counted.
 # Tested:     against MariaDB 10.11 with Galera 4.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -21,6 +22,10 @@ spec:
     tls: {type: string, default: "", description: "Demands TLS: a PEM file with the server's authority."}
     members: {type: integer, min: 2, default: "2", description: "How many nodes the primary component must have."}
   outputs:
+    position: The number of the last transaction that the node has committed.
+    lineage: The identifier of its cluster's history.
+    home_position: The same position, while the node is a synced member of the primary component.
+    home_lineage: The same lineage, under that condition.
     behind_ms: 0, or `unknown` if the node does not receive writes.
     sync: Whether commits wait for this node.
     confirmed: Whether the node is connected to the others.
@@ -34,17 +39,20 @@ spec:
       - |
         host=$1 port=$2 user=$3 tls=$4 members=$5
         set -- --protocol=tcp -h "$host" -P "$port" -u "$user"
-        [ -z "$tls" ] || set -- "$@" --ssl-ca="$tls" --ssl-verify-server-cert
+        case $(mysql --version) in *MariaDB*) verify=--ssl-verify-server-cert ;; *) verify=--ssl-mode=VERIFY_IDENTITY ;; esac
+        [ -z "$tls" ] || set -- "$@" --ssl-ca="$tls" "$verify"
         status=$(mysql "$@" --connect-timeout=5 -NBe "SHOW GLOBAL STATUS LIKE 'wsrep_%'")
         value() { printf '%s\n' "$status" | awk -F '\t' -v name="wsrep_$1" '$1 == name { print $2 }'; }
         output() { printf '%s\n' "$@" >>"$BATON_OUTPUT"; }
         report() { output confirmed=false sync=false behind_ms=unknown "problem=$1" "next=$2"; exit 0; }
         [ -n "$(value local_state_comment)" ] || { echo "$host is not a Galera node" >&2; exit 1; }
+        position=$(value last_committed) lineage=$(value local_state_uuid)
+        case $position in '' | *[!0-9]* | ????????????????????) ;; *) output "position=$position" "lineage=$lineage" ;; esac
         [ "$(value cluster_status)" = Primary ] || report "the node is not in the primary component" \
           "reconnect it; only if the other nodes are off, run: mysql $* -e \"SET GLOBAL wsrep_provider_options='pc.bootstrap=YES'\""
         [ "$(value cluster_size)" -ge "$members" ] || report "its cluster has fewer than $members nodes" "start or reconnect the other nodes"
         case $(value local_state_comment) in
-          Synced) output confirmed=true sync=true behind_ms=0 ;;
+          Synced) output confirmed=true sync=true behind_ms=0 "home_position=$position" "home_lineage=$lineage" ;;
           Donor*) report "the node is a donor or desynced" "wait for the state transfer, or run: mysql $* -e \"SET GLOBAL wsrep_desync=OFF\"" ;;
           *) report "the node is not synced" "wait until it has joined, or read its error log" ;;
         esac

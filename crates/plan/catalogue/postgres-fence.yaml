@@ -20,6 +20,9 @@ spec:
     mode: {type: string, enum: [fast, immediate], default: immediate, description: "`fast` flushes to standbys that are connected; `immediate` does not wait."}
     bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where pg_ctl is."}
     user: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+  outputs:
+    final_lineage: The lineage of the primary that has stopped. It tells a dataset that its home takes no more writes.
+    final_position: A standby with this position has every commit. Empty unless the server has stopped cleanly.
   idempotent: true
   # A fence that fires late, after the old primary was rebuilt as a standby, would stop that.
   strict: true
@@ -37,6 +40,14 @@ spec:
       # 3: no server is running; 0: one is.
       status=0; as "$bin/pg_ctl" status -D "$data" >/dev/null || status=$?
       [ "$status" = 3 ] || as "$bin/pg_ctl" stop -m "$mode" -w -D "$data"
+      control() { as env LC_ALL=C "$bin/pg_controldata" "$data" | sed -n "s/^$1: *//p"; }
+      state=$(control 'Database cluster state') final= position= lineage=
+      case $state in "shut down" | "shutting down" | "in production") lineage=$(control 'Database system identifier')/$(control "Latest checkpoint's TimeLineID") ;; esac
+      if [ "$state" = "shut down" ]; then
+        final=$(control 'Latest checkpoint location')
+        position=$((0x$${final%/*} * 4294967296 + 0x$${final#*/}))
+      fi
+      printf '%s\n' "final_lineage=$lineage" "final_position=$position" >> "$BATON_OUTPUT"
     - postgres-fence
     - ${params.data}
     - ${params.mode}

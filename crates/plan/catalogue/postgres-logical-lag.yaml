@@ -8,7 +8,9 @@
 #             side of each conflict and only logs it. A sequence of the copy must be ahead of the home's, so advance it with a margin.
 #             If both sides take writes, they need sequences that never meet: write `sequences: false`.
 #             A slot that was dropped and created again looks healthy, although the writes in between are missing.
-# Tested:     against PostgreSQL 15 and pglogical 2.4.
+#             A subscriber forgets its position when the source stops. For a move without loss, use `postgres-stop-writes` instead.
+#             The role must be able to read the sequences of both servers.
+# Tested:     against PostgreSQL 15 and 18, and pglogical 2.4.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -28,6 +30,9 @@ spec:
     password: {type: string, default: "", description: "Where the agent reads its password: `env:NAME` or `file:PATH`."}
     tls: {type: string, default: "", description: "Demands TLS: a PEM file with the authority of both servers."}
   outputs:
+    position: Up to which byte of the source's log the copy has every commit.
+    home_position: Where that log ends.
+    home_lineage: The system identifier and the timeline of the source.
     behind_ms: The lag, or `unknown` if the copy makes no progress.
     confirmed: Whether the source has answered.
     problem: Why the copy could not take over.
@@ -71,12 +76,21 @@ spec:
         [ -n "$row" ] || { echo "database $database has no subscription $name" >&2; exit 1; }
         slot=$${row%%|*} sets=$${row##*|} works=$(printf %s "$row" | cut -d '|' -f 2)
 
-        if ! end=$(on_home "SELECT pg_current_wal_flush_lsn()"); then
+        # Only the worker of PostgreSQL itself knows its position. That of pglogical tells it to its slot.
+        [ "$extension" = pglogical ] || output "position=$(on_copy "SELECT max(greatest(received_lsn, latest_end_lsn)) - '0/0'
+          FROM pg_stat_subscription w JOIN pg_subscription s ON s.oid = subid WHERE s.subname = '$name' AND relid IS NULL
+          AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())")"
+        if ! row=$(on_home "SELECT pg_current_wal_flush_lsn() - '0/0', (SELECT system_identifier FROM pg_control_system()) || '/' ||
+          ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int,
+          (SELECT confirmed_flush_lsn - '0/0' FROM pg_replication_slots WHERE slot_name = :'slot')"); then
           output confirmed=false behind_ms=unknown
           exit 0
         fi
+        end=$${row%%|*}
+        output "home_position=$end" "home_lineage=$(printf %s "$row" | cut -d '|' -f 2)"
+        [ "$extension" != pglogical ] || output "position=$${row##*|}"
         # The lag is the time that the copy takes to reach the home's present position.
-        progress="SELECT greatest(confirmed_flush_lsn, write_lsn) >= '$end', greatest(confirmed_flush_lsn, write_lsn),
+        progress="SELECT greatest(confirmed_flush_lsn, write_lsn) - '0/0' >= $end, greatest(confirmed_flush_lsn, write_lsn),
           coalesce(ceil(extract(epoch FROM write_lag) * 1000), 0) FROM pg_replication_slots LEFT JOIN pg_stat_replication ON pid = active_pid
           WHERE slot_name = :'slot' AND wal_status <> 'lost'"
         began=$(now_ms) waited=0
@@ -94,22 +108,31 @@ spec:
         output confirmed=true "behind_ms=$behind"
         [ -n "$last" ] || report "the slot $slot is missing or lost at the source" "create the subscription $name again, and copy its tables anew"
 
+        # A sequence counts if these tables own or use it, or if no table does and the copy has it too.
         describe() {
           echo "SET search_path = ''; WITH tables (id) AS ($1) SELECT 'table ' || id::regclass FROM tables
             UNION ALL SELECT format('column %s.%I %s', id::regclass, attname, format_type(atttypid, atttypmod))
             FROM tables JOIN pg_attribute ON attrelid = id WHERE attnum > 0 AND NOT attisdropped
-            UNION ALL SELECT format('sequence %s|%s', objid::regclass, coalesce(pg_sequence_last_value(objid), 0))
-            FROM tables JOIN pg_depend ON refobjid = id AND classid = 'pg_class'::regclass JOIN pg_sequence ON seqrelid = objid
-            WHERE $sequences AND seqincrement > 0"
+            UNION ALL SELECT format('sequence %s|%s|%s', seqrelid::regclass, CASE WHEN has_sequence_privilege(seqrelid, 'SELECT, USAGE')
+            THEN coalesce(pg_sequence_last_value(seqrelid), 0)::text ELSE 'unreadable' END,
+            CASE WHEN EXISTS (SELECT FROM pg_depend d LEFT JOIN pg_attrdef a ON d.classid = 'pg_attrdef'::regclass AND a.oid = d.objid
+            WHERE (d.classid = 'pg_class'::regclass AND d.objid = seqrelid OR d.refobjid = seqrelid) AND coalesce(adrelid, d.refobjid) IN
+            (SELECT id FROM tables UNION SELECT relid FROM tables, pg_partition_ancestors(id))) THEN 'used' WHEN NOT EXISTS (SELECT FROM pg_depend d
+            WHERE d.classid = 'pg_class'::regclass AND d.objid = seqrelid AND d.deptype IN ('a', 'i', 'e')
+            OR d.classid = 'pg_attrdef'::regclass AND d.refobjid = seqrelid) THEN 'free' ELSE 'other' END)
+            FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid WHERE $sequences AND seqincrement > 0 AND relpersistence <> 't'"
         }
         of_home=$(on_home "$(describe "$published")")
         of_copy=$(on_copy "$(describe "$subscribed")")
         missing=$(printf '%s\n' "$of_copy" -- "$of_home" | awk -F '|' '
           $0 == "--" { home = 1; next }
           !home { has[$1] = $2; next }
+          $3 == "other" || $3 == "free" && !($1 in has) { next }
+          $2 == "unreadable" || ($1 in has) && has[$1] == "unreadable" { print "unreadable " $1; exit }
           NF && (!($1 in has) || has[$1] + 0 < $2 + 0) { print $1; exit }')
         case $missing in
           table*) report "it does not receive the $missing" "create the table on the copy if it is missing, then run: $psql_copy -c \"$refresh\"" ;;
+          unreadable*) report "the role $user cannot read the $${missing#* }" "on both servers, run: GRANT SELECT ON SEQUENCE $${missing#* * } TO $user" ;;
           column*) report "it lacks the $missing" "add or change that column with ALTER TABLE, in: $psql_copy" ;;
         esac
         [ "$works" = t ] || report "the subscription $name is disabled, or stopped by a conflict" \

@@ -1,5 +1,6 @@
 # Stops a PostgreSQL primary before a promotion, on its own host, and leaves `standby.signal` like `postgres-fence`. Unlike that, it
-# can be undone, and it reports the final position for `postgres-lag`. A graceful run waits for a clean stop. An ungraceful run
+# can be undone, and its output `final` serves `postgres-lag` in plans without a dataset.
+# A graceful run waits for a clean stop. An ungraceful run
 # aborts the server after ten seconds, and does not wait for an agent that is gone if the step is `optional`.
 #
 # Idempotent: yes. It is not strict, so that an attempt on a host that dies does not hold a failover up.
@@ -8,7 +9,7 @@
 # Undo:       removes the marker, and starts the server with its earlier options if this run stopped it.
 # Traps:      the undo does not look at the standby. So that it cannot make a second primary, the promotion needs `activates`, or a step
 #             like `point-of-no-return` in the pattern `postgres-failover`. A server that the undo starts does not belong to its systemd unit.
-# Tested:     against PostgreSQL 15.
+# Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -21,6 +22,8 @@ spec:
     owner: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
   outputs:
     final: Where the last record of its log begins. Empty unless the server has stopped cleanly as a primary.
+    final_lineage: The lineage of the primary that has stopped. It tells a dataset that its home takes no more writes.
+    final_position: A standby with this position has every commit. Empty unless the server has stopped cleanly.
   idempotent: true
   command:
     - sh
@@ -42,9 +45,13 @@ spec:
       as touch "$data/standby.signal"
       if [ "$mode" = graceful ]; then patience=86400; else patience=10; fi
       ! runs || as "$bin/pg_ctl" stop -m fast -w -t "$patience" -D "$data" || ! runs || as "$bin/pg_ctl" stop -m immediate -w -D "$data"
-      final=
-      [ "$(control 'Database cluster state')" != "shut down" ] || final=$(control 'Latest checkpoint location')
-      echo "final=$final" >> "$BATON_OUTPUT"
+      state=$(control 'Database cluster state') final= position= lineage=
+      case $state in "shut down" | "shutting down" | "in production") lineage=$(control 'Database system identifier')/$(control "Latest checkpoint's TimeLineID") ;; esac
+      if [ "$state" = "shut down" ]; then
+        final=$(control 'Latest checkpoint location')
+        position=$((0x$${final%/*} * 4294967296 + 0x$${final#*/}))
+      fi
+      printf '%s\n' "final=$final" "final_lineage=$lineage" "final_position=$position" >> "$BATON_OUTPUT"
     - postgres-stop
     - ${params.data}
     - ${params.bin}

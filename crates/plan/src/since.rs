@@ -189,8 +189,8 @@ changes! {
     CHOSEN_DEFAULTS = 4 => chooses_defaults;
     /// An ungraceful run does not wait for the absent agent of an optional step that only stops something.
     ABANDONED_STOPS = 4 => abandons_stops;
-    /// A promotion loses nothing if a step beside the copy has proven that.
-    PROVEN_COPIES = 4 => accepts_proven_copies;
+    /// The loss of a copy follows from positions. A promotion measures it again, and states a second bound up to the fence.
+    POSITIONS = 4 => compares_positions;
     /// Drills have `afterwards` and `except`.
     RESTORING_DRILLS = 4;
     /// Verdicts of drills need evidence, and a success belongs to the plan version that had it.

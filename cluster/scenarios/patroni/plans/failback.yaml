@@ -56,7 +56,7 @@ spec:
         url: http://pg.${params.now}.shop:8008/config
         method: PATCH
         headers: {Authorization: {secret: env:PATRONI_AUTHORIZATION}}
-        json: {postgresql: {parameters: {synchronous_standby_names: "*"}}}
+        json: {postgresql: {parameters: {synchronous_standby_names: '"pg-${params.home}"'}}}
       estimate: 100ms
       undo: {noop: {}}
     - name: they-do
@@ -84,7 +84,7 @@ spec:
         url: http://pg.${params.home}.shop:8008/config
         method: PATCH
         headers: {Authorization: {secret: env:PATRONI_AUTHORIZATION}}
-        json: {postgresql: {parameters: {synchronous_standby_names: "*"}}}
+        json: {postgresql: {parameters: {synchronous_standby_names: '"pg-${params.now}"'}}}
       estimate: 100ms
       undo: {noop: {}}
     - name: traffic-allowed

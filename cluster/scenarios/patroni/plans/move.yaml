@@ -58,10 +58,10 @@ spec:
       estimate: 100ms
       undo: {noop: {}}
     - name: nothing-is-lost
-      description: Both sides have the setting, or neither. With it, each commit has waited for this standby.
+      description: Both sides have the setting, or neither. Each names only the other region's member, so every commit has waited for this standby.
       needs: [setting]
       modes: [ungraceful]
-      gate: steps.setting.outputs.names == "*"
+      gate: steps.setting.outputs.names == '"pg-' + params.from + '"'
       timeout: 15m
     # accept B204: the same plan the other way takes it back
     - name: promote

@@ -76,6 +76,16 @@ fn render_copies(datasets: &[Dataset]) -> String {
         for copy in &dataset.copies {
             let style = if copy.problems.is_empty() { Style::new() } else { Style::new().red() };
             table.row(row(dataset, copy).map(|text| Cell::new(text, style)));
+            if let Some(ms) = copy.loss_if_writing_ms.filter(|ms| Some(*ms) > copy.loss_ms) {
+                let _ = writeln!(
+                    notes,
+                    "if {} kept writing, {} would lose up to {} of {}",
+                    dataset.home,
+                    copy.copy,
+                    span(ms),
+                    dataset.name
+                );
+            }
             for problem in &copy.problems {
                 let _ = writeln!(notes, "{}", printable(&problem.what));
                 if problem.next != format!("baton data show {}", dataset.name) {
@@ -88,7 +98,9 @@ fn render_copies(datasets: &[Dataset]) -> String {
 }
 
 fn row(dataset: &Dataset, copy: &DataCopy) -> [String; 9] {
-    let measured = copy.age_ms.map(|ms| format!("{} ago{}", span(ms), if copy.old { " (old)" } else { "" }));
+    let source = if copy.reported { ", reported by the probe" } else { "" };
+    let measured =
+        copy.age_ms.map(|ms| format!("{} ago{}{source}", span(ms), if copy.old { " (old)" } else { "" }));
     [
         dataset.name.clone(),
         dataset.home.clone(),
@@ -112,15 +124,24 @@ fn format_loss(loss_ms: Option<u64>) -> String {
 
 /// Where a run has moved a dataset, and what it lost.
 pub(crate) fn format_promotion(promotion: &Promotion) -> String {
-    let Promotion { data, from, to, loss_ms, objective_ms } = promotion;
+    let Promotion { data, from, to, loss_ms, objective_ms, loss_if_writing_ms } = promotion;
     let loss = match *loss_ms {
         None => "the loss is unknown".to_owned(),
         Some(0) => "lost nothing".to_owned(),
         Some(ms) => format!("lost up to {}", span(ms)),
     };
-    let verdict = loss_ms.zip(*objective_ms).map(|(loss_ms, objective_ms)| {
-        let verdict = if loss_ms <= objective_ms { "kept" } else { "missed" };
-        format!(" (objective {}: {verdict})", format(objective_ms))
-    });
-    format!("{data} moved from {from} to {to}, {loss}{}", verdict.unwrap_or_default())
+    let verdict = |ms: Option<u64>| match ms.zip(*objective_ms) {
+        Some((ms, most_ms)) => {
+            format!(" (objective {}: {})", format(most_ms), if ms <= most_ms { "kept" } else { "missed" })
+        }
+        None => String::new(),
+    };
+    let more = match *loss_if_writing_ms {
+        Some(ms) if Some(ms) > *loss_ms => {
+            format!("; if {from} kept writing until its fence, up to {}{}", span(ms), verdict(Some(ms)))
+        }
+        None if loss_ms.is_some() => format!("; more if {from} kept writing, because no fence was confirmed"),
+        _ => String::new(),
+    };
+    format!("{data} moved from {from} to {to}, {loss}{}{more}", verdict(*loss_ms))
 }

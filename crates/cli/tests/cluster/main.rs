@@ -9,6 +9,7 @@ mod automation;
 mod browser;
 mod console;
 mod coordinators;
+mod data;
 mod disaster;
 mod drained;
 mod drills;

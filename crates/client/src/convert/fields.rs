@@ -123,10 +123,10 @@ views! {
     // Data
     CopyView => DataCopy {
         copy = region, by, every_ms, sync, behind_ms, worst_ms, loss_ms, measured_at = measured_at_ms, age_ms,
-        old, ready, problems,
+        old, ready, problems, reported, loss_if_writing_ms,
     }
     CopyProblem => CopyProblem { what, next }
-    PromotionView => Promotion { data, from, to, loss_ms, objective_ms }
+    PromotionView => Promotion { data, from, to, loss_ms, objective_ms, loss_if_writing_ms }
 
     // Readiness
     ReadinessList => ReadinessList { plans, warnings, services }

@@ -66,6 +66,10 @@ pub struct DataCopy {
     pub ready: bool,
     /// What is wrong with it.
     pub problems: Vec<CopyProblem>,
+    /// Whether the probe has reported the lag. Otherwise Baton has compared positions on its own clock.
+    pub reported: bool,
+    /// While the home is gone: how much a promotion would lose at most if the home has kept writing.
+    pub loss_if_writing_ms: Option<u64>,
 }
 
 /// Something wrong with a copy.
@@ -90,4 +94,13 @@ pub struct Promotion {
     pub loss_ms: Option<u64>,
     /// How much may be lost.
     pub objective_ms: Option<u64>,
+    /// How much was lost at most if the old home kept writing until its fence; `None` if no fence was confirmed.
+    pub loss_if_writing_ms: Option<u64>,
+}
+
+impl Promotion {
+    /// Whether the loss up to the last contact with the old home meets the objective; `None` if one of them is unknown.
+    pub fn meets_objective(&self) -> Option<bool> {
+        Some(self.loss_ms? <= self.objective_ms?)
+    }
 }

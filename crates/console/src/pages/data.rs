@@ -44,7 +44,11 @@ fn row(dataset: &Dataset, copy: &DataCopy) -> [Markup; 7] {
         html! { (optional_lag(copy.behind_ms)) },
         html! { (optional_lag(copy.worst_ms)) },
         html! { (optional_lag(dataset.objective_ms)) },
-        html! { (data_loss(copy.loss_ms)) },
+        html! {
+            (data_loss(copy.loss_ms))
+            @if let Some(ms) = copy.loss_if_writing_ms.filter(|ms| Some(*ms) > copy.loss_ms) { br; small { (lag(ms)) " if " (dataset.home) " kept writing" } }
+            @if copy.reported { br; small { "Reported by the probe" } }
+        },
         html! { (date_time(copy.measured_at)) @if copy.old { " " (Badge::new("you", "asks", "old")) } },
     ]
 }

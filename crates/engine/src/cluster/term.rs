@@ -5,6 +5,9 @@ use std::sync::Arc;
 use crate::log::{Answer, Batch, Command, Event, Moment, Rejection, Reply, Stamp};
 use crate::state::{LeaderRecord, State};
 
+/// By how much a change of the leader may put cluster time behind wall time, although a coordinator ran all the time.
+const MAX_UNCOUNTED_MS: i64 = 1000;
+
 impl State {
     /// Tells the active runs of the time without a leader, if this entry ends it. The takeover settles them.
     pub(crate) fn note_gap(&mut self, before: Stamp, at: Moment, batch: &Batch) {
@@ -16,6 +19,13 @@ impl State {
         };
         if !self.rules().records_outages() || !batch.commands.iter().any(ends_gap) {
             return;
+        }
+        let counted_ms = at.stamp.time_ms - before.time_ms;
+        let gap_ms = at.stamp.wall_ms.saturating_sub(before.wall_ms).saturating_sub_unsigned(counted_ms);
+        let is_election =
+            batch.commands.iter().all(|one| matches!(one, Command::BeginTerm { .. }) || !ends_gap(one));
+        if gap_ms > MAX_UNCOUNTED_MS || !is_election {
+            self.forget_data_times();
         }
         for id in &self.active {
             if let Some(run) = self.runs.get_mut(id) {

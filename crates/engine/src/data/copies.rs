@@ -9,16 +9,16 @@ use baton_plan::duration::format;
 use baton_plan::expression::CopyFacts;
 use baton_plan::plan::Plan;
 
-use crate::data::state::{
-    Basis, CopyProblem, CopyState, DatasetState, HOUR_MS, LAST_WRITE_MS, Sample, elapsed_ms,
-};
+use crate::data::positions::{LAST_WRITE_MS, Positions};
+use crate::data::state::{Basis, CopyProblem, CopyState, DatasetState, HOUR_MS, Sample, Stop, elapsed_ms};
+use crate::log::Stamp;
 use crate::plans::kind::PlanKind;
 use crate::state::State;
 
-/// How often an unchanged value is written to the log.
-const RECORD_INTERVAL_MS: u64 = 60_000;
 /// How much later than expected a value may arrive before it counts as old.
-const GRACE_MS: u64 = 30_000;
+const GRACE_MS: u64 = 90_000;
+/// A promotion that begins this soon after a measurement does not add the age of that measurement.
+const FRESH_MS: u64 = 1000;
 
 /// One copy of a registered dataset.
 #[derive(Debug, Clone, Copy)]
@@ -33,6 +33,8 @@ pub struct CopyRef<'a> {
     pub copy: &'a DataCopy,
     /// When the coordinators last heard the home's region, if it is silent.
     pub home_lost_wall_ms: Option<i64>,
+    /// The same moment in cluster time.
+    home_lost_ms: Option<u64>,
 }
 
 /// What is known of a copy at one moment.
@@ -94,8 +96,12 @@ impl State {
     pub fn copies(&self, name: &str) -> Vec<CopyRef<'_>> {
         let Some((dataset, state)) = self.dataset(name) else { return Vec::new() };
         let home_lost_wall_ms = self.lost_since_wall_ms(&state.home);
+        let silent_ms = self.contacts.by_region.get(&state.home).and_then(|contact| contact.last_answer_ms);
+        let home_lost_ms = silent_ms.or_else(|| Some(self.lost.get(&state.home)?.at.stamp.time_ms));
         let copies = dataset.copies.iter().filter(|(region, _)| **region != state.home);
-        copies.map(|(region, copy)| CopyRef { dataset, state, region, copy, home_lost_wall_ms }).collect()
+        copies
+            .map(|(region, copy)| CopyRef { dataset, state, region, copy, home_lost_wall_ms, home_lost_ms })
+            .collect()
     }
 
     /// The copies of all datasets.
@@ -161,7 +167,17 @@ impl State {
                 risk.problems.push(CopyProblem { what, next });
                 continue;
             };
-            let Some(copy) = self.copy(name, &region) else { continue };
+            let Some(copy) = self.copy(name, &region) else {
+                if let Some((run, _)) = state.moved_by.as_ref().filter(|_| state.home != dataset.home) {
+                    let what =
+                        format!("the plan promotes {region}, but run {run} has moved {name} there already");
+                    let next = format!(
+                        "if it was moved back by hand: baton data delete {name}, and register it again"
+                    );
+                    risk.problems.push(CopyProblem { what, next });
+                }
+                continue;
+            };
             let status = copy.status(now_wall_ms);
             let objective_ms = dataset.objective_ms(plan);
             let is_lost_too = if_lost == Some(region.as_str());
@@ -197,23 +213,6 @@ impl CopyRef<'_> {
         self.status_of(self.recorded().unwrap_or(&CopyState::default()), now_wall_ms)
     }
 
-    /// Whether newer measurements belong in the log: once a minute, and whenever they change what people are told.
-    pub fn needs_record(&self, newer: &CopyState, now_wall_ms: i64) -> bool {
-        let old = self.status(now_wall_ms);
-        let new = self.status_of(newer, now_wall_ms);
-        let differs = |old_ms: Option<u64>, new_ms: Option<u64>| match (old_ms, new_ms) {
-            (Some(old_ms), Some(new_ms)) => {
-                old_ms.abs_diff(new_ms) > (self.interval_ms() / 2).max(old_ms / 10)
-            }
-            _ => old_ms != new_ms,
-        };
-        let is_due = old.age_ms >= Some(RECORD_INTERVAL_MS) && new.measured_wall_ms != old.measured_wall_ms;
-        is_due
-            || differs(old.behind_ms, new.behind_ms)
-            || differs(old.loss_ms, new.loss_ms)
-            || (old.sync, old.is_old, &old.problems) != (new.sync, new.is_old, &new.problems)
-    }
-
     /// What these measurements say about the copy.
     pub fn status_of(&self, known: &CopyState, now_wall_ms: i64) -> CopyStatus {
         let home_lost_wall_ms = known.home_lost_wall_ms(self.home_lost_wall_ms);
@@ -221,9 +220,10 @@ impl CopyRef<'_> {
     }
 
     fn assess(&self, known: &CopyState, now_wall_ms: i64) -> CopyStatus {
-        let mut status = match known.sample(self.home_lost_wall_ms) {
-            Some(sample) => self.estimate(known, sample, now_wall_ms),
-            None => CopyStatus::default(),
+        let mut status = match (&known.positions, known.sample(self.home_lost_wall_ms)) {
+            (Some(positions), _) => self.compare(known, positions, now_wall_ms, 2 * self.interval_ms()),
+            (None, Some(sample)) => self.estimate(known, sample, now_wall_ms),
+            (None, None) => CopyStatus::default(),
         };
         let today = known.worst_ms.range(now_wall_ms / HOUR_MS - 23..);
         status.worst_ms = today.map(|(_, ms)| *ms).max().max(status.behind_ms.filter(|_| !status.is_old));
@@ -234,8 +234,108 @@ impl CopyRef<'_> {
         status
     }
 
+    /// The stop of the home, unless the home has answered since.
+    fn stop(&self, positions: &Positions) -> Option<&Stop> {
+        self.state.stop.as_ref().filter(|stop| stop.ends(positions))
+    }
+
+    /// Whether the copy has the final position of a stopped home.
+    fn is_complete(&self, positions: &Positions) -> bool {
+        self.stop(positions)
+            .and_then(|stop| stop.position)
+            .is_some_and(|last| positions.copy.position >= last)
+    }
+
+    /// What the positions say. While the home answers, a measurement up to the age `fresh_ms` counts as it is.
+    fn compare(
+        &self,
+        known: &CopyState,
+        positions: &Positions,
+        now_wall_ms: i64,
+        fresh_ms: u64,
+    ) -> CopyStatus {
+        let age_ms = elapsed_ms(positions.measured.wall_ms, now_wall_ms);
+        let stop = self.stop(positions);
+        let is_live = positions.is_home_up(self.home_lost_ms) && age_ms <= fresh_ms && stop.is_none();
+        let ends = [
+            self.home_lost_ms.map(|silent_ms| positions.last_write_ms(silent_ms, self.interval_ms())),
+            stop.map(|stop| stop.at.time_ms),
+        ];
+        let now_ms = positions.measured.time_ms + if is_live { 0 } else { age_ms };
+        let until_ms = ends.into_iter().flatten().fold(now_ms, u64::min);
+        // The home can stop waiting for a copy at any time, so this holds only shortly after it was seen.
+        let sync = positions.sync.filter(|_| {
+            let recent_ms = 2 * self.interval_ms() + LAST_WRITE_MS.unsigned_abs();
+            positions.is_comparable() && !positions.is_quiet_since(until_ms.saturating_sub(recent_ms))
+        });
+        let is_complete = self.is_complete(positions);
+        let since = |time_ms: Option<u64>| time_ms.map(|time_ms| until_ms.saturating_sub(time_ms));
+        let is_gone = known.failure.as_ref().is_some_and(|(since_ms, _)| {
+            ends.iter().flatten().all(|end_ms| positions.time_ms(*since_ms) < *end_ms)
+        });
+        let loss_ms =
+            if is_complete || sync == Some(true) { Some(0) } else { since(positions.received_ms()) };
+        CopyStatus {
+            measured_wall_ms: Some(positions.measured.wall_ms),
+            age_ms: Some(age_ms),
+            is_old: known.failure.is_some() || age_ms > self.max_age_ms(),
+            behind_ms: loss_ms
+                .and(since(positions.applied_ms()).filter(|_| !positions.copy.is_applied()).max(loss_ms)),
+            loss_ms: loss_ms.filter(|_| !is_gone),
+            sync,
+            ..CopyStatus::default()
+        }
+    }
+
+    /// What a promotion that begins at this time loses.
+    pub(super) fn promotion_loss_ms(&self, began_wall_ms: i64) -> Option<u64> {
+        let known = self.recorded()?;
+        if let Some(positions) = &known.positions {
+            return self.compare(known, positions, began_wall_ms, FRESH_MS).loss_ms;
+        }
+        let status = self.status(began_wall_ms);
+        let age_ms = elapsed_ms(status.measured_wall_ms?, self.written_until_wall_ms(began_wall_ms)?);
+        let is_aged = age_ms <= FRESH_MS || self.copy.by.is_periodic() || status.sync == Some(true);
+        Some(status.loss_ms? + if is_aged { 0 } else { age_ms })
+    }
+
+    /// Until when a loss that the probe has reported counts the writes of the home.
+    fn written_until_wall_ms(&self, now_wall_ms: i64) -> Option<i64> {
+        let known = self.recorded()?;
+        let copy = CopyRef { home_lost_wall_ms: known.home_lost_wall_ms(self.home_lost_wall_ms), ..*self };
+        let last_ms = copy.last_write_wall_ms(known, known.sample(copy.home_lost_wall_ms)?);
+        Some(last_ms.map_or(now_wall_ms, |last_ms| last_ms.min(now_wall_ms)))
+    }
+
+    /// What is lost if the home has kept writing until a step stopped it, or else until `fence`.
+    pub fn loss_if_writing_ms(&self, fence: Option<Stamp>) -> Option<u64> {
+        let known = self.recorded()?;
+        let Some(positions) = &known.positions else {
+            let fence_ms = fence?.wall_ms;
+            let sample = known.sample(known.home_lost_wall_ms(self.home_lost_wall_ms))?;
+            let until_ms = self.written_until_wall_ms(fence_ms)?.min(sample.wall_ms);
+            return Some(self.status(fence_ms).loss_ms? + elapsed_ms(until_ms, fence_ms));
+        };
+        if self.is_complete(positions) {
+            return Some(0);
+        }
+        let fence_ms = self.stop(positions).map(|stop| stop.at).or(fence)?.time_ms;
+        // A home that has answered after its fence may have written until then.
+        Some(fence_ms.max(positions.compared_ms?).saturating_sub(positions.received_ms()?))
+    }
+
+    /// Whether the newest measurement began after the home's last write, so that another one can tell nothing new.
+    pub fn is_measured_after_end(&self) -> bool {
+        let Some(known) = self.recorded().filter(|known| known.failure.is_none()) else { return false };
+        known.positions.as_ref().is_some_and(|positions| {
+            let end_ms = self.stop(positions).map(|stop| stop.at.time_ms).or(self.home_lost_ms);
+            !positions.is_home_up(self.home_lost_ms)
+                && end_ms.is_some_and(|ms| ms < positions.measured.time_ms)
+        })
+    }
+
     fn max_age_ms(&self) -> u64 {
-        RECORD_INTERVAL_MS + 2 * self.interval_ms() + GRACE_MS
+        2 * self.interval_ms() + GRACE_MS
     }
 
     /// When the home took its last write, if it is gone. A database can outlive Baton's processes in its region.
@@ -303,6 +403,10 @@ impl CopyRef<'_> {
             Some((_, reason)) => Some(format!("cannot be measured: {reason}")),
             None if self.copy.behind.is_none() => {
                 Some("is not measured: its entry has no `behind`".to_owned())
+            }
+            None if let Some(positions) = &known.positions => {
+                let error = known.home_error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
+                status.loss_ms.is_none().then(|| format!("{}{error}", positions.obstacle()))
             }
             None if status.behind_ms.is_none() => Some("has not been measured yet".to_owned()),
             None => status.loss_ms.is_none().then(|| "has no recent measurement".to_owned()),

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use baton_plan::automation::NotificationEvent;
 use baton_plan::dataset::{Dataset, RecoveredData};
-use baton_plan::plan::Action;
+use baton_plan::plan::{Action, Plan, StepIndex};
 use baton_plan::service::lock_of_service;
 
-use crate::data::copies::CopyRef;
+use crate::data::positions::Positions;
 use crate::data::state::{CopyState, DatasetState, Promotion};
-use crate::log::{Answer, Direction, Event, Moment, Reply, RunStatus};
+use crate::log::{Answer, Direction, Event, Moment, Reply, RunStatus, Stamp};
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::services::state::{Activation, Activity, Doubt};
@@ -33,6 +33,21 @@ impl State {
             _ => unmeasured(at, &dataset.home, None),
         };
         self.automations.datasets.insert(name.clone(), Arc::new(state));
+    }
+
+    /// Forgets what holds only while Baton's clock runs.
+    pub(crate) fn forget_data_times(&mut self) {
+        for state in self.automations.datasets.values_mut() {
+            if state.stop.is_some() || state.copies.values().any(CopyState::has_positions) {
+                let state = Arc::make_mut(state);
+                state.stop = None;
+                state
+                    .copies
+                    .values_mut()
+                    .filter_map(|copy| copy.positions.as_mut())
+                    .for_each(Positions::forget_times);
+            }
+        }
     }
 
     /// Keeps what the leader has measured, and notifies people once when a copy gets a problem.
@@ -125,37 +140,62 @@ impl State {
                     continue;
                 };
                 let began = run.steps[step].times().0.filter(|_| run.steps[step].direction == Direction::Do);
-                let copy = self.copy(&data, &region).zip(began);
-                let promotion = Promotion {
-                    from: state.home.clone(),
-                    to: region.clone(),
-                    loss_ms: copy.and_then(|(copy, began)| self.promotion_loss_ms(run, &copy, began.wall_ms)),
-                    objective_ms: dataset
-                        .objective_ms(&scope::version(run, &self.plans, run.steps[step].origin.frame).plan),
-                    data,
-                };
-                self.move_home(at, &run.id.clone(), promotion);
+                let plan = &scope::version(run, &self.plans, run.steps[step].origin.frame).plan;
+                if let Some(promotion) = self.promotion(run, plan, &data, region.clone(), began) {
+                    self.move_home(at, &run.id.clone(), promotion);
+                }
             }
         }
     }
 
-    /// What a promotion loses. A measurement counts the time since a clean stop as lost, so a step can prove that nothing is.
-    fn promotion_loss_ms(&self, run: &Run, copy: &CopyRef<'_>, began_wall_ms: i64) -> Option<u64> {
-        let beside = run.steps.iter().filter(|step| step.region.as_deref() == Some(copy.region));
-        let mut proofs = beside.filter_map(|step| step.outputs.get("nothing_lost")).peekable();
-        // A run may promote several databases, and a proof does not name its dataset.
-        let is_only = self.recovered_by(run).all(|(_, data)| data.name == copy.dataset.about.name)
-            && run.promotions.is_empty();
-        let is_proven = is_only && proofs.peek().is_some() && proofs.all(|proof| proof == "true");
-        if is_proven && self.rules().accepts_proven_copies() {
-            Some(0)
-        } else {
-            copy.status(began_wall_ms).loss_ms
-        }
+    /// The move of a dataset to `to`, by a promotion that `began` then. An undo has no such time, and its loss is unknown.
+    fn promotion(
+        &self,
+        run: &Run,
+        plan: &Plan,
+        data: &str,
+        to: String,
+        began: Option<Stamp>,
+    ) -> Option<Promotion> {
+        let (dataset, state) = self.dataset(data)?;
+        let (loss_ms, loss_if_writing_ms) = match self.copy(data, &to).zip(began) {
+            Some((copy, began)) if self.rules().compares_positions() => {
+                let loss_ms = copy.promotion_loss_ms(began.wall_ms);
+                let bound_ms = copy.loss_if_writing_ms(self.fence(run, data, began));
+                (loss_ms, bound_ms.zip(loss_ms).map(|(bound_ms, loss_ms)| bound_ms.max(loss_ms)))
+            }
+            Some((copy, began)) => (copy.status(began.wall_ms).loss_ms, None),
+            None => (None, None),
+        };
+        let (from, objective_ms) = (state.home.clone(), dataset.objective_ms(plan));
+        Some(Promotion { data: data.to_owned(), from, to, loss_ms, objective_ms, loss_if_writing_ms })
+    }
+
+    /// Since when the home of a dataset is known to take no writes: its region is isolated or lost, or its service is inactive.
+    fn fence(&self, run: &Run, data: &str, began: Stamp) -> Option<Stamp> {
+        let home = &self.dataset(data)?.1.home;
+        let side = self.service_of(data).and_then(|service| self.services.side(service, home));
+        let is_inactive = side.is_some_and(|side| *self.regions().activity(home, side) == Activity::Inactive);
+        self.lost_for(run).get(home).map(|lost| lost.at.stamp).or(is_inactive.then_some(began))
+    }
+
+    /// The copies that a step would promote, each as its dataset and its region.
+    pub fn promoted_by(&self, run: &str, index: StepIndex) -> Vec<(String, String)> {
+        let Some(run) = self.runs.get(run) else { return Vec::new() };
+        let frame = run.steps[index].origin.frame;
+        let plan = &scope::version(run, &self.plans, frame).plan;
+        let copy = |data: &RecoveredData| {
+            let (dataset, state) = self.dataset(&data.name)?;
+            Some((
+                data.name.clone(),
+                dataset.target(&state.home, plan, data.step, &run.frames[frame].params)?,
+            ))
+        };
+        scope::promoted_data(run, &self.plans, index).filter_map(copy).collect()
     }
 
     fn move_home(&mut self, at: Moment, run: &str, promotion: Promotion) {
-        let Promotion { data, from, to, loss_ms, objective_ms } = promotion.clone();
+        let Promotion { data, from, to, loss_ms, objective_ms, .. } = promotion.clone();
         self.automations.datasets.insert(data.clone(), Arc::new(unmeasured(at, &to, Some(run))));
         self.transition(at, run, |transition| {
             transition.run.promotions.push(promotion);
@@ -194,20 +234,18 @@ impl State {
             Event::StepUndone { step, .. } if Some(step) == name.as_ref() => Some(false),
             _ => None,
         })?;
-        let (to, loss_ms) = if has_succeeded {
+        let (to, began) = if has_succeeded {
             let to = dataset.target(&state.home, plan, data.step, &run.frames[frame].params)?;
             let began = own_step.and_then(|index| run.steps[index].times().0).unwrap_or(at.stamp);
-            let loss_ms = self.promotion_loss_ms(run, &self.copy(&data.name, &to)?, began.wall_ms);
-            (to, loss_ms)
+            self.copy(&data.name, &to)?;
+            (to, Some(began))
         } else {
             // An undo that does nothing leaves the promoted copy in place.
             plan.steps[data.step?].undo.as_ref().filter(|undo| undo.action != Action::Noop)?;
             state.moved_by.as_ref().filter(|(mover, _)| *mover == run.id)?;
             (run.promotions.iter().rfind(|promotion| promotion.data == data.name)?.from.clone(), None)
         };
-        let from = state.home.clone();
-        let objective_ms = dataset.objective_ms(plan);
-        Some(Promotion { data: data.name.clone(), from, to, loss_ms, objective_ms })
+        self.promotion(run, plan, &data.name, to, began)
     }
 }
 

@@ -5,14 +5,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::dataset::CopyMethod;
+use baton_plan::plan::StepIndex;
+use baton_plan::stored::since_4;
 use serde::{Deserialize, Serialize};
+
+use crate::data::positions::{Comparison, LAST_WRITE_MS, Positions};
+use crate::log::Stamp;
 
 /// Enough samples to reach back to before the loss of the home, when the cluster notices that loss.
 const MAX_SAMPLES: usize = 10;
 /// The longest text that is kept from a probe, in bytes.
 const MAX_TEXT: usize = 1000;
-/// For how long a region may have taken writes after its last answer.
-pub(crate) const LAST_WRITE_MS: i64 = 1000;
+
 /// An agent that was heard this recently still answers.
 const HEARD_WITHIN_MS: u64 = 2000;
 pub(crate) const HOUR_MS: i64 = 3_600_000;
@@ -30,6 +34,34 @@ pub struct DatasetState {
     pub copies: BTreeMap<String, CopyState>,
     /// The copies whose problems people were notified of.
     pub(crate) reported: BTreeSet<String>,
+    /// The step that has stopped the home.
+    #[serde(with = "since_4")]
+    pub(super) stop: Option<Stop>,
+}
+
+/// A server that a step has stopped.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Stop {
+    pub(super) run: String,
+    pub(super) step: StepIndex,
+    pub(super) at: Stamp,
+    pub(super) lineage: String,
+    /// A copy with this position has every write. `None` if the server has crashed.
+    pub(super) position: Option<u64>,
+}
+
+impl Stop {
+    /// Whether it is the home of this copy, and has not answered since.
+    pub(super) fn ends(&self, positions: &Positions) -> bool {
+        let lineage = positions
+            .copy
+            .lineage
+            .as_ref()
+            .or(positions.home.as_ref().and_then(|home| home.lineage.as_ref()));
+        lineage == Some(&self.lineage)
+            && positions.is_comparable()
+            && positions.is_quiet_since(self.at.time_ms)
+    }
 }
 
 /// What the measurements of one copy have shown.
@@ -53,6 +85,9 @@ pub struct CopyState {
     pub worst_ms: BTreeMap<i64, u64>,
     /// When the leader last heard an agent in the home's region, which can outlive the coordinators there.
     pub home_heard_wall_ms: Option<i64>,
+    /// The positions of the copy and its home. If the probe reports them, they replace `samples`.
+    #[serde(with = "since_4")]
+    pub(super) positions: Option<Positions>,
 }
 
 /// One measured lag.
@@ -101,6 +136,9 @@ pub struct Promotion {
     pub loss_ms: Option<u64>,
     /// How much may be lost.
     pub objective_ms: Option<u64>,
+    /// How much was lost at most if the old home kept writing until its fence; `None` if no fence was confirmed.
+    #[serde(with = "since_4")]
+    pub loss_if_writing_ms: Option<u64>,
 }
 
 /// The result of running a lag probe.
@@ -136,6 +174,48 @@ impl CopyState {
             Ok(outputs) => self.add_outputs(measurement.wall_ms, outputs, by, home_lost_wall_ms),
             Err(reason) => Err(reason.clone()),
         };
+        self.note_result(measurement, added);
+    }
+
+    /// Whether the loss follows from positions. Otherwise the probe reports it.
+    pub fn has_positions(&self) -> bool {
+        self.positions.is_some()
+    }
+
+    /// Adds a measurement of a probe that reports positions.
+    pub fn add_comparison(&mut self, measurement: &Measurement, comparison: &Comparison) {
+        self.home_heard_wall_ms = self.home_heard_wall_ms.max(measurement.home_heard_wall_ms);
+        let added = measurement.outputs.as_ref().map_err(String::clone).and_then(|outputs| {
+            let compared_ms = parse_ms(outputs, "compared_ms", 1.0)?;
+            let sync = parse_flag(outputs, "sync")?;
+            self.compared_wall_ms = compared_ms.map(|ms| measurement.wall_ms.saturating_sub_unsigned(ms));
+            self.note_problem(outputs, comparison.copy.is_some() || !comparison.home.is_empty());
+            self.samples.clear();
+            let positions = self.positions.get_or_insert_default();
+            positions.add(comparison, sync);
+            let heard_ms = measurement.home_heard_wall_ms.map(|wall_ms| positions.time_ms(wall_ms));
+            positions.heard_ms = positions.heard_ms.max(heard_ms);
+            let applied_ms = positions.applied_ms().filter(|_| !comparison.home.is_empty());
+            if let Some(applied_ms) = applied_ms {
+                self.note_lag(measurement.wall_ms, comparison.copy_asked.time_ms.saturating_sub(applied_ms));
+            }
+            Ok(())
+        });
+        self.note_result(measurement, added);
+    }
+
+    /// Without the home and without a value, the probe cannot tell that a problem is over.
+    fn note_problem(&mut self, outputs: &BTreeMap<String, String>, can_tell: bool) {
+        let problem = outputs.get("problem").map(|what| CopyProblem {
+            what: shorten(what),
+            next: outputs.get("next").map_or_else(String::new, |next| shorten(next)),
+        });
+        if problem.is_some() || can_tell {
+            self.problem = problem;
+        }
+    }
+
+    fn note_result(&mut self, measurement: &Measurement, added: Result<(), String>) {
         let since_ms = self.failure.as_ref().map_or(measurement.wall_ms, |(since_ms, _)| *since_ms);
         self.failure = added.err().map(|reason| (since_ms, shorten(&reason)));
         self.home_error = measurement.home_error.as_deref().map(shorten);
@@ -159,14 +239,7 @@ impl CopyState {
             Some(_) => parse_ms(outputs, "behind_ms", 1.0)?,
             None => parse_ms(outputs, "seconds", 1000.0)?,
         };
-        let problem = outputs.get("problem").map(|what| CopyProblem {
-            what: shorten(what),
-            next: outputs.get("next").map_or_else(String::new, |next| shorten(next)),
-        });
-        // Without the home and without a value, the probe cannot tell that a problem is over.
-        if problem.is_some() || measured_ms.is_some() || basis == Basis::Home {
-            self.problem = problem;
-        }
+        self.note_problem(outputs, measured_ms.is_some() || basis == Basis::Home);
         // A copy keeps what it has received, so its lag grows no faster than time. A backup can be deleted.
         let can_extrapolate = basis != Basis::Unstated && !by.is_periodic() && self.failure.is_none();
         let previous = self.samples.last().filter(|_| can_extrapolate);
@@ -199,15 +272,15 @@ impl CopyState {
         }
         self.samples.push(sample);
         if home_lost_wall_ms.is_none() {
-            self.note_lag(sample);
+            self.note_lag(wall_ms, behind_ms);
         }
         Ok(())
     }
 
-    fn note_lag(&mut self, sample: Sample) {
-        let hour = sample.wall_ms / HOUR_MS;
+    fn note_lag(&mut self, wall_ms: i64, behind_ms: u64) {
+        let hour = wall_ms / HOUR_MS;
         let worst_ms = self.worst_ms.entry(hour).or_default();
-        *worst_ms = sample.behind_ms.max(*worst_ms);
+        *worst_ms = behind_ms.max(*worst_ms);
         self.worst_ms.retain(|kept, _| (hour - 23..=hour).contains(kept));
     }
 

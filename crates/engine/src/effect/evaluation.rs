@@ -45,7 +45,7 @@ impl State {
         let pending = match subject {
             Subject::Success(_) => pending_success(run, plans, index),
             _ if state.status == Status::Waiting && state.unmet == 0 => {
-                pending_when_or_gate(run, plans, index)
+                pending_when_or_gate(run, plans, index, self.rules())
             }
             _ => None,
         };
@@ -91,7 +91,7 @@ fn pending_expressions<'a>(
         .dirty_steps
         .without_value(&run.runnable)
         .filter(move |index| run.status == RunStatus::Running && may_begin(index));
-    let before = runnable.filter_map(|index| pending_when_or_gate(run, plans, index));
+    let before = runnable.filter_map(move |index| pending_when_or_gate(run, plans, index, rules));
     before.chain(run.dirty_steps.open(&run.open).filter_map(|index| pending_success(run, plans, index)))
 }
 
@@ -109,15 +109,11 @@ fn pending_when_or_gate(
     run: &Run,
     plans: &Plans,
     index: StepIndex,
+    rules: Rules,
 ) -> Option<(StepIndex, Subject, Expression)> {
     let state = &run.steps[index];
-    let step = scope::step(run, plans, index);
-    let when = match state.origin.item {
-        None => step.when.as_ref(),
-        Some(_) => step.for_each.as_ref().and_then(|each| each.when.0.as_ref()),
-    };
     if state.when.is_none()
-        && let Some(when) = when
+        && let Some(when) = scope::condition(run, plans, index, rules)
     {
         return Some((index, Subject::When, when.clone()));
     }

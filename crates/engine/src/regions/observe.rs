@@ -19,12 +19,12 @@ impl State {
             if !update.heard_by.is_empty() {
                 self.note_heard(at, region);
             }
-            let since_ms = self.contacts.led_since_ms;
+            let (since_ms, rules) = (self.contacts.led_since_ms, self.rules());
             let contact = self.contacts.by_region.entry(region.clone()).or_default();
             if contact.heard_by.is_empty() && !update.heard_by.is_empty() {
                 heard_again.push(region.clone());
             }
-            contact.observe(at, since_ms, update);
+            contact.observe(at, since_ms, update, rules);
         }
         for region in heard_again {
             self.mark_region_alive(at, &region);

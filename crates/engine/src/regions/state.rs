@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::RegionLoss;
+use baton_plan::since::Rules;
 use baton_plan::stored::since_4;
 use baton_plan::stored::{since_2, since_3};
 use serde::{Deserialize, Serialize};
@@ -38,11 +39,14 @@ pub struct Contact {
     /// How many machines fell silent there.
     #[serde(with = "since_3")]
     pub machines: u32,
+    /// `last_answer_wall_ms` in cluster time.
+    #[serde(with = "since_4")]
+    pub(crate) last_answer_ms: Option<u64>,
 }
 
 impl Contact {
     /// Notes who hears the region now, and for how long it has not answered the others.
-    pub(crate) fn observe(&mut self, at: Moment, led_since_ms: u64, update: &ContactUpdate) {
+    pub(crate) fn observe(&mut self, at: Moment, led_since_ms: u64, update: &ContactUpdate, rules: Rules) {
         self.heard_by.clone_from(&update.heard_by);
         self.coordinators = update.coordinators;
         let known = std::mem::take(&mut self.unanswered);
@@ -55,6 +59,9 @@ impl Contact {
         let last_answer = shortest_ms.and_then(|ms| at.stamp.wall_ms.checked_sub_unsigned(ms));
         self.last_answer_wall_ms =
             if self.heard_by.is_empty() { self.last_answer_wall_ms.or(last_answer) } else { None };
+        let last_answer_ms = shortest_ms.map(|ms| at.stamp.time_ms.saturating_sub(ms));
+        let is_kept = self.heard_by.is_empty() && rules.compares_positions();
+        self.last_answer_ms = self.last_answer_ms.or(last_answer_ms).filter(|_| is_kept);
     }
 
     /// The cluster time from which it counts as silent, if nobody hears it until then.

@@ -1,6 +1,10 @@
 //! What the plan says about a step of a run, and what the step's references and expressions can see.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use baton_plan::dataset::RecoveredData;
+use baton_plan::expression::Expression;
 
 use baton_plan::expression::StepFacts;
 use baton_plan::open_number::is_open_duration;
@@ -149,6 +153,41 @@ pub fn forward_work<'a>(run: &Run, plans: &'a Plans, index: StepIndex) -> &'a Wo
     };
     let variant = step.variants.iter().find(|variant| Some(variant.setting) == chosen);
     variant.map_or(&step.work, |variant| &variant.work)
+}
+
+/// The datasets whose copy a step promotes.
+pub(crate) fn promoted_data<'a>(
+    run: &Run,
+    plans: &'a Plans,
+    index: StepIndex,
+) -> impl Iterator<Item = &'a RecoveredData> + use<'a> {
+    let origin = &run.steps[index].origin;
+    let step = (!run.drill && origin.item.is_none()).then(|| index - run.frames[origin.frame].first);
+    version(run, plans, origin.frame)
+        .plan
+        .data
+        .0
+        .iter()
+        .filter(move |data| step.is_some() && data.step == step)
+}
+
+/// The expression that decides whether a step, or an item, is done at all. A promotion always has one, because the leader
+/// measures its copy before it answers.
+pub(crate) fn condition<'a>(
+    run: &Run,
+    plans: &'a Plans,
+    index: StepIndex,
+    rules: Rules,
+) -> Option<&'a Expression> {
+    static ALWAYS: LazyLock<Option<Expression>> = LazyLock::new(|| Expression::parse("true").ok());
+    let step = step(run, plans, index);
+    match run.steps[index].origin.item {
+        None if step.when.is_none() && rules.compares_positions() => {
+            promoted_data(run, plans, index).next().and_then(|_| ALWAYS.as_ref())
+        }
+        None => step.when.as_ref(),
+        Some(_) => step.for_each.as_ref().and_then(|each| each.when.0.as_ref()),
+    }
 }
 
 /// Whether the run continues if the step fails, according to its variant.

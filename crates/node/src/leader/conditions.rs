@@ -67,6 +67,9 @@ pub(super) async fn evaluate(term: &Arc<LeaderTerm>) {
 
 /// Returns once the answer is applied, or no longer awaited.
 async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &Question) -> Option<()> {
+    if *subject == Subject::When {
+        copies::measure_promoted(term, run, *index).await;
+    }
     let read = || term.cluster.read(|state| state.evaluation(run, *index, *subject));
     let take_turn = || Arc::clone(&turns.evaluating).acquire_owned();
     let mut turn = take_turn().await.ok()?;

@@ -1,17 +1,18 @@
-//! Measures the copies of datasets: regularly, and before a condition reads them. Most values stay in the leader's memory.
+//! Measures the copies of datasets: regularly, before a condition reads them, and before a promotion.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use baton_engine::data::{CopyState, Measurement};
+use baton_engine::data::{Comparison, CopyState, Measurement, Reading};
 use baton_engine::effect::{Purpose, Query, QueryAnswer, Unanswered};
 use baton_engine::{Command, Stamp, State};
 use baton_plan::dataset::LagProbe;
 use baton_plan::expression::{CopyFacts, Expression, Facts};
 use baton_plan::params::ParamScope;
+use baton_plan::plan::StepIndex;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::blocking::run_blocking;
 use crate::clock::wall_ms;
@@ -20,7 +21,7 @@ use crate::leader::schedule::{LastCheck, RegularCheck, Schedule};
 use crate::leader::term::LeaderTerm;
 use crate::locks::lock;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The pause before a measurement is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// How long agents get to connect to a new leader.
@@ -29,6 +30,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const HOME_TIMEOUT_MS: u64 = 3000;
 /// Outputs with this prefix are the parameters of a second call, which asks the home.
 const HOME_PREFIX: &str = "home_";
+
+type Outputs = BTreeMap<String, String>;
 
 /// Measures each copy at its interval while this coordinator leads.
 pub(super) async fn follow(term: &Arc<LeaderTerm>) {
@@ -52,7 +55,7 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
                 );
                 let term = Arc::clone(term);
                 tasks.spawn(async move {
-                    measure(&term, &id, false).await;
+                    measure(&term, &id).await;
                     id
                 });
             }
@@ -92,7 +95,7 @@ pub(super) async fn add_facts(
         let mut copies = BTreeMap::new();
         for region in regions {
             let id = (data.clone(), region);
-            measure(term, &id, true).await;
+            measure(term, &id).await;
             let read = |state: &State| state.copy(&id.0, &id.1).map(|copy| copy.status(wall_ms()).facts());
             let known: CopyFacts = term.cluster.read(read).unwrap_or_default();
             copies.insert(id.1, known);
@@ -101,89 +104,154 @@ pub(super) async fn add_facts(
     }
 }
 
-/// Measures one copy, and writes the result to the log if it is news or `must_record` is set.
-async fn measure(term: &LeaderTerm, id: &CopyId, must_record: bool) -> Option<()> {
+/// Measures the copies that a step is about to promote.
+pub(super) async fn measure_promoted(term: &LeaderTerm, run: &str, index: StepIndex) {
+    for id in term.cluster.read(|state| state.promoted_by(run, index)) {
+        if term
+            .cluster
+            .read(|state| state.copy(&id.0, &id.1).is_some_and(|copy| !copy.is_measured_after_end()))
+        {
+            measure(term, &id).await;
+        }
+    }
+}
+
+/// The probes of one measurement.
+struct Probes {
+    copy: LagProbe,
+    /// That of the dataset's entry for its home, unless the home's region is silent.
+    home: Option<LagProbe>,
+    /// Whether the cluster version can store positions.
+    compares: bool,
+}
+
+/// Measures one copy, and writes the result to the log. The next leader needs it if this one dies with the home.
+async fn measure(term: &LeaderTerm, id: &CopyId) -> Option<()> {
     let (data, region) = id;
-    let (generation, probe, recorded) = term.cluster.read(|state| {
+    let turn = Arc::clone(lock(&term.measurements).entry(id.clone()).or_default());
+    let _turn = turn.lock().await;
+    let (generation, probes, before) = term.cluster.read(|state| {
         let copy = state.copy(data, region)?;
-        Some((copy.state.generation, copy.copy.behind.clone()?, copy.recorded().cloned()))
+        let home = copy.dataset.copies.get(&copy.state.home).filter(|_| copy.home_lost_wall_ms.is_none());
+        let probes = Probes {
+            copy: copy.copy.behind.clone()?,
+            home: home.and_then(|home| home.behind.clone()),
+            compares: state.rules().compares_positions(),
+        };
+        Some((copy.state.generation, probes, copy.recorded().cloned().unwrap_or_default()))
     })?;
-    let slot = Arc::clone(lock(&term.measurements).entry(id.clone()).or_default());
-    let mut slot = slot.lock().await;
-    let remembered = slot.take().filter(|(known, _)| *known == generation).map(|(_, known)| known);
-    let before = remembered.or(recorded).unwrap_or_default();
     let mut attempt = 0;
-    let (after, is_news) = loop {
-        let mut measurement = run_probe(term, &probe, attempt).await;
+    let after = loop {
+        let (mut measurement, comparison) = run_probes(term, &probes, attempt).await;
         measurement.home_heard_wall_ms = home_heard_wall_ms(term, data);
-        let (after, is_news, is_worse) = term.cluster.read(|state| {
+        let has_positions =
+            comparison.copy.is_some() || !comparison.home.is_empty() || before.has_positions();
+        let (after, is_worse) = term.cluster.read(|state| {
             let copy = state.copy(data, region).filter(|copy| copy.state.generation == generation)?;
             let (mut after, now_ms) = (before.clone(), wall_ms());
-            after.add(&measurement, copy.copy.by, copy.home_lost_wall_ms);
+            if has_positions {
+                after.add_comparison(&measurement, &comparison);
+            } else {
+                after.add(&measurement, copy.copy.by, copy.home_lost_wall_ms);
+            }
             let problems = |known: &CopyState| copy.status_of(known, now_ms).problems;
             let (old, new) = (problems(&before), problems(&after));
-            let is_worse = new.iter().any(|problem| !old.contains(problem));
-            let is_news = copy.needs_record(&after, now_ms);
-            Some((after, is_news, is_worse))
+            Some((after, new.iter().any(|problem| !old.contains(problem))))
         })?;
         // A new problem must show twice, so that a write in flight or one broken agent raises no alarm.
         if (!is_worse && after.failure.is_none()) || attempt > 0 {
-            break (after, is_news);
+            break after;
         }
         attempt += 1;
         sleep(RETRY_INTERVAL).await;
     };
-    if is_news || must_record {
-        let state = Box::new(after.clone());
-        let command = Command::RecordCopy { data: data.clone(), copy: region.clone(), generation, state };
-        // If this fails, the next measurement is news too.
-        let _ = term.proposer.propose(command).await;
-    }
-    *slot = Some((generation, after));
+    let command =
+        Command::RecordCopy { data: data.clone(), copy: region.clone(), generation, state: Box::new(after) };
+    // If this fails, the last measurement stays, and grows older.
+    let _ = term.proposer.propose(command).await;
     Some(())
 }
 
-/// Runs a probe at the copy, and again at the home if its outputs ask for that. Each attempt prefers another agent.
-async fn run_probe(term: &LeaderTerm, probe: &LagProbe, attempt: usize) -> Measurement {
-    let measurement_at =
-        |wall_ms, outputs| Measurement { wall_ms, outputs, home_error: None, home_heard_wall_ms: None };
+/// Asks the copy and its home. Each attempt prefers another agent.
+async fn run_probes(term: &LeaderTerm, probes: &Probes, attempt: usize) -> (Measurement, Comparison) {
+    let mut comparison = Comparison::default();
+    let (asked, outputs) = ask(term, &probes.copy, attempt).await;
+    let mut measurement =
+        Measurement { wall_ms: asked.wall_ms, outputs, home_error: None, home_heard_wall_ms: None };
+    (comparison.copy_asked, comparison.home_asked_ms) = (asked, asked.time_ms);
+    let Ok(outputs) = &mut measurement.outputs else { return (measurement, comparison) };
+
+    let followed = followed_home(&probes.copy, outputs);
+    let named = probes.home.as_ref().filter(|_| probes.compares && outputs.contains_key("position"));
+    if !outputs.contains_key("home_position") {
+        comparison.home_asked_ms = term.clock.now().time_ms;
+    }
+    let (followed, named) =
+        tokio::join!(ask_home(term, followed.as_ref(), attempt), ask_home(term, named, attempt));
+    match followed {
+        Ok(of_home) => outputs.extend(of_home),
+        Err(reason) => measurement.home_error = Some(reason),
+    }
+    if !probes.compares {
+        return (measurement, comparison);
+    }
+    let named = named.unwrap_or_default();
+    let homes = [Reading::parse(outputs, HOME_PREFIX), Reading::parse(&named, "")];
+    let homes: Result<Vec<_>, _> = homes.into_iter().filter_map(Result::transpose).collect();
+    match Reading::parse(outputs, "").and_then(|copy| Ok((copy, homes?))) {
+        Ok(readings) => (comparison.copy, comparison.home) = readings,
+        Err(reason) => measurement.outputs = Err(reason),
+    }
+    // The copy answered first, so it may have the home's position by now.
+    for pause in [Duration::ZERO, RETRY_INTERVAL] {
+        if comparison.is_behind() {
+            sleep(pause).await;
+            let (asked, outputs) = ask(term, &probes.copy, attempt).await;
+            if let Ok(Some(copy)) = outputs.and_then(|outputs| Reading::parse(&outputs, "")) {
+                (comparison.copy_asked, comparison.copy) = (asked, Some(copy));
+            }
+        }
+    }
+    (measurement, comparison)
+}
+
+/// The probe for the server that a copy follows, if the copy's outputs name one.
+fn followed_home(probe: &LagProbe, outputs: &Outputs) -> Option<LagProbe> {
+    let given = |name: &String| Some((name.clone(), outputs.get(&format!("{HOME_PREFIX}{name}"))?.clone()));
+    let given: Outputs = probe.params.keys().filter_map(given).collect();
+    let mut probe = (!given.is_empty()).then(|| probe.clone())?;
+    probe.params.extend(given);
+    Some(probe)
+}
+
+async fn ask_home(term: &LeaderTerm, probe: Option<&LagProbe>, attempt: usize) -> Result<Outputs, String> {
+    let Some(probe) = probe else { return Ok(Outputs::new()) };
+    let probe = LagProbe { timeout_ms: probe.timeout_ms.min(HOME_TIMEOUT_MS), ..probe.clone() };
+    let limit = Duration::from_millis(HOME_TIMEOUT_MS) + RETRY_INTERVAL;
+    let answer = timeout(limit, ask(term, &probe, attempt)).await;
+    answer.map_or_else(|_| Err("it does not answer in time".to_owned()), |(_, outputs)| outputs)
+}
+
+/// Runs a probe. Returns when it was requested, and its outputs.
+async fn ask(term: &LeaderTerm, probe: &LagProbe, mut turn: usize) -> (Stamp, Result<Outputs, String>) {
     let deadline = Instant::now() + CONNECT_TIMEOUT;
-    let mut turn = attempt;
-    let (agent, began_ms, answer) = loop {
+    loop {
         let agents = term.cluster.read(|state| live_agents(state, &probe.region, probe.agent.as_deref()));
-        let Some(agent) = agents.get(turn % agents.len().max(1)).cloned() else {
+        let asked = term.clock.now();
+        let Some(agent) = agents.get(turn % agents.len().max(1)) else {
             let reason = match &probe.agent {
                 Some(agent) => format!("agent {agent} is not live in region {}", probe.region),
                 None => format!("region {} has no live agent", probe.region),
             };
-            return measurement_at(wall_ms(), Err(reason));
+            return (asked, Err(reason));
         };
-        let began_ms = wall_ms();
-        let answer = query(term, &agent, probe, &probe.params, probe.timeout_ms).await;
+        let answer = query(term, agent, probe).await;
         if answer.is_ok() || Instant::now() >= deadline {
-            break (agent, began_ms, answer);
+            return (asked, outputs_of(agent, answer));
         }
         turn += 1;
         sleep(RETRY_INTERVAL).await;
-    };
-    let mut measurement = measurement_at(began_ms, outputs_of(&agent, answer));
-    let Ok(outputs) = &mut measurement.outputs else { return measurement };
-    let mut params = probe.params.clone();
-    let mut asks_home = false;
-    for (name, value) in &mut params {
-        if let Some(new) = outputs.get(&format!("{HOME_PREFIX}{name}")) {
-            value.clone_from(new);
-            asks_home = true;
-        }
     }
-    if asks_home {
-        let answer = query(term, &agent, probe, &params, probe.timeout_ms.min(HOME_TIMEOUT_MS)).await;
-        match outputs_of(&agent, answer) {
-            Ok(of_home) => outputs.extend(of_home),
-            Err(reason) => measurement.home_error = Some(reason),
-        }
-    }
-    measurement
 }
 
 /// When an agent in the home of a dataset last renewed its lease.
@@ -205,23 +273,15 @@ pub(super) fn live_agents(state: &State, region: &str, only: Option<&str>) -> Ve
     agents.map(|(name, _)| name.clone()).collect()
 }
 
-async fn query(
-    term: &LeaderTerm,
-    agent: &str,
-    probe: &LagProbe,
-    params: &BTreeMap<String, String>,
-    timeout_ms: u64,
-) -> Result<QueryAnswer, Unanswered> {
-    match Query::new(&probe.command, Purpose::Perform, timeout_ms, |text| text.render(&ParamScope(params))) {
+async fn query(term: &LeaderTerm, agent: &str, probe: &LagProbe) -> Result<QueryAnswer, Unanswered> {
+    let LagProbe { params, timeout_ms, .. } = probe;
+    match Query::new(&probe.command, Purpose::Perform, *timeout_ms, |text| text.render(&ParamScope(params))) {
         Ok(query) => term.questions.query(agent, &query.with_params(params.clone())).await,
         Err(missing) => Ok(QueryAnswer { message: missing.to_string(), ..QueryAnswer::default() }),
     }
 }
 
-fn outputs_of(
-    agent: &str,
-    answer: Result<QueryAnswer, Unanswered>,
-) -> Result<BTreeMap<String, String>, String> {
+fn outputs_of(agent: &str, answer: Result<QueryAnswer, Unanswered>) -> Result<Outputs, String> {
     match answer {
         Ok(answer) if answer.succeeded => {
             Ok(answer.outputs.into_iter().filter(|(_, value)| !value.is_empty()).collect())

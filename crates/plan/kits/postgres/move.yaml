@@ -66,21 +66,12 @@ spec:
       manual: The primary in ${params.from} could not be stopped. Turn its host off, or cut it off from all clients.
       timeout: 4h
       estimate: 5m
-    - name: lag
-      description: Compare the final position of the primary with what the standby has received.
-      needs: [confirm-fenced]
-      region: ${params.to}
-      agent: "${params.to}<<agent-suffix>>"
-      elsewhere: false
-      modes: [graceful, ungraceful]
-      uses: postgres-lag
-      with: {host: "${params.to-host}", port: "${params.to-port}", user: "<<user>>", password: "<<password>>", tls: "<<tls>>", final: "${steps.fence.outputs.final:-}"}
     - name: accept-loss
       description: A graceful move loses nothing, and an ungraceful one at most the objective. A person must accept more.
-      needs: [lag]
+      needs: [confirm-fenced]
       modes: [graceful, ungraceful]
       gate: >-
-        steps.lag.outputs.nothing_lost == "true" ||
+        data["<<name>>"][params.to].loss_ms <= 0.0 ||
         run.mode == "ungraceful" && data["<<name>>"][params.to].loss_ms <= objectives.rpo * 1000.0
       timeout: 4h
     # accept B204: a promotion cannot be undone, and the service then keeps the old primary from being started

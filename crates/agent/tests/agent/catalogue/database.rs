@@ -353,6 +353,13 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     assert!(lag.outputs["seconds"].parse::<f64>().unwrap() < 3600.0, "{lag:?}");
     assert!(lag.outputs["replayed"].contains('/'), "{lag:?}");
     pair.step(&bench, "postgres-lag", 0, &[]).run().await.assert_success().assert_output("seconds", "0");
+    let lineage = lag.outputs["lineage"].clone();
+    let home = pair.step(&bench, "postgres-lag", 0, &[("standby", &lag.outputs["home_standby"])]).run().await;
+    home.assert_success().assert_output("home_lineage", &lineage);
+    assert!(
+        home.outputs["home_position"].parse::<u64>().unwrap() >= lag.outputs["position"].parse().unwrap(),
+        "{home:?}"
+    );
 
     pair.backrest(0, &["--type=full", "backup"]);
 
@@ -370,6 +377,10 @@ async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     let lag = pair.step(&bench, "postgres-lag", 1, &[]).run().await;
     lag.assert_success();
     assert!(lag.outputs["seconds"].parse::<f64>().unwrap() > 0.0, "unknown is not zero: {lag:?}");
+    lag.assert_output("lineage", &lineage);
+    let fence = bench.step("postgres-fence", &[("data", &a)]).run().await;
+    fence.assert_output("final_lineage", &lineage);
+    assert!(fence.outputs.get("final_position").is_none_or(String::is_empty), "it was aborted: {fence:?}");
 
     // Repeated requests cause only one promotion.
     let promote = pair.step(&bench, "postgres-promote", 1, &[]);

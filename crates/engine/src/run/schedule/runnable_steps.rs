@@ -9,6 +9,7 @@ use crate::run::index::queue::{Lack, Rank, Shortage};
 use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
+use crate::run::scope;
 use crate::run::state::Heading;
 use crate::run::step::Status;
 
@@ -116,10 +117,7 @@ impl Transition<'_> {
 
     /// Whether an expression decides if the step, or the item, is done at all.
     pub(super) fn has_condition(&self, index: StepIndex) -> bool {
-        match self.run.steps[index].origin.item {
-            None => self.step(index).when.is_some(),
-            Some(_) => self.step(index).for_each.as_ref().is_some_and(|each| each.when.0.is_some()),
-        }
+        scope::condition(self.run, self.plans, index, self.rules).is_some()
     }
 
     /// Whether the fan-out of an item limits how many are under way.

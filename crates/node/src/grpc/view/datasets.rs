@@ -1,11 +1,13 @@
 //! Datasets for people and programs.
 
 use baton_api as api;
-use baton_engine::State;
 use baton_engine::data::{CopyRef, Promotion};
+use baton_engine::{Stamp, State};
 
 pub(super) fn dataset(state: &State, name: &str, now_wall_ms: i64) -> Option<api::DatasetView> {
     let (dataset, known) = state.dataset(name)?;
+    let elapsed_ms = now_wall_ms.saturating_sub(state.stamp.wall_ms);
+    let now = Stamp { time_ms: state.stamp.time_ms.saturating_add_signed(elapsed_ms), wall_ms: now_wall_ms };
     let silent_ms = state.lost_since_wall_ms(&known.home);
     let lost_ms = known.copies.values().filter_map(|copy| copy.home_lost_wall_ms(silent_ms)).max();
     Some(api::DatasetView {
@@ -14,12 +16,12 @@ pub(super) fn dataset(state: &State, name: &str, now_wall_ms: i64) -> Option<api
         home_lost_at_ms: lost_ms.or(silent_ms).unwrap_or(0),
         objective_ms: dataset.rpo_ms,
         plans: state.plans_recovering(name),
-        copies: state.copies(name).iter().map(|one| copy(one, now_wall_ms)).collect(),
+        copies: state.copies(name).iter().map(|one| copy(one, now)).collect(),
     })
 }
 
-fn copy(copy: &CopyRef<'_>, now_wall_ms: i64) -> api::CopyView {
-    let status = copy.status(now_wall_ms);
+fn copy(copy: &CopyRef<'_>, now: Stamp) -> api::CopyView {
+    let status = copy.status(now.wall_ms);
     let problems = status.problems.into_iter().map(|one| api::CopyProblem { what: one.what, next: one.next });
     api::CopyView {
         region: copy.region.to_owned(),
@@ -34,10 +36,14 @@ fn copy(copy: &CopyRef<'_>, now_wall_ms: i64) -> api::CopyView {
         old: status.is_old,
         ready: status.is_ready,
         problems: problems.collect(),
+        reported: copy.recorded().is_some_and(|known| !known.has_positions()) && status.behind_ms.is_some(),
+        loss_if_writing_ms: copy
+            .home_lost_wall_ms
+            .and_then(|_| Some(copy.loss_if_writing_ms(Some(now))?.max(status.loss_ms?))),
     }
 }
 
 pub(super) fn promotion(promotion: &Promotion) -> api::PromotionView {
-    let Promotion { data, from, to, loss_ms, objective_ms } = promotion.clone();
-    api::PromotionView { data, from, to, loss_ms, objective_ms }
+    let Promotion { data, from, to, loss_ms, objective_ms, loss_if_writing_ms } = promotion.clone();
+    api::PromotionView { data, from, to, loss_ms, objective_ms, loss_if_writing_ms }
 }
