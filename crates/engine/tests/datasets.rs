@@ -43,8 +43,7 @@ impl Cluster {
             term: 1,
         };
         cluster.apply(Command::BeginTerm { node: 1 });
-        let plan = Box::new(check(PLAN).expect("a valid plan").plan);
-        cluster.apply(Command::RegisterPlan { request: cluster.request(), plan, source: PLAN.into() });
+        cluster.register_plan(PLAN);
         cluster.register(DATASET);
         cluster.register(NOTIFICATION);
         cluster
@@ -64,6 +63,11 @@ impl Cluster {
         let replies =
             self.state.apply(self.index, &Batch { stamp, term: self.term, commands: vec![command] });
         assert!(replies[0].is_ok(), "{replies:?}");
+    }
+
+    fn register_plan(&mut self, source: &str) {
+        let plan = Box::new(check(source).expect("a valid plan").plan);
+        self.apply(Command::RegisterPlan { request: self.request(), plan, source: source.into() });
     }
 
     fn register(&mut self, source: &str) {

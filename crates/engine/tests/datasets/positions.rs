@@ -108,6 +108,10 @@ fn the_loss_ends_at_the_last_contact_and_the_second_bound_at_the_fence() {
     let mut unfenced = Cluster { state: cluster.state.clone(), ..cluster };
     assert_eq!(unfenced.run("west", false)[0].loss_if_writing_ms, None);
 
+    // Only a region that a run or an agent has used can be declared lost.
+    cluster.register_plan(&PLAN.replace("noop: {}", "region: east, idempotent: true, command: x"));
+    cluster.run("west", true);
+    cluster.register_plan(PLAN);
     cluster.apply(Command::DeclareLost {
         request: cluster.request(),
         region: "east".into(),
@@ -141,8 +145,7 @@ fn the_loss_is_unknown_across_a_time_that_no_coordinator_has_counted() {
 #[test]
 fn a_promotion_without_a_gate_waits_for_a_measurement() {
     let mut cluster = Cluster::new();
-    let plan = Box::new(check(GATELESS).unwrap().plan);
-    cluster.apply(Command::RegisterPlan { request: cluster.request(), plan, source: GATELESS.into() });
+    cluster.register_plan(GATELESS);
     cluster.compare("position=10 home_position=10");
     cluster.after(8000).run("west", false);
     assert_eq!(cluster.state.promoted_by("move-1", 0), [("orders".to_owned(), "west".to_owned())]);
