@@ -15,6 +15,8 @@ use crate::launcher::Launcher;
 
 /// The variable that says how a native action is run: `perform`, `ask` or `connect`.
 pub(crate) const PURPOSE: &str = "BATON_QUERY";
+/// The variable that marks a check of readiness.
+pub(crate) const READ_ONLY: &str = "BATON_READ_ONLY";
 
 const DIRECTORY: &str = "queries";
 /// Twice the limit of one leader, because the queries of its predecessor may still be running.

@@ -67,7 +67,7 @@
 //! | When does a trigger start a run, ask, or hold back? | `triggers/fire`, `held` |
 //! | When is a notification sent? | `triggers/notify` |
 //! | How are roles kept and changed? What is in the audit? | `access/state`, `access/change`; `access/audit` |
-//! | What must be checked to know that a plan would work, and what do the answers mean? | `readiness/survey`, `readiness/judge` |
+//! | What must be checked to know that a plan would work, and what do the answers mean? | `readiness/stage`, `obstacles`, `checks`; `readiness/judge` |
 //! | What would a copy of a dataset lose? When does its home move? | `data/copies`; `data/record` |
 //! | When does a drill start, and what does it check while it runs? | `drills/schedule`, `drills/checks` |
 //! | What does a drill do when a real run starts? | `drills/real_runs`, `drills/give_way` |

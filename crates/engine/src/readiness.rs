@@ -1,20 +1,24 @@
 //! Whether a plan would work now.
 //!
-//! [`State::survey`](crate::State::survey) follows the plan as an ungraceful run with a region lost. It finds what the state alone shows, and
-//! lists the queries for agents. The leader sends them, and [`Survey::judge`] turns the answers into a result.
+//! [`Survey::stage`] lets a region fall silent in a copy of the state, and starts the run there. The crate `forecast` plays that run, and
+//! shows it to the survey, which notes what stops it and lists the queries for agents. The leader sends them, and [`Survey::judge`]
+//! turns the answers into a result.
 
+pub(crate) mod checks;
 pub(crate) mod data;
 pub(crate) mod inspection;
 pub(crate) mod judge;
+pub(crate) mod obstacles;
+pub(crate) mod played;
 pub(crate) mod record;
 pub(crate) mod scenario;
 pub(crate) mod scope;
 pub(crate) mod services;
+pub(crate) mod stage;
 pub(crate) mod state;
 pub(crate) mod survey;
-#[cfg(test)]
-mod tests;
 
 pub use self::judge::Outlook;
 pub use self::scenario::{Scenario, Survey};
+pub use self::stage::Voter;
 pub use self::state::*;

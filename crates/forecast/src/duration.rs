@@ -21,6 +21,8 @@ pub(crate) struct Trial {
     slowdown: f64,
     /// The factor for steps without a history.
     guessed_slowdown: f64,
+    /// Nothing is random, and nothing runs into a timeout.
+    pub(crate) is_flawless: bool,
 }
 
 impl Trial {
@@ -29,7 +31,12 @@ impl Trial {
         let mut random = fastrand::Rng::with_seed(seed);
         let guessed_slowdown = (TRIAL_SIGMA * normal(&mut random)).exp();
         let slowdown = random.choice(history.run_factors()).copied().unwrap_or(1.0);
-        Trial { seed, slowdown, guessed_slowdown }
+        Trial { seed, slowdown, guessed_slowdown, is_flawless: false }
+    }
+
+    /// The trial in which each step takes its estimate, or no time, and people answer at once.
+    pub(crate) fn flawless() -> Trial {
+        Trial { seed: 0, slowdown: 1.0, guessed_slowdown: 1.0, is_flawless: true }
     }
 
     /// The same trial without its slowdown, for people: they do not answer later because machines are slow.
@@ -40,6 +47,9 @@ impl Trial {
     /// Draws the duration of an attempt from `past_ms`, or around its estimate if that is empty. The randomness depends
     /// only on the trial and the attempt, so a change elsewhere in the plan does not affect the result.
     pub(crate) fn draw_ms(self, step: &str, attempt: u32, estimate_ms: Option<u64>, past_ms: &[u64]) -> u64 {
+        if self.is_flawless {
+            return estimate_ms.unwrap_or(1);
+        }
         let mut random = fastrand::Rng::with_seed(derive_seed(&(self.seed, step, attempt)));
         match random.choice(past_ms) {
             Some(before_ms) => scaled(*before_ms, self.slowdown),
@@ -71,7 +81,7 @@ impl Trial {
 /// The estimate of a step that has none. The critical path of a plan assumes the same.
 const DEFAULT_ESTIMATE_MS: u64 = 1000;
 
-fn derive_seed(value: &impl Hash) -> u64 {
+pub(crate) fn derive_seed(value: &impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()

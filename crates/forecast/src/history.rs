@@ -21,6 +21,8 @@ pub struct PastRun {
     /// How long the whole recovery took, milliseconds. `None` for a run of another kind than the next one, and for one
     /// that had to wait for a decision that its plan does not ask for.
     pub whole_ms: Option<u64>,
+    /// It had other parameters than the next run.
+    pub has_other_params: bool,
 }
 
 impl PastRun {
@@ -41,7 +43,7 @@ impl PastRun {
     ) -> PastRun {
         let is_alike = (run.mode, run.drill) == (mode, drill);
         let is_repeated = is_alike && run.version == now.version && run.frames[0].params == *params;
-        let mut past = PastRun::default();
+        let mut past = PastRun { has_other_params: run.frames[0].params != *params, ..PastRun::default() };
         let is_unplanned = |event: &Event| match event {
             Event::StepDecided { choice, .. } => !matches!(choice, Choice::Approve | Choice::Finish),
             event => matches!(event, Event::RunPaused { .. }),
@@ -68,6 +70,9 @@ impl PastRun {
                 _ if !step.members.is_empty() => {}
                 (Action::Approval(_) | Action::Manual(_), (Some(began), Some(ended)), _) => {
                     past.add_wait(&name(), ended.time_ms.saturating_sub(began.time_ms));
+                }
+                (Action::Gate(_), (Some(began), Some(ended)), _) if step.reason.is_none() => {
+                    past.add(&name(), ended.time_ms.saturating_sub(began.time_ms));
                 }
                 // How long others needed a step with `lasts` says nothing about it.
                 (_, _, Some(Attempt { ready_ms: Some(ready_ms), granted, .. })) => {
@@ -145,15 +150,24 @@ const NORMAL_QUANTILES: [f64; 9] = [-1.593, -0.967, -0.589, -0.282, 0.0, 0.282, 
 const P90_Z_SCORE: f64 = 1.2816;
 
 impl History {
-    /// Learns from earlier runs.
+    /// Learns from earlier runs. Those with other parameters count only for steps that no run with the same ones has done.
     pub fn of(runs: &[PastRun]) -> History {
+        let (others, alike): (Vec<_>, Vec<_>) = runs.iter().partition(|run| run.has_other_params);
+        let mut history = History::of_alike(if alike.is_empty() { &others } else { &alike });
+        for (step, took) in History::of_alike(&others).steps {
+            history.steps.entry(step).or_insert(took);
+        }
+        history
+    }
+
+    fn of_alike(runs: &[&PastRun]) -> History {
         let mut all: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
         for (step, took) in runs.iter().flat_map(|run| &run.steps) {
             all.entry(step).or_default().extend(took);
         }
         let middle: BTreeMap<&str, u64> =
             all.into_iter().map(|(step, mut took)| (step, percentile(&mut took, 50))).collect();
-        let slowdown = |run: &PastRun| {
+        let slowdown = |run: &&PastRun| {
             let usual: u64 = run.steps.iter().map(|(step, took)| middle[&**step] * took.len() as u64).sum();
             let took: u64 = run.steps.values().flatten().sum();
             ratio(took.max(1), usual.max(1))
@@ -189,6 +203,11 @@ impl History {
     /// How long a step took before, milliseconds.
     pub fn step(&self, name: &str) -> &[u64] {
         self.steps.get(&*kind(name)).map(Vec::as_slice).unwrap_or_default()
+    }
+
+    /// Whether there were runs, and none of them did this step or a part of it.
+    pub(crate) fn has_left_out(&self, name: &str) -> bool {
+        !self.steps.is_empty() && !self.steps.keys().any(|known| scope::is_part_of(known, &kind(name)))
     }
 
     /// How long it takes to undo a step. If that was never done, it takes as long as the step.

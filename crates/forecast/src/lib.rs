@@ -33,7 +33,7 @@ pub use baton_engine::forecast::{DurationRange, kind};
 pub use effort::Effort;
 pub use history::{History, PastRun};
 pub use path::critical_steps;
-pub use readiness::{forecast_survey, past_run};
+pub use readiness::{Rehearsal, past_run, rehearse};
 pub use running::{can_forecast, forecast_run, remaining};
 pub use summary::{BarrierCost, Failing, Forecast, StepForecast, SweepPoint, Tasks, forecast};
 
@@ -62,6 +62,11 @@ pub struct Setup {
 }
 
 impl Setup {
+    /// The values of all parameters. Empty if one is missing or invalid.
+    pub fn all_params(&self) -> BTreeMap<String, String> {
+        self.plan.resolve_params(&self.params, baton_plan::stored::NEWEST).unwrap_or_default()
+    }
+
     /// Replaces the defaults that services supply with these values, in the plan and its child plans.
     pub fn fill_service_defaults(&mut self, values: &ServiceDefaults) {
         for param in self.children.iter_mut().chain([&mut self.plan]).flat_map(|plan| &mut plan.params) {

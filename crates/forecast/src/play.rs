@@ -9,7 +9,7 @@ use baton_engine::command::{
 };
 use baton_engine::effect::{AgentAction, Assignment};
 use baton_engine::forecast::kind;
-use baton_engine::log::run_status::RunStatus;
+
 use baton_engine::step::{Direction, Outcome, ProbeAnswer, Status, StepState};
 use baton_engine::{Batch, Command, Effect, Evaluation, Stamp, State, scope};
 use baton_plan::params::is_region;
@@ -29,6 +29,8 @@ const MAX_ENTRIES: u64 = 1_000_000;
 /// that exceeds the base plus the budget for its steps gets no forecast.
 const BASE_ENTRY_BUDGET: u64 = 500;
 const ENTRY_BUDGET_PER_STEP: u64 = 20;
+/// The entries of a run that has begun come after all that its state refers to.
+const FIRST_RESUMED_INDEX: u64 = 1 << 48;
 
 /// The result of one simulated run.
 #[derive(Debug, Clone)]
@@ -56,13 +58,15 @@ pub(crate) struct DrawResult {
 #[derive(Clone)]
 pub(crate) struct Simulation<'a> {
     setup: &'a Setup,
-    state: State,
+    pub(crate) state: State,
     /// The run, if it has begun already.
     resumed_run: Option<String>,
     /// The last log entry.
     index: u64,
     entries: u64,
     max_entries: u64,
+    /// The values of conditions that are known, by step and whether it is the gate.
+    pub(crate) values: Arc<BTreeMap<(String, bool), bool>>,
     /// Placeholder outputs that every step reports, because other steps refer to them.
     outputs: BTreeMap<String, String>,
     /// What the plans say about how long each step takes.
@@ -71,6 +75,9 @@ pub(crate) struct Simulation<'a> {
 
 /// The operator name of the simulation's requests.
 const OPERATOR: &str = "forecast";
+/// In a simulated cluster, enough coordinators vanish with a region, and enough notice it, for any `regionLoss`.
+const OBSERVERS: u32 = 9;
+const MIN_ISOLATION_MS: u64 = 1000;
 
 impl<'a> Simulation<'a> {
     fn with_state(setup: &'a Setup, state: State) -> Simulation<'a> {
@@ -81,6 +88,7 @@ impl<'a> Simulation<'a> {
             index: 0,
             entries: 0,
             max_entries: MAX_ENTRIES,
+            values: Arc::default(),
             outputs: outputs(setup),
             estimates_ms: estimates_ms(setup),
         }
@@ -95,8 +103,17 @@ impl<'a> Simulation<'a> {
         simulation.apply(0, Command::BeginTerm { node: 1 })?;
         let plan = apply_changes(setup);
         let params = plan.resolve_params(&setup.params, NEWEST).map_err(|problems| problems.join("; "))?;
-        for region in regions(&plan, &setup.children, &params) {
+        let (lost, mut regions) = (&setup.changes.lost, regions(&plan, &setup.children, &params));
+        // Somewhere, an agent can take over.
+        regions.extend(regions.is_subset(lost).then(|| "elsewhere".to_owned()).filter(|_| !lost.is_empty()));
+        for region in &regions | lost {
             simulation.set_slots(region, setup.slots)?;
+        }
+        for region in lost {
+            let observers = (1..=OBSERVERS).map(|number| format!("observer-{number}"));
+            for command in simulation.state.silence(region, observers, OBSERVERS) {
+                simulation.apply(0, command)?;
+            }
         }
         for (number, plan) in setup.children.iter().chain([&plan]).enumerate() {
             let (request, source) = (Request::new(&format!("plan-{number}"), OPERATOR), plan.name.clone());
@@ -110,7 +127,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Gives a region its one agent, with this many slots.
-    pub(crate) fn set_slots(&mut self, region: String, slots: u32) -> Result<(), String> {
+    fn set_slots(&mut self, region: String, slots: u32) -> Result<(), String> {
         let instance = AgentInstance { agent: region.clone(), incarnation: "1".into() };
         let (host, boot, labels) = (region.clone(), "1".into(), BTreeMap::new());
         self.apply(0, Command::JoinAgent(Join { instance, region, host, boot, slots, labels }))
@@ -118,13 +135,22 @@ impl<'a> Simulation<'a> {
 
     /// Prepares to continue a real run. The state must contain no other run.
     pub(crate) fn resume(setup: &'a Setup, state: State, run: &str) -> Simulation<'a> {
-        let (steps, index) = state.runs.get(run).map_or((0, 0), |run| (run.steps.len() as u64, run.changed));
-        let resumed_run = Some(run.to_owned());
+        let steps = state.runs.get(run).map_or(0, |run| run.steps.len() as u64);
+
         let max_entries = BASE_ENTRY_BUDGET + ENTRY_BUDGET_PER_STEP * steps;
-        Simulation { resumed_run, index, max_entries, ..Simulation::with_state(setup, state) }
+        Simulation { max_entries, ..Simulation::staged(setup, state, run) }
     }
 
-    fn apply(&mut self, now_ms: u64, command: Command) -> Result<(), String> {
+    /// Prepares to play a run that has just begun in a copy of the real state.
+    pub(crate) fn staged(setup: &'a Setup, state: State, run: &str) -> Simulation<'a> {
+        Simulation {
+            resumed_run: Some(run.to_owned()),
+            index: FIRST_RESUMED_INDEX,
+            ..Simulation::with_state(setup, state)
+        }
+    }
+
+    pub(crate) fn apply(&mut self, now_ms: u64, command: Command) -> Result<(), String> {
         (self.index, self.entries) = (self.index + 1, self.entries + 1);
         let previous = self.state.stamp;
         let passed_ms = now_ms.saturating_sub(previous.time_ms);
@@ -143,7 +169,12 @@ impl<'a> Simulation<'a> {
 
     /// Simulates one trial. Fails as soon as `is_awaited` returns false.
     pub(crate) fn play(&self, trial: Trial, is_awaited: &dyn Fn() -> bool) -> Result<DrawResult, String> {
-        let mut simulated = SimulatedRun {
+        self.begin(trial).run(is_awaited)
+    }
+
+    /// A trial that its caller advances.
+    pub(crate) fn begin(&self, trial: Trial) -> SimulatedRun<'a> {
+        SimulatedRun {
             simulation: self.clone(),
             trial,
             now_ms: self.state.stamp.time_ms,
@@ -151,10 +182,10 @@ impl<'a> Simulation<'a> {
             sequence: 0,
             delivered: BTreeSet::new(),
             asked: BTreeSet::new(),
+            measuring: BTreeSet::new(),
             people_ms: 0,
             peak: 0,
-        };
-        simulated.run(is_awaited)
+        }
     }
 }
 
@@ -167,15 +198,17 @@ enum PendingEvent {
 }
 
 /// One run under way.
-struct SimulatedRun<'a> {
-    simulation: Simulation<'a>,
+pub(crate) struct SimulatedRun<'a> {
+    pub(crate) simulation: Simulation<'a>,
     trial: Trial,
     now_ms: u64,
     pending: BTreeMap<(u64, u64), PendingEvent>,
     sequence: u64,
     delivered: BTreeSet<(u64, bool)>,
-    /// Steps about which people were asked, with how often they were attempted.
-    asked: BTreeSet<(usize, usize)>,
+    /// Steps about which people were asked, with how often they were attempted, and whether the guard asked.
+    asked: BTreeSet<(usize, usize, bool)>,
+    /// Gates whose value is on its way.
+    measuring: BTreeSet<String>,
     people_ms: u64,
     peak: u32,
 }
@@ -218,19 +251,23 @@ impl SimulatedRun<'_> {
             not_before_wall_ms: 0,
         };
         self.simulation.apply(0, start)?;
-        let id = format!("{}-1", setup.plan.name);
-        for region in &setup.changes.lost {
-            let (request, reason) = (Request::new(&format!("lost-{region}"), OPERATOR), "assumed".to_owned());
-            // A region that the plan does not use can be no reason to stop.
-            let _ =
-                self.simulation.apply(0, Command::DeclareLost { request, region: region.clone(), reason });
-        }
-        Ok(id)
+        Ok(format!("{}-1", setup.plan.name))
+    }
+
+    /// Whether the simulation has used up its time or its log entries.
+    pub(crate) fn is_exhausted(&self, began_ms: u64) -> bool {
+        self.now_ms >= began_ms + MAX_RUN_MS || self.simulation.entries >= self.simulation.max_entries
+    }
+
+    /// Whether a person is about to answer.
+    pub(crate) fn awaits_answer(&self) -> bool {
+        self.pending.values().any(|event| matches!(event, PendingEvent::Decide(..)))
     }
 
     /// Handles the evaluations, effects and questions that are due. Returns whether there were evaluations or effects.
-    fn handle_due_work(&mut self, id: &str) -> bool {
-        let evaluations = self.simulation.state.evaluations();
+    pub(crate) fn handle_due_work(&mut self, id: &str) -> bool {
+        let mut evaluations = self.simulation.state.evaluations();
+        evaluations.retain(|one| one.subject != Subject::Gate || !self.measuring.contains(&one.step));
         let state = &self.simulation.state;
         let busy = state.agents.by_name.values().filter(|agent| !agent.open.is_empty());
         let effects_of = |agent: &Agent| {
@@ -243,9 +280,7 @@ impl SimulatedRun<'_> {
         self.ask_people(id);
         let acts = !evaluations.is_empty() || !effects.is_empty();
         for evaluation in evaluations {
-            let result = Ok(assumed_value(&evaluation));
-            let Evaluation { run, step, subject, .. } = evaluation;
-            self.send(Command::Evaluate { run, step, subject, result });
+            self.evaluate(evaluation);
         }
         for (instance, effect) in effects {
             match effect {
@@ -271,6 +306,23 @@ impl SimulatedRun<'_> {
         acts
     }
 
+    /// A gate takes as long as its measurements did in earlier runs.
+    fn evaluate(&mut self, evaluation: Evaluation) {
+        let is_gate = evaluation.subject == Subject::Gate;
+        let known = self.simulation.values.get(&(evaluation.step.clone(), is_gate));
+        let known = known.filter(|_| !matches!(evaluation.subject, Subject::Success(_)));
+        let result = Ok(known.copied().unwrap_or_else(|| assumed_value(&evaluation)));
+        let Evaluation { run, step, subject, .. } = evaluation;
+        let past_ms = self.simulation.setup.history.step(&step);
+        if is_gate && !past_ms.is_empty() {
+            self.measuring.insert(step.clone());
+            let in_ms = self.draw_ms(self.trial, &step, past_ms, 1, 0);
+            self.send_later(in_ms, Command::Evaluate { run, step, subject, result });
+        } else {
+            self.send(Command::Evaluate { run, step, subject, result });
+        }
+    }
+
     fn count_running(&self, id: &str) -> u32 {
         let run = &self.simulation.state.runs[id];
         let attempts = run.open.iter().filter_map(|index| run.steps[*index].attempt());
@@ -294,7 +346,19 @@ impl SimulatedRun<'_> {
             Some(Direction::Undo) => setup.history.undo(&key.step),
             _ => setup.history.step(&key.step),
         };
-        let rest_ms = self.draw_ms(self.trial, &key.step, past_ms, key.attempt, passed_ms);
+        let cut_off = self.region_cut_off_by(&key).filter(|_| !fails);
+        // The time of an isolation includes the wait for its probe, which has a timeout of its own.
+        let timeout_ms = if cut_off.is_some() { timeout_ms.saturating_mul(2) } else { timeout_ms };
+        let mut rest_ms = self.draw_ms(self.trial, &key.step, past_ms, key.attempt, passed_ms);
+        if self.trial.is_flawless && timeout_ms > 0 {
+            // Steps that do not wait for an isolation must not get past it by luck.
+            rest_ms = rest_ms
+                .max(if cut_off.is_some() { MIN_ISOLATION_MS } else { 0 })
+                .min(timeout_ms.saturating_sub(passed_ms));
+        }
+        for expiry in cut_off.map(|region| self.simulation.state.expiries(&region)).unwrap_or_default() {
+            self.send_later(rest_ms, expiry);
+        }
         let took_ms = passed_ms + rest_ms;
         let in_time = timeout_ms == 0 || took_ms <= timeout_ms;
         let outcome = match (in_time && !fails, idempotent || in_time) {
@@ -335,6 +399,12 @@ impl SimulatedRun<'_> {
         );
     }
 
+    fn region_cut_off_by(&self, key: &AttemptKey) -> Option<String> {
+        let state = &self.simulation.state;
+        let run = state.runs.get(&key.run)?;
+        state.region_cut_off_by(run, scope::find(run, &state.plans, &key.step)?)
+    }
+
     /// The step of an attempt.
     fn step(&self, key: &AttemptKey) -> Option<&StepState> {
         let state = &self.simulation.state;
@@ -366,11 +436,13 @@ impl SimulatedRun<'_> {
         let run = Arc::clone(&self.simulation.state.runs[id]);
         let awaited = run.open.iter().filter(|index| run.steps[**index].status == Status::AwaitingApproval);
         for index in awaited.copied() {
-            if !self.asked.insert((index, run.steps[index].attempts.len())) {
+            let is_objection = run.steps[index].is_objected_to();
+            if !self.asked.insert((index, run.steps[index].attempts.len(), is_objection)) {
                 continue;
             }
             let plans = &self.simulation.state.plans;
             let (choice, roles, people) = match &scope::work(&run, plans, index).action {
+                _ if is_objection => (run.steps[index].consent(), Vec::new(), 1),
                 Action::Approval(approval) => (Choice::Approve, approval.roles.clone(), approval.approvers),
                 Action::Manual(manual) => (Choice::Finish, manual.roles.clone(), 1),
                 _ => (Choice::Override, Vec::new(), 1),
@@ -383,8 +455,17 @@ impl SimulatedRun<'_> {
             let passed_ms = self.now_ms.saturating_sub(began.map_or(self.now_ms, |began| began.time_ms));
             let trial = self.trial.without_slowdown();
             let took_ms = match is_known {
+                _ if trial.is_flawless => 1,
                 true => self.draw_ms(trial, &name, past_ms, 1, passed_ms),
-                false => trial.draw_remaining_ms(&name, 1, Some(PEOPLE_MS), &[], passed_ms),
+                // A mere guess must not make the question expire.
+                false => {
+                    let left_ms = run.steps[index]
+                        .deadline_ms
+                        .map(|deadline_ms| deadline_ms.saturating_sub(self.now_ms + 1));
+                    trial
+                        .draw_remaining_ms(&name, 1, Some(PEOPLE_MS), &[], passed_ms)
+                        .min(left_ms.unwrap_or(u64::MAX))
+                }
             };
             self.people_ms += took_ms;
             self.schedule(took_ms, PendingEvent::Decide(name, choice, roles, people));
@@ -392,7 +473,7 @@ impl SimulatedRun<'_> {
     }
 
     /// Applies a command now. It may be rejected, for example if it is about an attempt that was given up meanwhile.
-    fn send(&mut self, command: Command) {
+    pub(crate) fn send(&mut self, command: Command) {
         let _ = self.simulation.apply(self.now_ms, command);
     }
 
@@ -406,7 +487,7 @@ impl SimulatedRun<'_> {
     }
 
     /// Advances to the next event or deadline and applies it. Returns false if there is none.
-    fn advance_clock(&mut self, id: &str) -> bool {
+    pub(crate) fn advance_clock(&mut self, id: &str) -> bool {
         let next_ms = self.pending.first_key_value().map(|((at_ms, _), _)| *at_ms);
         let due_ms = self.simulation.state.next_deadline_ms();
         let Some(at_ms) = next_ms.into_iter().chain(due_ms).min() else { return false };
@@ -432,14 +513,13 @@ impl SimulatedRun<'_> {
         true
     }
 
-    fn outcome(&self, id: &str) -> DrawResult {
+    pub(crate) fn outcome(&self, id: &str) -> DrawResult {
         let run = &self.simulation.state.runs[id];
         let (plan, plans) = (&self.simulation.setup.plan, &self.simulation.state.plans);
         let undone = run.steps_in(Status::Undone).map(|index| scope::name(run, plans, index));
         DrawResult {
             status: if run.status.has_ended() { run.status.word() } else { "needs_person" },
-            recovered: run.status == RunStatus::Succeeded
-                || run.recovery_stop(plans).is_some_and(|stop| run.steps[stop].status == Status::Succeeded),
+            recovered: self.simulation.state.has_recovered(run),
             took_ms: run.recovery(plans, self.now_ms).elapsed_ms,
             people_ms: self.people_ms,
             steps: (0..plan.steps.len()).map(|index| span(run, index)).collect(),

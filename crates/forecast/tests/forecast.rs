@@ -253,3 +253,34 @@ fn a_plan_that_moves_a_service_needs_only_its_regions() {
     setup.fill_service_defaults(&[("shop".into(), [("standby".into(), "west".into())].into())].into());
     assert!(about(ask(&setup, &Tasks::default()).takes.p50_ms, 20));
 }
+
+#[test]
+fn a_step_of_an_isolated_region_is_done_elsewhere() {
+    let spec = "
+  regionLoss: {after: 30s}
+  steps:
+    - {name: cut, region: west, isolates: east, idempotent: true, estimate: 10s, command: x, probe: {command: x}}
+    - {name: go, needs: [cut], region: east, idempotent: true, estimate: 50s, command: x}
+";
+    let mut setup = setup(spec);
+    for lost in [vec![], vec!["east".to_owned()]] {
+        setup.changes.lost = lost.into_iter().collect();
+        let told = ask(&setup, &Tasks::default());
+        assert!(about(told.takes.p50_ms, 60) && told.status.keys().eq([&"succeeded"]), "{told:?}");
+    }
+    // A graceful run waits until the region counts as silent.
+    setup.plan = self::setup(&spec.replace("isolates:", "modes: [ungraceful], isolates:")).plan;
+    setup.mode = Mode::Graceful;
+    assert!(about(ask(&setup, &Tasks::default()).takes.p50_ms, 90));
+}
+
+#[test]
+fn runs_with_the_same_parameters_count_first() {
+    let run = |step: &str, ms, has_other_params| {
+        let mut past = PastRun { has_other_params, ..PastRun::default() };
+        past.add(step, ms);
+        past
+    };
+    let history = History::of(&[run("a", 80, true), run("a", 6000, false), run("b", 70, true)]);
+    assert_eq!((history.step("a"), history.step("b")), (&[6000][..], &[70][..]));
+}

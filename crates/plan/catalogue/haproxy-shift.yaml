@@ -10,7 +10,7 @@
 #
 # Idempotent: yes. Strict: a late attempt must not bring an earlier stage back.
 # Probe:      none is needed.
-# Ready:      socat is installed.
+# Ready:      every balancer answers, and its socket has the level `admin`.
 # Undo:       the share `before`.
 # Traps:      a share is a percentage of the configured weight. If that is below 10, all weights of the backend are multiplied until
 #             the share is 0 or 100 again, which replaces weights that were set by hand. Static algorithms (`static-rr`, or
@@ -97,7 +97,18 @@ spec:
     - do
   retry: {attempts: 3, backoff: 500ms, maxBackoff: 5s}
   ready:
-    command: [socat, -V]
+    command:
+      - sh
+      - -uc
+      - |
+        command -v socat >/dev/null || { echo "socat is not installed"; exit 1; }
+        for socket in $(printf %s "$1" | tr , ' '); do
+          case $socket in /*) at=UNIX-CONNECT:$socket ;; *) at=TCP:$socket ;; esac
+          level=$(echo show cli level | socat -t5 - "$at" 2>/dev/null) || { echo "HAProxy at $socket does not answer"; exit 1; }
+          case $level in user | operator) echo "the socket $socket has the level $level, and needs the level admin"; exit 1 ;; esac
+        done
+      - haproxy-shift
+      - ${params.balancers}
   timeout: 2m
   estimate: 1s
   undo:

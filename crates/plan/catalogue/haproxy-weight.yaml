@@ -7,7 +7,7 @@
 #
 # Idempotent: yes. Strict: a late attempt must not bring an earlier stage back.
 # Probe:      every server has its weight.
-# Ready:      socat is installed.
+# Ready:      HAProxy answers, and the socket has the level `admin`.
 # Undo:       the weights before, which the step leaves behind as `before`. A server that has another weight by now is left as it is.
 # Traps:      a further attempt that finds its own weights takes the configured ones for those before; where stages follow each other,
 #             name them as `before`. A weight of 0 takes new sessions away, except those that are persistent. Algorithms that
@@ -68,7 +68,16 @@ spec:
     timeout: 30s
   retry: {attempts: 3, backoff: 500ms, maxBackoff: 5s}
   ready:
-    command: [socat, -V]
+    command:
+      - sh
+      - -uc
+      - |
+        command -v socat >/dev/null || { echo "socat is not installed"; exit 1; }
+        case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
+        level=$(echo show cli level | socat -t5 - "$at" 2>/dev/null) || { echo "HAProxy at $1 does not answer"; exit 1; }
+        case $level in user | operator) echo "the socket $1 has the level $level, and needs the level admin"; exit 1 ;; esac
+      - haproxy-weight
+      - ${params.socket}
   timeout: 30s
   estimate: 1s
   undo:

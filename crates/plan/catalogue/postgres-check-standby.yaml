@@ -3,7 +3,7 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      the server is a standby that streams and replays.
+# Ready:      the server is a standby whose replay is not paused. Its dataset tells whether it keeps up.
 # Undo:       none is needed.
 # Traps:      the role needs `pg_monitor`. A standby notices a silently broken connection only after `wal_receiver_timeout`, so
 #             compare the final positions after the stop as well (`final` of `postgres-lag`).
@@ -29,7 +29,7 @@ spec:
     user: ${params.user}
     password: {secret: "${params.password}"}
     tls: {ca: "${params.tls}"}
-    sql: &verdict |
+    sql: |
       SELECT CASE
         WHEN NOT pg_is_in_recovery() THEN 'the server is not a standby'
         WHEN $1 = 'ungraceful' THEN 'ready'
@@ -47,8 +47,11 @@ spec:
       user: ${params.user}
       password: {secret: "${params.password}"}
       tls: {ca: "${params.tls}"}
-      sql: *verdict
-      args: [graceful]
+      sql: |
+        SELECT CASE
+          WHEN NOT pg_is_in_recovery() THEN 'the server is not a standby'
+          WHEN pg_is_wal_replay_paused() THEN 'the replay of the standby is paused'
+          ELSE 'ready' END
       expect: ready
       timeout: 10s
   timeout: 30s

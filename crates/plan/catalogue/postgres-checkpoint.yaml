@@ -3,6 +3,7 @@
 #
 # Idempotent: yes.
 # Probe:      none is needed.
+# Ready:      the role may start a checkpoint.
 # Undo:       none is needed.
 # Traps:      it may take minutes on a server with much to write; give the step a `timeout` to match.
 # Tested:     against PostgreSQL 15; its SQL against 18 as well.
@@ -29,5 +30,20 @@ spec:
     tls: {ca: "${params.tls}"}
     sql: CHECKPOINT
     timeout: 10m
+  ready:
+    postgres:
+      host: ${params.host}
+      port: ${params.port}
+      database: ${params.database}
+      user: ${params.user}
+      password: {secret: "${params.password}"}
+      tls: {ca: "${params.tls}"}
+      sql: |
+        SELECT CASE
+          WHEN current_setting('is_superuser') = 'off' AND NOT coalesce(pg_has_role(to_regrole('pg_checkpoint'), 'usage'), false)
+            THEN 'the role may not start a checkpoint'
+          ELSE 'ready' END
+      expect: ready
+      timeout: 10s
   timeout: 11m
   estimate: 1s

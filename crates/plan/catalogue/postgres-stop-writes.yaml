@@ -3,6 +3,7 @@
 #
 # Idempotent: yes. Strict: a late attempt must not stop a database that takes writes again.
 # Probe:      transactions are read-only by default.
+# Ready:      the role owns the database, and may end sessions.
 # Undo:       new transactions may write again. Sessions that began meanwhile stay read-only until they connect again, so they are ended
 #             as well.
 # Traps:      it stops applications that do as they are told, and is no fence: `BEGIN READ WRITE` gets through, and so does a role with a
@@ -53,6 +54,21 @@ spec:
       sql: SELECT current_setting('default_transaction_read_only')::bool
       timeout: 10s
   retry: {attempts: 3, backoff: 1s, maxBackoff: 10s}
+  ready:
+    postgres:
+      host: ${params.host}
+      port: ${params.port}
+      database: ${params.database}
+      user: ${params.user}
+      password: {secret: "${params.password}"}
+      tls: {ca: "${params.tls}"}
+      sql: |
+        SELECT CASE
+          WHEN NOT (SELECT pg_has_role(datdba, 'usage') FROM pg_database WHERE datname = current_database()) THEN 'the role does not own the database'
+          WHEN NOT pg_has_role('pg_signal_backend', 'usage') THEN 'the role may not end sessions'
+          ELSE 'ready' END
+      expect: ready
+      timeout: 10s
   timeout: 1m
   estimate: 1s
   undo:

@@ -2,6 +2,7 @@
 #
 # Idempotent: yes: the row of a run is written once more.
 # Probe:      none is needed.
+# Ready:      the role may create the table, and write to it.
 # Undo:       none is needed: the row says which run wrote it.
 # Traps:      that a server is not in recovery does not say that it takes writes: its disk may be full.
 # Tested:     against PostgreSQL 15; its SQL against 18 as well.
@@ -34,5 +35,21 @@ spec:
       INSERT INTO baton_writes VALUES (1, clock_timestamp()) ON CONFLICT (id) DO UPDATE SET written = clock_timestamp();
       SELECT pg_current_wal_lsn() AS lsn, ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int AS timeline;
     timeout: 10s
+  ready:
+    postgres:
+      host: ${params.host}
+      port: ${params.port}
+      database: ${params.database}
+      user: ${params.user}
+      password: {secret: "${params.password}"}
+      tls: {ca: "${params.tls}"}
+      sql: |
+        SELECT CASE
+          WHEN NOT coalesce(has_schema_privilege(current_schema(), 'create'), false) THEN 'the role may not create the table baton_writes'
+          WHEN NOT has_table_privilege(to_regclass('baton_writes'), 'insert') OR NOT has_table_privilege(to_regclass('baton_writes'), 'update')
+            THEN 'the role may not write to the table baton_writes'
+          ELSE 'ready' END
+      expect: ready
+      timeout: 10s
   timeout: 30s
   estimate: 1s

@@ -4,7 +4,7 @@
 #
 # Idempotent: no: a second failover would move the master back.
 # Probe:      the replica is the master. While a failover is under way, or a Sentinel does not answer, nobody can tell.
-# Ready:      redis-cli is installed.
+# Ready:      a Sentinel knows the master, and the replica follows it or is the master.
 # Undo:       none: the same step with the other address moves the master back.
 # Traps:      Sentinel chooses the replica: with several, give this one the best `replica-priority`. If the old master does not answer,
 #             nothing is done: Sentinel replaces it by itself. Writes are held for a minute at most. The agent's host needs `redis-cli`.
@@ -87,6 +87,23 @@ spec:
     timeout: 30s
   retry: {attempts: 3, backoff: 2s, maxBackoff: 10s}
   ready:
-    command: [redis-cli, --version]
+    command:
+      run:
+        - sh
+        - -uc
+        - |
+          command -v redis-cli >/dev/null || { echo "redis-cli is not installed"; exit 1; }
+          at() { place=$1; shift; timeout 5 redis-cli -h "$${place%:*}" -p "$${place##*:}" "$@" 2>/dev/null; }
+          master=$(
+            unset REDISCLI_AUTH
+            for one in $(printf %s "$1" | tr , ' '); do at "$one" sentinel get-master-addr-by-name "$2" && break; done | paste -sd:
+          )
+          case $master in *:[0-9]*) ;; *) echo "no Sentinel knows the master $2"; exit 1 ;; esac
+          [ "$master" = "$3" ] || at "$3" info replication | grep -q ^master_link_status:up || { echo "$3 does not follow $master"; exit 1; }
+        - redis-failover
+        - ${params.sentinels}
+        - ${params.master}
+        - ${params.to}
+      secrets: {REDISCLI_AUTH: "${params.password}"}
   timeout: 1m
   estimate: 2s

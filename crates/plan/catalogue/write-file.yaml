@@ -2,6 +2,7 @@
 #
 # Idempotent: yes.
 # Probe:      the file is there and holds the text.
+# Ready:      the directory exists, and the agent may write to it.
 # Undo:       brings back the file that was there before, which is kept beside it as `.NAME.before-RUN`; where there was none, removes the
 #             file. One that somebody else has changed since stays as it is; one that held the same text before counts as the step's own.
 # Traps:      the text stands in the process list while it is written: nothing secret.
@@ -44,6 +45,15 @@ spec:
       - write-file
       - ${params.path}
       - ${params.text}
+  ready:
+    command:
+      - sh
+      - -uc
+      - |
+        directory=$(dirname -- "$1")
+        [ -d "$directory" ] && [ -w "$directory" ] || { echo "$directory does not exist or cannot be written to"; exit 1; }
+      - write-file
+      - ${params.path}
   timeout: 1m
   estimate: 1s
   undo:

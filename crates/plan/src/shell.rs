@@ -2,7 +2,7 @@
 
 mod programs;
 
-pub use programs::programs;
+pub use programs::{Needs, programs};
 
 use crate::document::odd_space;
 

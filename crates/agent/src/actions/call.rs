@@ -21,6 +21,8 @@ pub(super) struct NativeCall {
     pub(super) is_question: bool,
     /// The action only connects and logs in.
     pub(super) only_connects: bool,
+    /// The action is a check of readiness, and the target is asked to refuse changes.
+    pub(super) is_read_only: bool,
     /// `RUN/STEP`, shown in the target's own logs.
     pub(super) origin: String,
     pub(super) token: u64,
@@ -54,6 +56,7 @@ impl NativeCall {
             params: secret::fill_in(params, |name| std::env::var(name).ok())?,
             is_question: probe || waits || purpose.is_some_and(|purpose| purpose != "perform"),
             only_connects: purpose == Some("connect"),
+            is_read_only: environment.contains_key(query::READ_ONLY),
             origin: format!("{}/{}", key.run, key.step),
             token: key.token,
             request_id: environment.get("BATON_REQUEST_ID").cloned(),

@@ -140,11 +140,28 @@ impl Dns {
         }))
     }
 
-    /// Checks that the server answers for the zone and accepts the key.
+    /// Checks that the key may update the zone, and that the records are as expected. An update without records changes nothing.
+    fn check_update(&self) -> Result<ActionResult, Failure> {
+        let mut update = message_about(parse_name(&self.zone)?, RecordType::SOA);
+        update.metadata.op_code = OpCode::Update;
+        let answer = exchange(self.connect()?, update, self.signer()?.as_ref())?;
+        if let code @ (ResponseCode::Refused | ResponseCode::NotAuth) = answer.response_code {
+            return Err(format!("{} refuses updates: {}", self.server, explain_refusal(code, &answer)).into());
+        }
+        let Some(from) = &self.from else { return Ok(ActionResult::done([])) };
+        let found = self.current_records()?.records;
+        if found == self.parse_values(from)? || found == self.parse_values(&self.to)? {
+            return Ok(ActionResult::done([]));
+        }
+        let expected = format_records(&self.parse_values(from)?);
+        Err(format!("{} is {}, where {expected} is expected", self.name, format_records(&found)).into())
+    }
+
+    /// Checks that the server answers for the zone and accepts the key, and that an update would work.
     fn check_access(&self) -> Result<ActionResult, Failure> {
         let answer = self.query(&self.zone, RecordType::SOA, self.signer()?.as_ref())?;
         match answer.response_code {
-            ResponseCode::NoError if answer.authoritative => Ok(ActionResult::done([])),
+            ResponseCode::NoError if answer.authoritative => self.check_update(),
             ResponseCode::NoError => {
                 Err(format!("{} is not authoritative for {}", self.server, self.zone).into())
             }
@@ -175,8 +192,11 @@ impl Dns {
     }
 
     fn desired_values(&self) -> Result<BTreeSet<String>, ActionResult> {
-        let wanted = self.to.iter().map(|value| Ok(self.parse_record_data(value)?.to_string()));
-        wanted.collect::<Result<_, String>>().map_err(ActionResult::NothingHappened)
+        self.parse_values(&self.to).map_err(ActionResult::NothingHappened)
+    }
+
+    fn parse_values(&self, values: &[String]) -> Result<BTreeSet<String>, String> {
+        values.iter().map(|value| Ok(self.parse_record_data(value)?.to_string())).collect()
     }
 
     /// The current records, from the zone's own server.

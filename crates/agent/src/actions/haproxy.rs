@@ -159,10 +159,16 @@ impl Haproxy {
         Ok(None)
     }
 
-    /// Checks that HAProxy answers and has the servers.
+    /// Checks that HAProxy answers, has the servers, and lets this socket change them.
     fn check_access(&self) -> Result<ActionResult, Failure> {
         self.servers.iter().try_for_each(|server| self.state_of(server).map(drop))?;
-        Ok(ActionResult::done([]))
+        match self.send("show cli level")?.trim() {
+            level @ ("user" | "operator") => {
+                Err(format!("the socket {} has the level {level}, and needs `level admin`", self.socket)
+                    .into())
+            }
+            _ => Ok(ActionResult::done([])),
+        }
     }
 
     fn ask(&self) -> Result<ActionResult, ActionResult> {

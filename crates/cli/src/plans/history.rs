@@ -1,6 +1,7 @@
 //! How long the steps of a plan took in earlier runs and drills.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use baton_client::view::{
@@ -11,6 +12,7 @@ use baton_client::{Client, Error, Filter, Search};
 use baton_forecast::{History, PastRun};
 use baton_plan::automation::Drill;
 use baton_plan::plan::Plan;
+
 use serde::Serialize;
 
 use crate::failure::Failure;
@@ -31,6 +33,15 @@ pub(crate) struct Sample {
     pub(crate) status: String,
     #[serde(skip)]
     pub(crate) has_succeeded: bool,
+    /// It has failed, or one of its attempts has.
+    #[serde(skip)]
+    pub(crate) has_failed: bool,
+    /// A person or a probe has decided that it succeeded.
+    #[serde(skip)]
+    pub(crate) is_decided: bool,
+    /// The parameters of its run.
+    #[serde(skip)]
+    pub(crate) params: Arc<BTreeMap<String, String>>,
     pub(crate) attempts: usize,
     /// The time in which it was worked on.
     pub(crate) took_ms: u64,
@@ -63,6 +74,16 @@ pub(crate) struct DiskLimit {
     pub(crate) step: String,
     /// The share of its time.
     pub(crate) waited_percent: u64,
+}
+
+/// How often a step has failed in earlier runs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct FailureCount {
+    pub(crate) step: String,
+    /// The runs that have done it.
+    pub(crate) runs: usize,
+    /// Those in which it failed in the end, or needed another attempt.
+    pub(crate) failed: usize,
 }
 
 /// The search for the newest runs of a plan that have ended.
@@ -123,7 +144,8 @@ pub(crate) fn run_samples(run: &RunView) -> impl Iterator<Item = Sample> + '_ {
             })
         })
     });
-    done.chain(undone)
+    let params = Arc::new(run.params.clone());
+    done.chain(undone).map(move |sample| Sample { params: Arc::clone(&params), ..sample })
 }
 
 fn sample(run: &RunView, step: &StepView) -> Sample {
@@ -131,7 +153,13 @@ fn sample(run: &RunView, step: &StepView) -> Sample {
     let is_decided = step.status() == StepStatus::Succeeded && step.reason.is_some();
     let has_ended_itself = |last: &&AttemptView| last.exit_code == Some(0) || last.ready_ms.is_some();
     let last = step.attempts.last().filter(|last| !is_decided || has_ended_itself(last));
-    let last_attempt_ms = last.map(|last| last.elapsed_ms);
+    // An isolation goes on until its probe has confirmed it.
+    let probing_ms = |last: &AttemptView| {
+        let (ended, confirmed) =
+            last.ended_at.zip(step.ended_at).filter(|_| is_decided && last.ready_ms.is_none())?;
+        u64::try_from(confirmed.as_ms() - ended.as_ms()).ok()
+    };
+    let last_attempt_ms = last.map(|last| last.elapsed_ms + probing_ms(last).unwrap_or(0));
     let others =
         step.attempts.iter().rev().skip(last.iter().count()).filter(|other| other.exit_code.is_some());
     let took_ms = match step.kind() {
@@ -148,6 +176,13 @@ fn sample(run: &RunView, step: &StepView) -> Sample {
         region: step.region.clone(),
         status: step.status.clone(),
         has_succeeded: step.status() == StepStatus::Succeeded,
+        has_failed: step.status() == StepStatus::Failed
+            || step
+                .attempts
+                .iter()
+                .any(|one| one.direction() == Direction::Do && one.outcome() == Some(Outcome::Failed)),
+        is_decided,
+        params: Arc::default(),
         attempts: step.attempts.len(),
         took_ms,
         waited_ms: step.elapsed_ms.saturating_sub(took_ms),
@@ -177,23 +212,41 @@ fn remove_stand_ins(samples: &mut Vec<Sample>, plan: &Plan, drill: bool) {
     samples.retain(|sample| sample.drill == drill || !replaced.contains(sample.plan_step()));
 }
 
-/// What the successful steps of earlier runs tell about the next one.
-pub(crate) fn summarize(samples: &[Sample]) -> History {
+/// What the successful steps of earlier runs tell about the next one, which has these parameters.
+pub(crate) fn summarize(samples: &[Sample], params: &BTreeMap<String, String>) -> History {
     let mut runs: BTreeMap<&str, PastRun> = BTreeMap::new();
     let done = samples.iter().filter(|sample| sample.has_succeeded);
     for sample in done {
         let run = runs.entry(&sample.run).or_default();
+        run.has_other_params = *sample.params != *params;
         match sample.last_attempt_ms {
             Some(ms) if sample.is_undo => run.add_undo(&sample.step, ms),
             Some(ms) => run.add(&sample.step, sample.ready_ms.unwrap_or(ms)),
             None if matches!(sample.kind, StepKind::Approval | StepKind::Manual) => {
                 run.add_wait(&sample.step, sample.waited_ms)
             }
+            None if sample.kind == StepKind::Gate && !sample.is_decided => {
+                run.add(&sample.step, sample.waited_ms)
+            }
             // The engine does the other steps itself, as it does in a forecast.
             None => {}
         }
     }
     History::of(&runs.into_values().collect::<Vec<_>>())
+}
+
+/// The failures of each step that has run. Items and child plans count for the step that has them.
+pub(crate) fn count_failures(samples: &[Sample]) -> Vec<FailureCount> {
+    let mut steps: BTreeMap<&str, BTreeMap<&str, bool>> = BTreeMap::new();
+    for sample in samples.iter().filter(|sample| !sample.is_undo) {
+        *steps.entry(sample.plan_step()).or_default().entry(&sample.run).or_default() |= sample.has_failed;
+    }
+    let count = |(step, runs): (&str, BTreeMap<&str, bool>)| FailureCount {
+        step: step.to_owned(),
+        runs: runs.len(),
+        failed: runs.values().filter(|has_failed| **has_failed).count(),
+    };
+    steps.into_iter().map(count).collect()
 }
 
 /// The steps that waited for disks for at least half of their time. Items and child plans count for the step that has them.
@@ -261,7 +314,7 @@ mod tests {
             |attempts| StepView { elapsed_ms: 3_600_000, ..step("a", "succeeded", "west", attempts) };
         let times = |step: StepView| {
             let sample = sample(&run, &step);
-            (sample.took_ms, sample.waited_ms, summarize(&[sample]).step("a").to_vec())
+            (sample.took_ms, sample.waited_ms, summarize(&[sample], &BTreeMap::new()).step("a").to_vec())
         };
         let retried = after_an_hour(vec![attempt(Some(1), 1000), attempt(Some(0), 2000)]);
         assert_eq!(times(retried), (3000, 3_597_000, vec![2000]));

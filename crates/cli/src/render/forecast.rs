@@ -3,12 +3,12 @@
 use std::fmt::Write as _;
 
 use baton_client::view::RunStatus;
-use baton_forecast::Forecast;
+use baton_forecast::{Forecast, StepForecast};
 use serde::Serialize;
 
 use super::{Table, join_or_dash, or_dash, percent, span};
 use crate::output::Data;
-use crate::plans::history::DiskLimit;
+use crate::plans::history::{DiskLimit, FailureCount};
 
 /// A forecast for people and programs.
 #[derive(Debug, Serialize)]
@@ -18,6 +18,8 @@ pub(crate) struct Simulated {
     pub(crate) forecast: Forecast,
     /// Steps on the critical path that mostly wait for disks.
     pub(crate) limited_by_disk: Vec<DiskLimit>,
+    /// How often each step has failed in earlier runs.
+    pub(crate) earlier_failures: Vec<FailureCount>,
 }
 
 impl Data for Simulated {
@@ -41,20 +43,26 @@ impl Data for Simulated {
                 "the disk is the bottleneck: {step} waited for it {waited_percent} % of its time in earlier runs"
             );
         }
-        let steps = Table::of(&prediction.steps)
-            .column("STEP", |step| &step.step)
-            .column("CLASS", |step| {
+        let failures_of =
+            |step: &StepForecast| self.earlier_failures.iter().find(|count| count.step == step.step);
+        let rows = Vec::from_iter(prediction.steps.iter().map(|step| (step, failures_of(step))));
+        let steps = Table::of(&rows)
+            .column("STEP", |(step, _)| &step.step)
+            .column("CLASS", |(step, _)| {
                 format!("{}{}", step.class, if step.waits_for_person { ", person" } else { "" })
             })
-            .column("DECIDES", |step| percent(step.on_path))
-            .column("TAKES", |step| span(step.takes.p50_ms))
-            .column("ONE OF TEN OVER", |step| span(step.takes.p90_ms))
-            .column("HALVED, SAVES", |step| {
+            .column("DECIDES", |(step, _)| percent(step.on_path))
+            .column("TAKES", |(step, _)| span(step.takes.p50_ms))
+            .column("ONE OF TEN OVER", |(step, _)| span(step.takes.p90_ms))
+            .column("HALVED, SAVES", |(step, _)| {
                 or_dash(Some(step.saved_if_halved_ms).filter(|ms| *ms > 0).map(span))
             })
-            .column("KNOWN FROM", |step| match step.samples {
+            .column("KNOWN FROM", |(step, _)| match step.samples {
                 0 => step.from.to_owned(),
                 samples => format!("{samples} runs"),
+            })
+            .column("FAILED", |(_, count)| {
+                or_dash(count.map(|count| format!("{} of {}", count.failed, count.runs)))
             });
         let _ = write!(page, "\n{}", steps.text());
         for barrier in &prediction.barriers {

@@ -50,6 +50,9 @@ impl Data for ReadinessList {
             if let more @ 1.. = findings.len().saturating_sub(limit) {
                 let _ = writeln!(text, "  and {more} more, which are shown if you name the plan");
             }
+            if limit == usize::MAX {
+                text += &coverage(subject, plan);
+            }
             // The regions of a service often have the same findings.
             if details.last() != Some(&text) {
                 details.push(text);
@@ -70,6 +73,7 @@ impl Data for ReadinessList {
 }
 
 pub(super) fn row(plan: &PlanReadiness) -> [Cell; 6] {
+    let (deep, partial) = (plan.checked_in_depth.len(), plan.checked_in_part.len());
     let ready = match plan.ready {
         Some(true) => Cell::new("yes", Style::new().green()),
         Some(false) => Cell::new("no", Style::new().red().bold()),
@@ -77,12 +81,45 @@ pub(super) fn row(plan: &PlanReadiness) -> [Cell; 6] {
     };
     let takes = plan.p50_ms.zip(plan.p90_ms).map(|(p50, p90)| format!("{} (p90 {})", clock(p50), clock(p90)));
     let losses = (!plan.loss.is_empty()).then(|| plan.loss.iter().map(loss).collect::<Vec<_>>().join(", "));
+    let waits = Vec::from_iter(plan.waits.iter().map(|wait| wait.step.as_deref().unwrap_or("the start")));
+    let notes = [
+        (!waits.is_empty()).then(|| format!("people at {}", listed(&waits))),
+        (partial > 0).then(|| format!("{deep} of {} steps checked in depth", deep + partial)),
+    ];
+    let notes = Vec::from_iter(notes.into_iter().flatten());
+    let notes =
+        (plan.ready == Some(true) && !notes.is_empty()).then(|| format!("{NOTHING} ({})", notes.join("; ")));
     let obstacle = plan.problems.first().map(|first| match plan.problems.len() {
         1 => first.summary(),
         count => format!("{}, and {} more", first.summary(), count - 1),
     });
     let cell = |text: Option<String>| Cell::from(text.as_deref().unwrap_or(NOTHING));
-    [Cell::from(&plan.plan), cell(plan.if_lost.clone()), ready, cell(takes), cell(losses), cell(obstacle)]
+    [
+        Cell::from(&plan.plan),
+        cell(plan.if_lost.clone()),
+        ready,
+        cell(takes),
+        cell(losses),
+        cell(obstacle.or(notes)),
+    ]
+}
+
+/// The waits that the plan intends, and how far its steps were checked.
+fn coverage(subject: &str, plan: &PlanReadiness) -> String {
+    let mut text: String =
+        plan.waits.iter().map(|wait| format!("waits: {subject}: {}\n", printable(&wait.summary()))).collect();
+    for (how, steps) in [("depth", &plan.checked_in_depth), ("part", &plan.checked_in_part)] {
+        if !steps.is_empty() {
+            let _ = writeln!(text, "checked in {how}: {}", printable(&steps.join(", ")));
+        }
+    }
+    text
+}
+
+fn listed(names: &[&str]) -> String {
+    let more = names.len().saturating_sub(MAX_LISTED);
+    let named = names[..names.len() - more].join(", ");
+    if more > 0 { format!("{named} and {more} more") } else { named }
 }
 
 pub(super) fn finding(subject: &str, problem: &ReadinessProblem, is_warning: bool) -> String {

@@ -130,3 +130,29 @@ fn a_service_is_checked_for_the_loss_of_the_region_in_which_it_is_active() {
     let runbook = cluster.baton(&["plan", "runbook", "move"]).success().stdout;
     assert!(runbook.contains("baton service set shop east active"), "{runbook}");
 }
+
+#[test]
+fn a_yes_is_withdrawn_while_nothing_confirms_it() {
+    let cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let [script, gate] = ["go.sh", "gate"].map(|name| cluster.file(name));
+    let step = format!("{{name: a, region: west, idempotent: true, command: [timeout, '5', sh, {script}]}}");
+    cluster.plan("shop", &format!("  ready: {{every: 1s}}\n  steps: [{step}]\n"));
+    wait_for_problem(&cluster, Some("go.sh does not exist"));
+    let started = cluster.baton(&["run", "start", "shop", "--wait"]);
+    assert!(started.stderr.contains("the last check found: a: the script"), "{}", started.stderr);
+    fs::write(&script, "").unwrap();
+    let recorded = || cluster.json(&["ready", "--stale"])["plans"][0].clone();
+    cluster.wait_until("a yes", || recorded()["ready"] == true);
+    assert_eq!(recorded()["checked_in_part"][0], "a");
+
+    let command = format!("until test -e {gate}; do sleep 0.1; done");
+    let busy = cluster.run_plan(
+        "busy",
+        &format!("  steps: [{{name: a, region: west, idempotent: true, command: '{command}'}}]\n"),
+    );
+    cluster.wait_for_step(&busy, "a", "running");
+    cluster.baton(&["ready", "shop", "--strict"]).with_code(3);
+    cluster.wait_until("the end of the yes", || recorded()["ready"].is_null());
+    fs::write(&gate, "").unwrap();
+    cluster.wait_until("a new yes", || recorded()["ready"] == true);
+}

@@ -64,6 +64,10 @@ pub(super) fn render_for_plan(name: &str, readiness: Option<&PlanReadiness>) -> 
     card.render(html! {
         (table(columns, std::iter::once(row)))
         @if !plan.problems.is_empty() { ul class="risks" { @for problem in problems { (problem) } } }
+        @for wait in &plan.waits { p { "Waits for people: " (wait.summary()) } }
+        @for (how, steps) in [("depth", &plan.checked_in_depth), ("part", &plan.checked_in_part)] {
+            @if !steps.is_empty() { p { small { "Checked in " (how) ": " (steps.join(", ")) } } }
+        }
     })
 }
 

@@ -14,7 +14,6 @@ use crate::triggers::notify::NotificationMessage;
 
 /// A trigger or a scheduled drill that does not fit its plans any more.
 pub(crate) struct Misfit {
-    pub(crate) kind: Kind,
     pub(crate) plan: String,
     pub(crate) what: String,
     /// The command that shows it.
@@ -106,7 +105,6 @@ impl State {
             let kind = one.automation.kind();
             let what = format!("{} {name} does not fit its plan any more: {refusal}", kind.word());
             Some(Misfit {
-                kind,
                 plan: own.clone(),
                 what,
                 next: format!("baton {} show {}", kind.command(), quoted(name)),

@@ -7,7 +7,7 @@ use std::convert::Infallible;
 use baton_plan::native::{FieldValue, Kind, Native};
 use baton_plan::plan::{Action, Command, Work};
 use baton_plan::reference::Template;
-use baton_plan::shell;
+use baton_plan::shell::Needs;
 
 use crate::effect::environment::variable;
 use crate::effect::orders::Call;
@@ -15,26 +15,42 @@ use crate::effect::query::{Purpose, Query};
 use crate::readiness::scope::{CheckScope, is_known};
 
 const BUILT_IN_TIMEOUT_MS: u64 = 15_000;
+/// A command with one of these arguments only starts a tool, or logs in.
+const SHALLOW_WORDS: [&str; 6] =
+    ["--version", "-V", "version", "get-caller-identity", "get-access-token", "--raw=/api"];
 
-/// Checks a working directory, which may be empty, and then programs. It runs as the step's user, with its `PATH`.
+/// Checks a working directory, which may be empty, and then programs and, after `<`, scripts. It runs as the step's user, with its `PATH`.
 const INSPECT_SCRIPT: &str = r#"
 fail() { printf '%s\n' "$1" >&2; exit 1; }
 [ -z "$1" ] || cd -- "$1" 2>/dev/null || fail "the working directory $1 does not exist or cannot be entered"
 shift
 for program; do
+  case $program in '<'*)
+    file=${program#?}
+    [ -r "$file" ] || command -v -- "$file" >/dev/null || fail "the script $file does not exist or cannot be read"
+    continue
+  esac
   case $program in */*) file=$program ;; *) file=$(command -v -- "$program") || fail "$program is not installed" ;; esac
   case $file in */*) ;; *) continue ;; esac
   [ -e "$file" ] || fail "$file does not exist"
   [ -f "$file" ] && [ -x "$file" ] || fail "$file is not executable"
   [ -r "$file" ] && read -r first second rest <"$file" || continue
-  case $first in '#!/'*) interpreter=${first#??} ;; *) continue ;; esac
+  case $first in
+    '#!/'*) interpreter=${first#??} ;;
+    ?ELF*)
+      library=$(ldd "$file" 2>/dev/null | sed -n 's/^[[:space:]]*\(.*\) => not found/\1/p' | head -n 1)
+      [ -z "$library" ] || fail "$file needs the library $library, which is not installed"
+      continue ;;
+    *) continue ;;
+  esac
+  case $first$second in *"$(printf '\r')") fail "$file has Windows line ends" ;; esac
   case $interpreter:$second in */env:[a-z]*=*) ;; */env:[a-z]*) interpreter=$second ;; esac
   case $interpreter in */*) [ -x "$interpreter" ] ;; *) command -v -- "$interpreter" >/dev/null ;; esac ||
     fail "$file needs the interpreter $interpreter, which is not installed"
 done"#;
 
-/// The built-in checks of an action and its probe.
-pub(super) fn built_in_queries(work: &Work, scope: CheckScope<'_>) -> Vec<Query> {
+/// The built-in checks of an action and its probe. `is_first`: no earlier step changes what it expects at its target.
+pub(super) fn built_in_queries(work: &Work, scope: CheckScope<'_>, is_first: bool) -> Vec<Query> {
     let mut queries = Vec::new();
     for query in work.commands().filter_map(|command| inspect_host(command, scope)) {
         if !queries.contains(&query) {
@@ -43,7 +59,7 @@ pub(super) fn built_in_queries(work: &Work, scope: CheckScope<'_>) -> Vec<Query>
     }
     // The target of a wait or a probe may start only during the run.
     if let Action::Command(Command::Native(native)) = &work.action {
-        queries.extend(connect(native, scope));
+        queries.extend(connect(native, scope, is_first).or_else(|| connect(native, scope, false)));
     }
     queries
 }
@@ -71,14 +87,19 @@ fn inspect_process(process: &Command, scope: CheckScope<'_>) -> Option<Command> 
         let programs = programs(process, scope);
         return (!programs.is_empty()).then(|| inspector(String::new(), programs));
     };
-    let path: Vec<_> = env.iter().filter(|(name, _)| name == "PATH").cloned().collect();
+    let path: Vec<_> =
+        env.iter().filter(|(name, _)| name == "PATH" || name == "LD_LIBRARY_PATH").cloned().collect();
     let mut surroundings = path.iter().map(|(_, value)| value).chain(user);
     if surroundings.any(|text| scope.render_if_known(text).is_none()) {
         return None;
     }
     let directory = workdir.as_ref().map_or(Some(String::new()), |workdir| scope.render_if_known(workdir));
     let mut programs = programs(run, scope);
-    programs.retain(|program| directory.is_some() || program.starts_with('/') || !program.contains('/'));
+    let is_relative = |name: &str| {
+        name.strip_prefix('<')
+            .map_or(name.contains('/') && !name.starts_with('/'), |script| !script.starts_with('/'))
+    };
+    programs.retain(|name| directory.is_some() || !is_relative(name));
     let run = Box::new(inspector(directory.unwrap_or_default(), programs));
     Some(Command::Placed { run, env: path, workdir: None, user: user.clone() })
 }
@@ -89,25 +110,19 @@ fn inspector(directory: String, programs: Vec<String>) -> Command {
 }
 
 fn programs(process: &Command, scope: CheckScope<'_>) -> Vec<String> {
-    let arguments: Vec<_> = match process {
-        Command::Shell(script) => return shell::programs(script),
-        Command::Argv(arguments) => arguments.iter().take(3).map(|argument| scope.render(argument)).collect(),
-        _ => Vec::new(),
+    let needs = match process {
+        Command::Shell(script) => Needs::of_script(script),
+        Command::Argv(arguments) => {
+            Needs::of_command(&Vec::from_iter(arguments.iter().map(|text| scope.render(text))))
+        }
+        _ => Needs::default(),
     };
-    let mut programs: Vec<_> = arguments.first().cloned().into_iter().collect();
-    if let [shell, flags, script] = arguments.as_slice()
-        && matches!(shell.as_str(), "sh" | "/bin/sh")
-        && flags.starts_with('-')
-        && flags.ends_with('c')
-    {
-        programs = shell::programs(script);
-    }
-    programs.retain(|program| is_known(program));
-    programs
+    let scripts = needs.scripts.into_iter().map(|script| format!("<{script}"));
+    needs.programs.into_iter().chain(scripts).filter(|name| is_known(name)).collect()
 }
 
 /// Connects to the target of a native action and logs in.
-fn connect(native: &Native, scope: CheckScope<'_>) -> Option<Query> {
+fn connect(native: &Native, scope: CheckScope<'_>, is_first: bool) -> Option<Query> {
     let text = |text: &str| FieldValue::Text(Template::literal(text));
     let (kept, added): (&[&str], _) = match native.kind {
         Kind::Http if native.get("mayFail") == Some(&FieldValue::Scalar("true".into())) => return None,
@@ -119,6 +134,7 @@ fn connect(native: &Native, scope: CheckScope<'_>) -> Option<Query> {
             &["host", "port", "database", "user", "password", "tls", "connectTimeout"],
             Some(("sql", text(""))),
         ),
+        Kind::Dns if is_first => (&["server", "zone", "name", "tsig", "type", "from", "to"], None),
         Kind::Dns => (&["server", "zone", "name", "tsig"], Some(("to", FieldValue::List(Vec::new())))),
         Kind::Haproxy => (&["socket", "servers", "state"], None),
         Kind::Fault => return None,
@@ -127,6 +143,27 @@ fn connect(native: &Native, scope: CheckScope<'_>) -> Option<Query> {
     let fields = fields.chain(added.map(|(name, value)| (name.to_owned(), value))).collect();
     let command = Command::Native(Native { kind: native.kind, fields });
     Some(query(&command, Purpose::Connect, BUILT_IN_TIMEOUT_MS, scope)).filter(has_all_values)
+}
+
+/// The name whose records an action replaces.
+pub(super) fn changed_record(work: &Work, scope: CheckScope<'_>) -> Option<String> {
+    let Action::Command(Command::Native(native @ Native { kind: Kind::Dns, .. })) = &work.action else {
+        return None;
+    };
+    if let FieldValue::Text(name) = native.get("name")? { Some(scope.render(name)) } else { None }
+}
+
+/// Whether a query learns more about a step's target than that it answers, or that a program is installed.
+pub(super) fn is_deep(query: &Query) -> bool {
+    match &query.call {
+        Call::Native { kind, .. } => {
+            query.purpose == Purpose::Ask || matches!(kind, Kind::Dns | Kind::Haproxy)
+        }
+        Call::Process { argv, .. } => {
+            let is_shallow = |word: &String| word == INSPECT_SCRIPT || SHALLOW_WORDS.contains(&word.as_str());
+            !argv.iter().any(is_shallow)
+        }
+    }
 }
 
 /// The scheme, host and port of a URL.
@@ -143,7 +180,10 @@ pub(super) fn ready_query(
     scope: CheckScope<'_>,
 ) -> Option<Query> {
     let mut query = Some(query(command, Purpose::Ask, timeout_ms, scope)).filter(has_all_values)?;
-    let Call::Process { argv, .. } = &query.call else { return Some(query) };
+    let Call::Process { argv, .. } = &query.call else {
+        query.environment.insert("BATON_READ_ONLY".into(), "true".into());
+        return Some(query);
+    };
     let (known, unknown): (BTreeMap<_, _>, BTreeMap<_, _>) =
         scope.params.clone().into_iter().partition(|(_, value)| is_known(value));
     let mut missing: Vec<_> = unknown.keys().map(|name| format!("BATON_PARAM_{}", variable(name))).collect();

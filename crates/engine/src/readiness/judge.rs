@@ -10,6 +10,7 @@ use crate::run::forecast::DurationRange;
 
 /// Results are replicated, so their size is limited.
 const MAX_PROBLEMS: usize = 50;
+const MAX_COVERED: usize = 1000;
 
 /// The forecast of a recovery that succeeds in the simulation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,6 +19,8 @@ pub struct Outlook {
     pub takes: DurationRange,
     /// The median time without the waits for people, which are mostly guessed.
     pub work_ms: u64,
+    /// It fails in at least half of the draws, because steps or people take longer than their timeouts.
+    pub often_times_out: bool,
 }
 
 impl Survey {
@@ -31,10 +34,16 @@ impl Survey {
         let mut problems = self.problems.clone();
         let mut warnings = self.warnings.clone();
         let mut unchecked = self.unchecked.clone();
-        if outlook.is_some() { &mut warnings } else { &mut problems }.extend(self.stranded.iter().cloned());
+
         for check in &self.checks {
             let (failed, unanswered) = self.judge_step(check, &answer);
-            if check.optional { &mut warnings } else { &mut problems }.extend(failed);
+            match check {
+                StepCheck { optional: true, .. } => warnings.extend(failed),
+                StepCheck { is_guessed: true, .. } => {
+                    unchecked.extend(failed.into_iter().map(Problem::if_reached))
+                }
+                _ => problems.extend(failed),
+            }
             for problem in unanswered.into_iter().filter(|_| !check.optional) {
                 if !unchecked.iter().any(|known| known.agent == problem.agent) {
                     unchecked.push(problem);
@@ -43,6 +52,10 @@ impl Survey {
         }
         // A recovery that cannot work has no duration.
         let outlook = outlook.filter(|_| problems.is_empty());
+        if outlook.is_some_and(|outlook| outlook.often_times_out) {
+            let what = "with the usual times of its steps, it would often run into a timeout";
+            warnings.push(Problem::new(what, self.simulate_command()));
+        }
         if let (Some(outlook), Some(objective_ms)) = (outlook, self.version.plan.recovery.rto_ms()) {
             let objective = duration::format(objective_ms);
             let next = self.simulate_command();
@@ -67,6 +80,9 @@ impl Survey {
             wall_ms,
             flags: self.scenario.flags(),
             services: self.services.clone(),
+            checked_in_depth: self.covered(true),
+            checked_in_part: self.covered(false),
+            waits: self.truncate(self.waits.clone()),
         }
     }
 
@@ -107,9 +123,14 @@ impl Survey {
         (failed, unanswered)
     }
 
+    fn covered(&self, in_depth: bool) -> Vec<String> {
+        let steps = self.coverage.iter().filter(|(_, is_deep)| **is_deep == in_depth);
+        steps.take(MAX_COVERED).map(|(step, _)| step.clone()).collect()
+    }
+
     fn simulate_command(&self) -> String {
-        let lost = self.if_lost.iter().filter(|region| self.slots.contains_key(*region));
-        let lost: String = lost.map(|region| format!(" --what-if region.{region}=lost")).collect();
+        let lost: String =
+            self.if_lost.iter().map(|region| format!(" --what-if region.{region}=lost")).collect();
         format!("baton plan simulate {}{}{lost}", self.scenario.plan, self.flags)
     }
 

@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use baton_plan::service::ServiceDefaults;
+use baton_plan::plan::Action;
 use baton_plan::shell::quoted;
 
+use crate::effect::orders::Evaluation;
 use crate::effect::query::Query;
-use crate::log::RunStatus;
+use crate::log::{Command, Stamp};
+use crate::plans::kind::PlanKind;
 use crate::plans::versions::PlanVersion;
 use crate::readiness::state::{ChildWithData, Problem, ServiceRevision};
+use crate::run::scope;
 use crate::run::step::Status;
 use crate::state::State;
 
@@ -62,26 +65,31 @@ pub struct Survey {
     pub scenario: Scenario,
     /// The newest version of the plan.
     pub version: Arc<PlanVersion>,
-    /// The newest versions of its child plans, by name.
-    pub children: BTreeMap<String, Arc<PlanVersion>>,
+
     /// The values of all parameters. `None` if one is missing.
     pub params: Option<BTreeMap<String, String>>,
     /// The region that is assumed to be lost.
     pub if_lost: Option<String>,
     /// That region, and those that were declared lost.
     pub lost: BTreeSet<String>,
-    /// The slots of the available agents in each region of a step.
-    pub slots: BTreeMap<String, u32>,
-    /// The defaults that services supply to the plan and its child plans.
-    pub service_defaults: ServiceDefaults,
+
     pub(super) services: BTreeMap<String, ServiceRevision>,
     /// The values that differ from the defaults, as flags of a command.
     pub(super) flags: String,
     pub(super) children_with_data: Vec<ChildWithData>,
     pub(super) checks: Vec<StepCheck>,
     pub(super) problems: Vec<Problem>,
-    /// Steps that need a lost region. They are problems unless the run can do without them.
-    pub(super) stranded: Vec<Problem>,
+    pub(super) waits: Vec<Problem>,
+    /// Whether each step, with all of its items, is checked in depth.
+    pub(super) coverage: BTreeMap<String, bool>,
+    /// The steps whose `when` has no value before a real run. The played run does them.
+    pub(super) guessed: BTreeSet<String>,
+    /// The steps at which the played run has stopped.
+    pub(super) stopped: BTreeSet<String>,
+    /// The conditions that have read measurements of datasets, with their answers.
+    pub(super) measured: Vec<(Evaluation, Command)>,
+    /// A trigger was held back, which time alone can end.
+    pub(super) is_passing: bool,
     pub(super) unchecked: Vec<Problem>,
     pub(super) warnings: Vec<Problem>,
 }
@@ -92,6 +100,8 @@ pub(super) struct StepCheck {
     pub(super) step: String,
     pub(super) region: String,
     pub(super) optional: bool,
+    /// The real run may leave the step out.
+    pub(super) is_guessed: bool,
     pub(super) agents: Arc<[String]>,
     pub(super) queries: Vec<Query>,
 }
@@ -111,35 +121,35 @@ impl Survey {
 }
 
 impl State {
-    /// A run during which no plan is checked: checks must not compete with a recovery or a drill.
+    /// A run during which no plan is checked, because checks must not compete with a recovery or a drill: an agent is executing
+    /// one of its commands. A run that waits, for whatever, does not count.
     pub fn run_that_pauses_checks(&self) -> Option<&str> {
-        let runs = self.active.iter().filter_map(|id| self.runs.get(id));
-        let mut recoveries = runs.filter(|run| !run.kind().is_internal() && !run.queued);
-        let moving = recoveries.find(|run| {
-            let open = run.open.iter().map(|index| &run.steps[*index]);
-            let mut working = open.filter(|step| step.members.is_empty() && !step.is_holding()).peekable();
-            // A person may take hours, and the other plans must not stay unchecked for so long.
-            let awaits_people = working.peek().is_some()
-                && working.all(|step| matches!(step.status, Status::AwaitingApproval | Status::InDoubt));
-            matches!(run.status, RunStatus::Running | RunStatus::Unwinding) && !awaits_people
+        let working = self.active_runs().filter(|run| !run.kind().is_internal()).find(|run| {
+            run.open.iter().any(|index| {
+                let step = &run.steps[*index];
+                matches!(step.status, Status::Running | Status::Undoing)
+                    && !step.is_holding()
+                    && step.current().is_some_and(|attempt| attempt.is_under_way() && !attempt.lapsed)
+                    && matches!(scope::work(run, &self.plans, *index).action, Action::Command(_))
+            })
         });
-        moving.map(|run| run.id.as_str())
+        working.map(|run| run.id.as_str())
     }
 
-    /// A run during which this plan is not checked. Its own paused run counts too, because that has done a part of it.
-    pub fn run_that_pauses_check_of(&self, plan: &str) -> Option<&str> {
-        let mut runs = self.active.iter().filter_map(|id| self.runs.get(id));
-        let own = || runs.find(|run| run.plan == plan && !run.queued).map(|run| run.id.as_str());
-        self.run_that_pauses_checks().or_else(own)
-    }
-
-    /// A copy of the parts that a survey reads, so that it does not hold up the log.
-    pub fn copy_for_survey(&self) -> State {
+    /// A copy of the parts that a survey reads, at this time, so that it does not hold up the log.
+    pub fn copy_for_survey(&self, now: Stamp) -> State {
         State {
             version: self.version,
-            stamp: self.stamp,
+            stamp: Stamp { time_ms: now.time_ms.max(self.stamp.time_ms), ..now },
+            leader: self.leader,
+            tokens: self.tokens,
+            started: self.started,
             plans: self.plans.clone(),
             templates: self.templates.clone(),
+            runs: self.active_runs().map(|run| (run.id.clone(), Arc::clone(run))).collect(),
+            active: self.active.clone(),
+            blocked: self.blocked.clone(),
+            awaiting_evaluation: self.awaiting_evaluation.clone(),
             agents: self.agents.clone(),
             locks: self.locks.clone(),
             resources: self.resources.clone(),
@@ -148,7 +158,34 @@ impl State {
             services: self.services.clone(),
             contacts: self.contacts.clone(),
             reconciliation: self.reconciliation.clone(),
+            recent_work: self.recent_work.clone(),
+            access: self.access.clone(),
             ..State::default()
         }
+    }
+
+    /// Whether runs would be played alike in two such copies, apart from the time and the measurements of datasets. Probes
+    /// of triggers and notifications come and go all the time, and do not count.
+    pub fn plays_like(&self, other: &State) -> bool {
+        fn inputs(state: &State) -> impl PartialEq + '_ {
+            let State { version, agents, locks, resources, lost, automations, services, contacts, .. } =
+                state;
+            let plans = state.plans.iter().filter(|(name, _)| !PlanKind::of(name).is_unlisted());
+            let plans =
+                plans.map(|(name, history)| (name, history.versions.last().map(Arc::as_ptr), history.runs));
+            let runs =
+                state.active_runs().filter(|run| !run.kind().is_unlisted()).map(|run| (&run.id, run.changed));
+            let agents = agents
+                .by_name
+                .values()
+                .map(|agent| (&agent.join, agent.live, agent.drained, agent.stopped_ms));
+            let files = automations.by_name.values().map(Arc::as_ptr);
+            (
+                (Vec::from_iter(plans), Vec::from_iter(runs), Vec::from_iter(agents), Vec::from_iter(files)),
+                (version, &locks.by_name, &resources.by_name, lost, &automations.off, services, contacts),
+                (&state.reconciliation, &state.recent_work, &state.access),
+            )
+        }
+        inputs(self) == inputs(other)
     }
 }

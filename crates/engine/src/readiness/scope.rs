@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_plan::expression::{Expression, Facts};
-use baton_plan::plan::{Plan, Step};
+use baton_plan::plan::Step;
 use baton_plan::reference::{RunField, Scope, Template};
 use baton_plan::size::MAX_STEP_BYTES;
 
@@ -43,26 +42,6 @@ impl CheckScope<'_> {
             }
             None => self.params.clone(),
         }
-    }
-
-    /// Whether a condition is false whatever happens in the run.
-    pub(super) fn rules_out(&self, condition: &Expression, plan: &Plan, silent: &str) -> bool {
-        if condition.may_read(&["steps"]) {
-            return false;
-        }
-        let params = plan.params.iter().filter_map(|param| {
-            let value = self.params.get(&param.name).filter(|value| is_known(value))?;
-            Some((param.name.clone(), (param.kind, value.clone())))
-        });
-        let run = [("mode", "ungraceful"), ("drill", "false"), ("plan", self.plan), ("silent", silent)];
-        let facts = Facts {
-            params: params.collect(),
-            run: run.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
-            objectives: plan.objectives(),
-            item: self.item.filter(|item| is_known(item)).map(str::to_owned),
-            ..Facts::default()
-        };
-        condition.evaluate(&facts) == Ok(false)
     }
 }
 

@@ -1,23 +1,20 @@
 //! What services mean for readiness: the recoveries that are checked, their limits, and how long a result stays valid.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use baton_plan::Plan;
 use baton_plan::automation::Kind;
+use baton_plan::ready::DEFAULT_INTERVAL_MS;
 
 use crate::readiness::scenario::{Scenario, Survey};
 use crate::readiness::state::{CheckResult, Problem, ServiceRevision};
-use crate::services::RegionStatus;
+
 use crate::services::state::Activity;
-use crate::services::steps::Change;
+
 use crate::state::State;
 
-/// What the steps of a survey do to services and regions.
-#[derive(Default)]
-pub(super) struct Moves {
-    pub(super) changes: Vec<Change>,
-    pub(super) isolated: BTreeSet<String>,
-}
+/// A check can take longer than two short intervals.
+const MIN_LIFETIME_MS: u64 = 10_000;
 
 impl State {
     /// Each region in which a service is active, with the recovery from its loss if there is one.
@@ -56,9 +53,28 @@ impl State {
 
     /// The recorded result of a scenario, unless its plan or one of its services has changed since.
     pub fn recorded_check(&self, scenario: &Scenario) -> Option<&CheckResult> {
-        let version = self.newest_version(&scenario.plan)?.version;
-        let result = self.readiness.results.get(&scenario.key())?;
-        (result.version == version && self.has_same_services(result)).then_some(result)
+        self.readiness.results.get(&scenario.key()).filter(|result| self.is_current(&scenario.plan, result))
+    }
+
+    /// Whether neither the plan nor one of its services has changed since a check.
+    pub fn is_current(&self, plan: &str, result: &CheckResult) -> bool {
+        self.newest_version(plan).is_some_and(|newest| newest.version == result.version)
+            && self.has_same_services(result)
+    }
+
+    /// The time between two checks of a plan as the recovery of a service.
+    pub fn recovery_interval_ms(&self, plan: &str) -> Option<u64> {
+        self.newest_version(plan)?
+            .plan
+            .ready
+            .0
+            .as_ref()
+            .map_or(Some(DEFAULT_INTERVAL_MS), |ready| ready.every_ms)
+    }
+
+    /// For how long a yes holds without another check: two intervals.
+    pub fn check_lifetime_ms(&self, plan: &str) -> Option<u64> {
+        Some(self.recovery_interval_ms(plan)?.saturating_mul(2).max(MIN_LIFETIME_MS))
     }
 
     /// Whether no service has changed since a check.
@@ -82,63 +98,20 @@ impl State {
 }
 
 impl Survey {
-    /// Adds what would stop the run at a limit of a service, or leave the service below its limit.
-    pub(super) fn check_limits(&mut self, state: &State, moves: &Moves) {
-        for name in BTreeSet::from_iter(moves.changes.iter().map(|change| &change.service)) {
-            let Some(((service, _), status)) = state.service(name).zip(state.service_status(name)) else {
+    /// Adds the services that the played run leaves in too few regions. The guard lets it deactivate a silent region.
+    pub(super) fn check_serving(&mut self, played: &State) {
+        for (name, before) in &self.services {
+            let Some(((service, record), status)) = played.service(name).zip(played.service_status(name))
+            else {
                 continue;
             };
-            let changes = |one: &RegionStatus, activates| {
-                moves.changes.contains(&Change {
-                    service: name.clone(),
-                    region: one.region.clone(),
-                    activates,
-                })
-            };
-            let (activated, others): (Vec<_>, Vec<_>) =
-                status.regions.iter().partition(|one| changes(one, true));
-            let (deactivated, kept): (Vec<_>, Vec<_>) =
-                others.into_iter().partition(|one| changes(one, false));
-            let is_lost = |one: &RegionStatus| self.lost.contains(&one.region);
-            let show = format!("baton service show {name}");
-
-            let standing = kept
-                .iter()
-                .filter(|one| one.is_active != Some(false) && !moves.isolated.contains(&one.region));
-            let (lost, standing): (Vec<&RegionStatus>, Vec<_>) = standing.partition(|one| is_lost(one));
-            let most = service.at_most.filter(|_| activated.iter().any(|one| one.is_active != Some(true)));
-            let exceeds = |others: usize| most.is_some_and(|most| activated.len() + others > most as usize);
-            let mut findings = Vec::new();
-            if let Some(one) = standing.first().filter(|_| exceeds(standing.len())) {
-                let what = format!(
-                    "it would wait for an override, because {name} is {} in {}",
-                    one.state, one.region
-                );
-                findings.push((true, what));
-            } else if let Some(one) = lost.first().filter(|_| exceeds(standing.len() + lost.len())) {
-                let what = format!(
-                    "it would wait until {} is declared lost, because no step isolates it or deactivates {name} there",
-                    one.region
-                );
-                findings.push((false, what));
-            }
-
-            let answers = |one: &&&RegionStatus| !is_lost(one) && !one.is_silent;
-            let serving = activated
-                .iter()
-                .chain(kept.iter().filter(|one| one.is_active == Some(true)))
-                .filter(answers)
-                .count();
-            if let Some(least) =
-                service.at_least.filter(|least| serving < *least as usize && !deactivated.is_empty())
-            {
-                let asks = deactivated.iter().filter(answers).any(|one| one.is_active != Some(false));
+            let serving =
+                status.regions.iter().filter(|one| one.is_active == Some(true) && !one.is_silent).count();
+            let has_changed = record.generation != before.generation;
+            if let Some(least) = service.at_least.filter(|least| has_changed && serving < *least as usize) {
                 let what = format!("{name} would serve in {serving} of its regions, but needs {least}");
-                findings.push((asks || serving == 0, what));
-            }
-            for (is_problem, what) in findings {
-                if is_problem { &mut self.problems } else { &mut self.warnings }
-                    .push(Problem::new(what, &show));
+                if serving == 0 { &mut self.problems } else { &mut self.warnings }
+                    .push(Problem::new(what, format!("baton service show {name}")));
             }
         }
     }

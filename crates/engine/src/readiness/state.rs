@@ -47,6 +47,15 @@ pub struct CheckResult {
     /// The services of the plan. The result is valid until one of them changes.
     #[serde(default, with = "since_4")]
     pub services: BTreeMap<String, ServiceRevision>,
+    /// The steps whose action was checked against its target.
+    #[serde(default, with = "since_4")]
+    pub checked_in_depth: Vec<String>,
+    /// The steps of which only a part was checked.
+    #[serde(default, with = "since_4")]
+    pub checked_in_part: Vec<String>,
+    /// Where the plan intends to wait for people.
+    #[serde(default, with = "since_4")]
+    pub waits: Vec<Problem>,
 }
 
 /// Identifies a state of a service.
@@ -84,6 +93,18 @@ pub struct Problem {
 }
 
 impl CheckResult {
+    /// The same result once it cannot be relied on: a yes becomes unknown for this reason, and a no stays.
+    #[must_use]
+    pub fn outdated(mut self, why: Problem) -> CheckResult {
+        if self.ready == Some(true) {
+            (self.ready, self.takes) = (None, None);
+            self.problems.push(why);
+        } else {
+            self.warnings.push(why);
+        }
+        self
+    }
+
     /// Whether the two say the same. Numbers in messages do not count, because tools print times and process ids.
     pub fn is_same(&self, other: &CheckResult) -> bool {
         let comparable = |result: &CheckResult| {
@@ -101,6 +122,16 @@ impl Problem {
     /// A problem of the whole plan.
     pub fn new(what: impl Into<String>, next: impl Into<String>) -> Problem {
         Problem { what: what.into(), next: next.into(), ..Problem::default() }
+    }
+
+    /// No check has confirmed the result with this key for too long.
+    pub fn too_old(key: &str) -> Problem {
+        Problem::new("its last check is more than two intervals old", format!("baton ready {key}"))
+    }
+
+    /// The same about a step that the real run may leave out.
+    pub(super) fn if_reached(self) -> Problem {
+        Problem { what: format!("{}; only a run can tell whether the step is needed", self.what), ..self }
     }
 }
 

@@ -83,7 +83,8 @@ fn readiness_checks_a_command_wherever_it_stands() {
         for (number, spec) in places.iter().enumerate() {
             let name = format!("shop{number}");
             world.register(&name, spec);
-            let survey = world.state.survey(&Scenario::regular(&name)).unwrap();
+            let mut survey = world.state.begin_survey(&Scenario::regular(&name)).unwrap();
+            baton_forecast::rehearse(&mut survey, &world.state, &[]);
             queries.push(Vec::from_iter(survey.queries().map(|(_, query)| query.clone())));
         }
         assert!(!queries[0].is_empty(), "{work}");

@@ -9,17 +9,17 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use baton_engine::plans::PlanKind;
-use baton_engine::readiness::{CheckResult, Scenario, Survey};
+use baton_engine::readiness::{CheckResult, Problem, Scenario, Survey, Voter};
 use baton_engine::{Command, State};
-use baton_plan::ready::DEFAULT_INTERVAL_MS;
+
 use tokio::time::{Instant, sleep};
 
 use self::answers::Answers;
-use self::outlooks::ForecastCache;
+use self::outlooks::Outlooks;
 use self::recoveries::Recoveries;
-use super::forecasts::run_low_priority;
 use super::schedule::{LastCheck, RegularCheck, Schedule};
 use super::term::LeaderTerm;
+use crate::blocking::run_blocking;
 use crate::clock::wall_ms;
 use crate::locks::lock;
 use crate::raft::Cluster;
@@ -29,6 +29,7 @@ pub(crate) const MAX_PLANS: usize = 8;
 /// How soon a check notices that a recovery has begun.
 const PAUSE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const EXPIRY_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Agents need a moment to find a new leader, and a new plan is often started at once.
 const SETTLE_MS: u64 = 10_000;
 /// The leader rests for this many times as long as it has computed, which keeps the checks near 1 % of a core.
@@ -41,9 +42,11 @@ const MAX_OWED_REST: Duration = Duration::from_secs(600);
 pub(crate) struct Checker {
     /// Locked during a check, so that requests cannot multiply the load on agents.
     answers: tokio::sync::Mutex<Answers>,
-    outlooks: Arc<ForecastCache>,
+    outlooks: Arc<Mutex<Outlooks>>,
     /// The last regular check of each plan and each recovery of a service. The log has only those with a new result.
     schedule: Mutex<Schedule<Scenario>>,
+    /// The cluster time at which a check last confirmed each recorded result.
+    confirmed_ms: Mutex<BTreeMap<String, u64>>,
 }
 
 impl Checker {
@@ -65,6 +68,41 @@ pub(crate) struct Round {
 /// Checks the plans in turn while this coordinator leads.
 pub(super) async fn follow(term: &LeaderTerm) {
     let began_ms = term.clock.now().time_ms;
+    tokio::join!(check_in_turn(term, began_ms), withdraw_old_results(term, began_ms));
+}
+
+/// Records that a yes is unknown once no check has confirmed it for two intervals. Only the leader knows when that is.
+async fn withdraw_old_results(term: &LeaderTerm, began_ms: u64) {
+    loop {
+        sleep(EXPIRY_POLL_INTERVAL).await;
+        let now_ms = term.clock.now().time_ms;
+        let old: Vec<_> = term.cluster.read(|state| {
+            let confirmed_ms = lock(&term.readiness.confirmed_ms);
+            // A result reaches the log just before its confirmation is noted, so its own age counts too.
+            let is_old = |key: &String, plan: &str, result: &CheckResult| {
+                let since_ms = confirmed_ms.get(key).copied().unwrap_or(began_ms);
+                let is_over = |lifetime_ms| {
+                    now_ms > since_ms + lifetime_ms && wall_ms().abs_diff(result.wall_ms) > lifetime_ms
+                };
+                state.check_lifetime_ms(plan).is_some_and(is_over)
+            };
+            let results = state.readiness.results.iter().filter(|(_, result)| result.ready == Some(true));
+            let old = results.filter_map(|(key, result)| {
+                let plan = key
+                    .strip_suffix(&result.flags)
+                    .filter(|plan| is_old(key, plan, result) && state.is_current(plan, result))?;
+                Some((plan.to_owned(), Box::new(result.clone().outdated(Problem::too_old(key)))))
+            });
+            old.collect()
+        });
+        for (plan, result) in old {
+            // If this fails, the next poll finds the result again.
+            let _ = term.proposer.propose(Command::RecordReadiness { plan, result }).await;
+        }
+    }
+}
+
+async fn check_in_turn(term: &LeaderTerm, began_ms: u64) {
     let mut rested_at = Instant::now();
     let mut is_idle = true;
     let mut recoveries = Recoveries::default();
@@ -97,10 +135,9 @@ fn due_checks(
     let scenarios = plans.map(|name| Scenario::regular(name)).chain(recoveries.iter().cloned());
     let checks = scenarios.filter_map(|scenario| {
         let newest = state.plans.get(&scenario.plan)?.version(None)?;
-        let interval_ms = match &newest.plan.ready.0 {
-            _ if scenario.is_regular() => state.check_interval_ms(&newest.plan)?,
-            Some(ready) => ready.every_ms?,
-            None => DEFAULT_INTERVAL_MS,
+        let interval_ms = match scenario.is_regular() {
+            true => state.check_interval_ms(&newest.plan)?,
+            false => state.recovery_interval_ms(&scenario.plan)?,
         };
         let first_ms = newest.registered.stamp.time_ms.max(began_ms) + SETTLE_MS.min(interval_ms);
         Some((scenario, RegularCheck { version: newest.version.into(), first_ms, interval_ms }))
@@ -108,33 +145,33 @@ fn due_checks(
     let mut schedule = lock(&term.readiness.schedule);
     // A change of a service ends the results of its plans.
     schedule.retain(|scenario| state.recorded_check(scenario).is_some());
-    let due = schedule.poll(&checks.collect(), term.clock.now().time_ms).into_iter();
-    due.filter(|(scenario, _)| state.run_that_pauses_check_of(&scenario.plan).is_none())
-        .take(MAX_PLANS)
-        .collect()
+    schedule.poll(&checks.collect(), term.clock.now().time_ms).into_iter().take(MAX_PLANS).collect()
 }
 
 /// Checks some plans, and records the regular checks whose result has changed. Reuses the answers that agents have given
 /// since the cluster time `fresh_ms`.
-pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh_ms: u64) -> Round {
+pub(crate) async fn check(term: &LeaderTerm, scenarios: Vec<Scenario>, fresh_ms: u64) -> Round {
     let checker = &term.readiness;
     let mut answers = checker.answers.lock().await;
     let machine = term.cluster.machine();
-    let time_ms = term.clock.now().time_ms;
-    let state = machine.read(|state| {
-        scenarios.retain(|scenario| state.run_that_pauses_check_of(&scenario.plan).is_none());
-        (!scenarios.is_empty()).then(|| state.copy_for_survey())
-    });
+    let now = term.clock.now();
+    let time_ms = now.time_ms;
+    let state =
+        machine.read(|state| state.run_that_pauses_checks().is_none().then(|| state.copy_for_survey(now)));
+    let voters = voters(&term.cluster);
     let Some(state) = state else { return Round::default() };
     let outlooks = Arc::clone(&checker.outlooks);
     let history = machine.clone();
     let prepare = move || {
         let began = std::time::Instant::now();
-        let surveys: Vec<_> = scenarios.iter().filter_map(|scenario| state.survey(scenario).ok()).collect();
-        let outlooks: Vec<_> = surveys.iter().map(|survey| outlooks.get(&history, survey)).collect();
+        let mut kept = lock(&outlooks);
+        kept.update(state, voters);
+        let (surveys, outlooks): (Vec<_>, Vec<_>) =
+            scenarios.iter().filter_map(|scenario| kept.get(&history, scenario)).unzip();
         (surveys, outlooks, began.elapsed())
     };
-    let Some((mut surveys, outlooks, cost)) = run_low_priority(prepare).await else {
+    // At a low priority, a busy host would keep a person waiting for minutes. No run needs the processor now.
+    let Ok((mut surveys, outlooks, cost)) = run_blocking(prepare).await else {
         return Round::default();
     };
     machine.read(|state| surveys.iter_mut().for_each(|survey| survey.check_data(state, wall_ms())));
@@ -156,10 +193,21 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
                 needs_retry: ready.is_none(),
             };
             lock(&checker.schedule).record(survey.scenario.clone(), last);
+            lock(&checker.confirmed_ms).insert(survey.scenario.key(), term.clock.now().time_ms);
         }
         results.insert(survey.scenario.clone(), result);
     }
     Round { results, cost }
+}
+
+fn voters(cluster: &Cluster) -> Vec<Voter> {
+    let voters = cluster.voters();
+    // This member has no entry for itself, and counts as able.
+    let table = cluster.contacts();
+    voters
+        .into_iter()
+        .map(|(id, member)| Voter { region: member.region, is_able: table.can_commit(id) })
+        .collect()
 }
 
 async fn wait_for_run(cluster: &Cluster) {
@@ -176,8 +224,12 @@ async fn record(term: &LeaderTerm, survey: &Survey, result: &CheckResult) -> boo
     {
         return false;
     }
+    let mut result = result.clone();
+    if !term.cluster.rules().plays_readiness() {
+        (result.checked_in_depth, result.checked_in_part, result.waits) = Default::default();
+    }
     let is_known =
-        |state: &State| state.recorded_check(&survey.scenario).is_some_and(|known| known.is_same(result));
+        |state: &State| state.recorded_check(&survey.scenario).is_some_and(|known| known.is_same(&result));
     if term.cluster.read(is_known) {
         return true;
     }
@@ -190,6 +242,6 @@ async fn record(term: &LeaderTerm, survey: &Survey, result: &CheckResult) -> boo
             "a plan would not work now"
         );
     }
-    let command = Command::RecordReadiness { plan: plan.clone(), result: Box::new(result.clone()) };
+    let command = Command::RecordReadiness { plan: plan.clone(), result: Box::new(result) };
     term.proposer.propose(command).await.is_ok()
 }

@@ -4,43 +4,174 @@
 /// Built-in commands that have no effect on which programs are found.
 const NEUTRAL_BUILTINS: [&str; 9] = ["set", "echo", "printf", "test", "[", "true", "false", ":", "umask"];
 
+/// The options of `timeout` that take no value.
+const TIMEOUT_FLAGS: [&str; 3] = ["--foreground", "--preserve-status", "--verbose"];
+/// How many programs deep a command is followed.
+const MAX_DEPTH: usize = 8;
+
 /// The words of `sh` and `bash` after which the script is not read any further.
-const STOP_WORDS: [&str; 24] = [
-    "if", "for", "while", "until", "case", "function", "select", "time", "cd", "pushd", "export", "declare",
-    "local", "readonly", "unset", ".", "source", "eval", "alias", "exit", "return", "command", "trap",
+const STOP_WORDS: [&str; 33] = [
+    "if",
+    "for",
+    "while",
+    "until",
+    "case",
+    "function",
+    "select",
+    "time",
+    "cd",
+    "pushd",
+    "export",
+    "declare",
+    "local",
+    "readonly",
+    "unset",
+    ".",
+    "source",
+    "eval",
+    "alias",
+    "exit",
+    "return",
+    "command",
+    "trap",
     "shopt",
+    "builtin",
+    "coproc",
+    "disown",
+    "enable",
+    "let",
+    "mapfile",
+    "popd",
+    "readarray",
+    "typeset",
 ];
+
+/// What a command certainly needs on its host, in the order in which it does.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Needs {
+    /// Programs, by name or path.
+    pub programs: Vec<String>,
+    /// Files that an interpreter reads.
+    pub scripts: Vec<String>,
+}
 
 /// The programs, in their order in the script.
 pub fn programs(script: &str) -> Vec<String> {
-    let mut programs: Vec<String> = Vec::new();
-    let mut has_acted = false;
-    for words in plain_commands(script) {
-        let mut rest = words.iter().skip_while(|word| is_assignment(word) || *word == "exec");
-        let Some(program) = rest.next().filter(|word| !word.contains(['<', '>'])) else {
-            match words.iter().any(|word| word.starts_with("PATH=")) {
-                true => break,
-                false => continue,
+    Needs::of_script(script).programs
+}
+
+impl Needs {
+    /// Of a shell script.
+    pub fn of_script(script: &str) -> Needs {
+        let mut needs = Needs::default();
+        needs.add_script(script, false, 0);
+        needs
+    }
+
+    /// Of a program with its arguments. It looks through programs that start another one, such as `env` and `timeout`.
+    pub fn of_command(words: &[String]) -> Needs {
+        let mut needs = Needs::default();
+        needs.add_command(words, false, 0);
+        needs
+    }
+
+    /// `has_acted`: an earlier command may have created a file.
+    fn add_command(&mut self, words: &[String], has_acted: bool, depth: usize) {
+        let Some((program, arguments)) = words.split_first().filter(|_| depth < MAX_DEPTH) else { return };
+        if !(has_acted && program.contains('/') || self.programs.contains(program)) {
+            self.programs.push(program.clone());
+        }
+        match started_by(program.rsplit('/').next().unwrap_or_default(), arguments) {
+            Some(Started::Command(words)) if words.first().is_some_and(|word| is_literal(word)) => {
+                self.add_command(words, has_acted, depth + 1);
             }
-        };
-        let is_literal = program.chars().all(|letter| letter.is_alphanumeric() || "-_./+".contains(letter));
-        let is_harmless = NEUTRAL_BUILTINS.contains(&program.as_str());
-        if STOP_WORDS.contains(&program.as_str())
-            || !(is_literal || is_harmless)
-            || words.iter().any(|word| word.starts_with("PATH="))
-        {
-            break;
-        }
-        // An earlier command may have created a file.
-        if !(is_harmless || has_acted && program.contains('/') || programs.contains(program)) {
-            programs.push(program.clone());
-        }
-        has_acted |= !is_harmless || words.iter().any(|word| word.contains('>'));
-        if words.iter().any(|word| word == "install" || word == "add") {
-            break;
+            Some(Started::Script(script)) => self.add_script(script, has_acted, depth + 1),
+            Some(Started::File(file)) if is_literal(file) && !has_acted && !self.scripts.contains(file) => {
+                self.scripts.push(file.clone());
+            }
+            _ => {}
         }
     }
-    programs
+
+    fn add_script(&mut self, script: &str, mut has_acted: bool, depth: usize) {
+        for words in plain_commands(script) {
+            let rest =
+                &words[words.iter().take_while(|word| is_assignment(word) || *word == "exec").count()..];
+            let Some(program) = rest.first().filter(|word| !word.contains(['<', '>'])) else {
+                match words.iter().any(|word| changes_path(word)) {
+                    true => break,
+                    false => continue,
+                }
+            };
+
+            let is_harmless = NEUTRAL_BUILTINS.contains(&program.as_str());
+            if STOP_WORDS.contains(&program.as_str())
+                || !(is_literal(program) || is_harmless)
+                || words.iter().any(|word| changes_path(word))
+            {
+                break;
+            }
+            if !is_harmless {
+                self.add_command(rest, has_acted, depth);
+            }
+            has_acted |= !is_harmless || words.iter().any(|word| word.contains('>'));
+            if words.iter().any(|word| word == "install" || word == "add") {
+                break;
+            }
+        }
+    }
+}
+
+/// What a program starts in its turn.
+enum Started<'a> {
+    Command(&'a [String]),
+    Script(&'a str),
+    File(&'a String),
+}
+
+/// `None` for other programs, and for options that are not understood.
+fn started_by<'a>(program: &str, mut arguments: &'a [String]) -> Option<Started<'a>> {
+    let mut is_inline = false;
+    loop {
+        let (word, rest) = arguments.split_first()?;
+        let skipped = match (program, word.as_str()) {
+            ("env", word) if is_assignment(word) && !changes_path(word) => 0,
+            ("timeout", "-k" | "-s") | ("nice", "-n") => 1,
+            ("timeout", word)
+                if word.starts_with("--") && (word.contains('=') || TIMEOUT_FLAGS.contains(&word)) =>
+            {
+                0
+            }
+            ("python" | "python3", "-u" | "-B" | "-I" | "-E") => 0,
+            ("sh" | "bash" | "dash", word)
+                if word
+                    .strip_prefix('-')
+                    .is_some_and(|flags| flags.chars().all(|flag| "ceuxvfo".contains(flag))) =>
+            {
+                is_inline |= word.contains('c');
+                usize::from(word.contains('o'))
+            }
+            (_, word) if word.starts_with(['-', '+']) => return None,
+            ("env" | "nice" | "nohup" | "setsid", _) => return Some(Started::Command(arguments)),
+            ("timeout", _) => return Some(Started::Command(rest)),
+            ("sh" | "bash" | "dash", script) if is_inline => return Some(Started::Script(script)),
+            ("sh" | "bash" | "dash" | "python" | "python3" | "perl" | "ruby", _) => {
+                return Some(Started::File(word));
+            }
+            _ => return None,
+        };
+        arguments = rest.get(skipped..)?;
+    }
+}
+
+fn is_literal(word: &str) -> bool {
+    !word.is_empty() && word.chars().all(|letter| letter.is_alphanumeric() || "-_./+".contains(letter))
+}
+
+/// Whether it sets where programs or their libraries are found.
+fn changes_path(word: &str) -> bool {
+    word.starts_with("PATH=") || word.starts_with("LD_LIBRARY_PATH=")
 }
 
 fn is_assignment(word: &str) -> bool {
@@ -94,7 +225,7 @@ fn plain_commands(script: &str) -> Vec<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
-    use super::programs;
+    use super::{Needs, programs};
 
     #[test]
     fn only_programs_that_certainly_start_are_found() {
@@ -125,5 +256,32 @@ mod tests {
         for (script, expected) in cases {
             assert_eq!(programs(script).join(" "), expected, "{script}");
         }
+    }
+
+    #[test]
+    fn programs_that_start_others_are_looked_through() {
+        let cases = [
+            ("env A=1 timeout -k 1 --foreground 5s nice -n 5 tool x", "env timeout nice tool", ""),
+            ("/bin/bash -euo pipefail -c 'one | timeout 5 two'", "/bin/bash one timeout two", ""),
+            ("sh -e ./go.sh now", "sh", "./go.sh"),
+            ("env python3 -u /opt/go.py", "env python3", "/opt/go.py"),
+            ("fetch; sh go.sh", "fetch sh", ""),
+            ("python3 -m http.server", "python3", ""),
+            ("bash -lc tool", "bash", ""),
+            ("bash -c 'mapfile x; tool'", "bash", ""),
+            ("bash -c 'env PATH=/opt tool'", "bash", ""),
+            ("env -i tool", "env", ""),
+            ("sh $SCRIPT", "sh", ""),
+            ("timeout 5 $TOOL", "timeout", ""),
+        ];
+        for (script, programs, scripts) in cases {
+            let needs = Needs::of_script(script);
+            assert_eq!(
+                (needs.programs.join(" "), needs.scripts.join(" ")),
+                (programs.into(), scripts.into()),
+                "{script}"
+            );
+        }
+        assert_eq!(Needs::of_command(&["env", "PATH=/opt", "tool"].map(String::from)).programs, ["env"]);
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use baton_engine::agents::leases::{LeaseConfig, Leases};
+use baton_engine::command::Subject;
 use baton_engine::regions::contacts::{CHECK_INTERVAL_MS, FIRST_CHECK_MS};
 use baton_engine::restore::outage;
 use baton_engine::{Answer, Batch, Command, Stamp, State};
@@ -194,13 +195,18 @@ impl World {
     }
 
     fn evaluate(&mut self, member: usize) {
+        let rules = self.leader_state(member).rules();
         for one in self.leader_state(member).evaluations() {
             let question = (one.run.clone(), one.step.clone(), one.subject);
             let Some(leader) = self.members[member].leader_term.as_mut() else { return };
             if leader.under_way.insert(question.clone()) {
                 let result = self.law_state.evaluate_cached(&one);
-                let command =
-                    Command::Evaluate { run: one.run, step: one.step, subject: one.subject, result };
+                let command = match result {
+                    Ok(false) if one.subject == Subject::Gate => one.answer(rules),
+                    result => {
+                        Command::Evaluate { run: one.run, step: one.step, subject: one.subject, result }
+                    }
+                };
                 self.start_timer(member, 1, Timer::Propose(command, Caller::Evaluate(question)));
             }
         }

@@ -59,9 +59,9 @@ impl Postgres {
         call: &NativeCall,
         fits_in_transaction: bool,
     ) -> Result<Session, String> {
-        if fits_in_transaction {
+        if fits_in_transaction || call.is_read_only {
             let client = self.log_in(call, "").await.map_err(LoginError::into_reason)?;
-            self.begin(&client).await?;
+            self.begin(&client, call.is_read_only).await?;
             return Ok(Session { client, limits: Limits::OfTransaction });
         }
         let limit = format!("-c statement_timeout={}", self.timeout);
@@ -77,8 +77,9 @@ impl Postgres {
         Ok(Session { client, limits: Limits::None })
     }
 
-    async fn begin(&self, client: &Client) -> Result<(), String> {
-        let begin = format!("BEGIN; SET LOCAL statement_timeout = {}", self.timeout);
+    async fn begin(&self, client: &Client, is_read_only: bool) -> Result<(), String> {
+        let mode = if is_read_only { " READ ONLY" } else { "" };
+        let begin = format!("BEGIN{mode}; SET LOCAL statement_timeout = {}", self.timeout);
         let whole = format!("{begin}; SET LOCAL client_connection_check_interval = 1000");
         let begun = match client.batch_execute(&whole).await {
             Err(error) if error.code().is_some() => client.batch_execute(&format!("ROLLBACK; {begin}")).await,

@@ -82,8 +82,9 @@ pub(crate) async fn run(arguments: CompareArgs) -> Result<Exit, Failure> {
             Some(client) => data_loss_ms(client, &plan).await,
             None => None,
         };
-        let history = summarize(&fetch_earlier_samples(&plan, false, cluster.as_ref()).await);
-        let setup = Setup { params, history, ..default_setup(plan.clone(), cluster.as_ref()).await? };
+        let samples = fetch_earlier_samples(&plan, false, cluster.as_ref()).await;
+        let mut setup = Setup { params, ..default_setup(plan.clone(), cluster.as_ref()).await? };
+        setup.history = summarize(&samples, &setup.all_params());
         let only_times = Tasks { only_times: true, ..Tasks::default() };
         let prediction = forecast(&setup, Some(DRAWS), SEED, &only_times);
         let prediction = prediction.map_err(|why| Failure::usage(format!("{}: {why}", plan.name)))?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_client::Client;
 use baton_engine::command::Mode as EngineMode;
-use baton_forecast::{Changes, Setup, Tasks};
+use baton_forecast::{Changes, History, Setup, Tasks};
 use baton_plan::plan::Plan;
 
 use super::progress::forecast;
@@ -13,7 +13,7 @@ use crate::commands::flags::QueryArgs;
 use crate::commands::run::start::{Mode, collect_params, parse_key_value};
 use crate::failure::{Exit, Failure};
 use crate::output;
-use crate::plans::history::{Sample, comparable_samples, disk_limits, summarize};
+use crate::plans::history::{Sample, comparable_samples, count_failures, disk_limits, summarize};
 use crate::plans::plan_file::{executable_plan, load_plan};
 use crate::plans::service_defaults::{cluster_of, service_defaults};
 use crate::render::Simulated;
@@ -86,7 +86,8 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
     let (changes, params) = (changes(&plan, arguments.what_if)?, collect_params(&arguments.params)?);
     let samples = fetch_earlier_samples(&plan, drill, cluster.as_ref()).await;
     let setup = default_setup(plan, cluster.as_ref()).await?;
-    let setup = Setup { params, mode, drill, slots, history: summarize(&samples), changes, ..setup };
+    let mut setup = Setup { params, mode, drill, slots, changes, ..setup };
+    setup.history = summarize(&samples, &setup.all_params());
     let tasks = Tasks {
         fail_each: arguments.fail_each,
         parallel: arguments.sweep.map(|limits| limits.0).unwrap_or_default(),
@@ -97,7 +98,10 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
     let mut limited_by_disk = disk_limits(&samples);
     limited_by_disk
         .retain(|limit| forecast.steps.iter().any(|step| step.step == limit.step && step.on_path >= 0.5));
-    output::print(&Simulated { version, forecast, limited_by_disk }, query.output)?;
+    output::print(
+        &Simulated { version, forecast, limited_by_disk, earlier_failures: count_failures(&samples) },
+        query.output,
+    )?;
     match strict && misses {
         true => Err(Failure::new(Exit::InvalidPlan, "more than 10 % of the runs would miss the objective")),
         false => Ok(Exit::Done),
@@ -113,7 +117,7 @@ pub(super) async fn default_setup(plan: Plan, cluster: Option<&Client>) -> Resul
         mode: EngineMode::Ungraceful,
         drill: false,
         slots: DEFAULT_SLOTS,
-        history: summarize(&[]),
+        history: History::default(),
         changes: Changes::default(),
     };
     let values = service_defaults(setup.children.iter().chain([&setup.plan]).collect(), cluster).await?;

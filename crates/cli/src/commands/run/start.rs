@@ -1,6 +1,7 @@
 //! `baton run start`: starts a run, and registers its plan first if that is a file.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use baton_client::view::StartedRun;
 use baton_client::{Client, Error, Origin, Start, StartOptions};
@@ -16,6 +17,9 @@ use crate::failure::{Exit, Failure};
 use crate::follow::WaitArgs;
 use crate::output::{self, Format, prompt, stderr};
 use crate::plans::plan_file::{PlanArgument, load_checked_plan, parse_plan_argument};
+use crate::render::printable;
+
+const READINESS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Flags of `baton run start`.
 #[derive(Debug, clap::Args)]
@@ -93,7 +97,13 @@ pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
     let mut terms = StartOptions::default();
     (terms.known_regions, terms.profile) = (!arguments.new_regions, arguments.profile);
     terms.not_before = arguments.at.as_ref().map(|at| at.timestamp().into());
-    if prompt::is_at_terminal() && !arguments.yes {
+    let may_ask = prompt::is_at_terminal() && !arguments.yes;
+    let has_problems = print_known_problems(&client, &start, output.format).await;
+    // An ungraceful run is an emergency, and must not wait for one more answer.
+    if has_problems && may_ask && matches!(arguments.mode, Mode::Graceful) {
+        prompt::confirm("Type the plan's name to start it anyway:", &start.plan, "the run was not started")?;
+    }
+    if may_ask {
         for danger in client.find_start_dangers(&start, &terms, &origin).await {
             let question = format!(
                 "BEWARE: {}. `--mode graceful` shuts the region down cleanly instead.\nType the region's name to continue:",
@@ -119,6 +129,22 @@ pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
     }
     warn_about_timeout_flag(&connection, arguments.patience, output.format);
     wait(&client, &started.run, arguments.patience, output).await
+}
+
+/// Prints what the plan's last check of readiness has found, and returns whether it found anything. Nothing is checked now,
+/// and the start does not depend on an answer.
+async fn print_known_problems(client: &Client, start: &Start, format: Format) -> bool {
+    let recorded = client.get_readiness(Some(&start.plan), BTreeMap::new(), None, true);
+    let Ok(Ok(list)) = tokio::time::timeout(READINESS_TIMEOUT, recorded).await else { return false };
+    let Some(plan) = list.plans.first().filter(|plan| plan.ready == Some(false)) else { return false };
+    let lost = plan.if_lost.as_ref().map(|region| format!(" with {region} lost")).unwrap_or_default();
+    for problem in &plan.problems {
+        stderr::notice(
+            &format!("warning: the last check{lost} found: {}", printable(&problem.summary())),
+            format,
+        );
+    }
+    true
 }
 
 /// Returns the plan's name and version. A file is registered first, with a request id derived from the run's, so that

@@ -1,4 +1,5 @@
-//! Measures how long steps take that no agent does: people, barriers, waits and groups. All others have attempts.
+//! Measures how long steps take that no agent does: people, barriers, waits and groups; and isolations.
+//! For all others, their attempts tell.
 
 use baton_plan::plan::{Action, StepIndex};
 
@@ -40,12 +41,18 @@ impl Transition<'_> {
         of_people || self.fans_out(index)
     }
 
-    /// Since when a barrier has waited: the first of the steps that it needs could begin then.
+    /// Since when a barrier has waited: the first of the steps that it needs could begin then. A gate waits for its
+    /// measurements, and an isolation for its probe, which can take much longer than its attempt.
     fn waited_since(&self, index: StepIndex) -> Option<Stamp> {
-        if !matches!(self.work(index).action, Action::Barrier(_)) {
-            return None;
-        }
-        let time_ms = self.needs(index).filter_map(|need| self.run.steps[need].runnable_ms).min()?;
+        let state = &self.run.steps[index];
+        let time_ms = match self.work(index).action {
+            Action::Barrier(_) => {
+                self.needs(index).filter_map(|need| self.run.steps[need].runnable_ms).min()?
+            }
+            _ if !self.rules.plays_readiness() => return None,
+            Action::Gate(_) => state.runnable_ms?,
+            _ => return state.times().0.filter(|_| self.step(index).isolates.0.is_some()),
+        };
         let ago_ms = self.now_ms().saturating_sub(time_ms);
         Some(Stamp { time_ms, wall_ms: self.at.stamp.wall_ms - ago_ms.cast_signed() })
     }

@@ -43,10 +43,17 @@ impl OperatorService {
         let scenarios = Vec::from_iter(BTreeSet::from_iter(all.map(|survey| survey.scenario.clone())));
         let results = if request.stale { BTreeMap::new() } else { self.check_now(&scenarios).await? };
         let term = self.require_leader().ok();
-        let checked_wall_ms = |scenario: &Scenario| term.as_ref()?.readiness.checked_wall_ms(scenario);
+        let has_leader = self.cluster.leader_id().is_some() && self.cluster.has_majority();
+        let freshness = |scenario: &Scenario| match &term {
+            _ if !request.stale => view::Freshness::Unchecked,
+            _ if !has_leader => view::Freshness::Unwatched,
+            term => view::Freshness::Watched(
+                term.as_ref().and_then(|term| term.readiness.checked_wall_ms(scenario)),
+            ),
+        };
         Ok(self
             .cluster
-            .read(|state| view::readiness(state, (&surveys, &losses), &results, checked_wall_ms, wall_ms())))
+            .read(|state| view::readiness(state, (&surveys, &losses), &results, freshness, wall_ms())))
     }
 
     async fn check_now(&self, scenarios: &[Scenario]) -> Result<BTreeMap<Scenario, CheckResult>, Status> {

@@ -66,10 +66,20 @@ pub(super) fn recoveries(
     now_wall_ms: i64,
 ) -> BTreeMap<String, api::PlanReadiness> {
     let view = |loss: ServiceLoss| {
-        let view = loss.view(state, |survey| recorded(state, survey, None), now_wall_ms);
+        let view = loss.view(state, |survey| recorded(state, survey), now_wall_ms);
         Some((loss.region?, view))
     };
     service_losses(state, name).into_iter().filter_map(view).collect()
+}
+
+/// What a request knows about the age of a recorded result.
+pub(crate) enum Freshness {
+    /// It has asked for a check, and has got none.
+    Unchecked,
+    /// A leader withdraws old results. If this member leads, it last confirmed the result at this time.
+    Watched(Option<i64>),
+    /// There is no leader, so the result may be as old as its record.
+    Unwatched,
 }
 
 /// The plans and the services, worst first. One without a new result is shown with its recorded one.
@@ -77,12 +87,12 @@ pub(crate) fn readiness(
     state: &State,
     (surveys, losses): (&[Survey], &[ServiceLoss]),
     results: &BTreeMap<Scenario, CheckResult>,
-    checked_wall_ms: impl Fn(&Scenario) -> Option<i64>,
+    freshness: impl Fn(&Scenario) -> Freshness,
     now_wall_ms: i64,
 ) -> api::ReadinessList {
     let result = |survey: &Survey| {
         let new = results.get(&survey.scenario).cloned();
-        new.unwrap_or_else(|| recorded(state, survey, checked_wall_ms(&survey.scenario)))
+        new.unwrap_or_else(|| aged(state, survey, &freshness(&survey.scenario), now_wall_ms))
     };
     let rank = |plan: &api::PlanReadiness| {
         (plan.ready != Some(false), plan.ready.is_some(), plan.warnings.is_empty())
@@ -121,27 +131,51 @@ fn plan(state: &State, survey: &Survey, mut result: CheckResult, now_wall_ms: i6
         problems: result.problems.into_iter().map(problem).collect(),
         warnings: warnings.map(problem).collect(),
         checked_at_ms: result.wall_ms,
-        ..api::PlanReadiness::default()
+        checked_in_depth: result.checked_in_depth,
+        checked_in_part: result.checked_in_part,
+        waits: result.waits.into_iter().map(problem).collect(),
     }
 }
 
-fn recorded(state: &State, survey: &Survey, checked_wall_ms: Option<i64>) -> CheckResult {
+fn pause(state: &State) -> Option<Problem> {
+    let run = state.run_that_pauses_checks()?;
+    Some(Problem::new(
+        format!("no check is made while run {run} executes steps"),
+        format!("baton run show {run}"),
+    ))
+}
+
+/// The recorded result, as far as it can still be relied on.
+fn aged(state: &State, survey: &Survey, freshness: &Freshness, now_wall_ms: i64) -> CheckResult {
+    let (result, scenario) = (recorded(state, survey), &survey.scenario);
+    let expires = |lifetime_ms| result.wall_ms.saturating_add_unsigned(lifetime_ms) < now_wall_ms;
+    match freshness {
+        _ if result.wall_ms == 0 => result,
+        Freshness::Unchecked => result.outdated(
+            pause(state)
+                .unwrap_or_else(|| Problem::new("a run has interrupted the check", scenario.command())),
+        ),
+        Freshness::Watched(wall_ms) => {
+            CheckResult { wall_ms: result.wall_ms.max(wall_ms.unwrap_or(0)), ..result }
+        }
+        Freshness::Unwatched if state.check_lifetime_ms(&scenario.plan).is_some_and(expires) => {
+            result.outdated(Problem::too_old(&scenario.key()))
+        }
+        Freshness::Unwatched => result,
+    }
+}
+
+fn recorded(state: &State, survey: &Survey) -> CheckResult {
     let scenario = &survey.scenario;
-    let pause = state.run_that_pauses_check_of(&scenario.plan).map(|run| {
-        Problem::new(format!("no check is made while run {run} is active"), format!("baton run show {run}"))
-    });
     let regular =
         || state.recorded_check(&Scenario::regular(&scenario.plan)).filter(|_| scenario.params.is_empty());
     let known =
         state.recorded_check(scenario).or_else(regular).filter(|known| known.if_lost == survey.if_lost);
-    let Some(mut result) = known.cloned() else {
+    known.cloned().unwrap_or_else(|| {
         let unchecked = || Problem::new("it has not been checked yet", scenario.command());
-        let problems = vec![pause.or_else(|| survey.obstacle().cloned()).unwrap_or_else(unchecked)];
-        return CheckResult { if_lost: survey.if_lost.clone(), problems, ..CheckResult::default() };
-    };
-    result.wall_ms = result.wall_ms.max(checked_wall_ms.unwrap_or(0));
-    result.warnings.extend(pause);
-    result
+        let problems = vec![pause(state).or_else(|| survey.obstacle().cloned()).unwrap_or_else(unchecked)];
+        CheckResult { if_lost: survey.if_lost.clone(), problems, ..CheckResult::default() }
+    })
 }
 
 /// The age in whole days, if it is more than the limit.
@@ -154,6 +188,10 @@ fn age_warnings(state: &State, survey: &Survey, now_wall_ms: i64) -> impl Iterat
     let name = &survey.scenario.plan;
     let success = match state.readiness.plans.get(name).and_then(|successes| successes.last()) {
         None => Some("it has never succeeded, not even as a drill".to_owned()),
+        Some(_) if !state.is_proven(name) => Some(format!(
+            "version {} is not proven: only earlier versions of it or of its child plans have succeeded",
+            survey.version.version
+        )),
         Some(last) => days_beyond(last.wall_ms, now_wall_ms, MAX_SUCCESS_AGE_DAYS)
             .map(|days| format!("it last succeeded {days} days ago")),
     };

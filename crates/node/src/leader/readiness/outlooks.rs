@@ -1,59 +1,65 @@
-//! The forecast of each plan. It is the most expensive part of a check, so it is kept until one of its inputs changes.
+//! The played run and the forecast of each check. They are the expensive parts, so each is kept until its inputs change.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
+use std::collections::BTreeMap;
 
-use baton_engine::readiness::{Outlook, Survey};
+use baton_engine::State;
+use baton_engine::readiness::{Outlook, Scenario, Survey, Voter};
 use baton_engine::run::Status;
-use baton_forecast::{PastRun, forecast_survey, past_run};
-use baton_plan::service::ServiceDefaults;
+use baton_forecast::{PastRun, Rehearsal, past_run, rehearse};
 
-use crate::locks::lock;
 use crate::raft::Machine;
 use crate::raft::archive::Row;
 
 /// How many earlier runs a forecast learns from.
 const MAX_RUNS: usize = 20;
+/// Requests can name any parameters, so everything is dropped once there are this many scenarios.
+const MAX_KEPT: usize = 2000;
 
-#[derive(PartialEq, Eq)]
-struct Inputs {
-    /// Of the plan and its child plans.
-    versions: Vec<u32>,
-    params: Option<BTreeMap<String, String>>,
-    service_defaults: ServiceDefaults,
-    lost: BTreeSet<String>,
-    slots: BTreeMap<String, u32>,
-    last_success_wall_ms: Option<i64>,
-}
-
-/// By plan and lost region.
-type ByPlan = BTreeMap<(String, Option<String>), (Inputs, Option<Outlook>)>;
+/// The plan, the lost region, the fingerprint of the rehearsal, and when the plan last succeeded.
+type Inputs = (String, Option<String>, u64, Option<i64>);
 
 #[derive(Default)]
-pub(super) struct ForecastCache(Mutex<ByPlan>);
+pub(super) struct Outlooks {
+    /// What the surveys were played on.
+    state: State,
+    voters: Vec<Voter>,
+    surveys: BTreeMap<Scenario, (Survey, Option<Outlook>)>,
+    /// They outlast most changes of the state, and a plan shares its own with the recovery of its service.
+    forecasts: BTreeMap<Inputs, Outlook>,
+}
 
-impl ForecastCache {
-    /// May read the archive and compute for long.
-    pub(super) fn get(&self, machine: &Machine, survey: &Survey) -> Option<Outlook> {
-        let plan = &survey.scenario.plan;
-        let last_success = machine.read(|state| state.readiness.plans.get(plan)?.last());
-        let plans = [&survey.version].into_iter().chain(survey.children.values());
-        let inputs = Inputs {
-            versions: plans.map(|one| one.version).collect(),
-            params: survey.params.clone(),
-            service_defaults: survey.service_defaults.clone(),
-            lost: survey.lost.clone(),
-            slots: survey.slots.clone(),
-            last_success_wall_ms: last_success.map(|success| success.wall_ms),
-        };
-        let key = (plan.clone(), survey.if_lost.clone());
-        if let Some((_, outlook)) = lock(&self.0).get(&key).filter(|(known, _)| *known == inputs) {
-            return *outlook;
+impl Outlooks {
+    /// Takes a new copy of the state.
+    pub(super) fn update(&mut self, state: State, voters: Vec<Voter>) {
+        if self.surveys.len().max(self.forecasts.len()) > MAX_KEPT {
+            *self = Outlooks::default();
+        } else if voters != self.voters || !state.plays_like(&self.state) {
+            self.surveys.clear();
         }
-        let past = last_success.map(|_| past_runs(machine, survey)).unwrap_or_default();
-        let outlook = forecast_survey(survey, &past);
-        lock(&self.0).insert(key, (inputs, outlook));
-        outlook
+        (self.state, self.voters) = (state, voters);
+    }
+
+    /// May read the archive and compute for long. `None` if the plan is gone.
+    pub(super) fn get(
+        &mut self,
+        machine: &Machine,
+        scenario: &Scenario,
+    ) -> Option<(Survey, Option<Outlook>)> {
+        if !self.surveys.get(scenario).is_some_and(|(survey, _)| survey.still_holds(&self.state)) {
+            let mut survey = self.state.begin_survey(scenario).ok()?;
+            let rehearsal = rehearse(&mut survey, &self.state, &self.voters);
+            let outlook = rehearsal.map(|rehearsal| self.forecast(machine, &survey, rehearsal));
+            self.surveys.insert(scenario.clone(), (survey, outlook));
+        }
+        self.surveys.get(scenario).cloned()
+    }
+
+    fn forecast(&mut self, machine: &Machine, survey: &Survey, rehearsal: Rehearsal) -> Outlook {
+        let last_success = machine.read(|state| state.readiness.plans.get(&survey.scenario.plan)?.last());
+        let (plan, lost) = (survey.scenario.plan.clone(), survey.if_lost.clone());
+        let inputs = (plan, lost, rehearsal.fingerprint(), last_success.map(|success| success.wall_ms));
+        let past = || last_success.map(|_| past_runs(machine, survey)).unwrap_or_default();
+        *self.forecasts.entry(inputs).or_insert_with(|| rehearsal.outlook(&past()))
     }
 }
 

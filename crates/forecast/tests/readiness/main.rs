@@ -1,27 +1,31 @@
-//! Tests of surveys and their results.
+//! Checks of readiness: the played run, the queries for agents, and the result.
+
+mod law;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use baton_engine::access::{AccessChange, Grant};
+use baton_engine::command::{AgentInstance, Join, Mode, Request};
+use baton_engine::effect::{Call, Purpose, Query, QueryAnswer, Unanswered};
+use baton_engine::forecast::DurationRange;
+use baton_engine::readiness::{CheckResult, Outlook, Scenario, Survey, Voter};
+use baton_engine::{Batch, Command, Reply, Stamp, State};
+use baton_forecast::rehearse;
 use baton_plan::stored::NEWEST;
-
-use crate::effect::orders::Call;
-use crate::effect::query::{Purpose, Query, QueryAnswer, Unanswered};
-use crate::log::{AgentInstance, Batch, Command, Join, Request, Stamp};
-use crate::readiness::judge::Outlook;
-use crate::readiness::scenario::{Scenario, Survey};
-use crate::readiness::state::CheckResult;
-use crate::run::forecast::DurationRange;
-use crate::state::State;
 
 struct Cluster {
     state: State,
     index: u64,
+    time_ms: u64,
+    voters: Vec<Voter>,
 }
 
 impl Cluster {
     /// With the agents east-1, west-1 and west-2.
     fn new(version: u32) -> Cluster {
-        let mut cluster = Cluster { state: State::new(version), index: 0 };
+        let voters =
+            ["east", "west", "north"].map(|region| Voter { region: region.into(), is_able: true }).to_vec();
+        let mut cluster = Cluster { state: State::new(version), index: 0, time_ms: 0, voters };
         cluster.apply(Command::BeginTerm { node: 1 });
         for (name, region) in [("east-1", "east"), ("west-1", "west"), ("west-2", "west")] {
             let instance = AgentInstance { agent: name.into(), incarnation: "1".into() };
@@ -35,9 +39,40 @@ impl Cluster {
     }
 
     fn apply(&mut self, command: Command) {
+        self.try_apply(command).unwrap();
+    }
+
+    fn try_apply(&mut self, command: Command) -> Reply {
         self.index += 1;
-        let batch = Batch { stamp: Stamp::default(), term: 1, commands: vec![command] };
-        self.state.apply(self.index, &batch).remove(0).unwrap();
+        let stamp = Stamp { time_ms: self.time_ms, wall_ms: self.time_ms.cast_signed() };
+        self.state.apply(self.index, &Batch { stamp, term: 1, commands: vec![command] }).remove(0)
+    }
+
+    fn start(&mut self, plan: &str) -> Reply {
+        self.try_apply(Command::StartRun {
+            request: self.request(),
+            plan: plan.into(),
+            version: None,
+            params: BTreeMap::new(),
+            mode: Mode::Ungraceful,
+            drill: false,
+            queue: false,
+            salt: "salt".into(),
+            not_before_wall_ms: 0,
+        })
+    }
+
+    fn play(&self, scenario: &Scenario) -> (Survey, Option<Outlook>) {
+        let state = self.state.copy_for_survey(self.state.stamp);
+        let mut survey = state.begin_survey(scenario).unwrap();
+        let outlook = rehearse(&mut survey, &state, &self.voters).map(|rehearsal| rehearsal.outlook(&[]));
+        (survey, outlook)
+    }
+
+    /// The result for a failover with these steps, if all agents say yes.
+    fn judge(&mut self, steps: &str) -> CheckResult {
+        self.survey(steps);
+        self.check(&Scenario::regular("shop"))
     }
 
     fn request(&self) -> Request {
@@ -60,12 +95,13 @@ impl Cluster {
     /// Registers a failover from east to west with these steps.
     fn survey(&mut self, steps: &str) -> Survey {
         let head = "
-  objectives: {rto: 1m}
+  objectives: {rto: 1m, rpo: 5s}
   params: {from: {type: region, default: east}, to: {type: region, default: west}}
   resources: {io: 4}
+  regionLoss: {after: 20s}
   steps:";
         self.register("shop", &format!("{head}{steps}"));
-        self.state.survey(&Scenario::regular("shop")).unwrap()
+        self.play(&Scenario::regular("shop")).0
     }
 }
 
@@ -74,7 +110,7 @@ fn pass(_: &str, _: &Query) -> Result<QueryAnswer, Unanswered> {
 }
 
 fn outlook(ms: u64) -> Option<Outlook> {
-    Some(Outlook { takes: DurationRange { p50_ms: ms, p90_ms: ms }, work_ms: ms })
+    Some(Outlook { takes: DurationRange { p50_ms: ms, p90_ms: ms }, work_ms: ms, often_times_out: false })
 }
 
 fn problems(result: &CheckResult) -> Vec<String> {
@@ -98,6 +134,8 @@ fn queries(survey: &Survey, agent: &str) -> Vec<String> {
     BTreeSet::from_iter(own.into_iter().map(describe)).into_iter().collect()
 }
 
+const ISOLATE: &str = "
+    - {name: 'off', region: west, isolates: east, idempotent: true, command: [power], probe: {command: [power]}}";
 const PROMOTE: &str = "
     - {name: promote, region: west, idempotent: true, command: [psql, -c, promote]}";
 
@@ -172,16 +210,169 @@ fn what_cannot_be_checked_is_unknown() {
 
 #[test]
 fn a_step_of_the_lost_region_moves_or_is_stranded() {
-    let survey = Cluster::new(NEWEST).survey(
-        "
-    - {name: moves, region: east, idempotent: true, command: [fence]}
-    - {name: stays, region: east, elsewhere: false, idempotent: true, command: [flush]}
-    - {name: extra, region: east, optional: true, idempotent: true, command: [flush]}",
+    let mut cluster = Cluster::new(NEWEST);
+    let moves = format!(
+        "{ISOLATE}
+    - {{name: moves, region: east, idempotent: true, command: [fence]}}
+    - {{name: extra, region: east, optional: true, idempotent: true, command: [flush]}}"
     );
-    assert_eq!(queries(&survey, "west-1"), ["baton-ready fence"]);
+    assert_eq!(queries(&cluster.survey(&moves), "west-1"), ["baton-ready fence", "baton-ready power"]);
+    assert_eq!(cluster.judge(&moves).ready, Some(true));
+    let stays = "\n    - {name: stays, region: east, elsewhere: false, idempotent: true, command: [flush]}";
     let expected = "stays: it can only run in east, which would be lost; baton plan show shop";
-    assert_eq!(problems(&survey.judge(pass, None, 1)), [expected]);
-    assert_eq!(survey.judge(pass, outlook(1000), 1).ready, Some(true), "the simulation has done without it");
+    assert_eq!(problems(&cluster.judge(&(moves + stays))), [expected]);
+}
+
+#[test]
+fn a_step_of_the_lost_region_waits_for_a_person_unless_something_isolates_it() {
+    for optional in [false, true] {
+        let result = Cluster::new(NEWEST).judge(&format!(
+            "
+    - {{name: stop, region: east, optional: {optional}, idempotent: true, command: [stop]}}
+    - {{name: promote, needs: [stop], region: west, idempotent: true, command: [promote]}}"
+        ));
+        let expected = "stop: it would wait for an agent in east until a person declares that region lost; baton plan show shop";
+        assert_eq!(problems(&result), [expected]);
+    }
+}
+
+#[test]
+fn the_time_counts_with_a_step_in_the_isolated_region() {
+    let slow = "\n    - {name: slow, needs: [off], region: east, idempotent: true, estimate: 1h, timeout: 3h, command: [slow]}";
+    let result = Cluster::new(NEWEST).judge(&format!("{ISOLATE}{slow}"));
+    let expected = "-: it would take longer than its objective of 1m; baton plan simulate shop --what-if region.east=lost";
+    assert_eq!(problems(&result), [expected]);
+}
+
+#[test]
+fn the_time_includes_the_silence_that_a_step_waits_for() {
+    let result = Cluster::new(NEWEST).judge(
+        "\n    - {name: moves, region: east, elsewhere: true, idempotent: true, estimate: 1s, command: [go]}",
+    );
+    assert!((20_500..22_000).contains(&result.takes.unwrap().p50_ms), "{result:?}");
+}
+
+#[test]
+fn the_other_coordinators_must_be_a_majority() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.voters[2].is_able = false;
+    let expected = "-: without east, 1 of 3 coordinators would answer, which is no majority, so no run could start; baton cluster status";
+    assert_eq!(problems(&cluster.judge(PROMOTE)), [expected]);
+    cluster.voters[2] = cluster.voters[0].clone();
+    assert_eq!(problems(&cluster.judge(PROMOTE)), [expected]);
+}
+
+#[test]
+fn gates_are_evaluated_as_far_as_they_can_be() {
+    let gate = |gate: &str| {
+        Cluster::new(NEWEST)
+            .judge(&format!("{PROMOTE}\n    - {{name: safe, needs: [promote], gate: '{gate}'}}"))
+    };
+    let result = gate(r#"params.to == "north""#);
+    assert_eq!((result.ready, result.problems[0].step.as_deref()), (Some(false), Some("safe")));
+    let result = gate(r#"steps.promote.outputs.ok == "yes" || params.to == "west""#);
+    assert_eq!(
+        (result.ready, result.checked_in_depth, result.waits),
+        (Some(true), vec!["safe".into()], vec![])
+    );
+    let result = gate("has(steps.promote.outputs.ok)");
+    assert_eq!((result.ready, result.waits.len()), (Some(true), 1));
+    assert_eq!(result.checked_in_part, ["promote", "safe"]);
+    assert_eq!(gate("double(steps.promote.outputs.lag) <= objectives.rpo").ready, None);
+}
+
+#[test]
+fn a_step_that_an_output_may_leave_out_makes_no_problem_certain() {
+    let survey = Cluster::new(NEWEST).survey(
+        r#"
+    - {name: look, region: west, noop: {}}
+    - {name: maybe, needs: [look], when: 'steps.look.outputs.x == "y"', region: west, idempotent: true, command: [gone]}"#,
+    );
+    assert_eq!(survey.judge(|_, _| Ok(QueryAnswer::default()), outlook(1), 1).ready, None);
+}
+
+#[test]
+fn agents_that_only_a_run_knows_or_creates_are_assumed() {
+    let result = Cluster::new(NEWEST).judge(
+        r#"
+    - {name: create, region: west, idempotent: true, command: [create], ready: {command: [can]}}
+    - {name: new, needs: [create], region: south, agents: {role: db}, idempotent: true, command: [go], ready: off}
+    - {name: some, needs: [create], region: "${steps.create.outputs.place}", idempotent: true, command: [go]}
+    - {name: each, needs: [create], region: west, forEach: "${steps.create.outputs.all}", idempotent: true, command: ["${item}"]}"#,
+    );
+    assert_eq!((result.ready, &result.checked_in_depth), (Some(true), &vec!["create".into()]), "{result:?}");
+    assert_eq!(result.checked_in_part, ["each", "new", "some"]);
+    assert!(result.takes.unwrap().p90_ms < 10_000);
+}
+
+#[test]
+fn intended_waits_are_listed_and_somebody_must_have_their_role() {
+    let mut cluster = Cluster::new(NEWEST);
+    let steps = "\n    - {name: agree, approval: {message: go, roles: [dba]}, timeout: 1m}";
+    let result = cluster.judge(steps);
+    assert_eq!(
+        (result.ready, &*result.waits[0].what),
+        (Some(true), "approval by a person with the role dba")
+    );
+    for (role, ready) in [("operator", false), ("dba", true)] {
+        let change =
+            AccessChange::Grant(Grant { to: "person/ben".into(), role: role.into(), plans: "*".into() });
+        cluster.apply(Command::ChangeAccess { request: cluster.request(), change });
+        assert_eq!(cluster.judge(steps).ready, Some(ready));
+    }
+}
+
+#[test]
+fn a_run_that_waits_pauses_no_check_and_keeps_its_lock() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.register(
+        "own",
+        " {locks: [db], steps: [{name: far, region: south, idempotent: true, command: [go]}]}",
+    );
+    cluster.start("own").unwrap();
+    assert_eq!(cluster.state.run_that_pauses_checks(), None);
+    assert_eq!(
+        problems(&cluster.check(&Scenario::regular("own"))),
+        ["-: lock `db` is held by run own-1; baton run show own-1"]
+    );
+    cluster.survey(PROMOTE);
+    cluster.start("shop").unwrap();
+    assert_eq!(cluster.state.run_that_pauses_checks(), Some("shop-1"));
+}
+
+#[test]
+fn the_run_begins_as_its_trigger_would_start_it() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.survey(ISOLATE);
+    cluster.register_trigger("ask");
+    assert_eq!(cluster.judge(ISOLATE).waits[0].what, "trigger lost asks whether to begin");
+    cluster.register_trigger("run");
+    let result = cluster.judge(ISOLATE);
+    assert!(
+        result.ready == Some(true) && result.takes.unwrap().p50_ms > 15_000,
+        "it waits for `regionLoss`: {result:?}"
+    );
+    // Without a coordinator there, the only agent may have failed alone.
+    cluster.voters[0].region = "south".into();
+    assert!(problems(&cluster.judge(ISOLATE))[0].contains("only agent east-1 was there"));
+    cluster.apply(Command::SwitchAutomation { request: cluster.request(), off: true, reason: "why".into() });
+    let result = cluster.judge(ISOLATE);
+    assert_eq!(
+        (result.ready, &*result.warnings[0].what),
+        (Some(true), "automation is off, so trigger lost would start nothing")
+    );
+}
+
+#[test]
+fn only_the_first_change_of_a_dns_name_must_find_what_it_expects() {
+    let shift = |name: &str, needs: &str, from: u8| {
+        format!(
+            "\n    - {{name: {name}, needs: [{needs}], region: west, uses: dns-shift, with: {{server: ns, zone: test, name: a.test, from: 10.0.0.{from}, to: 10.0.0.9}}}}"
+        )
+    };
+    let asked =
+        queries(&Cluster::new(NEWEST).survey(&(shift("b", "a", 2) + &shift("a", "", 1))), "west-1").concat();
+    assert!(asked.contains("10.0.0.1") && !asked.contains("10.0.0.2"), "{asked}");
 }
 
 #[test]
@@ -202,13 +393,13 @@ fn agents_capacity_child_plans_and_the_objective_count() {
     - {name: move, plan: {name: part, params: {to: north}}}",
     );
     let expected = [
-        "restore: it draws 2 of `io`, whose capacity was set to 1; baton resource set io default --reason readiness",
-        "db: no agent that has role=db is available in west; baton agent list",
         "move/go: no agent is available in north; baton agent list",
+        "db: no agent that has role=db is available in west; baton agent list",
+        "restore: it would not begin: it waits: it draws 2 of `io`, whose capacity was set to 1; baton resource list",
     ];
     assert_eq!(problems(&survey.judge(pass, None, 1)), expected);
     let slow = cluster.survey(PROMOTE).judge(pass, outlook(61_000), 1);
-    let expected = "-: it would take longer than its objective of 1m; baton plan simulate shop";
+    let expected = "-: it would take longer than its objective of 1m; baton plan simulate shop --what-if region.east=lost";
     assert_eq!(problems(&slow), [expected]);
 }
 
@@ -219,7 +410,7 @@ fn the_data_of_a_child_plan_counts() {
         spec: {home: east, copies: {west: {by: log, behind: {command: [lag]}}}}}";
     cluster.register_automation(source);
     cluster.register("part", "\n  data: [orders]\n  steps: [{name: go, region: west, noop: {}}]");
-    let part = cluster.state.survey(&Scenario::regular("part")).unwrap();
+    let part = cluster.play(&Scenario::regular("part")).0;
     assert_eq!(part.if_lost.as_deref(), Some("east"));
 
     let mut survey = cluster.survey("\n    - {name: move, plan: part}");
@@ -272,6 +463,13 @@ const MOVE: &str = r#"
     - {name: promote, needs: [fence], region: "${params.to}", activates: shop, idempotent: true, command: [promote]}"#;
 
 impl Cluster {
+    fn register_trigger(&mut self, start: &str) {
+        self.register_automation(&format!(
+            "{{apiVersion: baton/v1, kind: Trigger, metadata: {{name: lost}},
+              spec: {{when: {{region: east, silent: 5s}}, then: {{plan: shop, start: {start}}}}}}}"
+        ));
+    }
+
     fn register_service(&mut self, spec: &str) {
         self.register_automation(&format!(
             "{{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{{spec}}}}}"
@@ -285,7 +483,8 @@ impl Cluster {
     }
 
     fn check(&self, scenario: &Scenario) -> CheckResult {
-        self.state.copy_for_survey().survey(scenario).unwrap().judge(pass, outlook(1000), 1)
+        let (survey, outlook) = self.play(scenario);
+        survey.judge(pass, outlook, 1)
     }
 }
 
@@ -314,7 +513,7 @@ fn checks_follow_the_direction_of_a_service() {
     cluster.set_service("west", true);
     assert_eq!([&regular, &recovery].map(|scenario| cluster.state.recorded_check(scenario)), [None, None]);
     assert_eq!(cluster.check(&regular).if_lost.as_deref(), Some("west"));
-    let of_child = cluster.state.survey(&Scenario::regular("all")).unwrap();
+    let of_child = cluster.play(&Scenario::regular("all")).0;
     assert_eq!(BTreeSet::from_iter(of_child.queries().map(|(agent, _)| agent)), ["east-1"].into());
     cluster.apply(record(&cluster, &regular));
     assert_eq!(cluster.state.readiness.results.len(), 1);
@@ -330,14 +529,19 @@ fn a_recovery_that_a_limit_would_stop_is_not_ready() {
         "regions: [east, west, north], active: [east], limits: {atMost: 1}, data: [orders]",
     );
     cluster.register("move", MOVE);
-    let scenario = Scenario { params: [("to".into(), "west".into())].into(), ..Scenario::regular("move") };
+    let scenario = Scenario {
+        params: [("from".into(), "east".into()), ("to".into(), "west".into())].into(),
+        ..Scenario::regular("move")
+    };
     assert_eq!(cluster.check(&scenario).ready, Some(true));
-    let risk = cluster.state.survey(&scenario).unwrap().data_risk(&cluster.state, &[], 1);
+    let risk = cluster.play(&scenario).0.data_risk(&cluster.state, &[], 1);
     assert_eq!(risk.problems[0].what, "dataset orders is not registered");
-    cluster.state.doubt_services(Default::default());
+    cluster.set_service("north", true);
     assert_eq!(
         problems(&cluster.check(&scenario)),
-        ["-: it would wait for an override, because shop is unknown in north; baton service show shop"]
+        [
+            "promote: it would wait for a person: shop is active in north, so making it active in west too would break `atMost: 1`; baton service show shop"
+        ]
     );
 }
 
@@ -359,4 +563,27 @@ fn a_service_is_not_ready_if_no_region_would_serve() {
         problems(&cluster.check(&recovery)),
         ["-: shop would serve in 0 of its regions, but needs 1; baton service show shop"]
     );
+}
+
+#[test]
+fn a_played_run_is_kept_until_something_that_it_reads_changes() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.survey(PROMOTE);
+    let copy = |cluster: &Cluster| cluster.state.copy_for_survey(cluster.state.stamp);
+    let changes: [fn(&mut Cluster); 6] = [
+        |cluster| drop(cluster.survey(ISOLATE)),
+        |cluster| cluster.register_trigger("ask"),
+        |cluster| cluster.register_service("regions: [east, west], active: [east], limits: {atMost: 1}"),
+        |cluster| cluster.set_service("east", false),
+        |cluster| cluster.apply(cluster.state.expiries("west").remove(0)),
+        |cluster| drop(cluster.start("shop")),
+    ];
+    for change in changes {
+        let before = copy(&cluster);
+        cluster.time_ms += 1000;
+        cluster.apply(Command::Tick);
+        assert!(copy(&cluster).plays_like(&before));
+        change(&mut cluster);
+        assert!(!copy(&cluster).plays_like(&before));
+    }
 }

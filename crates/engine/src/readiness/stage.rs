@@ -1,0 +1,230 @@
+//! Prepares the run that a check plays: copies the state, lets the region fall silent, and starts the plan as its trigger or a
+//! person would.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use baton_plan::automation::{self, Kind, Trigger, When};
+use baton_plan::shell::quoted;
+
+use crate::automations::state::FiringResult;
+use crate::guard::automations::Misfit;
+use crate::log::{Answer, Batch, Command, Decision, Mode, Moment, Reply, Request, Stamp};
+use crate::plans::kind::PlanKind;
+use crate::readiness::scenario::Survey;
+use crate::readiness::state::Problem;
+use crate::run::start::Start;
+use crate::state::State;
+use crate::triggers::fire::silent_region;
+
+/// Entries of the copy come after all that its state refers to.
+const FIRST_INDEX: u64 = 1 << 47;
+/// A trigger that has not acted after so many deadlines is not going to.
+const MAX_TICKS: usize = 100;
+
+/// A coordinator with a vote.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Voter {
+    /// Its region.
+    pub region: String,
+    /// Whether it answers now, and accepts writes.
+    pub is_able: bool,
+}
+
+/// A copy of the state with a log of its own.
+struct Stage {
+    state: State,
+    index: u64,
+}
+
+impl Stage {
+    fn apply(&mut self, time_ms: u64, command: Command) -> Reply {
+        let before = self.state.stamp;
+        let wall_ms = before.wall_ms.saturating_add_unsigned(time_ms.saturating_sub(before.time_ms));
+        let batch = Batch {
+            stamp: Stamp { time_ms, wall_ms },
+            term: self.state.leader.term,
+            commands: vec![command],
+        };
+        self.index += 1;
+        self.state.apply(self.index, &batch).remove(0)
+    }
+
+    /// Lets time pass until the trigger acts.
+    fn await_firing(&mut self, trigger: &str) -> Option<FiringResult> {
+        for _ in 0..MAX_TICKS {
+            let last = self.state.automations.get(Kind::Trigger, trigger)?.firings.back();
+            if let Some(firing) = last.filter(|firing| firing.at.index > FIRST_INDEX) {
+                return Some(firing.result.clone());
+            }
+            let _ = self.apply(self.state.next_deadline_ms()?, Command::Tick);
+        }
+        None
+    }
+}
+
+pub(super) fn request(id: &str) -> Request {
+    Request::new(id, "readiness")
+}
+
+impl Survey {
+    /// A copy of the state in which the region has fallen silent, and the run that has begun there. `None` if none can begin.
+    pub fn stage(&mut self, state: &State, voters: &[Voter]) -> Option<(State, String)> {
+        let params = self.params.clone().filter(|_| self.obstacle().is_none())?;
+        self.check_quorum(voters);
+        let trigger = self.check_triggers(state, &params);
+        let mut stage = Stage { state: self.world(state, trigger), index: FIRST_INDEX };
+        if let Some(region) = &self.if_lost {
+            let (there, others): (Vec<_>, Vec<_>) =
+                voters.iter().filter(|voter| voter.is_able).partition(|voter| voter.region == *region);
+            let observers = others.into_iter().map(|voter| voter.region.clone());
+            for command in stage.state.silence(region, observers, there.len() as u32) {
+                let _ = stage.apply(0, command);
+            }
+        }
+        let triggered = trigger.and_then(|trigger| self.start_by_trigger(&mut stage, trigger));
+        let run = triggered.or_else(|| self.start_by_person(&mut stage, params))?;
+        Some((stage.state, run))
+    }
+
+    fn check_quorum(&mut self, voters: &[Voter]) {
+        let Some(lost) = &self.if_lost else { return };
+        let left = voters.iter().filter(|voter| voter.is_able && voter.region != *lost).count();
+        if left * 2 <= voters.len() {
+            let what = format!(
+                "without {lost}, {left} of {} coordinators would answer, which is no majority, so no run could start",
+                voters.len()
+            );
+            self.problems.push(Problem::new(what, "baton cluster status"));
+        }
+    }
+
+    /// Warns of triggers that would not start the plan. Returns one that would start it with these parameters.
+    fn check_triggers<'a>(
+        &mut self,
+        state: &'a State,
+        params: &BTreeMap<String, String>,
+    ) -> Option<&'a Trigger> {
+        let plan = &self.version.plan;
+        let misfits = state.misfits(&plan.name).into_iter();
+        self.warnings.extend(misfits.map(|Misfit { what, next, .. }| Problem::new(what, next)));
+        let mut starting = None;
+        for one in state.automations.by_name.values() {
+            let Some(trigger) = one.trigger().filter(|trigger| trigger.then.plan == plan.name) else {
+                continue;
+            };
+            let region = silent_region(trigger);
+            if matches!(trigger.when, When::Returned { .. })
+                || region.is_some() && region != self.if_lost.as_deref()
+            {
+                continue;
+            }
+            let name = &trigger.about.name;
+            if one.disabled.is_some() {
+                let next = format!("baton trigger enable {} --reason readiness", quoted(name));
+                self.warnings.push(Problem::new(format!("trigger {name} is disabled"), next));
+            } else if state.automations.off.is_some() {
+                let what = format!("automation is off, so trigger {name} would start nothing");
+                self.warnings.push(Problem::new(what, "baton automation on --reason readiness"));
+            } else if let Some(region) = region
+                && !one.has_fired
+                && trigger.then.start != automation::Start::Watch
+            {
+                let labels =
+                    [("region", region), ("since", "0")].map(|(label, value)| (label.into(), value.into()));
+                let given = state.with_service_params(
+                    plan,
+                    &trigger.params(&labels.into()).unwrap_or_default(),
+                    Some(region),
+                );
+                let own = plan.resolve_params(&given, state.rules().version());
+                starting = starting.or(own.is_ok_and(|own| own == *params).then_some(trigger));
+            }
+        }
+        starting
+    }
+
+    /// The part of the state that the run can meet: its plans, services and trigger, and the runs that may hold something.
+    fn world(&self, state: &State, trigger: Option<&Trigger>) -> State {
+        let others = state.active_runs().filter(|run| !run.queued && !run.kind().is_unlisted());
+        let others: Vec<_> = others.map(|run| &**run).collect();
+        let mut plans = BTreeSet::new();
+        let mut open = vec![self.scenario.plan.clone()];
+        while let Some(name) = open.pop() {
+            if let Some(version) = state.newest_version(&name).filter(|_| !plans.contains(&name)) {
+                open.extend(version.plan.child_plans().cloned());
+                open.push(PlanKind::Finally.plan(&name));
+                plans.insert(name);
+            }
+        }
+        let mut world = state.part(&others, &plans);
+        let key = trigger.map(|trigger| (Kind::Trigger, trigger.about.name.clone()));
+        let file = key.and_then(|key| state.automations.by_name.get_key_value(&key));
+        world.automations.by_name.extend(file.map(|(key, file)| (key.clone(), Arc::clone(file))));
+        world.reconciliation = state.reconciliation.clone();
+        if trigger.is_some() {
+            world.recent_work = state.recent_work.clone();
+        }
+        world
+    }
+
+    fn start_by_trigger(&mut self, stage: &mut Stage, trigger: &Trigger) -> Option<String> {
+        let name = &trigger.about.name;
+        let show = format!("baton trigger show {}", quoted(name));
+        let why = match stage.await_firing(name) {
+            Some(FiringResult::Started(run)) => return Some(run),
+            Some(FiringResult::Asked(run)) => {
+                if trigger.then.start == automation::Start::Ask {
+                    self.waits.push(Problem::new(format!("trigger {name} asks whether to begin"), show));
+                } else {
+                    let question = stage.state.runs[&run].reason.clone().unwrap_or_default();
+                    self.problems.push(Problem::new(format!("it would wait for a person: {question}"), show));
+                }
+                let (request, reason) = (request("resume"), "assumed".to_owned());
+                let resume = Command::Decide {
+                    request,
+                    run: run.clone(),
+                    decision: Decision::Resume,
+                    reason,
+                    question: None,
+                };
+                let _ = stage.apply(0, resume);
+                return Some(run);
+            }
+            Some(FiringResult::Held(why)) => why,
+            Some(FiringResult::Watched) | None => "too few coordinators would report the silence".to_owned(),
+        };
+        self.warnings.push(Problem::new(format!("trigger {name} would start nothing: {why}"), show));
+        self.is_passing = true;
+        stage.state.automations.by_name.remove(&(Kind::Trigger, name.clone()));
+        None
+    }
+
+    fn start_by_person(&mut self, stage: &mut Stage, params: BTreeMap<String, String>) -> Option<String> {
+        let (plan, request) = (&self.scenario.plan, request("start"));
+        let start = Command::StartRun {
+            request: request.clone(),
+            plan: plan.clone(),
+            version: None,
+            params: params.clone(),
+            mode: Mode::Ungraceful,
+            drill: false,
+            queue: false,
+            salt: String::new(),
+            not_before_wall_ms: 0,
+        };
+        let refusal = match stage.apply(0, start) {
+            Ok(Answer::Started { run }) => return Some(run),
+            reply => reply.err()?,
+        };
+        let state = &stage.state;
+        let draft = state.draft_run(Moment::default(), &Start::new(&request, plan, &params, ""));
+        // The refusal says for how long the lock is held, which would make every result a new one.
+        let held = draft.and_then(|run| state.locks.blocker(state.rules(), &run.locks, |_| false));
+        self.problems.push(match held {
+            Some((name, lock)) => Problem::new(lock.text(name), format!("baton run show {}", lock.owner.run)),
+            None => Problem::new(refusal.to_string(), format!("baton plan show {plan}")),
+        });
+        None
+    }
+}
