@@ -208,6 +208,15 @@ impl Report {
             if let Some(version) = practice.unproven_version.filter(|_| practice.median_ms.is_some()) {
                 let _ = writeln!(text, "{plan}: version {version} is not proven");
             }
+            if let Some(ms) =
+                practice.worst_loss_if_writing_ms.filter(|ms| Some(*ms) > practice.worst_loss_ms)
+            {
+                let _ = writeln!(
+                    text,
+                    "{plan}: lost up to {} if the old home kept writing until its fence",
+                    span(ms)
+                );
+            }
             let never: Vec<_> = practice.unexercised_steps().map(|step| step.step.as_str()).collect();
             if !never.is_empty() && practice.median_ms.is_some() {
                 let _ = writeln!(text, "{plan}: never exercised: {}", never.join(", "));

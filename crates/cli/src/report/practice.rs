@@ -25,6 +25,8 @@ pub(crate) struct Practice {
     pub(crate) rpo_ms: Option<u64>,
     /// The largest loss that a run has measured.
     pub(crate) worst_loss_ms: Option<u64>,
+    /// The largest loss if an old home that was cut off kept writing until its fence.
+    pub(crate) worst_loss_if_writing_ms: Option<u64>,
     /// How many runs promoted a copy without knowing the loss.
     pub(crate) unknown_losses: usize,
     /// The share of `runs` that met both objectives.
@@ -106,6 +108,7 @@ impl Practice {
             worst_ms: took.last().copied(),
             rpo_ms,
             worst_loss_ms: judged.iter().filter_map(|run| loss_ms(plan, run)).chain(known_losses).max(),
+            worst_loss_if_writing_ms: promotions().filter_map(|promotion| promotion.loss_if_writing_ms).max(),
             unknown_losses: judged.iter().filter(is_unknown).count(),
             met: (has_objective && !judged.is_empty()).then(|| share(runs_met as u64, judged.len() as u64)),
             runs_met,
@@ -159,11 +162,9 @@ fn keeps_rpo(plan: &Plan, run: &RunView) -> bool {
     if run.promotions.is_empty() {
         return loss_ms(plan, run).zip(plan.rpo_ms).is_none_or(|(loss_ms, most_ms)| loss_ms <= most_ms);
     }
-    run.promotions.iter().all(|promotion| {
-        promotion
-            .objective_ms
-            .is_none_or(|most_ms| promotion.loss_ms.is_some_and(|loss_ms| loss_ms <= most_ms))
-    })
+    run.promotions
+        .iter()
+        .all(|promotion| promotion.objective_ms.is_none() || promotion.meets_objective() == Some(true))
 }
 
 /// Whether the run, a step, or the last attempt of a step before its undo has failed.
@@ -270,6 +271,7 @@ mod tests {
                 to: "west".into(),
                 loss_ms: *loss_ms,
                 objective_ms: Some(5000),
+                loss_if_writing_ms: loss_ms.map(|ms| ms + 9000),
             };
             let run = RunView {
                 status: "succeeded".into(),
@@ -278,6 +280,7 @@ mod tests {
                 ..running()
             };
             let practice = Practice::of(&plan, &[run], Time::from_ms(0));
+            assert_eq!(practice.worst_loss_if_writing_ms, practice.worst_loss_ms.map(|ms| ms + 9000));
             (practice.latest_met, practice.worst_loss().unwrap())
         };
         assert_eq!(judge(&[Some(0), Some(5000)]), (true, span(5000)));

@@ -91,7 +91,8 @@ fn a_drill_does_not_pass_if_its_fault_was_gone() {
 fn a_drill_does_not_pass_unless_its_loss_is_within_the_objective() {
     let verdict = |loss_ms| {
         let (data, from, to) = ("orders".into(), "east".into(), "west".into());
-        let promotions = vec![Promotion { data, from, to, loss_ms, objective_ms: Some(5000) }];
+        let promotions =
+            vec![Promotion { data, from, to, loss_ms, objective_ms: Some(5000), loss_if_writing_ms: None }];
         RunView { status: "succeeded".into(), promotions, ..run() }
             .drill_verdict(|ms| ms.to_string())
             .0

@@ -412,8 +412,9 @@ impl Writer<'_> {
         let variables = params.chain(["BATON_OUTPUT=/dev/stdout ".to_owned()]).collect();
         let agent = probe.agent.as_ref().map_or("an agent".to_owned(), |agent| format!("agent {agent}"));
         let text = format!(
-            "The copy of {data} in {region}. It would lose what is newer than its last write: loss_ms, or else behind_ms, \
-             in milliseconds up to now. It cannot take over if there is a problem. In region {}, on the host of {agent}, run:",
+            "The copy of {data} in {region}. It would lose the output loss_ms, or else behind_ms or seconds. If the probe has \
+             no such value, or may report 0 because nothing arrives, find the copy's newest write instead. The copy cannot \
+             take over if there is an output problem. In region {}, on the host of {agent}, run:",
             probe.region
         );
         code(MEASURE, text, script(&probe.command, &|text| scenario.fill(text), variables, false).script)
