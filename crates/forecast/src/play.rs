@@ -61,6 +61,8 @@ pub(crate) struct Simulation<'a> {
     pub(crate) state: State,
     /// The run, if it has begun already.
     resumed_run: Option<String>,
+    /// Attempts up to this token belong to other runs, and end only if they are stopped.
+    pub(crate) foreign_tokens: u64,
     /// The last log entry.
     index: u64,
     entries: u64,
@@ -85,6 +87,7 @@ impl<'a> Simulation<'a> {
             setup,
             state,
             resumed_run: None,
+            foreign_tokens: 0,
             index: 0,
             entries: 0,
             max_entries: MAX_ENTRIES,
@@ -272,7 +275,9 @@ impl SimulatedRun<'_> {
         let busy = state.agents.by_name.values().filter(|agent| !agent.open.is_empty());
         let effects_of = |agent: &Agent| {
             let instance = &agent.join.instance;
-            let delivered = |token, stop| self.delivered.contains(&(token, stop));
+            let delivered = |token, stop: bool| {
+                !stop && token <= self.simulation.foreign_tokens || self.delivered.contains(&(token, stop))
+            };
             let effects = state.effects_for(&instance.agent, delivered).into_iter();
             effects.map(|effect| (instance.clone(), effect)).collect::<Vec<_>>()
         };

@@ -30,6 +30,8 @@ pub struct Rehearsal {
     /// The copy when the run began.
     stage: State,
     run: String,
+    /// The last token before it.
+    foreign_tokens: u64,
     /// What people had to do for it, such as starting an agent.
     remedies: Vec<Command>,
     /// The conditions by step and whether it is the gate; `None` where only a real run knows the value.
@@ -53,6 +55,7 @@ pub fn rehearse(survey: &mut Survey, state: &State, voters: &[Voter]) -> Option<
         changes: Changes::default(),
     };
     let mut played = Simulation::staged(&setup, stage.clone(), &id).begin(Trial::flawless());
+    played.simulation.foreign_tokens = state.tokens;
     let (mut remedies, mut values) = (Vec::new(), BTreeMap::new());
     let is_active = |now: &State| now.active.iter().any(|id| now.runs[id].number > state.started);
     while is_active(&played.simulation.state) && !played.is_exhausted(stage.stamp.time_ms) {
@@ -91,7 +94,15 @@ pub fn rehearse(survey: &mut Survey, state: &State, voters: &[Voter]) -> Option<
     }
     survey.note_end(state, &played.simulation.state, &played.simulation.state.runs[&id]);
     let result = played.outcome(&id);
-    result.recovered.then_some(Rehearsal { setup, stage, run: id, remedies, values, result })
+    result.recovered.then_some(Rehearsal {
+        setup,
+        stage,
+        run: id,
+        foreign_tokens: state.tokens,
+        remedies,
+        values,
+        result,
+    })
 }
 
 impl Rehearsal {
@@ -123,6 +134,7 @@ impl Rehearsal {
             (key, value)
         };
         let mut simulation = Simulation::staged(&self.setup, self.stage, &self.run);
+        simulation.foreign_tokens = self.foreign_tokens;
         simulation.values = Arc::new(self.values.into_iter().map(value).collect());
         for remedy in self.remedies {
             let _ = simulation.apply(0, remedy);

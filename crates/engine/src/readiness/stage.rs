@@ -161,6 +161,8 @@ impl Survey {
         let key = trigger.map(|trigger| (Kind::Trigger, trigger.about.name.clone()));
         let file = key.and_then(|key| state.automations.by_name.get_key_value(&key));
         world.automations.by_name.extend(file.map(|(key, file)| (key.clone(), Arc::clone(file))));
+        // What other runs hold stays held: that one of them times out in some hours does not make a plan ready.
+        world.alarms.clear();
         world.reconciliation = state.reconciliation.clone();
         if trigger.is_some() {
             world.recent_work = state.recent_work.clone();

@@ -587,3 +587,17 @@ fn a_played_run_is_kept_until_something_that_it_reads_changes() {
         assert!(!copy(&cluster).plays_like(&before));
     }
 }
+
+#[test]
+fn what_another_run_holds_stays_held() {
+    for wait in ["manual: wait, timeout: 4h", "region: west, wait: {until: {command: [a]}}"] {
+        let mut cluster = Cluster::new(NEWEST);
+        cluster
+            .register("other", &format!(" {{onFailure: undo, locks: [db], steps: [{{name: a, {wait}}}]}}"));
+        cluster.start("other").unwrap();
+        let result = cluster.judge("\n    - {name: go, region: west, locks: [db], noop: {}}");
+        let expected =
+            "go: it would not begin: it waits: lock `db` is held by run other-1; baton plan show shop";
+        assert_eq!(problems(&result), [expected]);
+    }
+}
