@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_engine::command::{Choice, Mode};
+use baton_engine::command::{Choice, Mode, Subject};
 use baton_engine::event::Event;
 use baton_engine::forecast::{DurationRange, kind};
 use baton_engine::plans::PlanVersion;
@@ -87,7 +87,20 @@ impl PastRun {
                 _ => {}
             }
         }
+        for entry in &run.timeline {
+            if let Event::Evaluated { step, subject: Subject::When, .. } = &entry.event
+                && let Some(since_ms) =
+                    scope::find(run, &state.plans, step).and_then(|index| run.steps[index].runnable_ms)
+            {
+                past.add_condition(step, entry.at.stamp.time_ms.saturating_sub(since_ms));
+            }
+        }
         past
+    }
+
+    /// Adds the time that the `when` of a step took. One that reads a dataset waits for a measurement, and so does a promotion.
+    pub fn add_condition(&mut self, step: &str, took_ms: u64) {
+        self.add_wait(&condition_key(step), took_ms);
     }
 
     /// Adds the time that the successful attempt of a step took.
@@ -109,6 +122,11 @@ impl PastRun {
 /// The name under which a history keeps how long it takes to undo a step. No step can be called like this.
 fn undo_key(step: &str) -> String {
     format!("undo of {step}")
+}
+
+/// The same for its `when`.
+fn condition_key(step: &str) -> String {
+    format!("condition of {step}")
 }
 
 /// From this many comparable runs on, their total times predict better than a simulation of their steps.
@@ -203,6 +221,11 @@ impl History {
     /// How long a step took before, milliseconds.
     pub fn step(&self, name: &str) -> &[u64] {
         self.steps.get(&*kind(name)).map(Vec::as_slice).unwrap_or_default()
+    }
+
+    /// How long the `when` of a step took before, milliseconds.
+    pub(crate) fn condition(&self, name: &str) -> &[u64] {
+        self.step(&condition_key(name))
     }
 
     /// Whether there were runs, and none of them did this step or a part of it.

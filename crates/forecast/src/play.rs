@@ -210,7 +210,7 @@ pub(crate) struct SimulatedRun<'a> {
     delivered: BTreeSet<(u64, bool)>,
     /// Steps about which people were asked, with how often they were attempted, and whether the guard asked.
     asked: BTreeSet<(usize, usize, bool)>,
-    /// Gates whose value is on its way.
+    /// Steps with a condition whose value is on its way.
     measuring: BTreeSet<String>,
     people_ms: u64,
     peak: u32,
@@ -270,7 +270,7 @@ impl SimulatedRun<'_> {
     /// Handles the evaluations, effects and questions that are due. Returns whether there were evaluations or effects.
     pub(crate) fn handle_due_work(&mut self, id: &str) -> bool {
         let mut evaluations = self.simulation.state.evaluations();
-        evaluations.retain(|one| one.subject != Subject::Gate || !self.measuring.contains(&one.step));
+        evaluations.retain(|one| !self.measuring.contains(&one.step));
         let state = &self.simulation.state;
         let busy = state.agents.by_name.values().filter(|agent| !agent.open.is_empty());
         let effects_of = |agent: &Agent| {
@@ -311,17 +311,21 @@ impl SimulatedRun<'_> {
         acts
     }
 
-    /// A gate takes as long as its measurements did in earlier runs.
+    /// A condition takes as long as its measurements did in earlier runs.
     fn evaluate(&mut self, evaluation: Evaluation) {
         let is_gate = evaluation.subject == Subject::Gate;
         let known = self.simulation.values.get(&(evaluation.step.clone(), is_gate));
         let known = known.filter(|_| !matches!(evaluation.subject, Subject::Success(_)));
         let result = Ok(known.copied().unwrap_or_else(|| assumed_value(&evaluation)));
         let Evaluation { run, step, subject, .. } = evaluation;
-        let past_ms = self.simulation.setup.history.step(&step);
-        if is_gate && !past_ms.is_empty() {
+        let past_ms = match subject {
+            Subject::Gate => self.simulation.setup.history.step(&step),
+            Subject::When => self.simulation.setup.history.condition(&step),
+            Subject::Success(_) => &[],
+        };
+        if !past_ms.is_empty() {
             self.measuring.insert(step.clone());
-            let in_ms = self.draw_ms(self.trial, &step, past_ms, 1, 0);
+            let in_ms = self.trial.draw_ms(&step, 0, None, past_ms);
             self.send_later(in_ms, Command::Evaluate { run, step, subject, result });
         } else {
             self.send(Command::Evaluate { run, step, subject, result });
@@ -502,7 +506,12 @@ impl SimulatedRun<'_> {
         }
         let Some((_, pending)) = self.pending.pop_first() else { return false };
         match pending {
-            PendingEvent::Agent(command) => self.send(*command),
+            PendingEvent::Agent(command) => {
+                if let Command::Evaluate { step, .. } = &*command {
+                    self.measuring.remove(step);
+                }
+                self.send(*command);
+            }
             PendingEvent::Decide(step, choice, roles, people) => {
                 for person in 1..=people {
                     self.sequence += 1;

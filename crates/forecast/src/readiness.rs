@@ -65,8 +65,10 @@ pub fn rehearse(survey: &mut Survey, state: &State, voters: &[Voter]) -> Option<
         if let Some(evaluation) = next {
             let Evaluation { run, step, subject, .. } = &evaluation;
             let (run, step, subject) = (run.clone(), step.clone(), *subject);
+            // Such a condition changes with time, so each draw evaluates it.
+            let is_timed = evaluation.expression.may_read(&["run", "silent"]);
             let answer = survey.evaluate(state, now, evaluation);
-            if run == id && !matches!(subject, Subject::Success(_)) {
+            if run == id && !is_timed && !matches!(subject, Subject::Success(_)) {
                 let holds = |answer: &Command| matches!(answer, Command::Evaluate { result: Ok(true), .. });
                 values.insert((step.clone(), subject == Subject::Gate), answer.as_ref().map(holds));
             }

@@ -284,3 +284,13 @@ fn runs_with_the_same_parameters_count_first() {
     let history = History::of(&[run("a", 80, true), run("a", 6000, false), run("b", 70, true)]);
     assert_eq!((history.step("a"), history.step("b")), (&[6000][..], &[70][..]));
 }
+
+#[test]
+fn the_time_of_a_condition_is_learned() {
+    let mut setup = setup("  steps: [{name: go, when: 'true', region: west, idempotent: true, command: x}]");
+    let mut past = PastRun::default();
+    past.add("go", 1000);
+    past.add_condition("go", 3000);
+    setup.history = History::of(&[past]);
+    assert_eq!(ask(&setup, &Tasks::default()).takes.p50_ms, 4000);
+}

@@ -601,3 +601,11 @@ fn what_another_run_holds_stays_held() {
         assert_eq!(problems(&result), [expected]);
     }
 }
+
+#[test]
+fn the_time_includes_the_silence_that_a_condition_waits_for() {
+    let isolate = ISOLATE.replace("isolates:", "when: 'params.from in run.silent', isolates:");
+    let result = Cluster::new(NEWEST)
+        .judge(&format!("{isolate}\n    - {{name: go, region: east, idempotent: true, command: [go]}}"));
+    assert!((21_000..23_000).contains(&result.takes.unwrap().p50_ms), "{result:?}");
+}
