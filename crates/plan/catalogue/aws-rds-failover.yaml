@@ -3,8 +3,7 @@
 # the aws command repeats requests by itself unless it is told not to.
 #
 # Idempotent: no: a second failover of an instance brings it back to where it was.
-# Probe:      the database is where it is wanted. Minutes after its failover AWS may still show an instance in its old zone, which proves
-#             nothing then. Any other database that stands still elsewhere was not failed over.
+# Probe:      the database is where it is wanted. It never says no, because a request may be accepted long before it shows.
 # Ready:      AWS accepts the agent's credentials.
 # Undo:       none: another failover is the way back.
 # Traps:      `global-failover` loses what was not replicated; `global-switchover` loses nothing, and needs both regions. AWS fails
@@ -80,11 +79,7 @@ spec:
         }
       }
       if [ "$0" = probe ]; then
-        case $(where) in
-          there) exit 0 ;;
-          elsewhere) [ "$kind" = instance ] || exit 1 ;;
-        esac
-        exit 2
+        case $(where) in there) exit 0 ;; *) exit 2 ;; esac
       fi
       asked='' left=60
       while :; do
@@ -93,6 +88,9 @@ spec:
         case $now$asked in
           there*) break ;;
           elsewhere) ! settled || send ;;
+          # An instance shows its old zone for minutes after its failover.
+          moving?*) [ "$kind" = instance ] || asked=begun ;;
+          elsewherebegun) echo "AWS has ended the failover, and $database is not at $to: $(state)" >&2; exit 1 ;;
           elsewhereunclear)
             left=$((left - 1))
             [ "$left" != 0 ] || { echo "no answer came to the request, and nothing has changed since" >&2; exit 1; } ;;

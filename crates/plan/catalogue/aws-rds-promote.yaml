@@ -2,7 +2,7 @@
 # so the state is asked first, and the request is sent once: the aws command repeats requests by itself unless it is told not to.
 #
 # Idempotent: no. AWS refuses to promote what is no replica any more.
-# Probe:      it is no replica and stands still. While AWS changes or restarts it nobody can tell.
+# Probe:      it is no replica and stands still. It never says no, because a request may be accepted long before it shows.
 # Ready:      AWS accepts the agent's credentials.
 # Undo:       none: the way back is a new replica.
 # Traps:      the old primary goes on taking writes: cut it off first. What it had not sent yet is lost. A database that never was a replica
@@ -59,7 +59,7 @@ spec:
         }
       }
       if [ "$0" = probe ]; then
-        case $(what) in promoted) exit 0 ;; replica) exit 1 ;; *) exit 2 ;; esac
+        case $(what) in promoted) exit 0 ;; *) exit 2 ;; esac
       fi
       asked='' left=60
       while :; do
@@ -68,9 +68,10 @@ spec:
         case $now$asked in
           promoted*) break ;;
           replica) send ;;
-          replicaunclear)
+          changing?*) left=60 ;;
+          replica?*)
             left=$((left - 1))
-            [ "$left" != 0 ] || { echo "no answer came to the request, and nothing has changed since" >&2; exit 1; } ;;
+            [ "$left" != 0 ] || { echo "AWS does not show a promotion under way, and $database is still a replica" >&2; exit 1; } ;;
         esac
         sleep "$poll"
       done

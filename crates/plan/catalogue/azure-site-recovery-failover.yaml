@@ -2,7 +2,7 @@
 # asked first: one whose failover is under way or done is waited for and not failed over again, on whichever agent.
 #
 # Idempotent: no.
-# Probe:      the item's active location is the wanted one. While a job of the item is under way nobody can tell, unless it is a test.
+# Probe:      the item's active location is the wanted one. It never says no, because a request may be accepted long before it shows.
 # Ready:      Azure accepts the agent's credentials.
 # Undo:       none: a failover is taken back by reprotection and a failback, with plans of their own.
 # Traps:      the failover is not committed: until `az … commit` another recovery point can still be chosen. An item that is not
@@ -83,7 +83,7 @@ spec:
       - |
         found=$(az rest --method get --url "$1?api-version=2025-01-01" --output tsv --query \
           "properties.join(' ', [activeLocation || '-', currentScenario.scenarioName || 'None', currentScenario.jobId || 'None'])") || exit 2
-        case $found in "$2 "*) ;; *" TestFailover "* | *None) exit 1 ;; *) exit 2 ;; esac
+        case $found in "$2 "*) ;; *) exit 2 ;; esac
       - azure-site-recovery-failover
       - ${params.item}
       - ${params.location}

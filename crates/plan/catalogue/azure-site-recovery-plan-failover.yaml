@@ -2,7 +2,7 @@
 # Azure takes no token, so the state is asked first, and the request is sent once.
 #
 # Idempotent: no.
-# Probe:      all machines of the plan are active at the wanted location. While the plan runs, or with some of them there, nobody can tell.
+# Probe:      all machines of the plan are active at the wanted location. It never says no, because a request may be accepted long before it shows.
 # Ready:      Azure accepts the agent's credentials.
 # Undo:       none: a failover is taken back by reprotection and a failback, with plans of their own.
 # Traps:      the failover is not committed. A recovery plan with a manual action waits for a person in Azure's portal. Exit 75: Azure refused,
@@ -59,7 +59,7 @@ spec:
       }
       if [ "$0" = probe ]; then
         found=$(job) && ended || exit 2
-        case $(where) in there) exit 0 ;; elsewhere) exit 1 ;; *) exit 2 ;; esac
+        case $(where) in there) exit 0 ;; *) exit 2 ;; esac
       fi
       asked='' before='' left=60
       while :; do

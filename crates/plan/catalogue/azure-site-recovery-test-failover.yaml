@@ -2,7 +2,7 @@
 # it is there. Replication goes on, and the real machine is not touched.
 #
 # Idempotent: no. One test of an item can be there at a time; one that is under way or done is waited for and not started again.
-# Probe:      the copy is there. While a job of the item is under way nobody can tell.
+# Probe:      the copy is there. It never says no, because a request may be accepted long before it shows.
 # Ready:      Azure accepts the agent's credentials.
 # Undo:       removes the copy. A plan for drills can do that with `baton run undo` once people have looked.
 # Traps:      in a network that reaches the real one the copy acts as the real machine does: choose one that is cut off. The copy costs money
@@ -69,7 +69,7 @@ spec:
       - |
         found=$(az rest --method get --url "$1?api-version=2025-01-01" --output tsv --query \
           "properties.join(' ', [testFailoverState || 'None', currentScenario.jobId || 'None'])") || exit 2
-        case $found in "WaitingForCompletion "*) ;; *Failed\ *) exit 2 ;; *None) exit 1 ;; *) exit 2 ;; esac
+        case $found in "WaitingForCompletion "*) ;; *) exit 2 ;; esac
       - azure-site-recovery-test-failover
       - ${params.item}
     timeout: 1m

@@ -2,7 +2,7 @@
 # state is asked first, and the request is sent once, with curl: gcloud repeats requests whose answer is lost.
 #
 # Idempotent: no: a second failover brings the instance back to where it was.
-# Probe:      the instance serves from the wanted zone. While a failover is under way nobody can tell.
+# Probe:      the instance serves from the wanted zone. It never says no, because a request may be accepted long before it shows.
 # Ready:      the agent may read the project's instances.
 # Undo:       none: another failover is the way back.
 # Traps:      existing connections break. Google fails over by itself as well: then the instance is in the wanted zone already. Exit 75: Google
@@ -33,7 +33,12 @@ spec:
         under_way=$(sql operations list --instance "$instance" --limit 10 --format 'csv[no-heading](operationType,status)') || return 1
         case $under_way in *FAILOVER,PENDING* | *FAILOVER,RUNNING*) echo moving ;; *) echo elsewhere ;; esac
       }
+      newest() {
+        sql operations list --instance "$instance" --limit 10 --format 'csv[no-heading](operationType,status,name,error.errors[0].message)' |
+          grep -Em1 '^(FAILOVER),' || :
+      }
       send() {
+        earlier=$(newest)
         other=$(sql instances describe "$instance" --format 'csv[no-heading](secondaryGceZone,settings.settingsVersion)') || exit 75
         [ "$${other%,*}" = "$to" ] || { echo "the other zone of $instance is $${other%,*}, not $to" >&2; exit 75; }
         token=$(gcloud auth print-access-token --quiet) || exit 75
@@ -45,7 +50,7 @@ spec:
         case $said in *' HTTP 2'??) ;; *' HTTP 4'??) echo "$said" >&2; exit 75 ;; *) echo "no clear answer: $said" >&2; asked=unclear ;; esac
       }
       if [ "$0" = probe ]; then
-        case $(where) in there) exit 0 ;; elsewhere) exit 1 ;; *) exit 2 ;; esac
+        case $(where) in there) exit 0 ;; *) exit 2 ;; esac
       fi
       asked='' left=60
       while :; do
@@ -54,9 +59,12 @@ spec:
         case $now$asked in
           there*) break ;;
           elsewhere) send ;;
-          elsewhereunclear)
+          elsewhere?*)
+            # Google ends an operation with DONE, also if it has failed.
+            operation=$(newest)
+            case $operation in "$earlier") ;; *,DONE,*,?*) echo "Google's operation has failed: $operation" >&2; exit 1 ;; esac
             left=$((left - 1))
-            [ "$left" != 0 ] || { echo "no answer came to the request, and nothing has changed since" >&2; exit 1; } ;;
+            [ "$left" != 0 ] || { echo "Google shows no operation under way, and nothing has changed" >&2; exit 1; } ;;
         esac
         sleep "$poll"
       done

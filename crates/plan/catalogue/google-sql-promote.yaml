@@ -2,7 +2,7 @@
 # first, and the request is sent once, with curl: gcloud repeats requests whose answer is lost.
 #
 # Idempotent: no. Google refuses to promote what is no replica any more.
-# Probe:      the instance is no replica. While its promotion is under way nobody can tell.
+# Probe:      the instance is no replica. It never says no, because a request may be accepted long before it shows.
 # Ready:      the agent may read the project's instances.
 # Undo:       none: after a switchover the way back is another one, after a promotion a new replica.
 # Traps:      `promote` and `failover` lose what had not arrived. After `promote` the old primary goes on taking writes: cut it off first.
@@ -35,7 +35,12 @@ spec:
         esac
         sql instances describe "$instance" --format 'value(instanceType)'
       }
+      newest() {
+        sql operations list --instance "$instance" --limit 10 --format 'csv[no-heading](operationType,status,name,error.errors[0].message)' |
+          grep -Em1 '^(PROMOTE_REPLICA|SWITCHOVER),' || :
+      }
       send() {
+        earlier=$(newest)
         case $kind in promote) request=promoteReplica ;; failover) request=promoteReplica?failover=true ;; *) request=switchover ;; esac
         token=$(gcloud auth print-access-token --quiet) || exit 75
         api=$(gcloud config get api_endpoint_overrides/sql --quiet 2>/dev/null) || api=''
@@ -46,7 +51,7 @@ spec:
         case $said in *' HTTP 2'??) ;; *' HTTP 4'??) echo "$said" >&2; exit 75 ;; *) echo "no clear answer: $said" >&2; asked=unclear ;; esac
       }
       if [ "$0" = probe ]; then
-        case $(what) in CLOUD_SQL_INSTANCE) exit 0 ;; READ_REPLICA_INSTANCE) exit 1 ;; *) exit 2 ;; esac
+        case $(what) in CLOUD_SQL_INSTANCE) exit 0 ;; *) exit 2 ;; esac
       fi
       asked='' left=60
       while :; do
@@ -55,9 +60,12 @@ spec:
         case $now$asked in
           CLOUD_SQL_INSTANCE*) break ;;
           READ_REPLICA_INSTANCE) send ;;
-          READ_REPLICA_INSTANCEunclear)
+          READ_REPLICA_INSTANCE?*)
+            # Google ends an operation with DONE, also if it has failed.
+            operation=$(newest)
+            case $operation in "$earlier") ;; *,DONE,*,?*) echo "Google's operation has failed: $operation" >&2; exit 1 ;; esac
             left=$((left - 1))
-            [ "$left" != 0 ] || { echo "no answer came to the request, and nothing has changed since" >&2; exit 1; } ;;
+            [ "$left" != 0 ] || { echo "Google shows no operation under way, and nothing has changed" >&2; exit 1; } ;;
         esac
         sleep "$poll"
       done

@@ -13,7 +13,7 @@
 #
 # Idempotent: yes. Strict: a late attempt must not demote a cluster that leads again.
 # Probe:      none is needed.
-# Ready:      Patroni answers.
+# Ready:      Patroni answers, and is not in maintenance mode.
 # Undo:       the cluster leads again, unless the other one does.
 # Traps:      Patroni's `/standby-leader` says yes as soon as the configuration does; the step waits until PostgreSQL is in recovery and has
 #             read its own log to the end. Patroni stops the primary without sending the rest of its log, so the other cluster fetches
@@ -45,10 +45,13 @@ spec:
         login() { [ -z "$${AUTHORIZATION-}" ] || printf 'header = "Authorization: %s"\n' "$AUTHORIZATION"; }
         ask() { curl -fs -m 5 "$1/patroni" | tr -d ' '; }
         host=$${leader#*://}
+        paused() { echo "$1 is in maintenance mode: nothing was demoted; run patronictl resume" >&2; exit 75; }
         case $(ask "$leader") in
+          *'"pause":true'*) paused "$leader" ;;
           *'"state":"running"'*) ;;
           *) echo "$leader does not answer, or its PostgreSQL does not run: nothing was demoted" >&2; exit 75 ;;
         esac
+        case $(ask "$url") in *'"pause":true'*) paused "$url" ;; esac
         login | curl -fsS -m 10 -K - -X PATCH "$url/config" \
           -d "{\"standby_cluster\": {\"host\": \"$${host%:*}\", \"port\": $port}}" >&2
         before='' position=''
@@ -69,7 +72,14 @@ spec:
   noEffect: [75]
   retry: {attempts: 3, backoff: 1s, maxBackoff: 5s}
   ready:
-    command: [curl, -fsS, -m, 10, -o, /dev/null, "${params.url}/patroni"]
+    command:
+      - sh
+      - -euc
+      - |
+        said=$(curl -fsS -m 10 "$1/patroni")
+        case $(printf %s "$said" | tr -d ' ') in *'"pause":true'*) echo "$1 is in maintenance mode"; exit 1 ;; esac
+      - ready
+      - ${params.url}
   timeout: 2m
   estimate: 5s
   undo:

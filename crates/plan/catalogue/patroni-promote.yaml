@@ -1,8 +1,8 @@
 # Promotes a Patroni standby cluster. Let it need `patroni-demote` of the old primary's cluster or, if that is lost, a step that isolates it.
 #
-# Idempotent: yes: a cluster that leads stays as it is. Strict: a late attempt must not promote a cluster that was demoted since.
-# Probe:      none is needed.
-# Ready:      Patroni answers.
+# Idempotent: no. Patroni keeps the change and may act on it later, so an attempt that has not succeeded can still promote.
+# Probe:      PostgreSQL takes writes within 20 seconds. It says no only while the configuration is still that of a standby cluster.
+# Ready:      Patroni answers, and is not in maintenance mode.
 # Undo:       none: `patroni-demote` takes the cluster back, once another one can lead.
 # Traps:      Patroni's `/primary` says yes before PostgreSQL takes writes; the step waits until it does. Commits of the new primary would
 #             wait for ever for a standby that is lost, so with `position: lost` the step takes `synchronous_standby_names` back: set it
@@ -19,31 +19,47 @@ spec:
     url: {type: string, pattern: "https?://[^/]+", description: "Patroni's REST API."}
     position: {type: string, pattern: "[0-9]+|lost", description: "What must have been replayed before, as `patroni-demote` says it; `lost` if the old primary is lost."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
-  idempotent: true
-  strict: true
+  idempotent: false
   command:
     run:
       - sh
       - -euc
-      - |
+      - &script |
         url=$1 position=$2
         login() { [ -z "$${AUTHORIZATION-}" ] || printf 'header = "Authorization: %s"\n' "$AUTHORIZATION"; }
-        # What PostgreSQL says: `primary`, or how far it has replayed.
+        # `primary`, `paused` in maintenance mode, or how far it has replayed.
         state() {
           curl -fs -m 5 "$url/patroni" | tr -d ' ' |
-            sed -n 's/.*"role":"\(master\|primary\)".*"location":.*/primary/p; s/.*"replayed_location":\([0-9]*\).*/\1/p'
+            sed -n '/"role":"\(master\|primary\)"/!s/.*"pause":true.*/paused/p; s/.*"role":"\(master\|primary\)".*"location":.*/primary/p; s/.*"replayed_location":\([0-9]*\).*/\1/p'
         }
+        if [ "$0" = probe ]; then
+          case $(curl -fs -m 5 "$url/config" | tr -d ' ') in *'"standby_cluster":{'*) exit 1 ;; esac
+          for _ in $(seq 100); do [ "$(state)" != primary ] || exit 0; sleep 0.2; done
+          exit 2
+        fi
         change='"standby_cluster": null'
         case $position in lost) position=0 change="$change, \"postgresql\": {\"parameters\": {\"synchronous_standby_names\": \"\"}}" ;; esac
-        until now=$(state) && [ -n "$now" ] && { [ "$now" = primary ] || [ "$now" -ge "$position" ]; }; do sleep 0.1; done
+        until now=$(state) && [ -n "$now" ] && { [ "$now" = primary ] || [ "$now" = paused ] || [ "$now" -ge "$position" ]; }; do sleep 0.1; done
+        [ "$now" != paused ] || { echo "$url is in maintenance mode: nothing was changed; run patronictl resume" >&2; exit 75; }
         login | curl -fsS -m 10 -K - -X PATCH "$url/config" -d "{$change}" >&2
         until [ "$(state)" = primary ]; do sleep 0.1; done
       - patroni-promote
       - ${params.url}
       - ${params.position}
     secrets: {AUTHORIZATION: "${params.authorization}"}
+  noEffect: [75]
+  probe:
+    command: [sh, -uc, *script, probe, "${params.url}", ""]
+    timeout: 1m
   retry: {attempts: 3, backoff: 500ms, maxBackoff: 5s}
   ready:
-    command: [curl, -fsS, -m, 10, -o, /dev/null, "${params.url}/patroni"]
+    command:
+      - sh
+      - -euc
+      - |
+        said=$(curl -fsS -m 10 "$1/patroni")
+        case $(printf %s "$said" | tr -d ' ') in *'"pause":true'*) echo "$1 is in maintenance mode"; exit 1 ;; esac
+      - ready
+      - ${params.url}
   timeout: 2m
   estimate: 2s

@@ -1,13 +1,13 @@
 # Promotes a PostgreSQL standby. Let it need a step that fences the old primary, and a gate on `postgres-lag`.
 #
 # Idempotent: no. It makes a new timeline, and there must be one.
-# Probe:      the server is not in recovery. A promotion goes on when the one who asked for it dies, so the probe is asked
-#             before every further attempt, and says "it happened" as soon as it did.
+# Probe:      the server is not in recovery. It says no only if the server has no request to promote, which takes a superuser
+#             to see. Otherwise the step is in doubt: a promotion goes on when the one who asked for it dies.
 # Ready:      the server is a standby, and the role may promote it.
 # Undo:       none: a promoted server does not become a standby again by any command. Rebuild it (`postgres-rewind`,
 #             `pgbackrest-restore`).
-# Traps:      a promotion that takes longer than `wait` answers `f` and completes all the same, so `f` is asked after and never
-#             taken for a "no"; do not choose another standby at once. Promoting what is promoted is an error of the server's
+# Traps:      a promotion that takes longer than `wait` answers `f` and completes all the same, for example once a
+#             hanging `restore_command` ends. Do not promote another standby then. Promoting what is promoted is an error of the server's
 #             (55000), here "done before".
 # Tested:     against PostgreSQL 15; its SQL against 18 as well.
 apiVersion: baton/v1
@@ -47,7 +47,15 @@ spec:
       user: ${params.user}
       password: {secret: "${params.password}"}
       tls: {ca: "${params.tls}"}
-      sql: SELECT NOT pg_is_in_recovery()
+      # A request is first a session, then a file, and then a state in which resuming the replay is an error. An error is "cannot tell".
+      sql: |
+        DO $$BEGIN
+          IF NOT pg_is_in_recovery() THEN RETURN; END IF;
+          IF EXISTS (SELECT FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid() AND query LIKE 'SELECT pg_promote(%')
+            OR (pg_stat_file('promote', true)).size IS NOT NULL THEN RAISE 'the server has been asked to promote, and has not finished'; END IF;
+          IF NOT pg_is_wal_replay_paused() THEN PERFORM pg_wal_replay_resume(); END IF;
+        END$$;
+        SELECT NOT pg_is_in_recovery()
       timeout: 10s
   retry: {attempts: 5, backoff: 2s, maxBackoff: 10s}
   ready:

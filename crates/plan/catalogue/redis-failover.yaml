@@ -3,12 +3,12 @@
 # old master read-only before it lets its clients go on. They are disconnected, and ask Sentinel where the master is.
 #
 # Idempotent: no: a second failover would move the master back.
-# Probe:      the replica is the master. While a failover is under way, or a Sentinel does not answer, nobody can tell.
+# Probe:      the replica is the master. It says no only if no Sentinel has a failover under way, or has changed the master in the last hour.
 # Ready:      a Sentinel knows the master, and the replica follows it or is the master.
 # Undo:       none: the same step with the other address moves the master back.
-# Traps:      Sentinel chooses the replica: with several, give this one the best `replica-priority`. If the old master does not answer,
+# Traps:      Sentinel chooses the replica: with several, this one must have the best `replica-priority`. If the old master does not answer,
 #             nothing is done: Sentinel replaces it by itself. Writes are held for a minute at most. The agent's host needs `redis-cli`.
-# Tested:     against Redis 7.0 with one replica and three Sentinels.
+# Tested:     against Redis 7.0 with one and with three replicas, and three Sentinels.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -43,6 +43,10 @@ spec:
         old=$(master) || exit 75
         [ "$old" != "$to" ] || { echo held=0 >>"$BATON_OUTPUT"; exit; }
         server "$to" info replication | grep -qx master_link_status:up || { echo "$to does not follow $old" >&2; exit 75; }
+        best=$(sentinel replicas "$name" | paste - - | awk '$1 == "name" { name = $2 } $1 == "flags" { is_up = $2 == "slave" }
+          $1 == "slave-priority" && is_up && $2 > 0 { if (!names || $2 < best) { best = $2; names = name } else if ($2 == best) names = names " or " name }
+          END { print names }')
+        [ "$best" = "$to" ] || { echo "Sentinel would choose $${best:-no replica}: give $to the best replica-priority" >&2; exit 75; }
         begun=$(date +%s%3N)
         [ "$(server "$old" client pause 60000 write)" = OK ] || { echo "$old does not hold its writes" >&2; exit 75; }
         release() { server "$old" client unpause >&2; }
@@ -54,10 +58,11 @@ spec:
           *INPROG* | *NOGOODSLAVE*) release; echo "Sentinel refuses: $said" >&2; exit 75 ;;
           *) echo "Sentinel says: $said" >&2; exit 1 ;;
         esac
-        until [ "$(master)" = "$to" ] && [ "$(server "$to" role | head -n1)" = master ]; do sleep 0.05; done
-        server "$old" replicaof "$${to%:*}" "$${to##*:}" >&2
+        until new=$(master) && [ -n "$new" ] && [ "$new" != "$old" ] && [ "$(server "$new" role | head -n1)" = master ]; do sleep 0.05; done
+        server "$old" replicaof "$${new%:*}" "$${new##*:}" >&2
         release
         server "$old" client kill type normal >&2
+        [ "$new" = "$to" ] || { echo "Sentinel has made $new the master, and not $to" >&2; exit 1; }
         echo "held=$(($(date +%s%3N) - begun))" >>"$BATON_OUTPUT"
       - redis-failover
       - ${params.sentinels}
@@ -75,7 +80,8 @@ spec:
           case " $said " in
             *failover_in_progress*) exit 2 ;;
             *" ip $${3%:*} port $${3##*:} "*) exit ;;
-            *" ip "*) ;;
+            *" config-epoch 0 "*) ;;
+            *" role-reported-time "*) age=$${said#* role-reported-time }; [ "$${age%% *}" -gt 3600000 ] || exit 2 ;;
             *) exit 2 ;;
           esac
         done

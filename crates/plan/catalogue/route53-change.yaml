@@ -13,6 +13,7 @@
 # Undo:       the same in the other direction.
 # Traps:      resolvers keep what they have for the old TTL: lower it well before. Weights also work for aliases; the value of an alias cannot be
 #             changed here. The role needs `route53:ListResourceRecordSets`, `route53:ChangeResourceRecordSets` and `route53:GetChange`.
+#             Changes need AWS's region us-east-1. If that is down, they fail, or wait for up to an hour with accelerated recovery.
 # Tested:     with aws 1.45 against moto 5.2: no account is there.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -47,7 +48,6 @@ spec:
             for one in $(printf %s "$1" | tr , ' '); do
               weight=",$2,"
               weight=$${weight#*",$${one%=*}="}
-              [ -n "$${weight%%,*}" ] || { echo "there is no new weight for $${one%=*}" >&2; exit 75; }
               add "SetIdentifier=='$${one%=*}' && Weight==\`$${one#*=}\`" "Weight: \`$${weight%%,*}\`"
             done ;;
           *) add "!SetIdentifier && sort(ResourceRecords[].Value || \`[]\`)==\`[$(quoted "$1" '"&"')]\`" \
@@ -58,8 +58,11 @@ spec:
         [ "$(printf '%s\n' "$found" | grep -c '"DELETE"')" = "$wanted" ]
       }
       if [ "$0" = probe ]; then
-        if changes "$to" "$to"; then exit 0; else exit 1; fi
+        # A request that is still on its way cannot act twice, because it expects `from`.
+        if changes "$to" "$to"; then exit 0; elif changes "$from" "$from"; then exit 1; else exit 2; fi
       fi
+      sets() { printf '%s\n' "$1" | tr , '\n' | sed -n 's/=.*//p' | LC_ALL=C sort | paste -sd, -; }
+      [ "$(sets "$from")" = "$(sets "$to")" ] || { echo "from and to must name the same sets: nothing was changed" >&2; exit 75; }
       changes "$from" "$to" || { echo "$name has not what is expected, $from: nothing was changed" >&2; exit 1; }
       change=$(aws route53 change-resource-record-sets --hosted-zone-id "$zone" --change-batch "{\"Changes\": $found}" \
         --query ChangeInfo.Id --output text)
@@ -73,7 +76,7 @@ spec:
     - ${params.poll}
   noEffect: [75]
   probe:
-    command: [sh, -euc, *script, probe, "${params.zone}", "${params.name}", "${params.type}", "", "${params.to}", ""]
+    command: [sh, -euc, *script, probe, "${params.zone}", "${params.name}", "${params.type}", "${params.from}", "${params.to}", ""]
     timeout: 1m
   retry: {attempts: 5, backoff: 2s, maxBackoff: 20s}
   ready:
@@ -85,7 +88,7 @@ spec:
     command: [sh, -euc, *script, change, "${params.zone}", "${params.name}", "${params.type}", "${params.to}", "${params.from}", "${params.poll}"]
     noEffect: [75]
     probe:
-      command: [sh, -euc, *script, probe, "${params.zone}", "${params.name}", "${params.type}", "", "${params.from}", ""]
+      command: [sh, -euc, *script, probe, "${params.zone}", "${params.name}", "${params.type}", "${params.to}", "${params.from}", ""]
       timeout: 1m
     retry: {attempts: 5, backoff: 2s, maxBackoff: 20s}
     timeout: 10m

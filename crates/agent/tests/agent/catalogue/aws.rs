@@ -4,7 +4,7 @@ use std::fs;
 
 use baton_api::Outcome;
 
-use super::{DONE_ONCE, REPLACED_AND_PUT_BACK};
+use super::{REQUESTED_ONCE, REPLACED_AND_PUT_BACK};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
 use crate::targets::aws;
@@ -24,9 +24,9 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
     aws.run(&bench, &format!("--region eu-central-1 rds create-db-cluster --db-cluster-identifier copy {new} --replication-source-identifier {source}"));
     let place =
         [("region", "eu-west-1"), ("kind", "cluster"), ("database", "orders"), ("to", "two"), ("poll", "0")];
-    bench.step("aws-rds-failover", &place).with_stub("aws", &aws.command).assert_outcomes(&DONE_ONCE).await;
+    bench.step("aws-rds-failover", &place).with_stub("aws", &aws.command).assert_outcomes(&REQUESTED_ONCE).await;
     let place = [("region", "eu-central-1"), ("kind", "cluster"), ("database", "copy"), ("poll", "0")];
-    bench.step("aws-rds-promote", &place).with_stub("aws", &aws.command).assert_outcomes(&DONE_ONCE).await;
+    bench.step("aws-rds-promote", &place).with_stub("aws", &aws.command).assert_outcomes(&REQUESTED_ONCE).await;
     let asked = bench.lines("asked");
     for request in ["failover-db-cluster", "promote-read-replica-db-cluster"] {
         assert_eq!(asked.iter().filter(|line| line.contains(request)).count(), 1, "{asked:?}");
@@ -62,12 +62,7 @@ async fn a_database_whose_answer_is_lost_is_moved_once() {
             [("region", "eu-west-1"), ("kind", kind), ("database", "orders"), ("poll", "0"), ("to", to)];
         let with = if to.is_empty() { &with[..4] } else { &with };
         let moved = bench.step(name, with).with_stub("aws", LOSES_ANSWER);
-        let mut parts = DONE_ONCE;
-        if before == "eu-west-1a" {
-            // It may be the zone before a failover.
-            parts[0].1 = Outcome::Unknown;
-        }
-        moved.assert_outcomes(&parts).await;
+        moved.assert_outcomes(&REQUESTED_ONCE).await;
         assert_eq!(bench.lines("requests"), ["1"], "{kind}: one request, which `aws` does not repeat");
         bench.write("state", &format!("{before} available"));
         bench.write("refusal", "An error occurred (InvalidDBInstanceState) when calling");
@@ -82,6 +77,19 @@ async fn a_database_whose_answer_is_lost_is_moved_once() {
         let under_way = moved.probe().await;
         assert_eq!(under_way.outcome(), Outcome::Unknown, "{kind}: {under_way:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failover_that_aws_cancels_fails_at_once() {
+    let bench = Bench::start().await;
+    let answers = r#"case "$*" in
+  *" describe-"*) if rm "$D/cancelling" 2>/dev/null; then echo "arn:east cancelling"; else echo "arn:east available"; fi ;;
+  *) echo sent >> "$D/requests"; touch "$D/cancelling" ;;
+esac"#;
+    let with = [("region", "eu-west-1"), ("kind", "global-failover"), ("database", "shop"), ("to", "arn:west"), ("poll", "0")];
+    let failed = bench.step("aws-rds-failover", &with).with_stub("aws", answers).run().await;
+    failed.assert_outcome(Outcome::Failed).assert_stderr_has("AWS has ended the failover");
+    assert_eq!(bench.lines("requests"), ["sent"]);
 }
 
 /// AWS shows the previous zone for a while.

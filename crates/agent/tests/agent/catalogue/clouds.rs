@@ -2,7 +2,7 @@
 
 use baton_api::Outcome;
 
-use super::{DONE_ONCE, Part, Step};
+use super::{REQUESTED_ONCE, Part, Step};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, find_supervisors, kill};
 
@@ -122,7 +122,7 @@ async fn a_failover_of_azure_is_asked_for_once() {
     let item = "/subscriptions/1/replicationProtectedItems/shop";
     let with = [("item", item), ("poll", "0")];
     let failover = bench.step("azure-site-recovery-failover", &with).with_stub("az", AZ);
-    failover.probe().await.assert_outcome(Outcome::Failed);
+    failover.probe().await.assert_outcome(Outcome::Unknown);
     interrupt_while_polling(&mut bench, &failover).await;
     let under_way = failover.probe().await;
     assert_eq!(under_way.outcome(), Outcome::Unknown, "a failover under way is no \"no\": {under_way:?}");
@@ -170,10 +170,10 @@ case "$*" in
 esac"#;
     let with = [("item", "/subscriptions/1/shop"), ("network", "/subscriptions/1/test"), ("poll", "0")];
     let test = bench.step("azure-site-recovery-test-failover", &with).with_stub("az", answers);
-    test.assert_outcomes(&DONE_ONCE).await;
+    test.assert_outcomes(&REQUESTED_ONCE).await;
     test.undo().await.assert_success();
     test.undo().await.assert_success();
-    test.probe().await.assert_outcome(Outcome::Failed);
+    test.probe().await.assert_outcome(Outcome::Unknown);
     test.run().await.assert_success();
     assert_eq!(bench.lines("copies"), ["new", "new"]);
 }
@@ -204,7 +204,7 @@ esac"#;
         bench.write("failovers", "");
         // If only some of them have moved, a person has to decide.
         let course =
-            [(Part::Probe, Outcome::Failed), (Part::Do, done), (Part::Probe, probed), (Part::Do, done)];
+            [(Part::Probe, Outcome::Unknown), (Part::Do, done), (Part::Probe, probed), (Part::Do, done)];
         failover.assert_outcomes(&course).await;
         let asked = bench.lines("failovers");
         assert_eq!(asked.len(), 1, "{asked:?}");
@@ -227,6 +227,7 @@ esac"#;
     let curl = r#"grep -q 'Bearer hush' || exit 2
 echo "$*" >> "$D/requests"
 [ ! -e "$D/refuses" ] || { printf '{} HTTP 409'; exit; }
+[ ! -e "$D/fails" ] || mv "$D/fails" "$D/operations"
 cp "$D/after" "$D/state"; printf ' HTTP 000'; exit 52"#;
     let replica = ("READ_REPLICA_INSTANCE", "CLOUD_SQL_INSTANCE");
     let table = [
@@ -248,13 +249,16 @@ cp "$D/after" "$D/state"; printf ' HTTP 000'; exit 52"#;
         bench.write("operations", "BACKUP_VOLUME,RUNNING\n");
         let with = [("project", "shop"), ("instance", "orders"), own, ("poll", "0")];
         let moved = bench.step(name, &with).with_stub("gcloud", gcloud).with_stub("curl", curl);
-        moved.assert_outcomes(&DONE_ONCE).await;
+        moved.assert_outcomes(&REQUESTED_ONCE).await;
         let asked = bench.lines("requests");
         assert!(asked.len() == 1 && asked[0].ends_with(&format!("instances/orders{request}")), "{asked:?}");
         bench.write("state", before);
         bench.write("refuses", "");
         assert_eq!(moved.run().await.exit_code, Some(75), "{request}");
         bench.remove("refuses");
+        bench.write("after", before);
+        bench.write("fails", &format!("{operation},DONE,7,the zone is full\n"));
+        moved.run().await.assert_outcome(Outcome::Failed).assert_stderr_has("the zone is full");
         bench.write("operations", &format!("{operation},RUNNING\n"));
         let under_way = moved.probe().await;
         assert_eq!(under_way.outcome(), Outcome::Unknown, "{request}: {under_way:?}");

@@ -55,6 +55,9 @@ const DONE_ONCE: [(Part, Outcome); 4] = [
     (Part::Probe, Outcome::Succeeded),
 ];
 
+/// The same for a target that shows a request only later, so that its probe never says no.
+const REQUESTED_ONCE: [(Part, Outcome); 4] = [(Part::Probe, Outcome::Unknown), DONE_ONCE[1], DONE_ONCE[2], DONE_ONCE[3]];
+
 /// The expected outcomes of a step that replaces records only if they have the expected values.
 const REPLACED_AND_PUT_BACK: [(Part, Outcome); 6] = [
     (Part::Probe, Outcome::Failed),

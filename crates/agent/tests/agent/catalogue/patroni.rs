@@ -18,7 +18,8 @@ async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
     let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
     let own = MockServer::start(&[
-        &json_answer("{}"),
+        &json_answer(r#"{"state": "running", "role": "master"}"#),
+&json_answer("{}"),
         // The configuration is in force, and PostgreSQL still the old one.
         &json_answer(r#"{"state": "running", "role": "master", "xlog": {"location": 9}}"#),
         &json_answer(
@@ -43,7 +44,7 @@ async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
             report.assert_output("position", "9");
         }
     }
-    let change = &own.requests()[0];
+    let change = &own.requests()[1];
     assert!(change.starts_with("PATCH /config HTTP/1.1\r\n"), "{change}");
     assert!(change.contains("Authorization: Basic x\r\n"), "{change}");
     assert!(change.ends_with(r#"{"standby_cluster": {"host": "127.0.0.1", "port": 5432}}"#), "{change}");
@@ -90,18 +91,38 @@ async fn a_cluster_is_promoted_once_it_has_everything() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_in_maintenance_mode_is_not_changed() {
+    let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
+    let bench = Bench::start().await;
+    let paused = json_answer(r#"{"state": "running", "role": "standby_leader", "xlog": {"replayed_location": 9}, "pause": true}"#);
+    let own = MockServer::start(&[&paused]);
+    let url = own.address.as_str();
+    bench.step("patroni-promote", &[("url", url), ("position", "lost")]).with_path().run().await.assert_failure(75);
+    bench.step("patroni-demote", &[("url", url), ("leader", url)]).with_path().run().await.assert_failure(75);
+    assert!(own.requests().iter().all(|request| request.starts_with("GET")), "{:?}", own.requests());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_the_data_of_a_standby_are_thrown_away() {
     let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
-    let data = bench.path("database");
+    let [data, saved, log] = ["database", "database.20261226", "log"].map(|name| bench.path(name));
+    for folder in [&data, &saved, &log] {
+        fs::create_dir(folder).unwrap();
+    }
+    std::os::unix::fs::symlink(&log, data.join("pg_wal")).unwrap();
+    let segment = log.join("000000010000000000000001");
+    fs::write(&segment, "").unwrap();
     let standby = r#"{"standby_cluster": {"host": "pg.west.shop", "create_replica_methods": ["copy"]}}"#;
     for (config, outcome) in [("{}", Outcome::Failed), (standby, Outcome::Succeeded)] {
-        fs::create_dir_all(&data).unwrap();
+        
         // After a restart of the host, another process has this pid.
         fs::write(data.join("postmaster.pid"), format!("{}\n", std::process::id())).unwrap();
         let own = MockServer::start(&[&json_answer(config)]);
         let with = [("url", own.address.as_str()), ("data", data.to_str().unwrap())];
         bench.step("patroni-rebuild", &with).with_path().run().await.assert_outcome(outcome);
         assert_eq!(data.exists(), outcome == Outcome::Failed);
+        assert_eq!(segment.exists(), outcome == Outcome::Failed);
+        assert!(saved.exists());
     }
 }
