@@ -25,6 +25,7 @@ metadata:
 spec:
   # Steps can start while one agent is replaced or down.
   replicas: 2
+  podManagementPolicy: Parallel
   serviceName: agent
   selector:
     matchLabels: {app: baton, role: agent}

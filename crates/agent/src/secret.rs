@@ -5,6 +5,7 @@
 //! contains a secret.
 
 mod sources;
+mod spelling;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,14 +15,16 @@ use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use serde_json::Value;
 
 pub(crate) use sources::KnownSources;
+use spelling::MASK;
 
 use crate::attempt::Call;
 
-/// Replaces a secret in text.
-const MASK: &str = "***";
 /// Bytes. Single lines of a longer secret, such as a key, are masked as well, but only from this length on: a shorter
 /// line reveals nothing.
 const MIN_MASKED_LINE: usize = 8;
+
+/// Bytes. No step writes a secret of this length by chance.
+const MIN_UNIQUE: usize = 16;
 
 /// The secrets of one call.
 #[derive(Debug, Default)]
@@ -31,6 +34,8 @@ pub(crate) struct Secrets {
     variables: Vec<(String, String)>,
     /// Texts to mask, longest first.
     masked: Vec<String>,
+    /// Those of them that are also masked in results. A word or a line that another step calls secret must not change these.
+    certain: Vec<String>,
 }
 
 impl Secrets {
@@ -49,7 +54,7 @@ impl Secrets {
         let variables: Vec<_> = variables.collect::<Result<_, String>>()?;
         let masked = sort_longest_first(variables.iter().flat_map(|(_, value)| encodings(value)));
         let places = places.into_iter().map(|(_, place)| place).collect();
-        Ok(Secrets { places, variables, masked })
+        Ok(Secrets { places, variables, certain: masked.clone(), masked })
     }
 
     /// Where the values were read.
@@ -62,7 +67,11 @@ impl Secrets {
         let others = known.places().filter(|place| !self.places().any(|own| own == *place));
         let others =
             others.filter_map(|place| read(place).ok()).filter(|value| value.len() >= MIN_MASKED_LINE);
-        let others: Vec<_> = others.flat_map(|value| encodings(&value)).collect();
+        let others: Vec<_> = others.collect();
+        let unique =
+            others.iter().filter(|value| value.len() >= MIN_UNIQUE).flat_map(|value| whole_encodings(value));
+        self.certain = sort_longest_first(self.certain.drain(..).chain(unique));
+        let others = others.iter().flat_map(|value| encodings(value));
         self.masked = sort_longest_first(self.masked.drain(..).chain(others));
     }
 
@@ -73,7 +82,17 @@ impl Secrets {
 
     /// Replaces all secrets in the text.
     pub(crate) fn mask(&self, text: &str) -> String {
-        self.masked.iter().fold(text.to_owned(), |text, secret| text.replace(secret, MASK))
+        String::from_utf8_lossy(&self.mask_bytes(text.as_bytes())).into_owned()
+    }
+
+    /// [`Self::mask`] for text that may end within a character.
+    pub(crate) fn mask_bytes(&self, text: &[u8]) -> Vec<u8> {
+        spelling::mask(text, &self.masked)
+    }
+
+    /// The secrets that are masked in text on which the run depends: outputs, and the text that `success` reads.
+    pub(crate) fn for_results(&self) -> Secrets {
+        Secrets { masked: self.certain.clone(), ..Secrets::default() }
     }
 
     /// [`Self::mask`] for the end of a longer text, which may begin in the middle of a secret.
@@ -170,24 +189,13 @@ fn read(place: &str) -> Result<String, String> {
 
 /// All texts that would reveal a secret: the value in its usual encodings, and its longer lines.
 fn encodings(value: &str) -> Vec<String> {
-    let quoted = Value::from(value).to_string();
-    let mut texts = vec![value.to_owned(), quoted[1..quoted.len() - 1].to_owned()];
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_MASKED_LINE);
-    texts.extend(lines.map(str::to_owned));
-    if value.len() >= MIN_MASKED_LINE {
-        texts.push(percent_encoded(value));
-        texts.extend((0..3).flat_map(|before| base64_fragments(value, before)));
-    }
-    texts
+    whole_encodings(value).into_iter().chain(lines.map(str::to_owned)).collect()
 }
 
-fn percent_encoded(value: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    let encoded = value.bytes().map(|byte| match plain(byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    });
-    encoded.collect()
+fn whole_encodings(value: &str) -> Vec<String> {
+    let befores = if value.len() >= MIN_MASKED_LINE { 0..3 } else { 0..0 };
+    befores.flat_map(|before| base64_fragments(value, before)).chain([value.to_owned()]).collect()
 }
 
 /// The base64 characters that the value produces inside a longer text, if `before` bytes (modulo three) precede it.
@@ -245,6 +253,24 @@ mod tests {
     }
 
     #[test]
+    fn a_secret_is_masked_as_usual_tools_spell_it() {
+        let (_folder, secrets) = of_file("Pass/wörd+(1)'x %");
+        let spellings = [
+            "Pass/w%C3%B6rd%2B%281%29%27x%20%25",
+            "Pass%2fw%c3%b6rd%2b(1)'x+%25",
+            r"Pass\/w\u00f6rd+(1)'x %",
+            r"Pass/wörd+(1)'\''x %",
+            "Pass/wörd+(1)&#39;x %",
+            "Pass/wö\r\nrd+(1)'x %",
+            "Pass/wö\n1 250 rd+(1)'x %",
+        ];
+        for spelling in spellings {
+            assert_eq!(secrets.mask(&format!("<{spelling}>")), "<***>", "{spelling}");
+        }
+        assert_eq!(secrets.mask("Pass/wörd+(2)'x %"), "Pass/wörd+(2)'x %");
+    }
+
+    #[test]
     fn secrets_of_other_steps_are_masked_unless_they_are_short() {
         let home = tempfile::tempdir().unwrap();
         let place = |name: &str, value: &str| {
@@ -257,6 +283,7 @@ mod tests {
         let mut secrets = Secrets::default();
         secrets.mask_also(&KnownSources::read(home.path()));
         assert_eq!(secrets.mask("a correct horse in a shop"), "a *** in a shop");
+        assert_eq!(secrets.for_results().mask("a correct horse"), "a correct horse");
     }
 
     #[test]

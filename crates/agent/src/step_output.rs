@@ -63,11 +63,28 @@ impl Collector {
         let partial = &mut self.partial[stream as usize];
         partial.extend_from_slice(bytes);
         let mut rest = partial.as_slice();
-        while let Some(end) = rest.iter().position(|byte| *byte == b'\n').or(forced_line_end(rest)) {
+        while let Some(end) = rest.iter().position(|byte| *byte == b'\n').or(forced_line_end(rest.len())) {
             append_line(&mut self.lines, stream, at_ms, &rest[..=end]);
             rest = &rest[end + 1..];
         }
         partial.drain(..partial.len() - rest.len());
+    }
+
+    /// Whether these bytes can make a line so long that it is cut.
+    pub(crate) fn may_cut(&self, stream: Stream, bytes: &[u8]) -> bool {
+        forced_line_end(self.partial[stream as usize].len() + bytes.len()).is_some()
+    }
+
+    /// [`Self::take`] that masks first, so that no cut splits a secret.
+    pub(crate) fn take_masked(
+        &mut self,
+        stream: Stream,
+        at_ms: u64,
+        bytes: &[u8],
+        mask: impl Fn(&[u8]) -> Vec<u8>,
+    ) {
+        let partial = std::mem::take(&mut self.partial[stream as usize]);
+        self.take(stream, at_ms, &mask(&[&partial, bytes].concat()));
     }
 
     /// Whether no complete line is buffered.
@@ -123,8 +140,9 @@ impl Collector {
     }
 }
 
-fn forced_line_end(line: &[u8]) -> Option<usize> {
-    (line.len() > MAX_LINE_BYTES).then_some(MAX_LINE_BYTES - 1)
+/// The rest of a line waits, because it may end with the beginning of a secret.
+fn forced_line_end(length: usize) -> Option<usize> {
+    (length > 2 * MAX_LINE_BYTES).then_some(MAX_LINE_BYTES - 1)
 }
 
 fn append_line(lines: &mut String, stream: Stream, at_ms: u64, line: &[u8]) {
@@ -229,6 +247,19 @@ mod tests {
         collector.write(home.path(), 7, str::to_owned).unwrap();
         let text = "1 5 one\n2 6 ***\n1 9 two\n1 11 end\n";
         assert_eq!((all(home.path(), 1000), all(home.path(), 10)), (text.into(), text.into()));
+    }
+
+    #[test]
+    fn the_cut_of_a_long_line_splits_no_secret() {
+        for before in [MAX_LINE_BYTES - 2, 2 * MAX_LINE_BYTES - 1] {
+            let mut collector = Collector::default();
+            let mask = |text: &[u8]| String::from_utf8_lossy(text).replace("hush", "***").into_bytes();
+            for piece in ["x".repeat(before) + "hu", "sh".to_owned() + &"y".repeat(3 * MAX_LINE_BYTES)] {
+                collector.take_masked(Stream::Stdout, 1, piece.as_bytes(), mask);
+            }
+            collector.finish(2);
+            assert!(!collector.lines.contains('h') && collector.lines.lines().count() > 2, "{before}");
+        }
     }
 
     #[test]

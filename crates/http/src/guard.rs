@@ -91,7 +91,8 @@ pub(crate) fn redirected_key(head: &Parts) -> Option<&str> {
 /// The request ID that the sender has chosen.
 pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Problem> {
     let Some(key) = headers.get("idempotency-key") else { return Ok(None) };
-    match key.to_str() {
+    // The header's standard writes the key in quotes.
+    match key.to_str().map(|key| key.strip_prefix('"').and_then(|key| key.strip_suffix('"')).unwrap_or(key)) {
         Ok(key) if (1..=MAX_NAME_CHARS).contains(&key.len()) && !key.contains('\t') => {
             Ok(Some(key.to_owned()))
         }

@@ -1,13 +1,14 @@
 //! Query parameters and bodies. Their names are those of the flags of `baton`, and an unknown name is refused.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::num::NonZeroU32;
 use std::str::FromStr;
 
 use baton_client::DecisionKind;
 use baton_client::view::{Mode, RunStatus};
 use schemars::JsonSchema;
-use serde::de::Error as _;
+use serde::de::{Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
@@ -82,7 +83,7 @@ pub(crate) struct StartRequest {
     #[schemars(range(max = u32::MAX))]
     pub(crate) plan_version: Option<NonZeroU32>,
     /// Values of the plan's parameters, each as text.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "read_params")]
     pub(crate) params: BTreeMap<String, String>,
     /// A profile of the plan: values for the parameters that are not given.
     pub(crate) profile: Option<String>,
@@ -175,4 +176,29 @@ fn read_integer<'de, D: Deserializer<'de>, T: FromStr>(
     let Some(number) = Option::<f64>::deserialize(deserializer)? else { return Ok(None) };
     let integer = number.abs().to_string().parse().ok().filter(|_| number >= 0.0);
     integer.map(Some).ok_or_else(|| D::Error::custom(refusal))
+}
+
+/// Refuses a parameter that is given twice, as the command does.
+fn read_params<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeMap<String, String>, D::Error> {
+    struct Params;
+
+    impl<'de> Visitor<'de> for Params {
+        type Value = BTreeMap<String, String>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("an object whose values are text")
+        }
+
+        fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Self::Value, A::Error> {
+            let mut params = BTreeMap::new();
+            while let Some((name, value)) = entries.next_entry::<String, String>()? {
+                if params.insert(name.clone(), value).is_some() {
+                    return Err(A::Error::custom(format!("parameter `{name}` is given twice")));
+                }
+            }
+            Ok(params)
+        }
+    }
+
+    from.deserialize_map(Params)
 }

@@ -54,7 +54,10 @@ impl Route {
         F: Future<Output = HandlerResult<O>> + Send + 'static,
     {
         let parse = |query: &[u8]| {
-            serde_urlencoded::from_bytes(query).map_err(|error| format!("the query is invalid: {error}"))
+            serde_path_to_error::deserialize(serde_urlencoded::Deserializer::new(form_urlencoded::parse(
+                query,
+            )))
+            .map_err(|error| format!("the query is invalid: {error}"))
         };
         // A query becomes single parameters, so its schema must not be a reference.
         self.operation(Method::GET, I::json_schema, parse, handler)
@@ -68,7 +71,10 @@ impl Route {
         F: Future<Output = HandlerResult<O>> + Send + 'static,
     {
         let parse = |body: &[u8]| {
-            serde_json::from_slice(body).map_err(|error| format!("the body is invalid: {error}"))
+            let mut json = serde_json::Deserializer::from_slice(body);
+            let input = serde_path_to_error::deserialize(&mut json).map_err(|error| error.to_string());
+            let whole = input.and_then(|input| json.end().map(|()| input).map_err(|error| error.to_string()));
+            whole.map_err(|error| format!("the body is invalid: {error}"))
         };
         self.operation(Method::POST, SchemaGenerator::subschema_for::<I>, parse, handler)
     }

@@ -87,7 +87,11 @@ impl Native {
     /// # Errors
     /// The first error of `fill`.
     pub fn render<E>(&self, mut fill: impl FnMut(&Template) -> Result<String, E>) -> Result<String, E> {
-        Ok(object(&self.fields, &mut fill)?.to_string())
+        let mut asked = object(&self.fields, &mut fill)?;
+        if let (Kind::Http, Some(FieldValue::Text(url))) = (self.kind, self.get("url")) {
+            asked["url"] = url.render_url(&mut fill)?.into();
+        }
+        Ok(asked.to_string())
     }
 
     /// The question whether the wanted state is already there. Only some kinds can ask that.
@@ -178,6 +182,27 @@ mod tests {
     use std::convert::Infallible;
 
     use super::*;
+
+    #[test]
+    fn a_value_cannot_change_the_path_or_the_query_of_a_url() {
+        let table = [
+            (
+                "http://h/services/${item}/restart?force=false",
+                "db/delete?all=1#",
+                "http://h/services/db%2Fdelete%3Fall%3D1%23/restart?force=false",
+            ),
+            ("http://h?name=${item}", "a&b ü", "http://h?name=a%26b%20%C3%BC"),
+            ("http://h/a/${item}/b", "..", "http://h/a/%2E%2E/b"),
+            ("${item}/health", "https://h/a", "https://h/a/health"),
+            ("https://${item}/health", "[::1]:80", "https://[::1]:80/health"),
+            ("https://h${item}", "/a/b?c=d", "https://h/a/b?c=d"),
+        ];
+        for (url, value, expected) in table {
+            let fields = vec![("url".to_owned(), FieldValue::Text(Template::parse(url).unwrap()))];
+            let asked = Native { kind: Kind::Http, fields }.render(|_| Ok::<_, Infallible>(value.to_owned()));
+            assert_eq!(serde_json::from_str::<Value>(&asked.unwrap()).unwrap()["url"], expected);
+        }
+    }
 
     #[test]
     fn what_is_asked_is_json_with_its_references_filled_in() {

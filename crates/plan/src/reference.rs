@@ -1,6 +1,7 @@
 //! References in a plan's fields: text with `${…}`, which a run replaces by values.
 
 mod parse;
+mod url;
 
 use std::fmt;
 
@@ -234,6 +235,30 @@ impl Template {
             }
         }
         Some(Self { pieces })
+    }
+
+    /// Fills in a URL. Once the text itself has begun the path, a value is one segment, or one value of the query. Before that,
+    /// values supply the scheme, the host, or a whole path.
+    pub(crate) fn render_url<E>(
+        &self,
+        fill: &mut impl FnMut(&Template) -> Result<String, E>,
+    ) -> Result<String, E> {
+        let (mut url, mut is_past_host) = (String::new(), false);
+        for piece in &self.pieces {
+            match piece {
+                Piece::Text(text) => {
+                    is_past_host |= text.replacen("://", "", 1).contains(['/', '?', '#']);
+                    url.push_str(text);
+                }
+                Piece::Reference(reference) => {
+                    let value = fill(&Template::of(reference.clone()))?;
+                    // A reference whose value is not known yet stays as it is written.
+                    let is_value = value != reference.to_string();
+                    url.push_str(&if is_past_host && is_value { url::encode(&value) } else { value });
+                }
+            }
+        }
+        Ok(url)
     }
 
     /// All references, in their order in the text.

@@ -117,7 +117,10 @@ fn parse_date_time_zone(text: &str, now: &Zoned, side: Side) -> Option<Result<Zo
 /// Parses `2026-12-22` or `22.12.2026`. Dates with slashes are rejected, because the position of the month is
 /// ambiguous. jiff's own parser is not used, because it accepts a date with a time and drops the time.
 pub(crate) fn date(word: &str) -> Option<Date> {
-    ["%Y-%m-%d", "%d.%m.%Y"].iter().find_map(|form| Date::strptime(form, word).ok())
+    // `01/12/26` must not become the year 1.
+    let mut forms =
+        ["%Y-%m-%d", "%d.%m.%Y"].into_iter().chain((word.find('/') == Some(4)).then_some("%Y/%m/%d"));
+    forms.find_map(|form| Date::strptime(form, word).ok())
 }
 
 /// A time of day: `02:00`, `2:30pm` or `2am`.

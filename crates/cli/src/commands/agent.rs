@@ -311,7 +311,12 @@ impl StartArgs {
             data_dir: self.data_dir,
             slots: self.slots.or(settings.slots).unwrap_or(DEFAULT_SLOTS),
             labels,
-            secrets: [settings.secrets, self.secrets].concat(),
+            secrets: settings
+                .secrets
+                .iter()
+                .chain(&self.secrets)
+                .map(|entry| secret_name(entry))
+                .collect::<Result<_, _>>()?,
             faults: self.faults.unwrap_or(settings.faults),
             // This is the running program, even after an upgrade has replaced or removed its file.
             supervisor: vec!["/proc/self/exe".into(), "supervise".into()],
@@ -357,4 +362,16 @@ fn parse_labels(text: &str) -> Result<BTreeMap<String, String>, String> {
         _ => Err(format!("`{part}` is not NAME=VALUE")),
     };
     parts.map(pair).collect()
+}
+
+/// The variable that an entry of `secrets` names, with or without the `env:` of plans.
+fn secret_name(entry: &str) -> Result<String, Failure> {
+    let name = entry.trim().strip_prefix("env:").unwrap_or(entry.trim());
+    if name.chars().all(|letter| letter.is_ascii_alphanumeric() || "_-.".contains(letter)) {
+        return Ok(name.to_owned());
+    }
+    let failure = Failure::usage(
+        "an entry of `secrets` is not the name of an environment variable, so it would protect nothing",
+    );
+    Err(failure.hint("write one name in each entry, such as DEPLOY_TOKEN or env:DEPLOY_TOKEN"))
 }

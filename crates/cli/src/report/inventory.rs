@@ -8,6 +8,8 @@ use serde_json::Value;
 /// The possible titles of the column or key with the names. An earlier title in this list wins, whatever the order of
 /// the columns.
 const TITLES: [&str; 4] = ["service", "services", "service name", "name"];
+/// How many rows with several cells can be titles or headings.
+const MAX_HEADING_ROWS: usize = 3;
 /// The possible separators of columns.
 const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 /// The first bytes of a spreadsheet file, which is a ZIP archive.
@@ -36,7 +38,7 @@ pub(crate) fn services(text: &str) -> Result<Vec<String>, String> {
 /// The index of the title whose column has the names.
 fn find_title<'a>(titles: impl Iterator<Item = &'a str>) -> Option<usize> {
     let ranks = titles.map(|text| {
-        let text = text.trim().trim_end_matches(':').to_lowercase();
+        let text = text.trim().trim_end_matches(':').replace(['_', '-'], " ").to_lowercase();
         TITLES.iter().position(|title| *title == text)
     });
     let known = ranks.enumerate().filter_map(|(at, rank)| Some((rank?, at)));
@@ -68,7 +70,12 @@ fn names_in_lines(text: &str) -> Result<Vec<String>, String> {
     reader.delimiter(separator).has_headers(false).flexible(true).trim(Trim::All).comment(Some(b'#'));
     let rows: Result<Vec<_>, _> = reader.from_reader(text.as_bytes()).records().collect();
     let rows = rows.map_err(|error| format!("it cannot be read: {error}; {FORMAT_HINT}"))?;
-    let (column, first) = heading(&rows).unwrap_or((0, 0));
+    let (column, first) = match heading(&rows) {
+        None if rows.iter().any(has_columns) => {
+            return Err(format!("it has several columns, and none is called `service`; {FORMAT_HINT}"));
+        }
+        heading => heading.unwrap_or((0, 0)),
+    };
     let mut names = Vec::new();
     for row in &rows[first..] {
         // A list in YAML has a dash before each name.
@@ -85,17 +92,19 @@ fn names_in_lines(text: &str) -> Result<Vec<String>, String> {
         }
         names.extend((!name.is_empty()).then(|| name.to_owned()));
     }
+    // Spreadsheets end with the sums of their columns.
+    names.pop_if(|last| first > 0 && last.eq_ignore_ascii_case("total"));
     Ok(names)
 }
 
-/// The column with the names, and the row after the heading. Only titles of the whole table may stand above that.
+fn has_columns(row: &StringRecord) -> bool {
+    row.iter().filter(|cell| !cell.is_empty()).count() > 1
+}
+
+/// The column with the names, and the row after the heading. Titles of the table or of groups of columns may stand above that.
 fn heading(rows: &[StringRecord]) -> Option<(usize, usize)> {
-    let filled = |row: &StringRecord| row.iter().filter(|cell| !cell.is_empty()).count();
-    let above = rows.iter().take_while(|row| filled(row) < 2).count();
-    [0, above].into_iter().find_map(|at| {
-        let column = find_title(rows.get(at)?.iter())?;
-        Some((column, at + 1))
-    })
+    let wide = (0..rows.len()).filter(|at| has_columns(&rows[*at])).take(MAX_HEADING_ROWS);
+    std::iter::once(0).chain(wide).find_map(|at| Some((find_title(rows.get(at)?.iter())?, at + 1)))
 }
 
 #[cfg(test)]
@@ -106,7 +115,8 @@ mod tests {
     fn a_list_means_the_same_however_it_was_saved() {
         let forms = [
             "cart\nshop web\n",
-            "cart,ops\r\nshop web,web\r\n",
+            "id,service_name\r\n1,cart\r\n2,shop web\r\n,Total\r\n",
+            "Inventory,2026-12-01\nDetails,Contact\nowner,service\nana,cart\nben,shop web\n",
             "# ours\ncart  # ops\n\n  shop web\ncart\n",
             "\"service\",\"owner\"\n\"cart\",\"ops, shop\"\n\"shop web\",\"web\"\n",
             "Owner;Service\nops;cart\nweb;shop web\n;\n",
@@ -129,6 +139,8 @@ mod tests {
         let wrong = [
             ("PK\x03\x04rest", "save it as CSV"),
             ("", "names no service"),
+            ("cart, mail\n", "several columns"),
+            ("id,app\n1,cart\n", "several columns"),
             ("service,owner\n", "names no service"),
             ("cart\nb\u{FFFD}cher\n", "line 2"),
             ("- service: cart\n  owner: ops\n", "line 1"),

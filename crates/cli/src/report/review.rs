@@ -191,6 +191,12 @@ mod tests {
     }
 
     #[test]
+    fn a_due_date_can_begin_with_its_year_and_have_slashes() {
+        assert_eq!(date("2026/12/01"), Some(jiff::civil::date(2026, 12, 1)));
+        assert_eq!(date("01/12/26"), None);
+    }
+
+    #[test]
     fn what_people_have_written_is_found() {
         let text = format!(
             "\n# Report of shop\\_1\n\n## Review\n\n**{}**\n\nThe gate.\n\n**{}**\n\n\n**{}** nothing\n\n## Actions\n\n\

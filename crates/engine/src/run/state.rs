@@ -204,6 +204,9 @@ pub struct Run {
     /// The number of the alert for which a trigger started it.
     #[serde(with = "since_4")]
     pub(crate) alert: Option<u64>,
+    /// Who sent that alert.
+    #[serde(with = "since_4")]
+    pub(crate) signaled_by: Option<String>,
     /// The number of the run of which people were told that it may have done the work of this one.
     #[serde(with = "since_4")]
     pub(crate) warned_of: Option<u64>,

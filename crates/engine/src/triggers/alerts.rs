@@ -46,6 +46,9 @@ pub(crate) struct Alert {
     /// When Baton heard that it fires, in cluster time.
     #[serde(with = "since_4")]
     pub(crate) began_ms: Option<u64>,
+    /// Who sent its first message.
+    #[serde(with = "since_4")]
+    pub(crate) sender: Option<String>,
 }
 
 /// What a message says about an alert.
@@ -108,10 +111,17 @@ impl Alerts {
         if begins { AlertUpdate::Begins(number) } else { AlertUpdate::Repeated }
     }
 
-    pub(super) fn set_beginning(&mut self, number: u64, wall_ms: i64, began_ms: Option<u64>) {
+    pub(super) fn set_beginning(
+        &mut self,
+        number: u64,
+        wall_ms: i64,
+        began_ms: Option<u64>,
+        sender: Option<String>,
+    ) {
         if let Some(alert) = self.by_number.get_mut(&number) {
             alert.began_wall_ms = Some(wall_ms);
             alert.began_ms = began_ms;
+            alert.sender = sender;
         }
     }
 

@@ -250,7 +250,9 @@ impl State {
         if self.rules().guards_steps()
             && let Some(run) = result.run().and_then(|run| self.runs.get_mut(run))
         {
-            Arc::make_mut(run).alert = Some(number);
+            let run = Arc::make_mut(run);
+            let alert = self.automations.alerts.firing(number, run.started.stamp.time_ms);
+            (run.alert, run.signaled_by) = (Some(number), alert.and_then(|alert| alert.sender.clone()));
         }
     }
 

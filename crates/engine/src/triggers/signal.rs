@@ -34,6 +34,7 @@ impl State {
         let now_ms = at.stamp.time_ms;
         let cause = cause(signal);
         let began_ms = self.rules().guards_steps().then_some(now_ms);
+        let sender = self.rules().counts_initiators().then(|| signal.source.clone());
         let alerts = &mut self.automations.alerts;
         if signal.resolved {
             let over = alerts.resolve(now_ms, &signal.labels, &cause, since_wall_ms);
@@ -48,7 +49,7 @@ impl State {
             AlertUpdate::Begins(number) => {
                 let now_wall_ms = at.stamp.wall_ms;
                 let since_wall_ms = since_wall_ms.filter(|since| (1..now_wall_ms).contains(since));
-                alerts.set_beginning(number, since_wall_ms.unwrap_or(now_wall_ms), began_ms);
+                alerts.set_beginning(number, since_wall_ms.unwrap_or(now_wall_ms), began_ms, sender);
                 self.begin_alert(at, (number, spared_plans), &signal.labels, &cause, is_repeated);
             }
             AlertUpdate::TooMany => {

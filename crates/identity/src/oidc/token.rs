@@ -48,6 +48,15 @@ pub fn read(token: &str, keys: &Keys, provider: &Provider) -> Result<Person, Err
     let wrong = |why: &str| Error(format!("the login at {} is not valid: {why}", provider.issuer));
     let claims = verify(token, keys, provider).map_err(|kind| wrong(describe(&kind)))?;
     let text = |claim: &str| claims[claim].as_str();
+    if text("azp").is_some_and(|party| party != provider.client) {
+        return Err(wrong(describe(&ErrorKind::InvalidAudience)));
+    }
+    // Entra leaves out more than 200 groups. The person would have no role, and would not know why.
+    if !claims["_claim_names"][&provider.groups].is_null() {
+        return Err(wrong(
+            "the person has too many groups for a token; let the provider send only the groups that are assigned to Baton",
+        ));
+    }
     // Anyone can enter any email address. Some providers omit the claim, and some send it as a string.
     let is_unverified = claims["email_verified"] == false || claims["email_verified"] == "false";
     let email = text("email").filter(|_| !is_unverified);

@@ -47,6 +47,14 @@ pub(crate) fn require_role(
     Err(refused(describe_missing(&proven.name, &[role], plan), plan.unwrap_or_default()))
 }
 
+/// Whether a name belongs to a team: somebody is an author of some plans, and a plan of this name would be one of them.
+pub(crate) fn is_reserved(access: &Access, name: &str) -> bool {
+    access
+        .grants
+        .iter()
+        .any(|grant| grant.role == "author" && !grant.covers(None) && grant.covers(Some(name)))
+}
+
 /// The plans for which a caller is at least an operator, separated by commas; `None` if that is so for all plans.
 pub(crate) fn operated_plans(caller: &Caller, access: &Access) -> Option<String> {
     let Caller::Proven(identity) = caller else { return None };

@@ -55,7 +55,7 @@ impl Watch {
         }
         self.mask_known_secrets();
         for value in outputs.values_mut() {
-            *value = self.secrets.mask(value);
+            *value = self.secrets.for_results().mask(value);
         }
         // After a failure, the next check tries again, until the timeout.
         if self.attempt.write_ready(&outputs).is_ok() {

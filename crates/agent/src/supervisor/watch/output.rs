@@ -21,8 +21,17 @@ impl Watch {
             return;
         }
         let at_ms = (boottime_ns() - self.began_ns) / 1_000_000;
+        let may_cut = self.output.may_cut(Stream::Stdout, &self.stdout.fresh)
+            || self.output.may_cut(Stream::Stderr, &self.stderr.fresh);
+        if may_cut && !self.output.is_open() {
+            self.mask_known_secrets();
+        }
         for (stream, pipe) in [(Stream::Stdout, &mut self.stdout), (Stream::Stderr, &mut self.stderr)] {
-            self.output.take(stream, at_ms, &pipe.fresh);
+            if may_cut {
+                self.output.take_masked(stream, at_ms, &pipe.fresh, |text| self.secrets.mask_bytes(text));
+            } else {
+                self.output.take(stream, at_ms, &pipe.fresh);
+            }
             pipe.fresh.clear();
         }
         let is_due = self.output.is_open()

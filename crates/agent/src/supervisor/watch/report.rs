@@ -1,7 +1,7 @@
 //! Makes the report of an attempt: its outcome, its outputs and the last lines that it wrote, without secrets.
 
 use super::Watch;
-use crate::attempt::{Assignment, FOOTPRINT, MISSING_OUTPUTS, Outcome, Report};
+use crate::attempt::{Assignment, FOOTPRINT, HAS_SUCCESS, MISSING_OUTPUTS, Outcome, Report};
 use crate::footprint::Footprint;
 use crate::supervisor::action_end::{ActionEnd, conclude};
 use crate::supervisor::outputs::{self, Outputs};
@@ -13,8 +13,9 @@ impl Watch {
         self.mask_known_secrets();
         let Assignment { ref key, probe, ref environment, .. } = self.assignment;
         let Outputs { mut values, mut problems } = outputs::read(&self.attempt.output());
+        let in_results = self.secrets.for_results();
         for (name, value) in &mut values {
-            let masked = self.secrets.mask(value);
+            let masked = in_results.mask(value);
             if *value != masked {
                 let why = "it contains a secret, and secrets are never passed on";
                 problems.push(format!("output {name} is masked: {why}"));
@@ -33,7 +34,8 @@ impl Watch {
         let notes = self.environment.notes(outcome == Outcome::Succeeded);
         let notes = std::iter::once(reason).chain(problems).chain(notes).filter(|note| !note.is_empty());
         let reason = self.secrets.mask(&notes.collect::<Vec<_>>().join("; "));
-        let (stdout, stderr) = (self.stdout.tail.text(&self.secrets), self.stderr.tail.text(&self.secrets));
+        let in_text = if environment.contains_key(HAS_SUCCESS) { &in_results } else { &self.secrets };
+        let (stdout, stderr) = (self.stdout.tail.text(in_text), self.stderr.tail.text(in_text));
         Report { key: key.clone(), probe, outcome, exit_code, reason, outputs: values, stdout, stderr }
             .with_cause(end.cause())
     }

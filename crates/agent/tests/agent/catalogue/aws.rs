@@ -4,7 +4,7 @@ use std::fs;
 
 use baton_api::Outcome;
 
-use super::{REQUESTED_ONCE, REPLACED_AND_PUT_BACK};
+use super::{REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
 use crate::targets::aws;
@@ -24,9 +24,17 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
     aws.run(&bench, &format!("--region eu-central-1 rds create-db-cluster --db-cluster-identifier copy {new} --replication-source-identifier {source}"));
     let place =
         [("region", "eu-west-1"), ("kind", "cluster"), ("database", "orders"), ("to", "two"), ("poll", "0")];
-    bench.step("aws-rds-failover", &place).with_stub("aws", &aws.command).assert_outcomes(&REQUESTED_ONCE).await;
+    bench
+        .step("aws-rds-failover", &place)
+        .with_stub("aws", &aws.command)
+        .assert_outcomes(&REQUESTED_ONCE)
+        .await;
     let place = [("region", "eu-central-1"), ("kind", "cluster"), ("database", "copy"), ("poll", "0")];
-    bench.step("aws-rds-promote", &place).with_stub("aws", &aws.command).assert_outcomes(&REQUESTED_ONCE).await;
+    bench
+        .step("aws-rds-promote", &place)
+        .with_stub("aws", &aws.command)
+        .assert_outcomes(&REQUESTED_ONCE)
+        .await;
     let asked = bench.lines("asked");
     for request in ["failover-db-cluster", "promote-read-replica-db-cluster"] {
         assert_eq!(asked.iter().filter(|line| line.contains(request)).count(), 1, "{asked:?}");
@@ -86,7 +94,13 @@ async fn a_failover_that_aws_cancels_fails_at_once() {
   *" describe-"*) if rm "$D/cancelling" 2>/dev/null; then echo "arn:east cancelling"; else echo "arn:east available"; fi ;;
   *) echo sent >> "$D/requests"; touch "$D/cancelling" ;;
 esac"#;
-    let with = [("region", "eu-west-1"), ("kind", "global-failover"), ("database", "shop"), ("to", "arn:west"), ("poll", "0")];
+    let with = [
+        ("region", "eu-west-1"),
+        ("kind", "global-failover"),
+        ("database", "shop"),
+        ("to", "arn:west"),
+        ("poll", "0"),
+    ];
     let failed = bench.step("aws-rds-failover", &with).with_stub("aws", answers).run().await;
     failed.assert_outcome(Outcome::Failed).assert_stderr_has("AWS has ended the failover");
     assert_eq!(bench.lines("requests"), ["sent"]);

@@ -2,7 +2,7 @@
 
 use baton_api::Outcome;
 
-use super::{REQUESTED_ONCE, Part, Step};
+use super::{Part, REQUESTED_ONCE, Step};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, find_supervisors, kill};
 

@@ -56,7 +56,8 @@ const DONE_ONCE: [(Part, Outcome); 4] = [
 ];
 
 /// The same for a target that shows a request only later, so that its probe never says no.
-const REQUESTED_ONCE: [(Part, Outcome); 4] = [(Part::Probe, Outcome::Unknown), DONE_ONCE[1], DONE_ONCE[2], DONE_ONCE[3]];
+const REQUESTED_ONCE: [(Part, Outcome); 4] =
+    [(Part::Probe, Outcome::Unknown), DONE_ONCE[1], DONE_ONCE[2], DONE_ONCE[3]];
 
 /// The expected outcomes of a step that replaces records only if they have the expected values.
 const REPLACED_AND_PUT_BACK: [(Part, Outcome); 6] = [

@@ -19,7 +19,7 @@ async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
     let bench = Bench::start().await;
     let own = MockServer::start(&[
         &json_answer(r#"{"state": "running", "role": "master"}"#),
-&json_answer("{}"),
+        &json_answer("{}"),
         // The configuration is in force, and PostgreSQL still the old one.
         &json_answer(r#"{"state": "running", "role": "master", "xlog": {"location": 9}}"#),
         &json_answer(
@@ -94,10 +94,17 @@ async fn a_cluster_is_promoted_once_it_has_everything() {
 async fn a_cluster_in_maintenance_mode_is_not_changed() {
     let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
-    let paused = json_answer(r#"{"state": "running", "role": "standby_leader", "xlog": {"replayed_location": 9}, "pause": true}"#);
+    let paused = json_answer(
+        r#"{"state": "running", "role": "standby_leader", "xlog": {"replayed_location": 9}, "pause": true}"#,
+    );
     let own = MockServer::start(&[&paused]);
     let url = own.address.as_str();
-    bench.step("patroni-promote", &[("url", url), ("position", "lost")]).with_path().run().await.assert_failure(75);
+    bench
+        .step("patroni-promote", &[("url", url), ("position", "lost")])
+        .with_path()
+        .run()
+        .await
+        .assert_failure(75);
     bench.step("patroni-demote", &[("url", url), ("leader", url)]).with_path().run().await.assert_failure(75);
     assert!(own.requests().iter().all(|request| request.starts_with("GET")), "{:?}", own.requests());
 }
@@ -115,7 +122,6 @@ async fn only_the_data_of_a_standby_are_thrown_away() {
     fs::write(&segment, "").unwrap();
     let standby = r#"{"standby_cluster": {"host": "pg.west.shop", "create_replica_methods": ["copy"]}}"#;
     for (config, outcome) in [("{}", Outcome::Failed), (standby, Outcome::Succeeded)] {
-        
         // After a restart of the host, another process has this pid.
         fs::write(data.join("postmaster.pid"), format!("{}\n", std::process::id())).unwrap();
         let own = MockServer::start(&[&json_answer(config)]);

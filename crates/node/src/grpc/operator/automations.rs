@@ -199,7 +199,7 @@ impl OperatorService {
         }
     }
 
-    /// Does the same for the registered automation of this name, if there is one.
+    /// Does the same for the registered automation of this name. A free name must not look like the plans of another team.
     pub(super) fn require_author_of_registered(
         &self,
         caller: &Caller,
@@ -208,7 +208,13 @@ impl OperatorService {
     ) -> Result<(), Status> {
         let place = (kind, name.to_owned());
         let known = self.cluster.read(|state| state.automations.by_name.get(&place).cloned());
-        known.map_or(Ok(()), |known| self.require_author(caller, &known.automation))
+        match known {
+            Some(known) => self.require_author(caller, &known.automation),
+            None if self.cluster.read(|state| claims::is_reserved(&state.access, name)) => {
+                self.require_role(caller, "author", Some(name))
+            }
+            None => Ok(()),
+        }
     }
 
     pub(super) async fn handle_send_signal(

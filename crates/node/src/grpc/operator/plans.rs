@@ -35,6 +35,10 @@ impl OperatorService {
         let (kind, command) = match described {
             CheckedDocument::Plan(checked) => {
                 self.require_role(caller, "author", Some(&checked.plan.name))?;
+                // Such an isolation ends the attempts of all teams in its region.
+                if checked.plan.sections().flat_map(|plan| &plan.steps).any(|step| step.stops_machines.0) {
+                    self.require_role(caller, "author", None)?;
+                }
                 for child in checked.plan.child_plans() {
                     self.require_role(caller, "operator", Some(child))?;
                 }
