@@ -158,6 +158,43 @@ fn a_child_plan_needs_the_role_of_an_operator_wherever_it_is_written() {
 }
 
 #[test]
+fn a_team_cannot_act_for_all_teams_or_take_the_names_of_another() {
+    let mut cluster = start_secured_cluster(&[]);
+    for team in ["shop", "pay"] {
+        cluster.plan(&format!("{team}-a"), "  steps: [{name: a, noop: {}}]\n");
+        cluster
+            .invite(team, &["--person", team, "--role", "author", "--plans", &format!("{team}-*")])
+            .success();
+    }
+    (1..=3).for_each(|id| cluster.wait_until_caught_up(id));
+    cluster.act_as("shop");
+    let off = "{name: off, region: west, idempotent: true, command: x, probe: {command: x}, isolates: {region: east, scope: machines}}";
+    let table = [
+        ("plan", "Plan", "shop-off", format!("{{steps: [{off}]}}")),
+        ("plan", "Plan", "shop-off", format!("{{steps: [{{name: a, noop: {{}}}}], finally: [{off}]}}")),
+        ("plan", "Plan", "shop-b", "{data: [pay-ledger], steps: [{name: a, noop: {}}]}".to_owned()),
+        (
+            "trigger",
+            "Trigger",
+            "pay-lost",
+            "{when: {signal: {alertname: X}}, then: {plan: shop-a}}".to_owned(),
+        ),
+    ];
+    for (command, kind, name, spec) in table {
+        let text = format!("apiVersion: baton/v1\nkind: {kind}\nmetadata: {{name: {name}}}\nspec: {spec}\n");
+        cluster
+            .baton(&[command, "register", &cluster.write("file.yaml", &text)])
+            .fails_with(7, "needs the role `author`");
+    }
+
+    for team in ["shop", "pay", "shop", "pay"] {
+        cluster.act_as(team);
+        let started = cluster.json(&["run", "start", &format!("{team}-a"), "--request-id", "incident-7"]);
+        assert_eq!(started["run"], format!("{team}-a-1"));
+    }
+}
+
+#[test]
 fn an_alert_starts_only_the_plans_of_its_sender_at_whichever_coordinator_it_arrives() {
     let cluster = start_secured_cluster(&[("w1", "west")]);
     for team in ["shop", "pay"] {

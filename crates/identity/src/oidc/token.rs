@@ -199,6 +199,9 @@ mod tests {
         );
         assert_eq!(other(r#""email": "ben@shop.example", "email_verified": false"#), person("7", &[]));
         assert_eq!(other(r#""email": "ben@shop.example", "email_verified": "false""#), person("7", &[]));
+        assert!(other(r#""azp": "wiki""#).unwrap_err().contains("for another program"));
+        assert_eq!(other(r#""azp": "baton""#), person("7", &[]));
+        assert!(other(r#""_claim_names": {"groups": "src1"}"#).unwrap_err().contains("too many groups"));
         let refused = |token: String| read(&token).unwrap_err();
         let ending_at = |ends_s: u64| sign(head, &claims.replace("LATER", &ends_s.to_string()));
         assert!(refused(ending_at(now_s - 100)).contains("expired"));
