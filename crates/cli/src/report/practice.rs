@@ -87,6 +87,7 @@ impl Practice {
         let has_objective = objective_ms.or(rpo_ms).is_some();
         let meets = |run: &RunView| {
             has_objective
+                && (!run.drill || run.has_succeeded())
                 && run.recovery.over
                 && objective_ms.is_none_or(|most_ms| run.recovery.elapsed_ms <= most_ms)
                 && keeps_rpo(plan, run)

@@ -81,6 +81,25 @@ fn the_stop_of_another_server_proves_nothing() {
 }
 
 #[test]
+fn a_final_position_below_an_earlier_one_proves_nothing() {
+    let moved = promote(&start("final_lineage=shop/1 final_position=5"));
+    assert!(moved["loss_ms"].as_u64() > Some(0), "{moved}");
+}
+
+#[test]
+fn the_stop_of_a_clone_in_another_run_proves_nothing() {
+    let cluster = start("final_lineage=shop/1 final_position=20");
+    let stop = "printf \"%s\\n\" final_lineage=shop/1 final_position=10 >> $BATON_OUTPUT";
+    let steps = format!(
+        "{{name: stop, region: east, idempotent: true, command: '{stop}'}}, {{name: ask, needs: [stop], approval: {{message: Go}}}}"
+    );
+    cluster.plan("staging", &format!("  steps: [{steps}]\n"));
+    cluster.baton(&["run", "start", "staging"]).success();
+    cluster.wait_for_step("staging-1", "ask", "awaiting_approval");
+    assert!(promote(&cluster)["loss_ms"].as_u64() > Some(0));
+}
+
+#[test]
 fn the_final_position_is_void_once_the_home_answers_again() {
     let cluster = start("final_lineage=shop/1 final_position=10");
     wait_for_copy(&cluster, "an exact loss", |copy| copy["loss_ms"] == 0);

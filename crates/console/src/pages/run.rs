@@ -149,6 +149,16 @@ fn render_head(run: &RunView) -> Markup {
                 @if !failed.is_empty() { " Optional steps that failed: " (format::names(&failed, 3)) "." }
                 @else if run.exceptions > 0 { " " (format::count(run.exceptions as usize, "exception")) "." }
             }
+            @for moved in &run.promotions {
+                p {
+                    (moved.data) " moved from " (moved.from) " to " (moved.to) ". Loss: " (format::data_loss(moved.loss_ms)) "."
+                    @match moved.loss_if_writing_ms {
+                        Some(ms) if Some(ms) > moved.loss_ms => { " If " (moved.from) " kept writing until its fence: " (format::data_loss(Some(ms))) "." }
+                        None if moved.loss_ms.is_some() => { " It is larger if " (moved.from) " kept writing, because no fence was confirmed." }
+                        _ => {}
+                    }
+                }
+            }
             @match &run.reason {
                 Some(reason) if reason.chars().count() > MAX_REASON_CHARS => details id="reason" { summary { "Reason for the status" } p { (reason) } },
                 Some(reason) => p { "Reason: " (reason) },

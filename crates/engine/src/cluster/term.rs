@@ -25,7 +25,7 @@ impl State {
         let is_election =
             batch.commands.iter().all(|one| matches!(one, Command::BeginTerm { .. }) || !ends_gap(one));
         if gap_ms > MAX_UNCOUNTED_MS || !is_election {
-            self.forget_data_times();
+            self.forget_data_times(is_election);
         }
         for id in &self.active {
             if let Some(run) = self.runs.get_mut(id) {

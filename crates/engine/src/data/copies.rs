@@ -129,7 +129,7 @@ impl State {
     }
 
     /// The datasets that a plan moves without listing them, because it activates their service.
-    fn data_of_services(&self, plan: &Plan) -> Vec<RecoveredData> {
+    pub(super) fn data_of_services(&self, plan: &Plan) -> Vec<RecoveredData> {
         let mut found: Vec<RecoveredData> = Vec::new();
         for (index, step) in plan.steps.iter().enumerate() {
             let activated = step.service_changes.0.iter().filter(|change| change.activates);
@@ -270,9 +270,6 @@ impl CopyRef<'_> {
         });
         let is_complete = self.is_complete(positions);
         let since = |time_ms: Option<u64>| time_ms.map(|time_ms| until_ms.saturating_sub(time_ms));
-        let is_gone = known.failure.as_ref().is_some_and(|(since_ms, _)| {
-            ends.iter().flatten().all(|end_ms| positions.time_ms(*since_ms) < *end_ms)
-        });
         let loss_ms =
             if is_complete || sync == Some(true) { Some(0) } else { since(positions.received_ms()) };
         CopyStatus {
@@ -281,7 +278,7 @@ impl CopyRef<'_> {
             is_old: known.failure.is_some() || age_ms > self.max_age_ms(),
             behind_ms: loss_ms
                 .and(since(positions.applied_ms()).filter(|_| !positions.copy.is_applied()).max(loss_ms)),
-            loss_ms: loss_ms.filter(|_| !is_gone),
+            loss_ms: loss_ms.filter(|_| known.failure.is_none()),
             sync,
             ..CopyStatus::default()
         }
@@ -324,13 +321,11 @@ impl CopyRef<'_> {
         Some(fence_ms.max(positions.compared_ms?).saturating_sub(positions.received_ms()?))
     }
 
-    /// Whether the newest measurement began after the home's last write, so that another one can tell nothing new.
+    /// Whether the home is silent, and the newest measurement began after that. Another one would mostly wait for the home.
     pub fn is_measured_after_end(&self) -> bool {
         let Some(known) = self.recorded().filter(|known| known.failure.is_none()) else { return false };
-        known.positions.as_ref().is_some_and(|positions| {
-            let end_ms = self.stop(positions).map(|stop| stop.at.time_ms).or(self.home_lost_ms);
-            !positions.is_home_up(self.home_lost_ms)
-                && end_ms.is_some_and(|ms| ms < positions.measured.time_ms)
+        known.positions.as_ref().zip(self.home_lost_ms).is_some_and(|(positions, lost_ms)| {
+            !positions.is_home_up(Some(lost_ms)) && lost_ms < positions.measured.time_ms
         })
     }
 

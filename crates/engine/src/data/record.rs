@@ -10,9 +10,10 @@ use baton_plan::service::lock_of_service;
 
 use crate::data::positions::Positions;
 use crate::data::state::{CopyState, DatasetState, Promotion};
-use crate::log::{Answer, Direction, Event, Moment, Reply, RunStatus, Stamp};
+use crate::log::{Answer, Direction, Event, Moment, Outcome, Reply, RunStatus, Stamp};
 use crate::run::scope;
 use crate::run::state::Run;
+use crate::run::step::StepState;
 use crate::services::state::{Activation, Activity, Doubt};
 use crate::state::State;
 use crate::triggers::notify::NotificationMessage;
@@ -35,12 +36,12 @@ impl State {
         self.automations.datasets.insert(name.clone(), Arc::new(state));
     }
 
-    /// Forgets what holds only while Baton's clock runs.
-    pub(crate) fn forget_data_times(&mut self) {
+    /// Forgets what holds only while Baton's clock runs. After a restore or an outage, a stop may have been undone too.
+    pub(crate) fn forget_data_times(&mut self, keeps_stops: bool) {
         for state in self.automations.datasets.values_mut() {
             if state.stop.is_some() || state.copies.values().any(CopyState::has_positions) {
                 let state = Arc::make_mut(state);
-                state.stop = None;
+                state.stop.take_if(|_| !keeps_stops);
                 state
                     .copies
                     .values_mut()
@@ -139,13 +140,24 @@ impl State {
                     self.automations.datasets.insert(data, Arc::new(unmeasured(at, &region, None)));
                     continue;
                 };
-                let began = run.steps[step].times().0.filter(|_| run.steps[step].direction == Direction::Do);
+                let began = self
+                    .promoted_at(at, &run.steps[step])
+                    .filter(|_| run.steps[step].direction == Direction::Do);
                 let plan = &scope::version(run, &self.plans, run.steps[step].origin.frame).plan;
                 if let Some(promotion) = self.promotion(run, plan, &data, region.clone(), began) {
                     self.move_home(at, &run.id.clone(), promotion);
                 }
             }
         }
+    }
+
+    /// When a step that has just succeeded began to promote. If a person or a probe has settled it, that can have been just now.
+    fn promoted_at(&self, at: Moment, step: &StepState) -> Option<Stamp> {
+        if !self.rules().compares_positions() {
+            return step.times().0;
+        }
+        let last = step.attempts.last().filter(|attempt| attempt.outcome == Some(Outcome::Succeeded));
+        Some(last.map_or(at.stamp, |attempt| attempt.granted.stamp))
     }
 
     /// The move of a dataset to `to`, by a promotion that `began` then. An undo has no such time, and its loss is unknown.
@@ -236,7 +248,8 @@ impl State {
         })?;
         let (to, began) = if has_succeeded {
             let to = dataset.target(&state.home, plan, data.step, &run.frames[frame].params)?;
-            let began = own_step.and_then(|index| run.steps[index].times().0).unwrap_or(at.stamp);
+            let began =
+                own_step.and_then(|index| self.promoted_at(at, &run.steps[index])).unwrap_or(at.stamp);
             self.copy(&data.name, &to)?;
             (to, Some(began))
         } else {

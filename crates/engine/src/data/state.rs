@@ -51,6 +51,16 @@ pub(super) struct Stop {
 }
 
 impl Stop {
+    /// Either of two stops in one run can be that of the home, so a copy needs the positions of both.
+    pub(super) fn after(mut self, earlier: Option<&Stop>) -> Stop {
+        if let Some(earlier) =
+            earlier.filter(|one| one.run == self.run && one.step != self.step && one.lineage == self.lineage)
+        {
+            self.position = self.position.zip(earlier.position).map(|(own, other)| own.max(other));
+        }
+        self
+    }
+
     /// Whether it is the home of this copy, and has not answered since.
     pub(super) fn ends(&self, positions: &Positions) -> bool {
         let lineage = positions
@@ -58,7 +68,10 @@ impl Stop {
             .lineage
             .as_ref()
             .or(positions.home.as_ref().and_then(|home| home.lineage.as_ref()));
+        let has_fallen =
+            self.position.zip(positions.home.as_ref()).is_some_and(|(last, home)| last < home.position);
         lineage == Some(&self.lineage)
+            && !has_fallen
             && positions.is_comparable()
             && positions.is_quiet_since(self.at.time_ms)
     }

@@ -7,6 +7,7 @@ use baton_plan::plan::StepIndex;
 
 use crate::data::state::{DatasetState, Stop};
 use crate::log::{Direction, Event, Moment};
+use crate::regions::isolating;
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::step::Status;
@@ -21,15 +22,26 @@ impl State {
         for id in BTreeSet::clone(&self.touched) {
             let Some(run) = self.runs.get(&id).filter(|run| !run.drill).cloned() else { continue };
             let stops = self.new_stops(at, &run);
-            for state in self.automations.datasets.values_mut() {
-                if let Some((_, stop)) = stops.iter().find(|(region, stop)| concerns(state, region, stop)) {
-                    Arc::make_mut(state).stop = Some(stop.clone());
+            let recovered = if stops.is_empty() { BTreeSet::new() } else { self.data_of_run(&run) };
+            for (name, state) in &mut self.automations.datasets {
+                for (region, stop) in stops.iter().filter(|_| recovered.contains(name)) {
+                    if concerns(state, region, stop) {
+                        let stop = stop.clone().after(state.stop.as_ref());
+                        Arc::make_mut(state).stop = Some(stop);
+                    }
                 }
                 if state.stop.as_ref().is_some_and(|stop| stop.run == id && !holds(&run, stop.step)) {
                     Arc::make_mut(state).stop = None;
                 }
             }
         }
+    }
+
+    /// The datasets that the plans of a run recover. A clone of a home has its lineage, so the stops of other runs prove nothing.
+    fn data_of_run(&self, run: &Run) -> BTreeSet<String> {
+        let plans = isolating::versions(run, &self.plans).map(|version| &version.plan);
+        let data = plans.flat_map(|plan| plan.data.0.iter().cloned().chain(self.data_of_services(plan)));
+        data.map(|data| data.name).collect()
     }
 
     /// The servers that steps of this run have stopped in this entry, each with its region.

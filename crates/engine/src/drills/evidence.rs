@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use baton_plan::automation::Drill;
 use baton_plan::plan::{Action, StepIndex};
 
-use crate::log::{Direction, Event, Outcome, RunStatus};
+use crate::log::{Choice, Direction, Event, Outcome, RunStatus};
 use crate::plans::versions::Plans;
 use crate::run::reason::Reason;
 use crate::run::scope;
@@ -70,6 +70,35 @@ impl Run {
         }
     }
 
+    /// Why its success does not show that the steps of its plan work.
+    pub(crate) fn lack_of_work(&self, plans: &Plans) -> Option<String> {
+        if self.coverage(plans).executed == 0 {
+            return Some("it executed no step".into());
+        }
+        let acts = |action: &Action| {
+            matches!(
+                action,
+                Action::Command(_) | Action::Manual(_) | Action::WaitUntil { .. } | Action::WaitStable { .. }
+            )
+        };
+        let drilled = self.drilled_plan(plans).map(|(step, _)| step);
+        let own = self
+            .single_steps()
+            .filter(|index| drilled.is_none_or(|own| self.chain(*index).any(|step| step == own)));
+        let mut acting = own.filter(|index| acts(&scope::step(self, plans, *index).work.action)).peekable();
+        if acting.peek().is_some()
+            && !acting.any(|index| {
+                self.has_executed(index) && acts(&scope::forward_work(self, plans, index).action)
+            })
+        {
+            return Some("it executed only waits, gates and approvals".into());
+        }
+        self.timeline.iter().find_map(|entry| match &entry.event {
+            Event::StepDecided { step, choice: Choice::Skip, .. } => Some(format!("a person skipped {step}")),
+            _ => None,
+        })
+    }
+
     /// The steps that are no groups.
     fn single_steps(&self) -> impl Iterator<Item = StepIndex> + '_ {
         (0..self.steps.len())
@@ -103,13 +132,12 @@ impl State {
         if !run.drill {
             None
         } else if run.has_succeeded() {
-            let is_empty = || run.coverage(&self.plans).executed == 0;
             evidence
                 .early_end()
                 .or_else(|| {
                     evidence.faults().find_map(|fault| evidence.lack_of_check(fault)).map(inconclusive)
                 })
-                .or_else(|| is_empty().then(|| inconclusive("it executed no step".into())))
+                .or_else(|| run.lack_of_work(&self.plans).map(inconclusive))
         } else {
             evidence.failed_fault().filter(|_| run.status.has_ended()).map(inconclusive)
         }

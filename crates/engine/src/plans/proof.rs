@@ -33,7 +33,7 @@ impl State {
         if !self.rules().founds_verdicts()
             || run.status != RunStatus::Succeeded
             || run.kind().is_internal()
-            || run.coverage(&self.plans).executed == 0
+            || run.lack_of_work(&self.plans).is_some()
             || self.flaw(run).is_some()
         {
             return;

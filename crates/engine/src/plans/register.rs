@@ -1,5 +1,6 @@
 //! Stores a new version of a plan.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use baton_plan::StepTemplate;
@@ -30,11 +31,32 @@ impl State {
         }
         let version = history.versions.len() as u32;
         self.delete_old_versions(&plan.name);
+        if !unchanged && self.rules().plays_readiness() {
+            self.forget_checks_of_parents(&plan.name);
+        }
         if let Some(finally) = plan.finally.0.as_deref().filter(|_| !unchanged) {
             let name = PlanKind::Finally.plan(&plan.name);
             let _ = self.register_plan(at, request, &Plan { name, ..finally.clone() }, source);
         }
         Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
+    }
+
+    /// A run uses the newest versions of its child plans, so earlier checks of its readiness say nothing any more.
+    fn forget_checks_of_parents(&mut self, child: &str) {
+        let (mut open, mut parents) = (vec![child.to_owned()], BTreeSet::new());
+        while let Some(child) = open.pop() {
+            for (name, history) in &self.plans {
+                let is_parent = history
+                    .version(None)
+                    .is_some_and(|newest| newest.plan.child_plans().any(|one| *one == child));
+                if is_parent && parents.insert(name.clone()) {
+                    open.push(name.clone());
+                }
+            }
+        }
+        self.readiness.results.retain(|key, result| {
+            !key.strip_suffix(&result.flags).is_some_and(|plan| parents.contains(plan))
+        });
     }
 }
 

@@ -159,14 +159,17 @@ impl CheckList<'_> {
             region: region.clone(),
             optional: true,
             is_guessed: false,
+            is_read: false,
             agents: Arc::clone(&agents),
             queries: of_undo,
         });
         let optional =
             played.is_finally() || run.chain(index).any(|index| scope::is_optional(run, &state.plans, index));
         let is_guessed = self.survey.is_guessed(played, index);
-        for check in
-            [StepCheck { step: name, region, optional, is_guessed, agents, queries }].into_iter().chain(undo)
+        let is_read = optional && !played.is_finally() && run.chain(index).any(|index| played.is_read(index));
+        for check in [StepCheck { step: name, region, optional, is_guessed, is_read, agents, queries }]
+            .into_iter()
+            .chain(undo)
         {
             let kind = kind(&check.step);
             if kind == check.step

@@ -38,6 +38,13 @@ impl Survey {
         for check in &self.checks {
             let (failed, unanswered) = self.judge_step(check, &answer);
             match check {
+                // The played run has followed only the success of the step.
+                StepCheck { is_read: true, .. } => {
+                    unchecked.extend(failed.into_iter().map(|problem| Problem {
+                        what: format!("{}, and later steps depend on its result", problem.what),
+                        ..problem
+                    }))
+                }
                 StepCheck { optional: true, .. } => warnings.extend(failed),
                 StepCheck { is_guessed: true, .. } => {
                     unchecked.extend(failed.into_iter().map(Problem::if_reached))

@@ -88,6 +88,12 @@ impl Survey {
         let scope = played.scope(index);
         // What is left out has no value, unless the rest of the condition decides.
         let count = facts.steps.len() + facts.params.len();
+        let is_guessed = |name: &str| {
+            let local = RunScope { run, plans: &played.state.plans, index }.local(name);
+            expression.may_read(&["steps", name])
+                && local.is_some_and(|other| self.is_guessed(&played, other))
+        };
+        facts.steps.retain(|name, _| !is_guessed(name));
         facts.steps.retain(|name, step| {
             step.status != Status::Succeeded.word() || !expression.may_read(&["steps", name, "outputs"])
         });

@@ -7,6 +7,7 @@ use baton_plan::Plan;
 use baton_plan::graph::Graph;
 use baton_plan::plan::{Action, Items, Step, StepIndex};
 use baton_plan::ready::ReadyCheck;
+use baton_plan::reference::Reference;
 
 use crate::agents::wanted::WantedAgents;
 use crate::plans::kind::PlanKind;
@@ -118,6 +119,27 @@ impl<'a> PlayedRun<'a> {
     pub(super) fn wanted_agents(&self, index: StepIndex) -> Option<WantedAgents> {
         let choice = self.step(index).agents.0.as_deref()?;
         Some(WantedAgents::new(choice, |text| self.scope(index).render(text)))
+    }
+
+    /// Whether another step of its plan reads its status or its outputs.
+    pub(super) fn is_read(&self, index: StepIndex) -> bool {
+        let name = self.step(index).name.as_str();
+        let plan = &scope::version(self.run, &self.state.plans, self.run.steps[index].origin.frame).plan;
+        plan.steps.iter().any(|step| {
+            let (gate, command) = match &step.work.action {
+                Action::Gate(gate) => (Some(&gate.expression), None),
+                Action::Command(command) => (None, Some(command)),
+                _ => (None, None),
+            };
+            let texts = command
+                .into_iter()
+                .flat_map(|command| command.texts())
+                .chain(step.with.iter().map(|binding| &binding.value));
+            step.when.iter().chain(gate).any(|condition| condition.may_read(&["steps", name]))
+                || texts
+                    .flat_map(|text| text.references())
+                    .any(|one| matches!(one, Reference::Output { step, .. } if step == name))
+        })
     }
 
     /// The step's own `ready`. `off` covers a whole child plan.

@@ -102,6 +102,8 @@ pub(super) struct StepCheck {
     pub(super) optional: bool,
     /// The real run may leave the step out.
     pub(super) is_guessed: bool,
+    /// It is optional, but a condition reads its result, or a step needs its outputs.
+    pub(super) is_read: bool,
     pub(super) agents: Arc<[String]>,
     pub(super) queries: Vec<Query>,
 }

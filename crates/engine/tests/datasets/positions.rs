@@ -154,8 +154,9 @@ fn a_promotion_without_a_gate_waits_for_a_measurement() {
     cluster.compare("position=10 home_position=20");
     let (run, step) = ("move-1".into(), "promote".into());
     cluster.apply(Command::Evaluate { run, step, subject: Subject::When, result: Ok(true) });
-    cluster.after(1).apply(Command::Tick);
-    assert_eq!(cluster.state.runs["move-1"].promotions[0].loss_ms, Some(8000));
+    // No agent does this step, so it may have promoted at any time until its end.
+    cluster.after(5000).apply(Command::Tick);
+    assert_eq!(cluster.state.runs["move-1"].promotions[0].loss_ms, Some(13_000));
 }
 
 #[test]

@@ -292,6 +292,40 @@ fn a_step_that_an_output_may_leave_out_makes_no_problem_certain() {
 }
 
 #[test]
+fn a_step_that_depends_on_a_guess_is_checked_too() {
+    let survey = Cluster::new(NEWEST).survey(
+        r#"
+    - {name: look, region: west, noop: {}}
+    - {name: maybe, needs: [look], when: 'steps.look.outputs.x == "y"', region: west, noop: {}}
+    - {name: else, needs: [maybe], when: 'steps.maybe.status == "skipped"', region: west, idempotent: true, command: [gone]}"#,
+    );
+    assert_eq!(survey.judge(|_, _| Ok(QueryAnswer::default()), outlook(1), 1).ready, None);
+}
+
+#[test]
+fn an_optional_step_that_would_fail_matters_if_another_step_reads_its_result() {
+    for (next, ready) in [("noop: {}", Some(true)), (r#"gate: 'steps.try.status == "succeeded"'"#, None)] {
+        let survey = Cluster::new(NEWEST).survey(&format!(
+            "
+    - {{name: try, region: west, optional: true, idempotent: true, command: [gone]}}
+    - {{name: next, needs: [try], {next}}}"
+        ));
+        assert_eq!(survey.judge(|_, _| Ok(QueryAnswer::default()), outlook(1), 1).ready, ready, "{next}");
+    }
+}
+
+#[test]
+fn a_new_version_of_a_child_plan_discards_the_result_of_its_parent() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.register("part", " {steps: [{name: a, wait: 1s}]}");
+    let result = Box::new(cluster.judge(" [{name: child, plan: part}]"));
+    cluster.apply(Command::RecordReadiness { plan: "shop".into(), result });
+    assert!(cluster.state.recorded_check(&Scenario::regular("shop")).is_some());
+    cluster.register("part", " {steps: [{name: a, wait: 2s}]}");
+    assert!(cluster.state.recorded_check(&Scenario::regular("shop")).is_none());
+}
+
+#[test]
 fn agents_that_only_a_run_knows_or_creates_are_assumed() {
     let result = Cluster::new(NEWEST).judge(
         r#"

@@ -11,7 +11,7 @@ use baton_engine::command::{
     AdminAction, AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice,
     ContactUpdate, Decision, Join, Mode, Request, Resolution, Signal, SilentCoordinators, Subject,
 };
-use baton_engine::data::{CopyState, Measurement};
+use baton_engine::data::{Comparison, CopyState, Measurement, Reading};
 use baton_engine::event::{Event, TimelineEntry as Line};
 use baton_engine::forecast::{DurationRange, Forecast};
 use baton_engine::log::footprint::Footprint;
@@ -413,6 +413,21 @@ fn write_log(version: u32) -> Writer {
         }
     }
     if version >= 4 {
+        let outputs = BTreeMap::from(
+            [("position", "4"), ("lineage", "a/1"), ("sync", "t")]
+                .map(|(name, value)| (name.to_owned(), value.to_owned())),
+        );
+        let mut comparison = Comparison::default();
+        comparison.copy = Reading::parse(&outputs, "").expect("a position");
+        comparison.home = Vec::from_iter(comparison.copy.clone());
+        let mut state = Box::<CopyState>::default();
+        state.add_comparison(
+            &Measurement { wall_ms: 5, outputs: Ok(outputs), home_error: None, home_heard_wall_ms: Some(4) },
+            &comparison,
+        );
+        let generation = writer.state.automations.datasets["orders"].generation;
+        let record = Command::RecordCopy { data: "orders".into(), copy: "west".into(), generation, state };
+        writer.apply(record).expect("the positions are kept");
         writer.register_automation(SERVICE);
         writer.register(MOVE);
         let (service, region) = ("shop".to_owned(), "west".to_owned());
