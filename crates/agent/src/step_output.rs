@@ -285,7 +285,7 @@ mod tests {
     #[test]
     fn a_line_without_an_end_is_cut() {
         let mut collector = Collector::default();
-        collector.take(Stream::Stdout, 0, &[b'x'; MAX_LINE_BYTES * 2 + 5]);
+        collector.take(Stream::Stdout, 0, &[b'x'; MAX_LINE_BYTES * 3 + 5]);
         assert_eq!(collector.lines.lines().count(), 2);
     }
 

@@ -70,12 +70,8 @@ fn names_in_lines(text: &str) -> Result<Vec<String>, String> {
     reader.delimiter(separator).has_headers(false).flexible(true).trim(Trim::All).comment(Some(b'#'));
     let rows: Result<Vec<_>, _> = reader.from_reader(text.as_bytes()).records().collect();
     let rows = rows.map_err(|error| format!("it cannot be read: {error}; {FORMAT_HINT}"))?;
-    let (column, first) = match heading(&rows) {
-        None if rows.iter().any(has_columns) => {
-            return Err(format!("it has several columns, and none is called `service`; {FORMAT_HINT}"));
-        }
-        heading => heading.unwrap_or((0, 0)),
-    };
+    let heading = heading(&rows);
+    let (column, first) = heading.unwrap_or((0, 0));
     let mut names = Vec::new();
     for row in &rows[first..] {
         // A list in YAML has a dash before each name.
@@ -91,6 +87,9 @@ fn names_in_lines(text: &str) -> Result<Vec<String>, String> {
             return Err(format!("line {line}: `{name}` is not a service name; {FORMAT_HINT}"));
         }
         names.extend((!name.is_empty()).then(|| name.to_owned()));
+    }
+    if heading.is_none() && rows.iter().any(has_columns) {
+        return Err(format!("it has several columns, and none is called `service`; {FORMAT_HINT}"));
     }
     // Spreadsheets end with the sums of their columns.
     names.pop_if(|last| first > 0 && last.eq_ignore_ascii_case("total"));

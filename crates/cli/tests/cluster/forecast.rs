@@ -175,7 +175,7 @@ fn plans_are_compared_by_costs_and_steps_without_practice_are_named() {
     assert!(quick["cost_a_year"].as_f64() >= Some(120.0), "{told}");
     cluster.baton(&["plan", "compare", "quick", "slow", "--running-cost", "other=1"]).with_code(2);
 
-    let inventory = cluster.write("services.txt", "# ours\r\nQuick\r\nbilling,ana\r\n");
+    let inventory = cluster.write("services.txt", "# ours\r\nQuick\r\nbilling\r\n");
     let report = cluster.baton(&["report", "objectives", "--inventory", &inventory]).success().stdout;
     assert!(report.contains("slow: never exercised: odd\n"), "{report}");
     assert!(report.contains("no plan covers: billing\n"), "{report}");

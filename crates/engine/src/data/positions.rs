@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::Stamp;
+use crate::log::stamp::Stamp;
 
 /// For how long a region may have taken writes after its last answer.
 pub(super) const LAST_WRITE_MS: i64 = 1000;

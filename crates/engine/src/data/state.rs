@@ -10,7 +10,7 @@ use baton_plan::stored::since_4;
 use serde::{Deserialize, Serialize};
 
 use crate::data::positions::{Comparison, LAST_WRITE_MS, Positions};
-use crate::log::Stamp;
+use crate::log::stamp::Stamp;
 
 /// Enough samples to reach back to before the loss of the home, when the cluster notices that loss.
 const MAX_SAMPLES: usize = 10;
