@@ -340,7 +340,7 @@ impl SimulatedRun<'_> {
     }
 
     fn begin(&mut self, instance: AgentInstance, assigned: Assignment) {
-        let Assignment { key, probe, idempotent, timeout_ms, .. } = assigned;
+        let Assignment { key, probe, idempotent, timeout_ms, action, .. } = assigned;
         let setup = self.simulation.setup;
         let fails = is_named(&setup.changes.fails, &key.step);
         if probe {
@@ -364,6 +364,9 @@ impl SimulatedRun<'_> {
             rest_ms = rest_ms
                 .max(if cut_off.is_some() { MIN_ISOLATION_MS } else { 0 })
                 .min(timeout_ms.saturating_sub(passed_ms));
+        }
+        if let AgentAction::WaitUntil { stable_ms, .. } = action {
+            rest_ms = rest_ms.max(stable_ms.saturating_add(1).saturating_sub(passed_ms));
         }
         for expiry in cut_off.map(|region| self.simulation.state.expiries(&region)).unwrap_or_default() {
             self.send_later(rest_ms, expiry);

@@ -47,6 +47,9 @@ pub(crate) struct Sample {
     pub(crate) took_ms: u64,
     /// The time in which it waited for a person, or for its next attempt.
     pub(crate) waited_ms: u64,
+    /// How long it waited for the measurement of a dataset, between the end of its needs and its start.
+    #[serde(skip)]
+    pub(crate) measuring_ms: Option<u64>,
     /// The time of its last attempt; `None` if it has none, or if nobody knows when that ended.
     #[serde(skip)]
     pub(crate) last_attempt_ms: Option<u64>,
@@ -186,12 +189,20 @@ fn sample(run: &RunView, step: &StepView) -> Sample {
         attempts: step.attempts.len(),
         took_ms,
         waited_ms: step.elapsed_ms.saturating_sub(took_ms),
+        measuring_ms: idle_ms(run, step).filter(|_| !run.promotions.is_empty()),
         last_attempt_ms,
         ready_ms: last.and_then(|last| last.ready_ms),
         is_undo: false,
         ended_at: step.ended_at,
         footprint: last.and_then(|last| last.footprint),
     }
+}
+
+fn idle_ms(run: &RunView, step: &StepView) -> Option<u64> {
+    let group = step.parent.as_ref().map_or(run.started_at, |parent| run.step(parent)?.started_at);
+    let ends = step.needs.iter().filter_map(|need| run.step(need)?.ended_at);
+    let runnable_ms = ends.chain(group).map(|time| time.as_ms()).max()?;
+    u64::try_from(step.started_at?.as_ms() - runnable_ms).ok()
 }
 
 /// The samples that tell something about the next run of a plan. A step that drills replace by another action is learned
@@ -219,6 +230,9 @@ pub(crate) fn summarize(samples: &[Sample], params: &BTreeMap<String, String>) -
     for sample in done {
         let run = runs.entry(&sample.run).or_default();
         run.has_other_params = *sample.params != *params;
+        if let Some(ms) = sample.measuring_ms.filter(|_| !sample.is_undo) {
+            run.add_condition(&sample.step, ms);
+        }
         match sample.last_attempt_ms {
             Some(ms) if sample.is_undo => run.add_undo(&sample.step, ms),
             Some(ms) => run.add(&sample.step, sample.ready_ms.unwrap_or(ms)),

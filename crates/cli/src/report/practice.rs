@@ -1,7 +1,9 @@
 //! Statistics from the runs and drills of a plan: which steps were ever executed, the share of manual work, what is
 //! getting slower, and how accurate the forecasts were.
 
-use baton_client::view::{Direction, Outcome, RunStatus, RunView, StepKind, StepStatus, StepView, Time};
+use baton_client::view::{
+    Direction, Outcome, RunStatus, RunView, StepKind, StepStatus, StepView, Time, Verdict,
+};
 use baton_engine::scope::is_part_of;
 use baton_plan::plan::Plan;
 use serde::Serialize;
@@ -175,7 +177,9 @@ fn has_failed(run: &RunView) -> bool {
         step.status() == StepStatus::Failed
             || last.is_some_and(|last| last.outcome() == Some(Outcome::Failed))
     };
-    run.status() == RunStatus::Failed || run.steps.iter().any(has_step_failed)
+    // The checks of a registered drill are not among these steps.
+    let has_check_failed = run.drill && !run.has_succeeded() && run.drill_verdict(span).0 == Verdict::Failed;
+    run.status() == RunStatus::Failed || has_check_failed || run.steps.iter().any(has_step_failed)
 }
 
 /// The share of approvals and manual steps in the total time of all steps.
@@ -233,7 +237,7 @@ fn share(some: u64, all: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use baton_client::view::{Promotion, Recovery, Verdict};
+    use baton_client::view::{Promotion, Recovery};
 
     use super::*;
     use crate::render::samples::{running, step, time};
@@ -251,13 +255,14 @@ mod tests {
         let runs = [
             run("failed", Some(1500)),
             run("undone", None),
+            RunView { drill: true, ..run("undone", None) },
             run("succeeded", Some(10_000)),
             run("succeeded", Some(20_000)),
             run("succeeded", None),
             RunView { missed_fault: Some((Verdict::Stopped, String::new())), ..run("succeeded", Some(1)) },
         ];
         let practice = Practice::of(&plan, &runs, Time::from_ms(0));
-        assert_eq!((practice.met_count().as_deref(), practice.met), (Some("3 of 4"), Some(0.75)));
+        assert_eq!((practice.met_count().as_deref(), practice.met), (Some("3 of 5"), Some(0.6)));
         assert_eq!((practice.latest_met, practice.mean_since_outage_ms), (false, Some(15_000)));
     }
 

@@ -213,6 +213,13 @@ impl CopyRef<'_> {
         self.status_of(self.recorded().unwrap_or(&CopyState::default()), now_wall_ms)
     }
 
+    /// Whether newer measurements belong in the log.
+    #[doc(hidden)]
+    #[deprecated(note = "every measurement is recorded")]
+    pub fn needs_record(&self, newer: &CopyState, _now_wall_ms: i64) -> bool {
+        self.recorded() != Some(newer)
+    }
+
     /// What these measurements say about the copy.
     pub fn status_of(&self, known: &CopyState, now_wall_ms: i64) -> CopyStatus {
         let home_lost_wall_ms = known.home_lost_wall_ms(self.home_lost_wall_ms);

@@ -45,13 +45,9 @@ impl Run {
 
     /// How much it has executed. The checks that a registered drill adds to its plan do not count.
     pub fn coverage(&self, plans: &Plans) -> Coverage {
-        let drilled = self.drilled_plan(plans).map(|(step, _)| step);
-        let is_of_plan =
-            |index: &StepIndex| drilled.is_none_or(|own| self.chain(*index).any(|step| step == own));
         let is_idle = |action: &Action| matches!(action, Action::Noop | Action::Barrier(_));
         let (idle, working): (Vec<_>, Vec<_>) = self
-            .single_steps()
-            .filter(is_of_plan)
+            .steps_of_plan(plans)
             .partition(|index| is_idle(&scope::step(self, plans, *index).work.action));
         let is_all_idle = working.is_empty();
         let steps = if is_all_idle { idle } else { working };
@@ -75,28 +71,34 @@ impl Run {
         if self.coverage(plans).executed == 0 {
             return Some("it executed no step".into());
         }
-        let acts = |action: &Action| {
-            matches!(
-                action,
-                Action::Command(_) | Action::Manual(_) | Action::WaitUntil { .. } | Action::WaitStable { .. }
-            )
-        };
-        let drilled = self.drilled_plan(plans).map(|(step, _)| step);
-        let own = self
-            .single_steps()
-            .filter(|index| drilled.is_none_or(|own| self.chain(*index).any(|step| step == own)));
-        let mut acting = own.filter(|index| acts(&scope::step(self, plans, *index).work.action)).peekable();
-        if acting.peek().is_some()
-            && !acting.any(|index| {
-                self.has_executed(index) && acts(&scope::forward_work(self, plans, index).action)
-            })
-        {
+        if self.has_avoided_actions(plans, self.steps_of_plan(plans)) {
             return Some("it executed only waits, gates and approvals".into());
         }
         self.timeline.iter().find_map(|entry| match &entry.event {
             Event::StepDecided { step, choice: Choice::Skip, .. } => Some(format!("a person skipped {step}")),
             _ => None,
         })
+    }
+
+    /// Whether some of these steps would act on the system, and none of them has.
+    fn has_avoided_actions(&self, plans: &Plans, steps: impl Iterator<Item = StepIndex>) -> bool {
+        let acts = |action: &Action| {
+            matches!(
+                action,
+                Action::Command(_) | Action::Manual(_) | Action::WaitUntil { .. } | Action::WaitStable { .. }
+            )
+        };
+        let has_acted =
+            |index| self.has_executed(index) && acts(&scope::forward_work(self, plans, index).action);
+        let mut acting = steps.filter(|index| acts(&scope::step(self, plans, *index).work.action)).peekable();
+        acting.peek().is_some() && !acting.any(has_acted)
+    }
+
+    /// The single steps, without the checks that a registered drill adds to its plan.
+    fn steps_of_plan(&self, plans: &Plans) -> impl Iterator<Item = StepIndex> + '_ {
+        let drilled = self.drilled_plan(plans).map(|(step, _)| step);
+        self.single_steps()
+            .filter(move |index| drilled.is_none_or(|own| self.chain(*index).any(|step| step == own)))
     }
 
     /// The steps that are no groups.
@@ -138,6 +140,7 @@ impl State {
                     evidence.faults().find_map(|fault| evidence.lack_of_check(fault)).map(inconclusive)
                 })
                 .or_else(|| run.lack_of_work(&self.plans).map(inconclusive))
+                .or_else(|| evidence.lack_of_recovery().map(inconclusive))
         } else {
             evidence.failed_fault().filter(|_| run.status.has_ended()).map(inconclusive)
         }
@@ -275,14 +278,32 @@ impl Evidence<'_> {
     /// The steps that need this one or a group around it, directly or not, with their members.
     fn followers(&self, index: StepIndex) -> BTreeSet<StepIndex> {
         let dependents = |index| scope::dependents(self.run, self.plans, index);
-        let mut open: Vec<_> = self.run.chain(index).flat_map(dependents).collect();
+        self.reach(self.run.chain(index).flat_map(dependents).collect(), dependents)
+    }
+
+    /// These steps and those to which `next` leads from them, with their members.
+    fn reach<Next: Iterator<Item = StepIndex>>(
+        &self,
+        mut open: Vec<StepIndex>,
+        next: impl Fn(StepIndex) -> Next,
+    ) -> BTreeSet<StepIndex> {
         let mut found = BTreeSet::new();
         while let Some(index) = open.pop() {
             if found.insert(index) {
-                open.extend(dependents(index).chain(self.run.steps[index].members.clone()));
+                open.extend(next(index).chain(self.run.steps[index].members.clone()));
             }
         }
         found
+    }
+
+    /// Why the recovery time of the drill measures nothing.
+    fn lack_of_recovery(&self) -> Option<String> {
+        let (run, plans) = (self.run, self.plans);
+        let stop = run.recovery_stop(plans)?;
+        let timed = self.reach(vec![stop], |index| scope::needs(run, plans, index));
+        let timed = run.steps_of_plan(plans).filter(|index| timed.contains(index));
+        let is_empty = run.has_avoided_actions(plans, timed);
+        is_empty.then(|| format!("it executed no action before its clock stopped at {}", self.name(stop)))
     }
 
     /// From when to when the step looked at the system, each time that it was content.

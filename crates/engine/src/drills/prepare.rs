@@ -87,7 +87,8 @@ impl State {
     pub(crate) fn follow_expected_runs(&mut self, at: Moment) {
         let touched = self.touched.iter().filter_map(|id| self.runs.get(id));
         let triggered = touched.filter(|run| run.trigger().is_some());
-        let decided: Vec<_> = triggered.filter_map(|run| Some((run.id.clone(), outcome(run)?))).collect();
+        let decided: Vec<_> =
+            triggered.filter_map(|run| Some((run.id.clone(), self.recovery_outcome(run)?))).collect();
         for (id, outcome) in decided {
             let waits =
                 |checks: &DrillChecks| checks.recovery.as_ref() == Some(&id) && checks.outcome.is_none();
@@ -106,17 +107,20 @@ impl State {
     fn drills_with(&self, condition: impl Fn(&DrillChecks) -> bool) -> Vec<String> {
         self.active_ids(|run| run.drill_checks.as_deref().is_some_and(&condition))
     }
-}
 
-/// Whether a recovery has succeeded or why it has not. `None` while it can still succeed by itself.
-fn outcome(run: &Run) -> Option<Result<(), String>> {
-    let reason = run.reason.as_deref().unwrap_or_default();
-    match run.status {
-        _ if run.objective == Objective::Missed => Some(Err("missed its recovery time objective".into())),
-        RunStatus::Succeeded => Some(Ok(())),
-        RunStatus::Running if run.heading() == Heading::Through => None,
-        RunStatus::Paused => Some(Err(format!("is paused: {reason}"))),
-        _ => Some(Err(format!("did not succeed: {reason}"))),
+    /// Whether a recovery has succeeded or why it has not. `None` while it can still succeed by itself.
+    fn recovery_outcome(&self, run: &Run) -> Option<Result<(), String>> {
+        let reason = run.reason.as_deref().unwrap_or_default();
+        match run.status {
+            _ if run.objective == Objective::Missed => Some(Err("missed its recovery time objective".into())),
+            RunStatus::Succeeded => {
+                let lack = run.lack_of_work(&self.plans).filter(|_| self.rules().founds_verdicts());
+                Some(lack.map_or(Ok(()), |lack| Err(format!("succeeded, but {lack}"))))
+            }
+            RunStatus::Running if run.heading() == Heading::Through => None,
+            RunStatus::Paused => Some(Err(format!("is paused: {reason}"))),
+            _ => Some(Err(format!("did not succeed: {reason}"))),
+        }
     }
 }
 

@@ -263,6 +263,17 @@ fn the_other_coordinators_must_be_a_majority() {
 }
 
 #[test]
+fn a_wait_cannot_be_stable_for_longer_than_its_timeout() {
+    let ready = |timeout: &str| {
+        let wait = "wait: {until: {command: [up]}, stableFor: 10s}";
+        Cluster::new(NEWEST)
+            .judge(&format!("\n    - {{name: up, region: west, timeout: {timeout}, {wait}}}"))
+            .ready
+    };
+    assert_eq!((ready("20s"), ready("5s")), (Some(true), Some(false)));
+}
+
+#[test]
 fn gates_are_evaluated_as_far_as_they_can_be() {
     let gate = |gate: &str| {
         Cluster::new(NEWEST)

@@ -33,12 +33,7 @@ impl State {
             return Ok(Answer::Done);
         }
         self.transition_and_wake(at, id, |transition| {
-            let is_written = subject != Subject::When
-                || transition.step(index).when.is_some()
-                || transition.run.steps[index].origin.item.is_some();
-            if let Ok(value) = result
-                && is_written
-            {
+            if let Ok(value) = result {
                 let step = transition.name(index);
                 transition.record(Event::Evaluated { step, subject, value: *value });
             }
