@@ -166,6 +166,7 @@ pub(crate) fn run(wire: api::RunView) -> Result<RunView, Error> {
         was_undone_after_success,
         coverage: view(wire.coverage),
         leader_drill: view(wire.leader_drill),
+        shuffle: Some(wire.shuffle).filter(|order| !order.is_empty()),
         later_recovery: view(wire.later_recovery),
         cancellation: wire.canceled.then_some(cancellation),
         params: wire.params,

@@ -39,6 +39,7 @@ impl State {
             self.contacts.exclude_leaderless_time(before.time_ms, at.stamp.time_ms);
         }
         self.note_gap(before, at, batch);
+        self.note_leader_losses(before, batch);
         self.retention.advance(at.stamp.time_ms);
         self.touched.clear();
         self.agents.touched.clear();
@@ -112,6 +113,7 @@ impl State {
                 queue,
                 ref salt,
                 not_before_wall_ms,
+                ref disturbances,
             } => {
                 let start = Start {
                     version,
@@ -119,10 +121,16 @@ impl State {
                     drill,
                     queue,
                     not_before_wall_ms,
+                    disturbances: disturbances.clone(),
                     ..Start::new(request, plan, params, salt)
                 };
                 let body = ("start", plan, version, params, mode, drill, queue);
-                self.apply_once(at, request, &body, |state| state.start_run(at, &start))
+                let start = |state: &mut State| state.start_run(at, &start);
+                // Receipts of older cluster versions must still match.
+                match disturbances.is_empty() {
+                    true => self.apply_once(at, request, &body, start),
+                    false => self.apply_once(at, request, &(body, disturbances), start),
+                }
             }
             Command::Decide { request, run, decision, reason, question } => {
                 let typed = ("decide", request.operator.clone(), run, decision, reason);

@@ -10,4 +10,5 @@ pub(crate) mod leader;
 pub(crate) mod prepare;
 pub(crate) mod real_runs;
 pub(crate) mod schedule;
+pub(crate) mod shuffle;
 pub(crate) mod state;

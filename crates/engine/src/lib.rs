@@ -73,6 +73,7 @@
 //! | What does a drill do when a real run starts? | `drills/real_runs`, `drills/give_way` |
 //! | How much did a drill execute, and when does it prove nothing? | `drills/evidence` |
 //! | Which version of a plan has succeeded? | `plans/proof` |
+//! | In which order does a shuffled drill go? When does a drill lose the leader? | `drills/shuffle`; `drills/leader` |
 //! | How does a drill restore what it moved? | `drills/afterwards` |
 //! | What does a restored cluster ask its agents, and what follows from the answers? | `restore/state`; `restore/reconcile` |
 //! | What must hold in every state? | [`invariants`]; `tests/laws` has the laws, and `tests/interactions` examples as scripts |

@@ -15,8 +15,9 @@ pub mod stamp;
 
 pub(crate) use self::command::{
     ALERTMANAGER, AdminAction, AgentChange, AgentInstance, Answer, AttemptKey, AttemptResult,
-    AutomationChange, Batch, Cause, Choice, Command, ContactUpdate, Decision, Join, LeaderDrill, Mode, Reply,
-    Request, Resolution, SYSTEM_OPERATOR, Signal, SilentCoordinators, Subject, decided,
+    AutomationChange, Batch, Cause, Choice, Command, ContactUpdate, Decision, Disturbances, Join,
+    LeaderDrill, LeaderFault, Mode, Reply, Request, Resolution, SYSTEM_OPERATOR, Signal, SilentCoordinators,
+    Subject, decided,
 };
 pub(crate) use self::event::{Event, TimelineEntry};
 pub(crate) use self::event_text::reason_suffix;

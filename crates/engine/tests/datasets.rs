@@ -116,6 +116,7 @@ impl Cluster {
             queue: false,
             salt: "salt".into(),
             not_before_wall_ms: 0,
+            disturbances: Default::default(),
         });
         let runs = self.state.runs.values().filter(|run| run.plan == "move");
         runs.max_by_key(|run| run.number).expect("a run").promotions.clone()

@@ -62,6 +62,7 @@ impl Two {
             queue: false,
             salt: Default::default(),
             not_before_wall_ms: Default::default(),
+            disturbances: Default::default(),
         });
         self
     }

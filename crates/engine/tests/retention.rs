@@ -45,6 +45,7 @@ fn deleted_versions(cluster_version: u32) -> [[bool; 2]; 2] {
         queue: false,
         salt: Default::default(),
         not_before_wall_ms: Default::default(),
+        disturbances: Default::default(),
     };
     apply(&mut state, 0, start);
     for day in [1, 2, 200] {

@@ -61,6 +61,7 @@ impl Cluster {
             queue: false,
             salt: Default::default(),
             not_before_wall_ms: Default::default(),
+            disturbances: Default::default(),
         })
     }
 

@@ -41,6 +41,10 @@ impl PastRun {
         (mode, drill): (Mode, bool),
         params: &BTreeMap<String, String>,
     ) -> PastRun {
+        // A disturbed drill says little about the times of other runs.
+        if !run.disturbances.is_empty() {
+            return PastRun { has_other_params: true, ..PastRun::default() };
+        }
         let is_alike = (run.mode, run.drill) == (mode, drill);
         let is_repeated = is_alike && run.version == now.version && run.frames[0].params == *params;
         let mut past = PastRun { has_other_params: run.frames[0].params != *params, ..PastRun::default() };

@@ -252,6 +252,7 @@ impl SimulatedRun<'_> {
             queue: false,
             salt: "forecast".into(),
             not_before_wall_ms: 0,
+            disturbances: Default::default(),
         };
         self.simulation.apply(0, start)?;
         Ok(format!("{}-1", setup.plan.name))

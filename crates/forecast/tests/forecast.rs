@@ -180,6 +180,7 @@ fn begun(agents: usize, spec: &str) -> State {
         queue: false,
         salt: "1".into(),
         not_before_wall_ms: 0,
+        disturbances: Default::default(),
     });
     let mut state = State::new(NEWEST);
     let replies = state.apply(1, &Batch { stamp: Stamp::default(), term: 1, commands });

@@ -4,6 +4,7 @@
 mod conditions;
 mod contacts;
 mod copies;
+pub(crate) mod drills;
 pub(crate) mod duties;
 mod forecasts;
 mod handover;

@@ -63,5 +63,6 @@ mod tasks;
 
 pub use baton_engine::chain::link as audit_link;
 pub use config::{Config, Profile};
+pub use drill::fault::KILLED_BY_DRILL;
 pub use platform::{OpenLog, Platform, Witness};
 pub use server::{run, serve};

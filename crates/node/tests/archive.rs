@@ -51,6 +51,7 @@ fn start_and_cancel(number: u32) -> Vec<Command> {
         queue: false,
         salt: Default::default(),
         not_before_wall_ms: Default::default(),
+        disturbances: Default::default(),
     };
     vec![start, decide(number, Decision::Cancel { undo: false })]
 }

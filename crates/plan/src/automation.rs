@@ -299,6 +299,46 @@ pub struct Drill {
     /// The dates in its time zone on which the schedule starts nothing, as `2027-12-24`.
     #[serde(default)]
     pub except: Since<4, BTreeSet<String>>,
+    /// The order in which it executes one step at a time.
+    #[serde(default)]
+    pub shuffle: Since<4, Option<Shuffle>>,
+}
+
+/// The order of a drill that executes one step at a time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Shuffle {
+    /// From the end of the file.
+    Reverse,
+    /// Each run gets a seed of its own.
+    Random,
+    /// The same seed gives the same order.
+    Seed(u64),
+}
+
+impl std::str::FromStr for Shuffle {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Shuffle, String> {
+        match text {
+            "reverse" => Ok(Shuffle::Reverse),
+            "random" => Ok(Shuffle::Random),
+            _ => text
+                .parse()
+                .map(Shuffle::Seed)
+                .map_err(|_| "write `reverse`, `random` or a seed such as 7".into()),
+        }
+    }
+}
+
+impl std::fmt::Display for Shuffle {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Shuffle::Reverse => f.write_str("reverse"),
+            Shuffle::Random => f.write_str("random"),
+            Shuffle::Seed(seed) => seed.fmt(f),
+        }
+    }
 }
 
 impl Drill {
@@ -313,6 +353,9 @@ impl Drill {
 
     /// The oldest cluster version that can run the drill.
     pub fn needs_version(&self) -> u32 {
+        if self.shuffle.0.is_some() {
+            return since::DISTURBANCES;
+        }
         if self.undoes_afterwards.0 || !self.except.0.is_empty() {
             return since::RESTORING_DRILLS;
         }

@@ -193,6 +193,8 @@ changes! {
     POSITIONS = 4 => compares_positions;
     /// Drills have `afterwards` and `except`.
     RESTORING_DRILLS = 4;
+    /// A drill can be shuffled, or lose the leader.
+    DISTURBANCES = 4;
     /// `twoPerson` also counts whoever sent the signal for a trigger's run, or resumed that run.
     INITIATORS = 4 => counts_initiators;
     /// Verdicts of drills need evidence, and a success belongs to the plan version that had it.

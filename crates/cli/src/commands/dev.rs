@@ -7,7 +7,7 @@ use baton_console::{Console, new_key};
 use baton_plan::shell::quoted;
 use owo_colors::OwoColorize;
 use tokio::net::TcpListener;
-use tokio::time::interval;
+use tokio::time::{interval, sleep};
 
 use crate::arguments::region_name;
 use crate::commands::console::open_console;
@@ -18,6 +18,7 @@ use crate::output::{self, stderr};
 
 /// How often to check whether a process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// Flags of `baton dev`.
 #[derive(Debug, clap::Args)]
@@ -57,8 +58,17 @@ pub(crate) async fn run(arguments: DevArgs) -> Result<Exit, Failure> {
     loop {
         tokio::select! {
             () = &mut end => break,
-            _ = looks.tick() => cluster.processes().iter_mut().for_each(|process| report_exit_once(process, &mut ended)),
+            _ = looks.tick() => {}
         }
+        if let Some(process) = cluster.processes().iter_mut().find_map(killed_by_drill) {
+            let title = process.member().role.title();
+            // Otherwise it could win the election, and nobody would see a takeover.
+            sleep(RESTART_DELAY).await;
+            process.restart().map_err(io(format!("{title} cannot be started again")))?;
+            stderr::print_line(format!("{title} was killed by a drill, and is running again"));
+            cluster.write_manifest()?;
+        }
+        cluster.processes().iter_mut().for_each(|process| report_exit_once(process, &mut ended));
     }
     stderr::print_line("stopping the cluster …");
     cluster.stop().await;
@@ -88,11 +98,17 @@ fn format_instructions(cluster: &Cluster, folder: &Folder, console: &str) -> Str
     format!(
         "{}\n\n  export BATON_SERVERS={}\n{}\n  baton cluster status\n  baton run start PLAN.yaml --wait\n\nConsole: {console}\n\
          Processes, their pids and command lines: {dir}/cluster.json\nLogs: {dir}/logs{kept}\n\
-         You can kill any of these processes; none is restarted automatically. Ctrl-C stops them all.\n",
+         You can kill any of these processes; only one that a drill kills is restarted. Ctrl-C stops them all.\n",
         "The cluster is up.".bold(),
         cluster.servers().join(","),
         certs.unwrap_or_default(),
     )
+}
+
+fn killed_by_drill(process: &mut Process) -> Option<&mut Process> {
+    process.ended()?;
+    let pid = std::fs::read_to_string(process.member().data_dir.join(baton_node::KILLED_BY_DRILL)).ok()?;
+    (pid == process.pid().to_string()).then_some(process)
 }
 
 /// Reports once that a process has exited, and how to start it again.

@@ -20,7 +20,7 @@ pub(crate) enum Command {
     /// that has agents, and takes the leader away while they run. It measures how long no step is granted, and counts
     /// the effects of each step on the agents.
     ///
-    /// The drill is refused while a coordinator is missing or a recovery is in progress. `freeze` and `kill` require
+    /// The drill is refused while a coordinator is missing or a recovery is in progress. All ways but `transfer` require
     /// `drills = true` in the configuration of every coordinator.
     ///
     /// Exit codes: 0 passed; 8 a step was repeated, lost or in doubt, or a gap was too long; 7 not allowed, or aborted

@@ -54,6 +54,9 @@ pub(crate) struct ServerArgs {
     /// A TOML file with timeouts and limits; it overrides the profile
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// As `drills = true` in the configuration, for `baton dev`
+    #[arg(long, hide = true)]
+    drills: bool,
     /// Serve /metrics, /livez and /readyz on this address
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address)]
     observe: Option<SocketAddr>,
@@ -99,7 +102,7 @@ pub(crate) async fn run(arguments: ServerArgs) -> Result<Exit, Failure> {
         stderr::print_line(format!("warning: {why}. No plan can name the region of this coordinator"));
     }
     let mut config = Config::new(id, region, listen, data_dir, peers.unwrap_or_default());
-    config.join = join;
+    (config.join, config.drills) = (join, arguments.drills);
     (config.observe, config.certs, config.plain) = (observe, certs, plain.is_some());
     config.apply_profile(match profile {
         ProfileArg::Lan => Profile::Lan,

@@ -24,6 +24,7 @@ use report::{Coordinator, Round};
 
 /// How long a coordinator may take to come back, and an agent to find the next leader, before the drill goes on without it.
 const RETURN_TIMEOUT: Duration = Duration::from_secs(30);
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(4);
 /// How long a canary run may wait for free agents, and how long it may take after the leader is gone.
 const RUN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for canceling a canary run and cleaning up.
@@ -45,14 +46,29 @@ pub(crate) enum How {
     Freeze,
     /// The leader dies as with `kill -9`; your service manager must restart it
     Kill,
+    /// The leader is cut off from the other coordinators for a few seconds; clients and agents still reach it
+    Partition,
 }
 
 impl How {
-    fn word(self) -> &'static str {
+    pub(crate) fn word(self) -> &'static str {
         match self {
             How::Transfer => "transfer",
             How::Freeze => "freeze",
             How::Kill => "kill",
+            How::Partition => "partition",
+        }
+    }
+}
+
+/// Refuses a drill that could not remove the leader, with all reasons. The leader of the drill before may still be returning.
+pub(crate) async fn require_terms(client: &Client, how: How, despite_runs: bool) -> Result<(), Failure> {
+    let deadline = Instant::now() + REFUSAL_TIMEOUT;
+    loop {
+        match client.drill_terms(how.word(), despite_runs).await?.hindrances {
+            none if none.is_empty() => return Ok(()),
+            all if Instant::now() > deadline => return Err(Failure::refused(all.join("\n"))),
+            _ => sleep(POLL_INTERVAL).await,
         }
     }
 }
@@ -92,10 +108,7 @@ impl Drill {
     /// # Errors
     /// A refusal with every blocker, before anything has happened.
     pub(crate) async fn run_rounds(&mut self) -> Result<(), Failure> {
-        let hindrances = self.fetch_blockers().await?;
-        if !hindrances.is_empty() {
-            return Err(Failure::refused(hindrances.join("\n")));
-        }
+        require_terms(&self.client, self.options.how, self.options.despite_runs).await?;
         let status = self.client.cluster_status().await?;
         let live = status.agents.iter().filter(|agent| agent.status() == AgentStatus::Live);
         let regions: BTreeSet<_> = live.clone().map(|agent| agent.region.as_str()).collect();

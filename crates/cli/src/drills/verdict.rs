@@ -1,8 +1,9 @@
 //! Formats the results of drills.
 
-use baton_client::view::{Coverage, Firing, RunView, StepKind, Time, Verdict};
+use baton_client::view::{Coverage, Direction, Firing, Outcome, RunView, StepKind, StepView, Time, Verdict};
 use serde::Serialize;
 
+use super::suspects::{self, Suspect};
 use crate::failure::Exit;
 use crate::output::Data;
 use crate::render::{Table, or_dash, printable, span};
@@ -22,7 +23,28 @@ pub(crate) struct DrillReport {
     /// In a run of a leader drill: for how long no step was granted.
     #[serde(skip_serializing_if = "Option::is_none")]
     gap_ms: Option<u64>,
+    #[serde(flatten)]
+    comparison: Option<Comparison>,
     steps: Vec<StepTime>,
+}
+
+/// A shuffled drill, compared with an ordinary run.
+#[derive(Debug, Serialize)]
+struct Comparison {
+    shuffle: String,
+    compared_with: Option<String>,
+    suspects: Vec<Suspect>,
+}
+
+impl Comparison {
+    fn render(&self) -> String {
+        let findings = match (&self.compared_with, &self.suspects[..]) {
+            (None, _) => "no ordinary run of this version has succeeded, so nothing was compared: drill it once without a shuffle\n".into(),
+            (Some(run), []) => format!("no suspects, compared with {run}\n"),
+            (_, suspects) => suspects.iter().map(|suspect| format!("{}\n", printable(&suspect.text))).collect(),
+        };
+        format!("\norder: --shuffle={}\n{findings}", self.shuffle)
+    }
 }
 
 /// How long a step took, its pauses included.
@@ -31,6 +53,9 @@ struct StepTime {
     step: String,
     status: String,
     attempts: usize,
+    /// If the leader was lost: the attempts that have taken effect or may have, as their agents reported.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    effects: Option<usize>,
     reason: Option<String>,
 }
 
@@ -38,10 +63,12 @@ impl DrillReport {
     pub(crate) fn of(run: &RunView) -> DrillReport {
         let (verdict, reason) = run.drill_verdict(span);
         let steps = run.steps.iter().filter(|step| step.kind() != StepKind::Plan);
-        let step = |step: &baton_client::view::StepView| StepTime {
+        let gap_ms = run.leader_drill.as_ref().and_then(|drill| drill.gap_ms);
+        let step = |step: &StepView| StepTime {
             step: step.step.clone(),
             status: step.status.clone(),
             attempts: step.attempts.len(),
+            effects: (gap_ms.is_some() && !step.attempts.is_empty()).then(|| count_effects(step)),
             reason: step.reason.clone(),
         };
         DrillReport {
@@ -53,14 +80,31 @@ impl DrillReport {
             recovery_ms: run.recovery.elapsed_ms,
             objective_ms: run.objectives.rto_ms,
             coverage: run.coverage,
-            gap_ms: run.leader_drill.as_ref().and_then(|drill| drill.gap_ms),
+            gap_ms,
+            comparison: None,
             steps: steps.map(step).collect(),
         }
+    }
+
+    /// Adds the suspects of a shuffled drill.
+    pub(crate) fn compare(&mut self, shuffled: &RunView, ordinary: Option<&RunView>) {
+        self.comparison = shuffled.shuffle.clone().map(|shuffle| Comparison {
+            shuffle,
+            compared_with: ordinary.map(|run| run.run.clone()),
+            suspects: ordinary.map(|run| suspects::find(shuffled, run)).unwrap_or_default(),
+        });
     }
 
     pub(crate) fn exit(&self) -> Exit {
         exit(self.verdict)
     }
+}
+
+fn count_effects(step: &StepView) -> usize {
+    let attempts = step.attempts.iter().filter(|attempt| attempt.direction() == Direction::Do);
+    attempts
+        .filter(|attempt| (attempt.begun || step.idempotent) && attempt.outcome() != Some(Outcome::Failed))
+        .count()
 }
 
 /// The exit code is 0 only if the drill checked something and passed.
@@ -77,13 +121,21 @@ impl Data for DrillReport {
         let because =
             if self.reason.is_empty() { String::new() } else { format!(": {}", printable(&self.reason)) };
         let objective = self.objective_ms.map(|ms| format!(", objective {}", span(ms))).unwrap_or_default();
-        let table = Table::of(&self.steps)
+        let mut table = Table::of(&self.steps)
             .column("STEP", |step| &step.step)
             .column("STATUS", |step| &step.status)
-            .column("ATTEMPTS", |step| step.attempts)
-            .column("REASON", |step| step.reason.as_deref().unwrap_or_default());
+            .column("ATTEMPTS", |step| step.attempts);
+        if self.gap_ms.is_some() {
+            table = table.column("EFFECTS", |step| or_dash(step.effects));
+        }
+        let comparison = self.comparison.as_ref().map(Comparison::render).unwrap_or_default();
+        let table = table.column("REASON", |step| step.reason.as_deref().unwrap_or_default());
         let (verdict, took) = (self.verdict.word(), span(self.recovery_ms));
-        format!("drill {} {verdict}{because}\nrecovery {took}{objective}\n\n{}", self.run, table.text())
+        format!(
+            "drill {} {verdict}{because}\nrecovery {took}{objective}\n\n{}{comparison}",
+            self.run,
+            table.text()
+        )
     }
 
     fn names(&self) -> Vec<String> {

@@ -65,7 +65,7 @@ impl Layout {
         let peers = peers.join(",");
         let servers = servers.map(|((address, region), id)| {
             let role = Role::Server { id, address: address.clone() };
-            let flags = ["--id", &id.to_string(), "--listen", address, "--peers", &peers];
+            let flags = ["--id", &id.to_string(), "--listen", address, "--peers", &peers, "--drills"];
             self.member(baton, role, region, &flags)
         });
         let agents = self.agents().map(|(region, name)| {

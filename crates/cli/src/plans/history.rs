@@ -100,9 +100,14 @@ pub(crate) fn ended_runs(plan: &str, since: Option<Duration>) -> Search {
     search
 }
 
-/// A run from the history of a plan, unless it was deleted. Of a registered drill, only the plan that it practised counts.
+/// A run from the history of a plan, unless it was deleted or shuffled.
 pub(crate) async fn past_run(client: &Client, plan: &str, run: &str) -> Result<Option<RunView>, Error> {
-    let Some(mut run) = client.get_kept_run(run, false).await? else { return Ok(None) };
+    let run = client.get_kept_run(run, false).await?.filter(|run| run.shuffle.is_none());
+    Ok(run.map(|run| without_drill_checks(run, plan)).filter(|run| !run.steps.is_empty()))
+}
+
+/// The run of a registered drill as a run of the plan that it practised.
+pub(crate) fn without_drill_checks(mut run: RunView, plan: &str) -> RunView {
     if run.kind == RunKind::Drill {
         run.plan_version = run.children.get(plan).copied().unwrap_or_default();
         let of_plan = |mut step: StepView| {
@@ -111,7 +116,7 @@ pub(crate) async fn past_run(client: &Client, plan: &str, run: &str) -> Result<O
         };
         run.steps = run.steps.into_iter().filter_map(of_plan).collect();
     }
-    Ok((!run.steps.is_empty()).then_some(run))
+    run
 }
 
 /// The steps that were done in the newest runs of a plan that have ended, the newest run first.

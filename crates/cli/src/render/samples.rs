@@ -119,6 +119,7 @@ pub(crate) fn running() -> RunView {
         was_undone_after_success: false,
         coverage: None,
         leader_drill: None,
+        shuffle: None,
         later_recovery: None,
         kind: baton_client::view::RunKind::Plan,
         cancellation: None,

@@ -11,6 +11,7 @@ mod console;
 mod coordinators;
 mod data;
 mod disaster;
+mod disturbed_drills;
 mod drained;
 mod drills;
 mod every_call;

@@ -7,7 +7,7 @@ use crate::view::{DrillMark, DrillMarks, DrillTerms, Verdict};
 use crate::{Client, Error, Origin};
 
 impl Client {
-    /// Whether the leader can be taken away now by `transfer`, `freeze` or `kill`. A recovery in progress prevents it
+    /// Whether the leader can be taken away now by `transfer`, `freeze`, `kill` or `partition`. A recovery in progress prevents it
     /// unless `despite_runs` is set.
     ///
     /// # Errors

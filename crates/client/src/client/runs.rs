@@ -78,6 +78,11 @@ pub struct StartOptions {
     pub profile: Option<String>,
     /// Nothing begins before this time.
     pub not_before: Option<SystemTime>,
+    /// For a drill: executes one step at a time, in the order `reverse`, `random` or that of a seed. Coordinators before
+    /// 0.4.0 ignore this option and the next.
+    pub shuffle: Option<String>,
+    /// For a drill: the step during which the leader is removed, and how, as for [`Client::drill_terms`].
+    pub lose_leader: Option<(String, String)>,
 }
 
 impl Client {
@@ -267,7 +272,11 @@ impl Client {
 
 fn start_request(start: &Start, options: &StartOptions, origin: &Origin) -> api::StartRunRequest {
     let not_before = options.not_before.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+    let (lose_leader, how) = options.lose_leader.clone().unwrap_or_default();
     api::StartRunRequest {
+        shuffle: options.shuffle.clone().unwrap_or_default(),
+        lose_leader,
+        how,
         request_id: origin.request_id.clone(),
         plan: start.plan.clone(),
         plan_version: start.version.unwrap_or(0),

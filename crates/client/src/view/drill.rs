@@ -6,7 +6,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Cancellation, RunKind, RunStatus, RunView, StepStatus, StepView};
+use super::{AttemptView, Cancellation, Outcome, RunKind, RunStatus, RunView, StepStatus, StepView};
 
 // The steps that a registered drill adds to its plan.
 const STEADY_BEFORE: &str = "steady-before";
@@ -127,15 +127,21 @@ impl RunView {
     /// Judges the run as a drill. The text says why where that is not obvious, and how many steps were executed.
     /// `duration` writes milliseconds for people.
     pub fn drill_verdict(&self, duration: impl Fn(u64) -> String) -> (Verdict, String) {
-        if let Some(drill) = &self.leader_drill {
+        let takeover = |drill: &LeaderDrill| {
             let gap = drill.gap_ms.map(|ms| format!("; the gap in this run was {ms} ms"));
-            return (drill.verdict, format!("{}{}", drill.reason, gap.unwrap_or_default()));
+            format!("{}{}", drill.reason, gap.unwrap_or_default())
+        };
+        if let Some(drill) = self.leader_drill.as_ref().filter(|_| self.plan == LEADER_PLAN) {
+            return (drill.verdict, takeover(drill));
         }
-        match (self.judge(duration), self.coverage) {
+        let (verdict, why) = match (self.judge(duration), self.coverage) {
             ((verdict, why), Some(coverage)) if why.is_empty() => (verdict, coverage.to_string()),
             ((verdict, why), Some(coverage)) => (verdict, format!("{why} ({coverage})")),
             (judged, None) => judged,
-        }
+        };
+        let takeover = self.leader_drill.as_ref().filter(|drill| drill.gap_ms.is_some()).map(takeover);
+        let parts = Some(why).filter(|why| !why.is_empty()).into_iter().chain(takeover);
+        (verdict, Vec::from_iter(parts).join("; "))
     }
 
     /// Whether it has succeeded. An undo afterwards does not change that.
@@ -164,15 +170,29 @@ impl RunView {
         })
     }
 
+    /// The verdict if a drill that has lost the leader has also lost the outcome of an attempt.
+    fn judge_takeover(&self) -> Option<(Verdict, String)> {
+        self.leader_drill.as_ref()?;
+        let is_unknown = |attempt: &AttemptView| attempt.begun && attempt.outcome() == Some(Outcome::Unknown);
+        let step = self.steps.iter().find(|step| !step.idempotent && step.attempts.iter().any(is_unknown))?;
+        Some((Verdict::Failed, format!("the outcome of an attempt of {} was unknown", step.step)))
+    }
+
     fn judge(&self, duration: impl Fn(u64) -> String) -> (Verdict, String) {
         let reason = self.reason.clone().unwrap_or_default();
         let expect = self.step(EXPECT).filter(|_| self.kind == RunKind::Drill);
-        let is_checked =
-            self.objectives.rto_ms.is_some() || self.step(STEADY_AFTER).is_some() || expect.is_some();
+        let is_checked = self.objectives.rto_ms.is_some()
+            || self.step(STEADY_AFTER).is_some()
+            || expect.is_some()
+            || self.shuffle.is_some()
+            || self.leader_drill.is_some();
         match self.status() {
             _ if self.has_succeeded() => match (
                 self.objectives.rto_ms,
-                self.missed_fault.clone().or_else(|| self.judge_losses(&duration)),
+                self.missed_fault
+                    .clone()
+                    .or_else(|| self.judge_losses(&duration))
+                    .or_else(|| self.judge_takeover()),
             ) {
                 (Some(rto_ms), _) if self.recovery.elapsed_ms > rto_ms => {
                     let took = duration(self.recovery.elapsed_ms);

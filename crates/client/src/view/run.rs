@@ -132,6 +132,9 @@ pub struct RunView {
     /// For a run of a leader drill: the result.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader_drill: Option<LeaderDrill>,
+    /// For a shuffled drill: `reverse`, or its seed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shuffle: Option<String>,
     /// A recovery since its end, with which its undo or its retry would conflict.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub later_recovery: Option<LaterRecovery>,

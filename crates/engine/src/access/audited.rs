@@ -42,7 +42,10 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         Command::RegisterTemplate { request, template, .. } => {
             (request, "register step template", template.name.clone(), "")
         }
-        Command::StartRun { request, plan, .. } => (request, "start run", plan.clone(), ""),
+        Command::StartRun { request, plan, disturbances, .. } => {
+            let reason = disturbances.leader_loss.as_ref().map_or("", |_| "a drill that removes the leader");
+            (request, "start run", plan.clone(), reason)
+        }
         Command::Decide { request, run, decision, reason, .. } => {
             let (what, step) = describe_decision(decision);
             let about = step.map_or_else(|| run.clone(), |step| format!("{run}/{step}"));

@@ -94,11 +94,13 @@ impl Run {
         acting.peek().is_some() && !acting.any(has_acted)
     }
 
-    /// The single steps, without the checks that a registered drill adds to its plan.
-    fn steps_of_plan(&self, plans: &Plans) -> impl Iterator<Item = StepIndex> + '_ {
-        let drilled = self.drilled_plan(plans).map(|(step, _)| step);
-        self.single_steps()
-            .filter(move |index| drilled.is_none_or(|own| self.chain(*index).any(|step| step == own)))
+    /// Whether the step is none of the checks that a registered drill adds to its plan.
+    pub(crate) fn is_of_plan(&self, plans: &Plans, index: StepIndex) -> bool {
+        self.drilled_plan(plans).is_none_or(|(own, _)| self.chain(index).any(|step| step == own))
+    }
+
+    fn steps_of_plan<'a>(&'a self, plans: &'a Plans) -> impl Iterator<Item = StepIndex> + 'a {
+        self.single_steps().filter(move |index| self.is_of_plan(plans, *index))
     }
 
     /// The steps that are no groups.
@@ -141,6 +143,7 @@ impl State {
                 })
                 .or_else(|| run.lack_of_work(&self.plans).map(inconclusive))
                 .or_else(|| evidence.lack_of_recovery().map(inconclusive))
+                .or_else(|| run.lack_of_takeover().map(inconclusive))
         } else {
             evidence.failed_fault().filter(|_| run.status.has_ended()).map(inconclusive)
         }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use baton_plan::automation::{Drill, Kind};
+use baton_plan::automation::{Drill, Kind, Shuffle};
 use baton_plan::plan::StepIndex;
 use baton_plan::{Automation, Plan};
 
 use crate::drills::state::{Afterwards, DrillChecks};
-use crate::log::{Event, Moment, Rejection, RunStatus, TimelineEntry};
+use crate::log::{Disturbances, Event, Moment, Rejection, RunStatus, TimelineEntry};
 use crate::plans::kind::PlanKind;
 use crate::plans::versions::Plans;
 use crate::run::forecast::Objective;
@@ -50,6 +50,24 @@ impl State {
         let afterwards = if drill.undoes_afterwards.0 { Afterwards::Undo } else { Afterwards::Keep };
         let checks = DrillChecks { interval_ms, expected_plan, recovery: None, outcome: None, afterwards };
         Ok((has_checks || drill.undoes_afterwards.0).then(|| Box::new(checks)))
+    }
+
+    /// Gives a new run the disturbances of its start and of its drill's file.
+    pub(crate) fn prepare_disturbances(&self, run: &mut Run, given: &Disturbances) -> Result<(), Rejection> {
+        if !run.drill && !given.is_empty() {
+            return Err(Rejection::Invalid("only a drill can be shuffled, or lose the leader".into()));
+        }
+        let of_file =
+            || self.automations.get(Kind::Drill, PlanKind::Drill.file(&run.plan)?)?.drill()?.shuffle.0;
+        let shuffle = match given.shuffle.or_else(of_file) {
+            Some(Shuffle::Random) => Some(Shuffle::Seed(run.number)),
+            other => other,
+        };
+        if shuffle.is_some() {
+            run.objective = Objective::Exempt;
+        }
+        run.disturbances = Disturbances { shuffle, ..given.clone() };
+        given.leader_loss.as_ref().map_or(Ok(()), |(step, _)| self.require_running_step(run, step))
     }
 
     /// Adds a value for each parameter of a drill that has `oneOf` and is not given. The runs take all combinations in turn.

@@ -4,6 +4,7 @@
 
 mod agent;
 mod answer;
+mod drill;
 mod observation;
 mod request;
 
@@ -11,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::automation::Kind;
 use baton_plan::plan::Plan;
-use baton_plan::stored::{since_2, since_3};
+use baton_plan::stored::{since_2, since_3, since_4};
 use baton_plan::{Automation, StepTemplate};
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +26,7 @@ use crate::run::forecast::Forecast;
 pub use self::agent::{AgentInstance, AttemptKey, AttemptResult, Join};
 pub(crate) use self::answer::decided;
 pub use self::answer::{Answer, Reply};
+pub use self::drill::{Disturbances, LeaderDrill, LeaderFault};
 pub use self::observation::{ALERTMANAGER, ContactUpdate, Signal, SilentCoordinators};
 pub(crate) use self::request::SYSTEM_OPERATOR;
 pub use self::request::{
@@ -91,6 +93,9 @@ pub enum Command {
         /// Wall time before which it does not begin, Unix milliseconds; 0: at once.
         #[serde(with = "since_2")]
         not_before_wall_ms: i64,
+        /// Only for a drill.
+        #[serde(with = "since_4")]
+        disturbances: Disturbances,
     },
     /// A person decides about a run.
     Decide {
@@ -417,17 +422,6 @@ pub enum Command {
         /// The result.
         result: LeaderDrill,
     },
-}
-
-/// The result of a leader drill, as each of its runs keeps it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LeaderDrill {
-    /// Whether the whole drill passed; `None` if it was inconclusive.
-    pub passed: Option<bool>,
-    /// What the whole drill found, for people.
-    pub reason: String,
-    /// For how long no step of this run was granted; `None` if the leader stayed.
-    pub gap_ms: Option<u64>,
 }
 
 /// Why an epoch began.

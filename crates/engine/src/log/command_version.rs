@@ -58,6 +58,7 @@ impl Command {
             Command::RecordReadiness { .. } => since::READINESS,
             Command::CloseGate { .. } => since::EXPLAINED_GATES,
             Command::RecordLeaderDrill { .. } => since::FOUNDED_VERDICTS,
+            Command::StartRun { disturbances, .. } if !disturbances.is_empty() => since::DISTURBANCES,
             Command::Ready { .. } => since::LASTING_STEPS,
             Command::RegisterTemplate { template, .. } if template.ready.0.is_some() => since::READINESS,
             Command::RegisterTemplate { template, .. } if template.work.is_fault() => since::LASTING_STEPS,

@@ -214,6 +214,7 @@ impl Survey {
             queue: false,
             salt: String::new(),
             not_before_wall_ms: 0,
+            disturbances: Default::default(),
         };
         let refusal = match stage.apply(0, start) {
             Ok(Answer::Started { run }) => return Some(run),

@@ -57,7 +57,7 @@ pub enum Objective {
     Missed,
     /// Not decided, and it will probably be missed.
     AtRisk,
-    /// The objective is not for this run: it does the steps of `finally`. Since cluster version 3.
+    /// The objective is not for this run: it does the steps of `finally`, or is shuffled. Since cluster version 3.
     Exempt,
 }
 

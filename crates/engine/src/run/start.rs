@@ -9,7 +9,7 @@ use baton_plan::since::Rules;
 use baton_plan::size::known_lengths;
 use baton_plan::{Plan, params};
 
-use crate::log::{Answer, Event, Mode, Moment, Rejection, Reply, Request, RunStatus};
+use crate::log::{Answer, Disturbances, Event, Mode, Moment, Rejection, Reply, Request, RunStatus};
 use crate::plans::kind::PlanKind;
 use crate::plans::size_limits::{MAX_BYTES_BEFORE_LIMITS, SizeLimits, check_start};
 use crate::plans::versions::PlanVersion;
@@ -32,6 +32,7 @@ pub(crate) struct Start<'a> {
     pub(crate) params: &'a BTreeMap<String, String>,
     pub(crate) mode: Mode,
     pub(crate) drill: bool,
+    pub(crate) disturbances: Disturbances,
     pub(crate) queue: bool,
     pub(crate) salt: &'a str,
     /// The trigger that starts the run without a person's decision.
@@ -64,6 +65,7 @@ impl<'a> Start<'a> {
             params,
             mode: Mode::Ungraceful,
             drill: false,
+            disturbances: Disturbances::default(),
             queue: false,
             salt,
             trigger: None,
@@ -118,6 +120,7 @@ impl State {
             check_fan_out_sizes(&version.plan, &run, self.rules()).map_err(Rejection::Invalid)?;
         }
         run.drill_checks = drill_checks;
+        self.prepare_disturbances(&mut run, &start.disturbances)?;
         let followed = start
             .follows
             .get(RunField::Id.name())

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::data::state::Promotion;
 use crate::derived::Derived;
 use crate::drills::state::DrillChecks;
-use crate::log::{Event, LeaderDrill, Mode, Moment, RunStatus, TimelineEntry};
+use crate::log::{Disturbances, Event, LeaderDrill, Mode, Moment, RunStatus, TimelineEntry};
 use crate::plans::kind::PlanKind;
 use crate::run::forecast::{Forecast, Objective};
 use crate::run::index::dirty_steps::DirtySteps;
@@ -222,6 +222,9 @@ pub struct Run {
     /// For a run of a leader drill: the result, once the drill has ended.
     #[serde(with = "since_4")]
     pub leader_drill: Option<Box<LeaderDrill>>,
+    /// The ways in which Baton makes this drill harder.
+    #[serde(with = "since_4")]
+    pub disturbances: Disturbances,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: Derived<DirtySteps>,

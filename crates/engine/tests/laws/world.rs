@@ -149,6 +149,7 @@ impl World {
             queue: false,
             salt: "salt".into(),
             not_before_wall_ms: 0,
+            disturbances: Default::default(),
         });
         // The check before the plan takes longer than any objective.
         self.wait(if started_as == StartedAs::RegisteredDrill { 9000 } else { 0 });

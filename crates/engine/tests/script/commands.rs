@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_engine::command::{
     AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice, ContactUpdate,
-    Decision, Join, Mode, Request, SilentCoordinators,
+    Decision, Disturbances, Join, LeaderFault, Mode, Request, SilentCoordinators,
 };
 use baton_engine::step::{Outcome, ProbeAnswer};
 use baton_engine::{Command, scope};
@@ -59,7 +59,7 @@ impl Script {
         self.decide(run, Decision::Step { step, choice }, reason)
     }
 
-    /// `start PLAN [version=N] [later=MS] [graceful] [drill] [queue] [PARAM=VALUE…]`
+    /// `start PLAN [version=N] [later=MS] [shuffle=ORDER] [kill-leader=STEP] [graceful] [drill] [queue] [PARAM=VALUE…]`
     pub(super) fn start(&mut self, words: &[&str]) -> Command {
         let mut params = pairs(&words[2..]);
         let version = params.remove("version").map(|version| number(&version) as u32);
@@ -69,7 +69,21 @@ impl Script {
         let salt = format!("salt-{}", self.requests);
         let later_ms = params.remove("later").map(|later| number(&later).cast_signed());
         let not_before_wall_ms = later_ms.map_or(0, |later_ms| self.state.stamp.wall_ms + later_ms);
-        Command::StartRun { request, plan, version, params, mode, drill, queue, salt, not_before_wall_ms }
+        let mut disturbances = Disturbances::default();
+        disturbances.shuffle = params.remove("shuffle").map(|order| order.parse().unwrap());
+        disturbances.leader_loss = params.remove("kill-leader").map(|step| (step, LeaderFault::Kill));
+        Command::StartRun {
+            request,
+            plan,
+            version,
+            params,
+            mode,
+            drill,
+            queue,
+            salt,
+            not_before_wall_ms,
+            disturbances,
+        }
     }
 
     /// What happened since the copy was made is lost.

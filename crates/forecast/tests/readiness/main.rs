@@ -59,6 +59,7 @@ impl Cluster {
             queue: false,
             salt: "salt".into(),
             not_before_wall_ms: 0,
+            disturbances: Default::default(),
         })
     }
 

@@ -31,6 +31,9 @@ pub(crate) struct AccessLayer {
 impl AccessLayer {
     pub(crate) async fn answer(self: Arc<Self>, mut request: Request<Body>) -> Response<Body> {
         send_to_signals(&mut request);
+        if request.uri().path().trim_start_matches('/').starts_with(baton_api::peer_server::SERVICE_NAME) {
+            self.cluster.wait_for_network().await;
+        }
         let caller = caller_of(request.extensions());
         if caller == Caller::Unsecured {
             return self.pass_on(request).await;

@@ -6,10 +6,44 @@ use std::process::abort;
 use std::ptr::null_mut;
 use std::time::Duration;
 
+use baton_engine::command::LeaderFault;
 use rustix::process::{Signal, getpid, kill_process};
 
+use crate::blocking::run_blocking_io;
+use crate::config::Config;
+use crate::raft::Cluster;
+
+/// The file in a data directory with the id of the last process that a drill has killed there.
+pub const KILLED_BY_DRILL: &str = "killed-by-drill";
+
+/// For how long a leader is frozen or cut off, so that another one leads when it returns.
+pub(crate) fn duration(config: &Config) -> Duration {
+    10 * Duration::from_millis(config.election_ms.1)
+}
+
+/// Removes this coordinator as the leader.
+pub(crate) async fn inject(config: &Config, cluster: &Cluster, how: LeaderFault) -> Result<(), String> {
+    tracing::warn!(%how, "a drill removes this coordinator as the leader");
+    let pause = duration(config);
+    match how {
+        LeaderFault::Kill => {
+            // Only `baton dev` needs the file.
+            let _ = std::fs::write(config.data_dir.join(KILLED_BY_DRILL), std::process::id().to_string());
+            kill()
+        }
+        LeaderFault::Freeze => {
+            run_blocking_io(move || freeze(pause)).await.map_err(|error| error.to_string())
+        }
+        LeaderFault::Partition => {
+            cluster.cut_off(pause);
+            Ok(())
+        }
+        _ => cluster.transfer(None).await.map(drop).map_err(|error| error.to_string()),
+    }
+}
+
 /// Ends this process as `kill -9` does: nothing is written, closed or handed over.
-pub(crate) fn kill() -> ! {
+fn kill() -> ! {
     let _ = kill_process(getpid(), Signal::KILL);
     abort()
 }
@@ -19,7 +53,7 @@ pub(crate) fn kill() -> ! {
 ///
 /// # Errors
 /// If the kernel gives no timer. Nothing was stopped then.
-pub(crate) fn freeze(pause: Duration) -> io::Result<()> {
+fn freeze(pause: Duration) -> io::Result<()> {
     let timer = wake_after(pause)?;
     let stopped = kill_process(getpid(), Signal::STOP);
     if stopped.is_ok() {

@@ -2,33 +2,10 @@
 
 use baton_api::{DrillTerms, Identity, MemberClock};
 use baton_engine::State;
+use baton_engine::command::LeaderFault;
 
 use crate::clock::wall_ms;
 use crate::raft::Cluster;
-
-/// How the leader is taken away.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DrillFault {
-    /// It hands over.
-    Transfer,
-    /// It stops for some seconds and then continues.
-    Freeze,
-    /// It dies without any preparation.
-    Kill,
-}
-
-impl DrillFault {
-    /// # Errors
-    /// A sentence that names the known ways.
-    pub(crate) fn parse(word: &str) -> Result<DrillFault, String> {
-        match word {
-            "transfer" => Ok(DrillFault::Transfer),
-            "freeze" => Ok(DrillFault::Freeze),
-            "kill" => Ok(DrillFault::Kill),
-            _ => Err(format!("`{word}` is not a valid kind of leader drill: use transfer, freeze or kill")),
-        }
-    }
-}
 
 /// What the leader learned from a member with a vote.
 struct Voter {
@@ -39,7 +16,7 @@ struct Voter {
 
 impl Cluster {
     /// The reasons not to take the leader away now, and the clock offsets with which the gap is measured.
-    pub(crate) async fn drill_terms(&self, how: DrillFault, despite_runs: bool) -> DrillTerms {
+    pub(crate) async fn drill_terms(&self, how: LeaderFault, despite_runs: bool) -> DrillTerms {
         let voters = self.voters();
         let asked = voters.iter().map(async |(id, member)| {
             let before = wall_ms();
@@ -53,10 +30,16 @@ impl Cluster {
         let (voters, clocks): (Vec<_>, Vec<_>) = futures::future::join_all(asked).await.into_iter().unzip();
         let recoveries = if despite_runs { Vec::new() } else { self.read(recoveries) };
         let mut hindrances = hindrances(how, &voters, &recoveries);
-        if hindrances.is_empty() && how != DrillFault::Transfer {
+        if hindrances.is_empty() && how != LeaderFault::Transfer {
             hindrances.extend(self.quorum_warning().await);
         }
         DrillTerms { hindrances, clocks: clocks.into_iter().flatten().collect() }
+    }
+
+    /// Refuses to remove the leader now, with all reasons.
+    pub(crate) async fn check_drill_terms(&self, how: LeaderFault, despite_runs: bool) -> Result<(), String> {
+        let hindrances = self.drill_terms(how, despite_runs).await.hindrances;
+        if hindrances.is_empty() { Ok(()) } else { Err(hindrances.join("\n")) }
     }
 }
 
@@ -67,9 +50,9 @@ fn recoveries(state: &State) -> Vec<String> {
     real.map(|run| run.id.clone()).collect()
 }
 
-fn hindrances(how: DrillFault, voters: &[Voter], recoveries: &[String]) -> Vec<String> {
+fn hindrances(how: LeaderFault, voters: &[Voter], recoveries: &[String]) -> Vec<String> {
     let mut hindrances: Vec<_> = voters.iter().filter_map(voter_blocker).collect();
-    let least = if how == DrillFault::Transfer { 2 } else { 3 };
+    let least = if how == LeaderFault::Transfer { 2 } else { 3 };
     if voters.len() < least {
         hindrances.push(format!(
             "the cluster has {} coordinator(s) with a vote, and would stop without the leader: add more with `baton cluster \
@@ -78,20 +61,20 @@ fn hindrances(how: DrillFault, voters: &[Voter], recoveries: &[String]) -> Vec<S
         ));
     }
     let forbid = voters.iter().filter(|voter| {
-        how != DrillFault::Transfer
+        how != LeaderFault::Transfer
             && voter.answer.as_ref().is_some_and(|answer| answer.wall_ms != 0 && !answer.drills)
     });
     let forbid: Vec<_> = forbid.map(|voter| voter.id.to_string()).collect();
     if !forbid.is_empty() {
         hindrances.push(format!(
-            "the configuration does not allow drills that freeze or kill a coordinator: set `drills = true` in the file that \
+            "the configuration does not allow drills that freeze, kill or cut off a coordinator: set `drills = true` in the file that \
              `baton server --config` names, and restart one by one: coordinator {}",
             forbid.join(", ")
         ));
     }
     if !recoveries.is_empty() {
         hindrances.push(format!(
-            "a recovery is in progress: {}; wait until it has ended, or use --despite-runs",
+            "a recovery is in progress: {}; wait until it has ended, or use `baton drill leader --despite-runs`",
             recoveries.join(", ")
         ));
     }
@@ -124,7 +107,7 @@ mod tests {
     #[test]
     fn a_whole_cluster_can_do_without_its_leader() {
         let voters = [voter(1, true), voter(2, true), voter(3, true)];
-        for how in [DrillFault::Transfer, DrillFault::Freeze, DrillFault::Kill] {
+        for how in [LeaderFault::Transfer, LeaderFault::Freeze, LeaderFault::Kill] {
             assert_eq!(hindrances(how, &voters, &[]), Vec::<String>::new());
         }
     }
@@ -132,8 +115,8 @@ mod tests {
     #[test]
     fn only_a_handover_needs_no_permission() {
         let voters = [voter(1, true), voter(2, false), voter(3, false)];
-        assert_eq!(hindrances(DrillFault::Transfer, &voters, &[]), Vec::<String>::new());
-        let refused = hindrances(DrillFault::Kill, &voters, &[]);
+        assert_eq!(hindrances(LeaderFault::Transfer, &voters, &[]), Vec::<String>::new());
+        let refused = hindrances(LeaderFault::Kill, &voters, &[]);
         assert!(refused[0].contains("`drills = true`"), "{refused:?}");
         assert!(refused[0].ends_with("coordinator 2, 3"), "{refused:?}");
     }
@@ -143,7 +126,7 @@ mod tests {
         let mut voters = [voter(1, true), voter(2, true), voter(3, true)];
         voters[1].answer = None;
         voters[2].answer = Some(Identity::default());
-        let refused = hindrances(DrillFault::Transfer, &voters, &[]);
+        let refused = hindrances(LeaderFault::Transfer, &voters, &[]);
         assert!(refused[0].contains("coordinator 2 in west does not answer"), "{refused:?}");
         assert!(refused[1].contains("coordinator 3 in west runs a release without drills"), "{refused:?}");
     }
@@ -151,14 +134,14 @@ mod tests {
     #[test]
     fn two_coordinators_cannot_lose_one() {
         let voters = [voter(1, true), voter(2, true)];
-        assert_eq!(hindrances(DrillFault::Transfer, &voters, &[]).len(), 0);
-        assert_eq!(hindrances(DrillFault::Freeze, &voters, &[]).len(), 1);
+        assert_eq!(hindrances(LeaderFault::Transfer, &voters, &[]).len(), 0);
+        assert_eq!(hindrances(LeaderFault::Freeze, &voters, &[]).len(), 1);
     }
 
     #[test]
     fn a_recovery_in_progress_comes_first() {
         let voters = [voter(1, true), voter(2, true), voter(3, true)];
-        let refused = hindrances(DrillFault::Transfer, &voters, &["shop-failover-3".into()]);
+        let refused = hindrances(LeaderFault::Transfer, &voters, &["shop-failover-3".into()]);
         assert!(refused[0].contains("shop-failover-3"), "{refused:?}");
     }
 }

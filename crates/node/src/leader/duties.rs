@@ -12,7 +12,9 @@ use tokio::sync::watch;
 use super::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use super::readiness;
 use super::term::LeaderTerm;
-use super::{conditions, contacts, copies, forecasts, handover, objectives, preference, service_checks};
+use super::{
+    conditions, contacts, copies, drills, forecasts, handover, objectives, preference, service_checks,
+};
 use crate::clock::wall_ms;
 use crate::config::Config;
 use crate::raft::{Cluster, Leadership, cluster_id};
@@ -64,6 +66,7 @@ async fn lead(
         copies::follow(&leader_term),
         service_checks::follow(&leader_term),
         preference::follow(config, cluster),
+        drills::follow(config, &leader_term),
         handover::follow(&leader_term),
         contacts::follow(&leader_term),
         readiness::follow(&leader_term),

@@ -110,7 +110,7 @@ impl LeaderTerm {
     }
 
     /// Proposes a command that no client has requested, with a new request id.
-    async fn propose_for(
+    pub(super) async fn propose_for(
         &self,
         operator: String,
         command: impl FnOnce(Request) -> Command,

@@ -95,6 +95,16 @@ pub enum ReadError {
 }
 
 impl Cluster {
+    /// See [`Peers::cut_off`].
+    pub(crate) fn cut_off(&self, duration: Duration) {
+        self.0.peers.cut_off(duration);
+    }
+
+    /// See [`Peers::wait_for_network`].
+    pub(crate) async fn wait_for_network(&self) {
+        self.0.peers.wait_for_network().await;
+    }
+
     /// Writes a batch and waits until it is committed and applied here. Returns its log index and the answers to its
     /// commands.
     ///

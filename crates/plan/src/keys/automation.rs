@@ -162,6 +162,11 @@ pub(crate) static DRILL_SPEC: Object = Object {
             "`undo` undoes the steps of the plan when the drill has passed or failed. Default: keep.",
         ),
         key(
+            "shuffle",
+            Word(&["reverse", "random"]),
+            "Executes one step at a time in this order, to find hidden dependencies. The objective is not judged.",
+        ),
+        key(
             "expect",
             Shape::Object(&EXPECT),
             "The recovery that a trigger must start during the drill. It is a real run, and it must succeed.",

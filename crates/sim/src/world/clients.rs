@@ -173,6 +173,7 @@ impl World {
                 queue: *queue,
                 salt: "salt".into(),
                 not_before_wall_ms: Default::default(),
+                disturbances: Default::default(),
             },
             Op::StartLater { plan, ungraceful, after_ms } => Command::StartRun {
                 request,
@@ -184,6 +185,7 @@ impl World {
                 queue: true,
                 salt: "salt".into(),
                 not_before_wall_ms: self.applied_log.state.stamp.wall_ms + i64::from(*after_ms),
+                disturbances: Default::default(),
             },
             Op::Drain { pick } => {
                 let agents: Vec<_> = self.applied_log.state.agents.by_name.keys().collect();

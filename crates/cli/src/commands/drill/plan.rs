@@ -1,20 +1,25 @@
 //! `baton drill run`, `list`, `report` and `stop`: drills of plans.
 
-use baton_client::view::FiringResult;
-use baton_client::{Client, Decision, Error, Filter, Start};
-use baton_plan::Automation;
+use baton_client::view::{FiringResult, RunKind, RunView};
+use baton_client::{Client, Decision, Error, Filter, Start, StartOptions};
+use baton_engine::scope::is_part_of;
+use baton_plan::automation::Shuffle;
 use baton_plan::plan::Setting;
+use baton_plan::{Automation, since};
 
 use super::KIND;
 use crate::commands::flags::{ChangeArgs, QueryArgs, ReadArgs};
 use crate::commands::run::start::{
     collect_params, parse_key_value, print_warnings, resolve_or_register_plan,
 };
+use crate::drills::leader::{How, require_terms};
+use crate::drills::suspects::is_alike;
 use crate::drills::verdict::{DrillList, DrillReport, Row};
 use crate::failure::{Exit, Failure};
 use crate::follow::{Plain, Silent, WaitArgs, follow};
 use crate::output::{self, Format, prompt};
-use crate::plans::plan_file::load_plan;
+use crate::plans::history::{ended_runs, past_run, without_drill_checks};
+use crate::plans::plan_file::{executable_plan, load_plan};
 
 /// The prefix of the names of plans that execute registered drills.
 const DRILL_PLAN_PREFIX: &str = "drill:";
@@ -31,6 +36,15 @@ pub(crate) struct RunArgs {
     /// Treat the old side as unreachable instead of shutting it down
     #[arg(long)]
     ungraceful: bool,
+    /// Execute one step at a time in an unusual order, and name steps that seem to depend on each other [default: reverse]
+    #[arg(long, value_name = "reverse|SEED", num_args = 0..=1, require_equals = true, default_missing_value = "reverse")]
+    shuffle: Option<Shuffle>,
+    /// Remove the leader while this step runs
+    #[arg(long, value_name = "STEP", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    lose_leader: Option<String>,
+    /// How to remove the leader
+    #[arg(long, value_enum, default_value_t = How::Kill, requires = "lose_leader")]
+    how: How,
     /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
@@ -59,7 +73,8 @@ pub(crate) struct StopArgs {
 }
 
 pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
-    let RunArgs { drill, params: given, ungraceful, yes, patience, change } = arguments;
+    let RunArgs { drill, params: given, ungraceful, shuffle, lose_leader, how, yes, patience, change } =
+        arguments;
     let ChangeArgs { request, connection, output } = change;
     let (client, origin) = (connection.client()?, request.origin()?);
     let registered = match client.list_automations(KIND, Some(&drill), false).await {
@@ -67,6 +82,25 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
         Err(Error::NotFound(_) | Error::Usage(_)) => None,
         Err(error) => return Err(error.into()),
     };
+    // An older leader would ignore both flags.
+    if (shuffle.is_some() || lose_leader.is_some())
+        && client.upgrade().await?.cluster_version < since::DISTURBANCES
+    {
+        let message = "--shuffle and --lose-leader need cluster version 4";
+        return Err(Failure::refused(message).hint("baton cluster upgrade status"));
+    }
+    if let Some(step) = &lose_leader {
+        // The cluster checks the whole name, but only after a file is registered.
+        if registered.is_none() {
+            let (plan, _) = load_plan(&drill, None, &connection, output.format).await?;
+            let names = Vec::from_iter(plan.steps.iter().map(|step| step.name.as_str()));
+            if !names.iter().any(|name| is_part_of(step, name)) {
+                let message = format!("plan {} has no step `{step}`", plan.name);
+                return Err(Failure::usage(message).hint(format!("its steps are: {}", names.join(", "))));
+            }
+        }
+        require_terms(&client, how, false).await?;
+    }
     let (plan, version) = match &registered {
         Some(one) if !are_drill_params(&given, &one.source) => {
             return Err(Failure::usage(format!("drill {drill} takes its parameters from its file")));
@@ -88,21 +122,57 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
     }
     let mode = mode.word().to_owned();
     let start = Start { plan, version, params: collect_params(&given)?, mode, drill: true, queue: false };
-    let started = client.start_run_in_known_regions(&start, &origin).await?;
+    let mut options = StartOptions::default();
+    (options.known_regions, options.shuffle) = (true, shuffle.map(|order| order.to_string()));
+    options.lose_leader = lose_leader.map(|step| (step, how.word().to_owned()));
+    let started = client.start_run_with(&start, &options, &origin).await?;
     print_warnings(&started, output.format);
-    let view = match output.format {
+    let (view, exit) = match output.format {
         Format::Table => follow(&client, &started.run, patience, &mut Plain::new(false)).await?,
         _ => follow(&client, &started.run, patience, &mut Silent).await?,
     };
-    match view {
-        (view, exit @ (Exit::NeedsOperator | Exit::WaitTimedOut)) => {
-            crate::follow::require_success(&view, exit)
-        }
-        (view, _) => {
-            let report = DrillReport::of(&view);
-            output::print(&report, output).map(|_| report.exit())
+    let report = fetch_report(&client, &view).await?;
+    let is_waiting = matches!(exit, Exit::NeedsOperator | Exit::WaitTimedOut);
+    // A plan that pauses at a failure has shown its suspects by then.
+    if !is_waiting || view.shuffle.is_some() {
+        output::print(&report, output)?;
+    }
+    if is_waiting { crate::follow::require_success(&view, exit) } else { Ok(report.exit()) }
+}
+
+/// The report of a run. A shuffled drill is compared with the newest ordinary success of its version, if possible with one
+/// that did the same work.
+async fn fetch_report(client: &Client, run: &RunView) -> Result<DrillReport, Failure> {
+    let mut report = DrillReport::of(run);
+    if run.shuffle.is_none() {
+        return Ok(report);
+    }
+    let mut plan = run.plan.clone();
+    if run.kind == RunKind::Drill {
+        let around = executable_plan(&client.get_plan(&plan, Some(run.plan_version), false).await?)?;
+        plan = around.children().next().cloned().unwrap_or(plan);
+    }
+    let (shuffled, mut ordinary) = (without_drill_checks(run.clone(), &plan), None);
+    for listed in client.find_runs(&ended_runs(&plan, None), false).await?.runs {
+        let is_ordinary = |other: &RunView| {
+            other.has_succeeded()
+                && other.leader_drill.is_none()
+                && other.plan_version == shuffled.plan_version
+                && other
+                    .children
+                    .iter()
+                    .all(|(name, own)| run.children.get(name).is_none_or(|one| one == own))
+        };
+        match past_run(client, &plan, &listed.run).await?.filter(is_ordinary) {
+            Some(other) if is_alike(&shuffled, &other) => {
+                ordinary = Some(other);
+                break;
+            }
+            other => ordinary = ordinary.or(other),
         }
     }
+    report.compare(&shuffled, ordinary.as_ref());
+    Ok(report)
 }
 
 /// Whether all given parameters have `oneOf` in the drill's file.
@@ -131,7 +201,7 @@ pub(super) async fn list(ReadArgs { stale, connection, output }: ReadArgs) -> Re
 pub(super) async fn report(ReportArgs { drill, query }: ReportArgs) -> Result<Exit, Failure> {
     let client = query.connection.client()?;
     let run = resolve_run(&client, &drill).await?;
-    output::print(&DrillReport::of(&client.get_run(&run, false).await?), query.output)
+    output::print(&fetch_report(&client, &client.get_run(&run, false).await?).await?, query.output)
 }
 
 pub(super) async fn stop(StopArgs { drill, change }: StopArgs) -> Result<Exit, Failure> {

@@ -113,7 +113,7 @@ impl<'a> Availability<'a> {
 
     /// Whether the run itself holds what a step lacks, so that the step could not begin even if all other runs released
     /// everything.
-    pub(super) fn is_blocked_by_itself(&self, index: StepIndex) -> bool {
+    pub(crate) fn is_blocked_by_itself(&self, index: StepIndex) -> bool {
         let region = self.run.steps[index].region.as_deref();
         let is_caused_by_own_run =
             |checked: Result<(), Blocker>| checked.is_err_and(|why| why.is_caused_by_own_run());

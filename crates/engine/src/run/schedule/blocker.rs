@@ -41,6 +41,8 @@ pub(crate) enum Blocker {
     Reconciling(Reason),
     /// A condition of the guard does not hold yet.
     Guard(Reason),
+    /// Another step of a shuffled drill comes first.
+    Shuffle,
 }
 
 impl Blocker {
@@ -48,6 +50,7 @@ impl Blocker {
     pub(crate) fn reason(&self) -> Reason {
         match self {
             Blocker::Condition => "its condition is being evaluated".into(),
+            Blocker::Shuffle => "a shuffled drill executes one step at a time".into(),
             Blocker::Until(_) => "it pauses before the next attempt".into(),
             Blocker::Limit { .. } => "the plan's limits are reached".into(),
             Blocker::Room(_) => "as many items are under way as `parallel` allows".into(),
@@ -96,6 +99,7 @@ impl Blocker {
             Blocker::Held { lacks, .. } => lacks.clone(),
             Blocker::NoAgent(NoAgent { cause: NoAgentCause::NoneFits { .. }, .. })
             | Blocker::Reconciling(_)
+            | Blocker::Shuffle
             | Blocker::Guard(_) => return None,
             Blocker::NoAgent(missing) => Lack::Agent(missing.clone()),
         })

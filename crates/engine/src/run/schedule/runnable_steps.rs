@@ -23,12 +23,13 @@ impl Transition<'_> {
         }
         let mut is_blocked = false;
         let mut last = None;
+        let next_in_shuffle = self.next_in_shuffle();
         while self.begins_steps()
             && let Some(rank) =
                 self.run.dirty_steps.next_runnable(last, |lack| self.available().is_over(lack))
         {
             last = Some(rank);
-            is_blocked |= self.pass.was_runnable(rank.1) && self.try_to_grant(rank);
+            is_blocked |= self.pass.was_runnable(rank.1) && self.try_to_grant(rank, next_in_shuffle);
         }
         let begins = self.begins_steps();
         if begins
@@ -47,14 +48,15 @@ impl Transition<'_> {
     }
 
     /// Tries to grant a step. True if it lacks something that others can release.
-    fn try_to_grant(&mut self, rank: Rank) -> bool {
+    fn try_to_grant(&mut self, rank: Rank, next_in_shuffle: Option<StepIndex>) -> bool {
         let index = rank.1;
         let awaits_locks = self.run.queued && !precedence::leads_to_isolation(self.run, self.plans, index);
         if self.run.steps[index].status != Status::Waiting || !self.is_going_forward(index) || awaits_locks {
             return false;
         }
         let before_ms = self.run.alarm_ms.take();
-        let blocker = self.grant(index).err();
+        let has_turn = next_in_shuffle == Some(index) || !self.is_shuffled(index);
+        let blocker = if has_turn { self.grant(index).err() } else { Some(Blocker::Shuffle) };
         let is_blocked = blocker.as_ref().is_some_and(|blocker| self.note_blocker(index, blocker));
         let until_ms = self.run.alarm_ms;
         if let Some(alarm_ms) = before_ms {
@@ -97,6 +99,7 @@ impl Transition<'_> {
         let may_change = step.isolates.0.is_some()
             || step.moves_on_silence.0
             || step.agents.0.is_some()
+            || self.run.disturbances.shuffle.is_some()
             || !self.reconciliation.is_irrelevant_to(self.run);
         let lacks = blocker.lacks().filter(|_| !may_change)?;
         // Otherwise it is a gate, or an item that waits for the values of those before it.

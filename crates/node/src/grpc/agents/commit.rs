@@ -11,6 +11,7 @@ use baton_storage::sabotage::Bug;
 use super::session::{Session, send};
 use crate::grpc::convert;
 use crate::grpc::message_limits::shorten_report;
+use crate::leader::drills::hold_report;
 use crate::leader::propose::ProposeError;
 use crate::tasks::spawn;
 
@@ -72,6 +73,9 @@ impl Session {
         let dropped =
             sabotage::planted(Bug::DropLateResult) && key.as_ref().is_some_and(|key| self.is_late(key));
         spawn(async move {
+            if let Some(key) = &key {
+                hold_report(&term, &key.run).await;
+            }
             match term.proposer.propose(command).await {
                 _ if dropped => {}
                 Ok(_) => {}

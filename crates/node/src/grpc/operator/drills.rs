@@ -1,24 +1,21 @@
 //! Leader drills.
 
-use std::thread;
 use std::time::Duration;
 
 use baton_api::{
     self as api, DrillMarksRequest, DrillTermsRequest, TakeLeaderAwayRequest, TakeLeaderAwayResponse,
     TransferLeaderRequest,
 };
-use baton_engine::command::{Command, LeaderDrill};
+use baton_engine::command::{Command, Disturbances, LeaderDrill, LeaderFault};
 use baton_plan::since;
 use tonic::Status;
 
 use super::{Handled, OperatorService, without_roles};
-use crate::drill::terms::DrillFault;
 use crate::drill::{fault, marks};
+use crate::tasks::spawn;
 
 /// The delay before the fault, so that the response can be sent first.
 const FAULT_DELAY: Duration = Duration::from_millis(20);
-/// A frozen leader sleeps for this many maximum election timeouts, so that another one leads when it wakes.
-const FREEZE_ELECTION_TIMEOUTS: u32 = 10;
 
 impl OperatorService {
     pub(super) async fn handle_get_drill_terms(
@@ -26,7 +23,7 @@ impl OperatorService {
         request: DrillTermsRequest,
     ) -> Handled<api::DrillTerms> {
         self.require_leader()?;
-        let how = DrillFault::parse(&request.how).map_err(Status::invalid_argument)?;
+        let how = parse_fault(&request.how)?;
         self.linearize().await?;
         Ok(self.cluster.drill_terms(how, request.despite_runs).await)
     }
@@ -41,26 +38,36 @@ impl OperatorService {
         if from != self.config.id {
             return Ok(TakeLeaderAwayResponse {});
         }
-        let terms = self.handle_get_drill_terms(DrillTermsRequest { how: how.clone(), despite_runs }).await?;
-        if !terms.hindrances.is_empty() {
-            return Err(Status::aborted(terms.hindrances.join("\n")));
-        }
-        tracing::warn!(how, "a drill removes this coordinator as the leader");
-        match DrillFault::parse(&how).map_err(Status::invalid_argument)? {
-            DrillFault::Transfer => {
-                self.handle_transfer_leader(TransferLeaderRequest { from, to: None }).await?;
-            }
-            DrillFault::Freeze => {
-                let pause = FREEZE_ELECTION_TIMEOUTS * Duration::from_millis(self.config.election_ms.1);
-                inject_after_response(move || {
-                    if let Err(error) = fault::freeze(pause) {
-                        tracing::error!(%error, "this coordinator could not be frozen");
-                    }
-                });
-            }
-            DrillFault::Kill => inject_after_response(|| fault::kill()),
+        let how = parse_fault(&how)?;
+        self.linearize().await?;
+        self.cluster.check_drill_terms(how, despite_runs).await.map_err(Status::aborted)?;
+        if how == LeaderFault::Transfer {
+            self.handle_transfer_leader(TransferLeaderRequest { from, to: None }).await?;
+        } else {
+            let (config, cluster) = (self.config.clone(), self.cluster.clone());
+            spawn(async move {
+                tokio::time::sleep(FAULT_DELAY).await;
+                if let Err(error) = fault::inject(&config, &cluster, how).await {
+                    tracing::error!(error, "the drill could not remove this coordinator");
+                }
+            });
         }
         Ok(TakeLeaderAwayResponse {})
+    }
+
+    pub(super) fn disturbances(&self, request: &api::StartRunRequest) -> Result<Disturbances, Status> {
+        let mut disturbances = Disturbances::default();
+        if !request.shuffle.is_empty() {
+            disturbances.shuffle = Some(request.shuffle.parse().map_err(Status::invalid_argument)?);
+        }
+        if !request.lose_leader.is_empty() {
+            disturbances.leader_loss = Some((request.lose_leader.clone(), parse_fault(&request.how)?));
+        }
+        if !disturbances.is_empty() {
+            let refusal = "this drill needs cluster version 4: run `baton cluster upgrade finalize`";
+            self.require_version(since::DISTURBANCES, refusal)?;
+        }
+        Ok(disturbances)
     }
 
     pub(super) async fn handle_record_leader_drill(
@@ -90,9 +97,8 @@ impl OperatorService {
     }
 }
 
-fn inject_after_response(fault: impl FnOnce() + Send + 'static) {
-    thread::spawn(move || {
-        thread::sleep(FAULT_DELAY);
-        fault();
-    });
+fn parse_fault(word: &str) -> Result<LeaderFault, Status> {
+    let known = "transfer, freeze, kill or partition";
+    word.parse()
+        .map_err(|_| Status::invalid_argument(format!("`{word}` is no way to remove a leader: use {known}")))
 }

@@ -63,7 +63,8 @@ impl OperatorService {
         caller: &Caller,
     ) -> Handled<StartRunResponse> {
         let plan = self.plan_behind(&request.plan);
-        self.require_role(caller, "operator", plan.as_deref())?;
+        // The loss of the leader affects all teams.
+        self.require_role(caller, "operator", plan.as_deref().filter(|_| request.lose_leader.is_empty()))?;
         if let Some(proven) = self.proven_claims(caller, plan.as_deref()) {
             request.operator = proven.operator;
             request.roles = proven.roles;
@@ -174,6 +175,7 @@ impl OperatorService {
             self.require_version(since::DELAYED_STARTS, refusal)?;
         }
         Ok(Command::StartRun {
+            disturbances: self.disturbances(&request)?,
             mode: convert::mode(&request.mode).map_err(Status::invalid_argument)?,
             request: By { id: request.request_id, operator: request.operator, roles: request.roles },
             plan: request.plan,

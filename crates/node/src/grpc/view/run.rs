@@ -122,6 +122,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
             .as_deref()
             .cloned()
             .map(|LeaderDrill { passed, reason, gap_ms }| api::LeaderDrillView { passed, reason, gap_ms }),
+        shuffle: run.disturbances.shuffle.map(|order| order.to_string()).unwrap_or_default(),
         later_recovery: state
             .later_recovery(run)
             .map(|(run, question)| api::LaterRecoveryView { run, question }),

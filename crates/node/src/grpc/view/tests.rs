@@ -50,6 +50,7 @@ impl World {
             queue: true,
             salt: Default::default(),
             not_before_wall_ms: Default::default(),
+            disturbances: Default::default(),
         };
         match self.apply(command) {
             Answer::Started { run } => run,

@@ -9,7 +9,7 @@ use baton_api::peer_client::PeerClient;
 use baton_api::{Frame, SET_BACK_METADATA};
 use baton_storage::codec::{self, Record};
 use baton_storage::position::Vote as VoteRecord;
-use futures::StreamExt as _;
+use futures::{FutureExt as _, StreamExt as _};
 use openraft::errors::{NetworkError, RPCError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::StreamAppendResult;
@@ -114,7 +114,7 @@ impl Link {
         within: Duration,
         call: impl Future<Output = Result<Response<Frame>, Status>>,
     ) -> Result<A, CallError> {
-        let answer = tokio::time::timeout(within, call).await;
+        let answer = tokio::time::timeout(within, self.peers.wait_for_network().then(|()| call)).await;
         let answer = answer.map_err(|_| CallError::Late(within))?;
         let answer = answer.inspect_err(|status| self.handle_refusal(status))?;
         self.read(&answer.into_inner())

@@ -9,6 +9,8 @@ use baton_api::peer_client::PeerClient;
 use baton_api::{IdentifyRequest, Identity};
 use baton_storage::codec::BODY_LIMIT;
 use baton_transport::connect::Connect;
+use futures::FutureExt as _;
+use tokio::time::{Instant, sleep_until};
 use tonic::transport::{Channel, Endpoint};
 
 use crate::locks::lock;
@@ -50,12 +52,33 @@ pub(crate) struct Peers {
     refusals: Arc<Mutex<BTreeMap<String, String>>>,
     /// Where members are now, by the id of their data. Raft keeps the links of a member that moves.
     addresses: Arc<Mutex<BTreeMap<String, String>>>,
+    /// Until when a drill has cut this member off.
+    cut_until: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Peers {
     /// Starts without connections.
     pub(crate) fn over(connect: Arc<dyn Connect>) -> Self {
-        Self { connect, clients: Arc::default(), refusals: Arc::default(), addresses: Arc::default() }
+        Self {
+            connect,
+            clients: Arc::default(),
+            refusals: Arc::default(),
+            addresses: Arc::default(),
+            cut_until: Arc::default(),
+        }
+    }
+
+    /// Lets no message pass to or from other members for this time.
+    pub(crate) fn cut_off(&self, duration: Duration) {
+        *lock(&self.cut_until) = Some(Instant::now() + duration);
+    }
+
+    /// Waits until messages pass. As with dropped packets, the other side notices only silence.
+    pub(crate) async fn wait_for_network(&self) {
+        let until = lock(&self.cut_until).filter(|until| *until > Instant::now());
+        if let Some(until) = until {
+            sleep_until(until).await;
+        }
     }
 
     /// Notes where a member is.
@@ -126,7 +149,8 @@ impl Peers {
         within: Duration,
     ) -> Result<Identity, NoAnswer> {
         let mut client = self.client(address, purpose).map_err(|_| NoAnswer::Unreachable)?;
-        let answer = tokio::time::timeout(within, client.identify(asker)).await;
+        let answer =
+            tokio::time::timeout(within, self.wait_for_network().then(|()| client.identify(asker))).await;
         let answer = answer.map_err(|_| NoAnswer::Timeout)?;
         Ok(answer.map_err(|_| NoAnswer::Unreachable)?.into_inner())
     }

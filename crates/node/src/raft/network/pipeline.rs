@@ -14,7 +14,6 @@ use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::StreamAppendResult;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Sleep, sleep_until};
-use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
 use tracing::debug_span;
 
@@ -288,7 +287,12 @@ impl<'s> Pipeline<'s> {
 fn open(link: &Link) -> Result<PeerStream, CallError> {
     let mut client = link.client(link.purpose)?;
     let (frames, sent) = mpsc::channel(MAX_MESSAGES);
-    let call = async move { client.replicate(ReceiverStream::new(sent)).await };
+    let sent = stream::unfold((sent, link.peers.clone()), |(mut sent, peers)| async move {
+        let frame = sent.recv().await?;
+        peers.wait_for_network().await;
+        Some((frame, (sent, peers)))
+    });
+    let call = async move { client.replicate(sent).await };
     let answers = call.map_ok(tonic::Response::into_inner).try_flatten_stream();
     Ok(PeerStream { frames, answers: answers.boxed() })
 }

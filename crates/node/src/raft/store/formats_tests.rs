@@ -203,6 +203,7 @@ fn fields_of_a_newer_version_are_not_proposed() {
         queue: false,
         salt: salt.into(),
         not_before_wall_ms: Default::default(),
+        disturbances: Default::default(),
     };
     let proposed = |written| {
         let batch = Arc::new(Batch { stamp: Stamp::default(), term: 1, commands: vec![start("drawn")] });

@@ -198,6 +198,7 @@ impl Writer {
             queue,
             salt: format!("salt-{}", self.log.len()),
             not_before_wall_ms: Default::default(),
+            disturbances: Default::default(),
         };
         self.apply(start).expect("the run starts");
     }
@@ -452,6 +453,7 @@ fn write_log(version: u32) -> Writer {
             queue: false,
             salt: "salt".into(),
             not_before_wall_ms: 0,
+            disturbances: Default::default(),
         };
         writer.apply(start).expect("one step changes the service, and the other one asks");
     }

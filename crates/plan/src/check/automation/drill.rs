@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use super::schedule;
-use crate::automation::{About, Drill};
+use crate::automation::{About, Drill, Shuffle};
 use crate::check::field::{Field, optional};
 use crate::check::header;
 use crate::check::nodes::Nodes;
@@ -43,6 +43,8 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     let schedule = fields.get("schedule").map(|field| schedule::schedule(field, between, &mut except));
     let undoes =
         fields.get("afterwards").and_then(|field| read_keyword(field, &[("keep", false), ("undo", true)]));
+    let orders = [("reverse", Shuffle::Reverse), ("random", Shuffle::Random)];
+    let shuffle = fields.get("shuffle").and_then(|field| read_keyword(field, &orders));
     let time_zone = fields.get("timeZone").and_then(schedule::time_zone);
     let stop_when = fields.get("stopWhen").and_then(stop_when);
     let check_interval_ms = fields.get("steady").and_then(check_interval_ms);
@@ -68,6 +70,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
         expected_plan: Since(expected_plan),
         undoes_afterwards: Since(undoes.unwrap_or(false)),
         except: Since(except),
+        shuffle: Since(shuffle),
     })
 }
 
