@@ -202,9 +202,9 @@ impl Script {
             }
             "evidence" => return self.evidence(words[1]),
             "proven" => return vec![self.proven(words[1])],
-            // `leader-drill RUN passed|failed GAP`
+            // `leader-drill RUN passed|failed GAP`, or `leader-drill RUN REASON` if the leader stayed
             "leader-drill" => {
-                let (passed, gap_ms) = (Some(words[2] == "passed"), Some(number(words[3])));
+                let (passed, gap_ms) = words.get(3).map(|gap| (words[2] == "passed", number(gap))).unzip();
                 let result = LeaderDrill { passed, reason: words[2].into(), gap_ms };
                 Command::RecordLeaderDrill { request: self.request(), run: words[1].into(), result }
             }
