@@ -57,6 +57,8 @@ impl Survey {
                 }
             }
         }
+        let shortages = self.memory.iter().filter_map(|need| need.shortage(&answer));
+        warnings.extend(shortages.map(|what| Problem::new(what, self.simulate_command())));
         // A recovery that cannot work has no duration.
         let outlook = outlook.filter(|_| problems.is_empty());
         if outlook.is_some_and(|outlook| outlook.often_times_out) {

@@ -11,6 +11,7 @@ use crate::effect::query::Query;
 use crate::log::{Command, Stamp};
 use crate::plans::kind::PlanKind;
 use crate::plans::versions::PlanVersion;
+use crate::readiness::memory::MemoryNeed;
 use crate::readiness::state::{ChildWithData, Problem, ServiceRevision};
 use crate::run::scope;
 use crate::run::step::Status;
@@ -78,6 +79,7 @@ pub struct Survey {
     pub(super) flags: String,
     pub(super) children_with_data: Vec<ChildWithData>,
     pub(super) checks: Vec<StepCheck>,
+    pub(super) memory: Vec<MemoryNeed>,
     pub(super) problems: Vec<Problem>,
     pub(super) waits: Vec<Problem>,
     /// Whether each step, with all of its items, is checked in depth.
@@ -116,9 +118,15 @@ impl Survey {
 
     /// Each agent with a query for it. A pair occurs once for each step that needs it.
     pub fn queries(&self) -> impl Iterator<Item = (&str, &Query)> {
-        self.checks.iter().flat_map(|check| {
+        let of_steps = self.checks.iter().flat_map(|check| {
             check.agents.iter().flat_map(|agent| check.queries.iter().map(|query| (agent.as_str(), query)))
-        })
+        });
+        of_steps.chain(self.memory.iter().flat_map(MemoryNeed::queries))
+    }
+
+    /// Adds the check that the agents of a region have so much memory.
+    pub fn require_memory(&mut self, state: &State, region: &str, bytes: u64) {
+        self.memory.extend((bytes > 0).then(|| MemoryNeed::new(state, region, bytes as usize)));
     }
 }
 

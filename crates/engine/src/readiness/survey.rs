@@ -56,6 +56,7 @@ impl State {
             flags: param_flags(if lost.is_some() { &completed } else { &given }),
             children_with_data: Vec::new(),
             checks: Vec::new(),
+            memory: Vec::new(),
             problems: Vec::from_iter(unregistered),
             waits: Vec::new(),
             coverage: BTreeMap::new(),

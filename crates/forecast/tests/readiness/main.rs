@@ -655,3 +655,20 @@ fn the_time_includes_the_silence_that_a_condition_waits_for() {
         .judge(&format!("{isolate}\n    - {{name: go, region: east, idempotent: true, command: [go]}}"));
     assert!((21_000..23_000).contains(&result.takes.unwrap().p50_ms), "{result:?}");
 }
+
+#[test]
+fn agents_on_one_host_share_its_memory() {
+    let mut cluster = Cluster::new(NEWEST);
+    let mut survey = cluster.survey(PROMOTE);
+    survey.require_memory(&cluster.state, "west", 1000);
+    let warning = |host: &str, own: &str| {
+        let outputs = BTreeMap::from([("host".into(), host.into()), ("own".into(), own.into())]);
+        let answer = QueryAnswer { succeeded: true, outputs, ..QueryAnswer::default() };
+        survey.judge(|_, _| Ok(answer.clone()), None, 0).warnings.pop().map(|warning| warning.what)
+    };
+    let expected =
+        "its steps need up to 1000 bytes of memory at once in west, and the agents there have 800 bytes";
+    assert_eq!(warning("9000", "500"), None);
+    assert_eq!(warning("9000", "400").as_deref(), Some(expected));
+    assert_eq!(warning("800", "800").as_deref(), Some(expected));
+}

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use baton_engine::State;
 use baton_engine::readiness::{Outlook, Scenario, Survey, Voter};
-use baton_engine::run::Status;
-use baton_forecast::{PastRun, Rehearsal, past_run, rehearse};
+use baton_engine::run::{Run, Status};
+use baton_engine::{State, scope};
+use baton_forecast::{PastRun, Peak, Rehearsal, StepMemory, past_run, rehearse};
 
 use crate::raft::Machine;
 use crate::raft::archive::Row;
@@ -25,7 +25,7 @@ pub(super) struct Outlooks {
     voters: Vec<Voter>,
     surveys: BTreeMap<Scenario, (Survey, Option<Outlook>)>,
     /// They outlast most changes of the state, and a plan shares its own with the recovery of its service.
-    forecasts: BTreeMap<Inputs, Outlook>,
+    forecasts: BTreeMap<Inputs, (Outlook, Vec<Peak>)>,
 }
 
 impl Outlooks {
@@ -48,25 +48,40 @@ impl Outlooks {
         if !self.surveys.get(scenario).is_some_and(|(survey, _)| survey.still_holds(&self.state)) {
             let mut survey = self.state.begin_survey(scenario).ok()?;
             let rehearsal = rehearse(&mut survey, &self.state, &self.voters);
-            let outlook = rehearsal.map(|rehearsal| self.forecast(machine, &survey, rehearsal));
+            let outlook = rehearsal.map(|rehearsal| self.forecast(machine, &mut survey, rehearsal));
             self.surveys.insert(scenario.clone(), (survey, outlook));
         }
         self.surveys.get(scenario).cloned()
     }
 
-    fn forecast(&mut self, machine: &Machine, survey: &Survey, rehearsal: Rehearsal) -> Outlook {
+    fn forecast(&mut self, machine: &Machine, survey: &mut Survey, rehearsal: Rehearsal) -> Outlook {
         let last_success = machine.read(|state| state.readiness.plans.get(&survey.scenario.plan)?.last());
         let (plan, lost) = (survey.scenario.plan.clone(), survey.if_lost.clone());
         let inputs = (plan, lost, rehearsal.fingerprint(), last_success.map(|success| success.wall_ms));
-        let past = || last_success.map(|_| past_runs(machine, survey)).unwrap_or_default();
-        *self.forecasts.entry(inputs).or_insert_with(|| rehearsal.outlook(&past()))
+        let (outlook, peaks) = self.forecasts.entry(inputs).or_insert_with(|| {
+            let (past, memory) = last_success.map(|_| past_runs(machine, survey)).unwrap_or_default();
+            let peaks = rehearsal.peaks(&memory);
+            (rehearsal.outlook(&past), peaks)
+        });
+        peaks.iter().for_each(|peak| survey.require_memory(&self.state, &peak.region, peak.memory_bytes));
+        *outlook
     }
 }
 
-fn past_runs(machine: &Machine, survey: &Survey) -> Vec<PastRun> {
+fn past_runs(machine: &Machine, survey: &Survey) -> (Vec<PastRun>, StepMemory) {
     let archive = machine.archive();
     let is_wanted = |_, row: &Row| *row.plan == *survey.scenario.plan && row.status == Status::Succeeded;
     let rows = archive.newest_first(machine.read(|state| state.started) + 1, MAX_RUNS, is_wanted);
-    let read = |row: &Row| machine.read_archived(row.count, |state, run| past_run(state, run, survey));
-    rows.iter().filter_map(|(_, row)| read(row).ok().flatten()).collect()
+    let mut memory = StepMemory::default();
+    let mut read = |state: &State, run: &Run| {
+        for (index, step) in run.steps.iter().enumerate() {
+            for footprint in step.attempts.iter().filter_map(|attempt| attempt.footprint.as_deref()) {
+                memory
+                    .add(&scope::name(run, &state.plans, index), u64::from(footprint.peak_memory_kib) << 10);
+            }
+        }
+        past_run(state, run, survey)
+    };
+    let past = rows.iter().filter_map(|(_, row)| machine.read_archived(row.count, &mut read).ok().flatten());
+    (past.collect(), memory)
 }
