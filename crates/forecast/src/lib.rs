@@ -12,12 +12,14 @@
 //! | Why does a run get no forecast? | `running`; the budget of log entries in `play` |
 //! | What is assumed about conditions, outputs, probes and people? | `play` |
 //! | Would a recovery succeed with a region lost, and how fast? | `readiness` |
+//! | How many steps, resources and bytes does a region need at once? | `peaks` |
 //! | How much work may a forecast cost? | `effort` |
 
 mod duration;
 mod effort;
 mod history;
 mod path;
+mod peaks;
 mod play;
 mod readiness;
 mod running;
@@ -33,6 +35,7 @@ pub use baton_engine::forecast::{DurationRange, kind};
 pub use effort::Effort;
 pub use history::{History, PastRun};
 pub use path::critical_steps;
+pub use peaks::{Peak, StepMemory, peaks};
 pub use readiness::{Rehearsal, past_run, rehearse};
 pub use running::{can_forecast, forecast_run, remaining};
 pub use summary::{BarrierCost, Failing, Forecast, StepForecast, SweepPoint, Tasks, forecast};

@@ -172,7 +172,8 @@ impl<'a> Simulation<'a> {
 
     /// Simulates one trial. Fails as soon as `is_awaited` returns false.
     pub(crate) fn play(&self, trial: Trial, is_awaited: &dyn Fn() -> bool) -> Result<DrawResult, String> {
-        self.begin(trial).run(is_awaited)
+        let mut played = self.begin(trial);
+        played.run(is_awaited).map(|id| played.outcome(&id))
     }
 
     /// A trial that its caller advances.
@@ -217,7 +218,8 @@ pub(crate) struct SimulatedRun<'a> {
 }
 
 impl SimulatedRun<'_> {
-    fn run(&mut self, is_awaited: &dyn Fn() -> bool) -> Result<DrawResult, String> {
+    /// Plays the run as far as it goes, and returns its id.
+    pub(crate) fn run(&mut self, is_awaited: &dyn Fn() -> bool) -> Result<String, String> {
         let id = match self.simulation.resumed_run.clone() {
             Some(id) => id,
             None => self.start()?,
@@ -237,7 +239,7 @@ impl SimulatedRun<'_> {
                 break;
             }
         }
-        Ok(self.outcome(&id))
+        Ok(id)
     }
 
     fn start(&mut self) -> Result<String, String> {

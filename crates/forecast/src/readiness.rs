@@ -10,6 +10,7 @@ use baton_engine::{Command, Evaluation, State};
 
 use crate::duration::{Trial, derive_seed};
 use crate::history::duration_range;
+use crate::peaks::{Load, Peak, StepMemory, find_peaks, loads};
 use crate::play::{DrawResult, Simulation};
 use crate::summary::recovery_range;
 use crate::{Changes, History, PastRun, Setup};
@@ -37,6 +38,7 @@ pub struct Rehearsal {
     /// The conditions by step and whether it is the gate; `None` where only a real run knows the value.
     values: BTreeMap<(String, bool), Option<bool>>,
     result: DrawResult,
+    loads: Vec<Load>,
 }
 
 /// Plays the recovery of a survey on a copy of `state`, with every action working. The survey notes what stops the run, and
@@ -97,6 +99,7 @@ pub fn rehearse(survey: &mut Survey, state: &State, voters: &[Voter]) -> Option<
     survey.note_end(state, &played.simulation.state, &played.simulation.state.runs[&id]);
     let result = played.outcome(&id);
     result.recovered.then_some(Rehearsal {
+        loads: loads(&played.simulation.state, &played.simulation.state.runs[&id]),
         setup,
         stage,
         run: id,
@@ -108,6 +111,11 @@ pub fn rehearse(survey: &mut Survey, state: &State, voters: &[Voter]) -> Option<
 }
 
 impl Rehearsal {
+    /// The most that the recovery has used at one time in each region.
+    pub fn peaks(&self, memory: &StepMemory) -> Vec<Peak> {
+        find_peaks(std::slice::from_ref(&self.loads), memory)
+    }
+
     /// A digest of everything that the outlook depends on, apart from earlier runs: the versions of the plans, the slots of each region, and
     /// how the rehearsal went.
     pub fn fingerprint(&self) -> u64 {

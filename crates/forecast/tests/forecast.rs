@@ -295,3 +295,21 @@ fn the_time_of_a_condition_is_learned() {
     setup.history = History::of(&[past]);
     assert_eq!(ask(&setup, &Tasks::default()).takes.p50_ms, 4000);
 }
+
+#[test]
+fn a_peak_adds_only_the_steps_that_overlap_in_a_region() {
+    let spec = "
+  resources: {io: 10}
+  steps:
+    - {name: restore, region: west, idempotent: true, command: x, draws: {io: 2}, forEach: {items: [a, b, c, d], parallel: 3}}
+    - {name: index, needs: [restore], region: west, idempotent: true, command: x}
+    - {name: fence, region: east, idempotent: true, command: x}
+";
+    let mut memory = baton_forecast::StepMemory::default();
+    for (step, bytes) in [("restore[a]", 100), ("restore[b]", 40), ("index", 250)] {
+        memory.add(step, bytes);
+    }
+    let peaks = baton_forecast::peaks(&setup(spec), 7, &memory).unwrap();
+    let found = peaks.iter().map(|peak| (&*peak.region, peak.steps, peak.draws.get("io"), peak.memory_bytes));
+    assert_eq!(Vec::from_iter(found), [("east", 1, None, 0), ("west", 3, Some(&6), 300)]);
+}
