@@ -17,6 +17,9 @@ pub const LEADER_METADATA: &str = "baton-leader";
 /// lead.
 pub const REGION_METADATA: &str = "baton-region";
 
+/// Metadata of a refusal: the request id was used before for another request.
+pub const REUSED_ID_METADATA: &str = "baton-reused-id";
+
 /// The version of this program, as members and agents tell it one another.
 pub const RELEASE: &str = env!("CARGO_PKG_VERSION");
 

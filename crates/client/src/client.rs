@@ -20,6 +20,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use baton_api::REUSED_ID_METADATA;
 use baton_api::operator_client::OperatorClient;
 use baton_identity::folder::Folder;
 use baton_transport::connect::{Connect, Tcp};
@@ -66,6 +67,7 @@ pub struct Client {
     deadline: Duration,
     attempt: Duration,
     denied: Arc<AtomicBool>,
+    reused: Arc<AtomicBool>,
 }
 
 /// Sends one request to the coordinator that it is given.
@@ -116,6 +118,7 @@ impl Client {
             deadline: DEFAULT_DEADLINE,
             attempt: DEFAULT_ATTEMPT_TIMEOUT,
             denied: Arc::default(),
+            reused: Arc::default(),
         })
     }
 
@@ -133,6 +136,11 @@ impl Client {
     /// alone does not tell that from a refusal because of the cluster's state.
     pub fn with_denial_flag(self, denied: Arc<AtomicBool>) -> Self {
         Self { denied, ..self }
+    }
+
+    /// The same client, which sets `reused` when a request is refused because its ID was used for another request.
+    pub fn with_reuse_flag(self, reused: Arc<AtomicBool>) -> Self {
+        Self { reused, ..self }
     }
 
     /// The configured addresses of the coordinators.
@@ -249,6 +257,7 @@ impl Client {
             Ok(Ok(answer)) => CallResult::Answered(answer),
             Ok(Err(status)) => {
                 self.denied.fetch_or(status.code() == Code::PermissionDenied, Ordering::Relaxed);
+                self.reused.fetch_or(status.metadata().contains_key(REUSED_ID_METADATA), Ordering::Relaxed);
                 CallResult::Failed(Box::new(status))
             }
             Err(_) => CallResult::Silent { sent: true },

@@ -14,6 +14,7 @@ use baton_engine::step::{Outcome, ProbeAnswer};
 use baton_engine::{Command, Effect, Rejection};
 use baton_plan::native::Kind;
 use tonic::Status;
+use tonic::metadata::MetadataValue;
 
 use crate::leader::propose::ProposeError;
 use crate::raft::{Cluster, ReadError};
@@ -62,8 +63,11 @@ pub(crate) fn rejected(rejection: Rejection) -> Status {
     match rejection {
         Rejection::NotFound(_) => Status::not_found(text),
         Rejection::Invalid(_) => Status::invalid_argument(text),
-        Rejection::Refused(_) | Rejection::RequestReused(_) | Rejection::NotCurrent(_) => {
-            Status::aborted(text)
+        Rejection::Refused(_) | Rejection::NotCurrent(_) => Status::aborted(text),
+        Rejection::RequestReused(_) => {
+            let mut status = Status::aborted(text);
+            status.metadata_mut().insert(api::REUSED_ID_METADATA, MetadataValue::from_static("true"));
+            status
         }
         Rejection::Deposed => Status::unavailable(text),
     }

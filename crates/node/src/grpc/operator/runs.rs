@@ -14,7 +14,7 @@ use baton_engine::command::{Mode, Request as By};
 use baton_engine::plans::{PlanKind, check_start};
 use baton_engine::run::Run;
 use baton_engine::stamp::utc;
-use baton_engine::{Answer, Batch, Command, State};
+use baton_engine::{Answer, Batch, Command, Rejection, State};
 use baton_identity::accept::Caller;
 use baton_identity::invitation::digest_of;
 use baton_plan::params::is_region;
@@ -117,9 +117,8 @@ impl OperatorService {
         }
         let text = format!("request id `{request_id}` was used before to start {run} at {}", utc(due_ms));
         if asked_ms == 0 {
-            return Err(Status::aborted(format!(
-                "{text}; nothing was done: to start a run now, use another id"
-            )));
+            let text = format!("{text}; nothing was done: to start a run now, use another id");
+            return Err(convert::rejected(Rejection::RequestReused(text)));
         }
         Ok(Some(format!("{text}; that time still applies")))
     }
