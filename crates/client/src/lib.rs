@@ -34,6 +34,7 @@ mod legacy;
 mod next_call;
 mod origin;
 mod route;
+mod text;
 pub mod view;
 mod watch;
 
@@ -43,6 +44,7 @@ pub use client::{AccessChange, Client, EventFilter, Filter, Search, Start, Start
 pub use decision::DecisionKind;
 pub use error::{Error, NoQuorum};
 pub use origin::{Origin, new_request_id};
+pub use text::is_terminal_control;
 pub use watch::{Watch, WatchEvent};
 
 #[doc(hidden)]

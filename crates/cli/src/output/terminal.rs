@@ -3,6 +3,8 @@
 
 use std::borrow::Cow;
 
+pub(crate) use baton_client::is_terminal_control;
+
 /// The codes for colours and weights that owo-colors and clap write. Other codes could hide text.
 const STYLE_CODES: [&str; 13] = ["", "0", "1", "2", "4", "22", "24", "31", "32", "33", "35", "36", "39"];
 
@@ -10,13 +12,6 @@ const STYLE_CODES: [&str; 13] = ["", "0", "1", "2", "4", "22", "24", "31", "32",
 pub(crate) fn width() -> Option<usize> {
     let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok().filter(|_| !cfg!(test))?;
     (size.ws_col > 0).then_some(size.ws_col.into())
-}
-
-/// Whether a character could control a terminal, or change how its neighbours are displayed.
-pub(crate) fn is_terminal_control(letter: char) -> bool {
-    let turns = matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    let breaks = matches!(letter, '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{200b}');
-    letter.is_control() || turns || breaks
 }
 
 /// Filters foreign text with several lines. Removes colours as well.
