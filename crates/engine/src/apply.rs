@@ -80,6 +80,7 @@ impl State {
         if needs_leader && term != self.leader.term {
             return Err(Rejection::Deposed);
         }
+        let team = self.team_of(command);
         match command {
             Command::BeginTerm { node } => self.begin_term(at, term, *node),
             Command::BeginEpoch { epoch, cause } => self.begin_epoch(at, *epoch, *cause),
@@ -88,7 +89,7 @@ impl State {
                 Ok(Answer::Done)
             }
             Command::RegisterPlan { request, plan, source } => {
-                self.apply_once(at, request, &("register", source), |state| {
+                self.apply_once_for(&team, at, request, &("register", source), |state| {
                     let reply = state.register_plan(at, request, plan, source);
                     if state.rules().rechecks_automations()
                         && matches!(reply, Ok(Answer::Registered { unchanged: false, .. }))
@@ -128,8 +129,8 @@ impl State {
                 let start = |state: &mut State| state.start_run(at, &start);
                 // Receipts of older cluster versions must still match.
                 match disturbances.is_empty() {
-                    true => self.apply_once(at, request, &body, start),
-                    false => self.apply_once(at, request, &(body, disturbances), start),
+                    true => self.apply_once_for(&team, at, request, &body, start),
+                    false => self.apply_once_for(&team, at, request, &(body, disturbances), start),
                 }
             }
             Command::Decide { request, run, decision, reason, question } => {
@@ -143,7 +144,7 @@ impl State {
                 } else {
                     typed
                 };
-                self.apply_once(at, request, &body, |state| {
+                self.apply_once_for(&team, at, request, &body, |state| {
                     state.check_question(run, decision, *question)?;
                     state.decide(at, request, run, decision, reason)
                 })
@@ -205,12 +206,12 @@ impl State {
             Command::RefuseAgent { agent, region, reason } => self.refuse_agent(at, agent, region, reason),
             Command::ObserveRegions { seen } => self.observe_regions(at, seen),
             Command::RegisterAutomation { request, automation, source } => {
-                self.apply_once(at, request, &("register automation", source), |state| {
+                self.apply_once_for(&team, at, request, &("register automation", source), |state| {
                     state.register_automation(at, request, automation, source)
                 })
             }
             Command::ChangeAutomation { request, kind, name, change, reason } => {
-                self.apply_once(at, request, &("change automation", kind, name, change), |state| {
+                self.apply_once_for(&team, at, request, &("change automation", kind, name, change), |state| {
                     state.change_automation(at, request, (*kind, name), *change, reason)
                 })
             }
@@ -236,7 +237,7 @@ impl State {
                 self.record_copy(at, (data, copy), *generation, state)
             }
             Command::SetService { request, service, region, active, reason } => {
-                self.apply_once(at, request, &("set service", service, region, active), |state| {
+                self.apply_once_for(&team, at, request, &("set service", service, region, active), |state| {
                     state.set_service(at, request, (service, region), *active, reason)
                 })
             }

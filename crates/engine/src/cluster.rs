@@ -2,5 +2,6 @@
 
 pub(crate) mod once;
 pub mod requests;
+mod team;
 pub(crate) mod term;
 pub(crate) mod version;

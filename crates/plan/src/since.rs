@@ -210,4 +210,6 @@ changes! {
     RECHECKED_AUTOMATIONS = 4 => rechecks_automations;
     /// People are notified when a region returns.
     RETURN_NOTIFICATIONS = 4 => notifies_returns;
+    /// Each team has its own request ids.
+    TEAM_REQUESTS = 4 => separates_requests;
 }

@@ -21,9 +21,14 @@ impl State {
         apply: impl FnOnce(&mut State) -> Reply,
     ) -> Reply {
         let audited = if self.rules().has_audit() { audited_command(command) } else { None };
-        // A request that is repeated does nothing.
-        let audited = audited.filter(|audited| self.requests.receipt(&audited.request.id).is_none());
+        let newest_receipt =
+            |state: &State| Some(state.requests.receipts(&audited.as_ref()?.request.id).last()?.1);
+        let before = newest_receipt(self);
         let reply = apply(self);
+        // A request that is repeated does nothing.
+        if before.is_some() && before == newest_receipt(self) {
+            return reply;
+        }
         if let (Some(mut audited), Ok(answer)) = (audited, &reply) {
             if self.rules().audits_results() {
                 name_result(&mut audited, answer);

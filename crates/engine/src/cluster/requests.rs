@@ -24,6 +24,11 @@ const MAX_RECEIPTS: usize = 250_000;
 const PART_COUNT: usize = 4096;
 const PIECE_LENGTH: usize = 4096;
 
+/// The `plans` of a request that belongs to no team.
+pub(crate) const ALL_PLANS: &str = "*";
+/// Stands between an id and the plans of its team.
+const TEAM_SEPARATOR: char = '\0';
+
 /// The answer to a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
@@ -104,10 +109,29 @@ impl PartialEq for Requests {
 }
 
 impl Requests {
-    /// The receipt of a request id.
+    /// The receipt of a request id that belongs to no team.
     pub fn receipt(&self, id: &str) -> Option<Receipt> {
         let mut rows = self.parts[part_of(id)].iter();
         rows.find(|row| row.id() == id).map(Row::receipt)
+    }
+
+    /// All receipts of a request id, oldest first, each with the plans of its team.
+    pub fn receipts<'a>(&'a self, id: &'a str) -> impl Iterator<Item = (&'a str, Receipt)> {
+        self.parts[part_of(id)].iter().filter_map(move |row| {
+            let plans = match row.id().strip_prefix(id)? {
+                "" => ALL_PLANS,
+                rest => rest.strip_prefix(TEAM_SEPARATOR)?,
+            };
+            Some((plans, row.receipt()))
+        })
+    }
+
+    /// Keeps a receipt for the team that has these plans.
+    pub(crate) fn keep_for(&mut self, plans: &str, id: &str, receipt: Receipt, now_ms: u64) {
+        match plans {
+            ALL_PLANS => self.keep(id, receipt, now_ms),
+            _ => self.keep(&format!("{id}{TEAM_SEPARATOR}{plans}"), receipt, now_ms),
+        }
     }
 
     /// Keeps a receipt and drops those that are too old or too many.
@@ -163,6 +187,7 @@ impl Requests {
 }
 
 fn part_of(id: &str) -> usize {
+    let id = id.split_once(TEAM_SEPARATOR).map_or(id, |(id, _)| id);
     chain::digest(&id) as usize % PART_COUNT
 }
 

@@ -1,6 +1,7 @@
 //! Carries out one line of a script.
 
 use baton_engine::Command;
+use baton_engine::access::{AccessChange, Grant};
 use baton_engine::command::{
     AgentChange, AutomationChange, Cause, Choice, Decision, LeaderDrill, Resolution, Signal, Subject,
 };
@@ -86,6 +87,15 @@ impl Script {
             "declare-lost" => {
                 let (request, region) = (self.request(), words[1].into());
                 Command::DeclareLost { request, region, reason: rest(2) }
+            }
+            // `grant PERSON ROLE PLANS`
+            "grant" => {
+                let grant = Grant {
+                    to: format!("person/{}", words[1]),
+                    role: words[2].into(),
+                    plans: words[3].into(),
+                };
+                Command::ChangeAccess { request: self.request(), change: AccessChange::Grant(grant) }
             }
             "automation" => return self.automation(body),
             "automation-off" => {

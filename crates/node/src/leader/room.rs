@@ -51,7 +51,7 @@ impl Room {
             estimate.valid_until = Some(began + lifetime);
         }
         let is_repeated =
-            |request: &Request| cluster.read(|state| state.requests.receipt(&request.id).is_some());
+            |request: &Request| cluster.read(|state| state.requests.receipts(&request.id).next().is_some());
         if estimate.bytes + bytes > limit && !command.request().is_some_and(is_repeated) {
             let limit = size::format(limit);
             return Err(Rejection::Refused(format!(

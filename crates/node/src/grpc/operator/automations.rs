@@ -10,7 +10,7 @@ use baton_api::{
 };
 use baton_engine::access::covers;
 use baton_engine::command::{AutomationChange, Signal};
-use baton_engine::{Answer, Command, State};
+use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
 use baton_identity::invitation::digest_of;
 use baton_plan::Automation;
@@ -153,50 +153,40 @@ impl OperatorService {
     ) -> Handled<SetServiceResponse> {
         self.require_version(since::SERVICES, NO_SERVICES)?;
         let SetServiceRequest { request_id, operator, name, region, active, reason } = request;
-        self.require_role_for_plans(caller, "operator", &name, |state| state.plans_changing(&name))?;
+        self.require_leader()?;
+        let place = (Kind::Service, name.clone());
+        match self.cluster.read(|state| state.automations.by_name.get(&place).cloned()) {
+            Some(known) => self.require_role_for(caller, "operator", &known.automation)?,
+            None => self.require_role(caller, "operator", Some(&name))?,
+        }
         let request = without_roles(request_id, operator);
         let command = Command::SetService { request, service: name, region, active, reason };
         Ok(SetServiceResponse { revision: self.commit(command).await? })
     }
 
-    /// Requires a role for all plans of a dataset or a service. One without plans counts as a plan of its name.
-    fn require_role_for_plans(
+    /// Requires a role for every plan that the automation starts or reports on, or that changes it.
+    fn require_role_for(
         &self,
         caller: &Caller,
         role: &'static str,
-        name: &str,
-        plans: impl FnOnce(&State) -> Vec<String>,
+        automation: &Automation,
     ) -> Result<(), Status> {
-        let mut plans = self.cluster.read(plans);
+        let plans = self.cluster.read(|state| state.plans_of_automation(automation));
         if plans.is_empty() {
-            plans.push(name.to_owned());
+            return self.require_role(caller, role, None);
         }
         plans.iter().try_for_each(|plan| self.require_role(caller, role, Some(plan)))
     }
 
-    /// Requires the role `author` for every plan that the automation starts or reports on, or that changes it.
+    /// Requires the roles for registering an automation.
     fn require_author(&self, caller: &Caller, automation: &Automation) -> Result<(), Status> {
-        let require = |plan: &String| self.require_role(caller, "author", Some(plan));
-        match automation {
-            Automation::Trigger(trigger) => require(&trigger.then.plan),
-            Automation::Drill(drill) => require(&drill.target),
-            Automation::Dataset(dataset) => {
-                let name = &dataset.about.name;
-                self.require_role_for_plans(caller, "author", name, |state| state.plans_recovering(name))
+        if let Automation::Service(service) = automation {
+            // Its runs move the home, so a service cannot adopt the dataset of another team.
+            for data in &service.data {
+                self.require_author_of_registered(caller, Kind::Dataset, data)?;
             }
-            Automation::Service(service) => {
-                let name = &service.about.name;
-                // Its runs move the home, so a service cannot adopt the dataset of another team.
-                for data in &service.data {
-                    self.require_author_of_registered(caller, Kind::Dataset, data)?;
-                }
-                self.require_role_for_plans(caller, "author", name, |state| state.plans_changing(name))
-            }
-            Automation::Notification(notification) if notification.plans.is_empty() => {
-                self.require_role(caller, "author", None)
-            }
-            Automation::Notification(notification) => notification.plans.iter().try_for_each(require),
         }
+        self.require_role_for(caller, "author", automation)
     }
 
     /// Does the same for the registered automation of this name. A free name must not look like the plans of another team.

@@ -16,7 +16,6 @@ use baton_engine::run::Run;
 use baton_engine::stamp::utc;
 use baton_engine::{Answer, Batch, Command, Rejection, State};
 use baton_identity::accept::Caller;
-use baton_identity::invitation::digest_of;
 use baton_plan::params::is_region;
 use baton_plan::plan::{Action, ParamKind, Setting};
 use baton_plan::{since, size};
@@ -69,7 +68,6 @@ impl OperatorService {
             request.operator = proven.operator;
             request.roles = proven.roles;
         }
-        request.request_id = self.own_request_id(&request, caller);
         let (request_id, not_before_ms) = (request.request_id.clone(), request.not_before_ms);
         let command = self.start_command(request)?;
         match self.propose(command).await? {
@@ -82,24 +80,6 @@ impl OperatorService {
             }
             (_, other) => Err(unexpected(&other)),
         }
-    }
-
-    /// The id under which a start is kept. If another team has used that id, the plan's name is added.
-    fn own_request_id(&self, request: &StartRunRequest, caller: &Caller) -> String {
-        let own = digest_of(&format!("{}/{}", request.plan, request.request_id));
-        let (used, has_own) = self.cluster.read(|state| {
-            (state.requests.receipt(&request.request_id), state.requests.receipt(&own).is_some())
-        });
-        let is_foreign = used.is_some_and(|receipt| {
-            let plan = match &receipt.answer {
-                Answer::Started { run } | Answer::Decided { run } => {
-                    run.rsplit_once('-').and_then(|(plan, _)| self.plan_behind(plan))
-                }
-                _ => None,
-            };
-            self.require_role(caller, "operator", plan.as_deref()).is_err()
-        });
-        if has_own || is_foreign { own } else { request.request_id.clone() }
     }
 
     /// Compares the time that a request asks for with that of its run, which differs only if the request id was used before.
