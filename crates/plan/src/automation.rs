@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 pub use about::About;
 
 use crate::dataset::Dataset;
+use crate::matcher::Matcher;
 use crate::plan::{Plan, RegionLoss};
 pub use crate::schedule::Schedule;
 use crate::schedule::{Hours, TimeZone, format_minute};
@@ -110,6 +111,12 @@ impl Automation {
         }
     }
 
+    /// Whether it is a trigger with matchers.
+    pub fn has_matchers(&self) -> bool {
+        let Automation::Trigger(trigger) = self else { return false };
+        matches!(&trigger.when, When::Signal { matchers, .. } if !matchers.0.is_empty())
+    }
+
     /// The region whose return a trigger waits for.
     pub fn awaited_return(&self) -> Option<&str> {
         match self {
@@ -162,6 +169,9 @@ pub enum When {
     Signal {
         /// The labels that it must have, with their values.
         labels: BTreeMap<String, String>,
+        /// Further conditions on its labels.
+        #[serde(default)]
+        matchers: Since<4, Vec<Matcher>>,
     },
     /// A probe is true in several regions.
     Probe {

@@ -19,6 +19,7 @@
 //! | What does the log store, and since which cluster version? | [`plan`], [`automation`], [`stored`], [`since`] |
 //! | Which copy of a dataset does a plan promote, and how often is it measured? | [`dataset`] |
 //! | What is a service, and which defaults does it supply? | [`service`] |
+//! | Which labels does a matcher of a trigger accept? | [`matcher`] |
 //! | When does a drill start, in its time zone? | [`schedule`] |
 //! | Which parameters may a run have? | [`params`]; [`rule`] for rules between them, [`open_number`] for numbers that come from them |
 //! | What do conditions and `${…}` mean? | [`expression`] (CEL with limits), [`mod@reference`] |
@@ -46,6 +47,7 @@ mod fault;
 pub mod graph;
 mod keys;
 mod kits;
+pub mod matcher;
 pub mod native;
 mod nearest;
 pub mod open_number;
@@ -90,7 +92,7 @@ pub use patterns::{PATTERNS, PlanPattern};
 pub use plan::Plan;
 pub use problem::Problem;
 pub use regions::{RegionNeed, region_needs};
-pub use review::{Code, Finding, Risk, codes, review, review_dataset, review_promotions};
+pub use review::{Code, Finding, Risk, codes, review, review_automation, review_dataset, review_promotions};
 pub use schema::schema;
 pub use template::StepTemplate;
 

@@ -2,6 +2,7 @@
 //! instead.
 
 mod accepted;
+mod automation;
 mod codes;
 mod completeness;
 mod data;
@@ -19,6 +20,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 pub(crate) use accepted::without_accepted;
+pub use automation::review_automation;
 pub(crate) use codes::UNFILLED;
 pub use codes::{Code, Risk, codes};
 pub use data::{review_dataset, review_promotions};

@@ -212,4 +212,6 @@ changes! {
     RETURN_NOTIFICATIONS = 4 => notifies_returns;
     /// Each team has its own request ids.
     TEAM_REQUESTS = 4 => separates_requests;
+    /// Triggers can have matchers.
+    MATCHERS = 4;
 }

@@ -28,8 +28,9 @@ pub(crate) const REGION_SILENT: &str = "region_silent";
 
 /// Whether a signal with these labels lets a trigger fire.
 pub(crate) fn matches_signal(when: &When, labels: &Labels) -> bool {
-    let When::Signal { labels: wanted } = when else { return false };
+    let When::Signal { labels: wanted, matchers } = when else { return false };
     wanted.iter().all(|(label, value)| labels.get(label) == Some(value))
+        && matchers.0.iter().all(|matcher| matcher.matches(labels))
 }
 
 /// All triggers and notifications.

@@ -23,6 +23,7 @@ impl Command {
                 | AccessChange::SetProvider(_) => since::ACCESS_CONTROL,
             },
             Command::RegisterAutomation { automation, .. } => match &**automation {
+                _ if automation.has_matchers() => since::MATCHERS,
                 _ if automation.concerns_services() => since::SERVICES,
                 Automation::Notification(one) if one.on.contains(&NotificationEvent::RegionReturned) => {
                     since::RETURN_NOTIFICATIONS

@@ -57,7 +57,12 @@ pub(crate) static WHEN: Object = Object {
         key(
             "signal",
             Labels,
-            "The labels that a signal must have, such as `{alertname: EastDown}`; it may have others.",
+            "The labels that a signal must have, such as `{alertname: EastDown}`; it may have others. Values are compared literally.",
+        ),
+        key(
+            "matchers",
+            Texts,
+            "Conditions on the labels of a signal, as in Alertmanager: `=`, `!=`, `=~` or `!~`, such as `severity=~\"critical|page\"`. All must hold. A regular expression must match the whole value, and a missing label is empty.",
         ),
         key(
             "probe",

@@ -1,6 +1,7 @@
 //! Checks whether a parameter accepts a value.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use regex::{Regex, RegexBuilder};
 
@@ -21,6 +22,8 @@ pub(super) const MAX_VALUE_BYTES: usize = 64 << 10;
 pub(crate) const MAX_ITEM: usize = 200;
 /// The largest compiled regular expression, in bytes.
 const MAX_REGEX: usize = 256 << 10;
+/// The most regular expressions that a thread keeps.
+const MAX_COMPILED: usize = 64;
 /// A parameter with this in its pattern says where a secret is.
 const SECRET_SOURCE: &str = "(env|file):";
 
@@ -156,22 +159,26 @@ pub(crate) fn list_violation(items: &[String], version: u32) -> Option<String> {
 }
 
 thread_local! {
-    /// The last compiled regular expression. A plan with many steps uses the same one again and again, and compiling
+    /// Compiled regular expressions. Steps and triggers use the same ones again and again, and compiling
     /// takes far longer than matching.
-    static LAST_REGEX: RefCell<Option<(String, Regex)>> = const { RefCell::new(None) };
+    static COMPILED: RefCell<BTreeMap<String, Regex>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Compiles a regular expression that must match a whole value.
 pub(crate) fn regex(pattern: &str) -> Result<Regex, String> {
-    let last = LAST_REGEX.with_borrow(|last| last.clone());
-    if let Some((_, built)) = last.filter(|(known, _)| known == pattern) {
+    if let Some(built) = COMPILED.with_borrow(|compiled| compiled.get(pattern).cloned()) {
         return Ok(built);
     }
     let build = |text: &str| RegexBuilder::new(text).size_limit(MAX_REGEX).nest_limit(32).build();
     // Compiled alone first: otherwise an unbalanced `)` in it could close the group around it.
     let built = build(pattern).and_then(|_| build(&format!(r"\A(?:{pattern})\z")));
     let built = built.map_err(|error| format_regex_error(&error))?;
-    LAST_REGEX.set(Some((pattern.to_owned(), built.clone())));
+    COMPILED.with_borrow_mut(|compiled| {
+        if compiled.len() >= MAX_COMPILED {
+            compiled.pop_last();
+        }
+        compiled.insert(pattern.to_owned(), built.clone());
+    });
     Ok(built)
 }
 

@@ -52,8 +52,9 @@ pub(super) const UNREACHABLE: &str = "B302";
 pub(super) const SLOW_JOIN: &str = "B303";
 pub(super) const NEVER_DRAWN: &str = "B304";
 pub(super) const UNSEEN_FAULT: &str = "B305";
+pub(super) const LITERAL_WILDCARD: &str = "B306";
 
-const CODES: [Code; 20] = [
+const CODES: [Code; 21] = [
     code(
         UNFENCED,
         Damage,
@@ -94,6 +95,7 @@ const CODES: [Code; 20] = [
     code(SLOW_JOIN, Delay, "a step that makes others wait for more than they may need"),
     code(NEVER_DRAWN, Unclear, "a resource that no step draws on"),
     code(UNSEEN_FAULT, Unclear, "a fault that can end before the checks that follow it begin"),
+    code(LITERAL_WILDCARD, Delay, "a label's value that looks like a wildcard or a choice, and is none"),
 ];
 
 /// The risk of a code.

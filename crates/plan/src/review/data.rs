@@ -76,7 +76,7 @@ fn missing_copies(plan: &Plan, datasets: &[Dataset], source: &str) -> Vec<Findin
 }
 
 /// A finding about the whole file, at the first line that has this key.
-fn finding(code: &'static str, source: &str, key: &str, message: String, help: &str) -> Finding {
+pub(super) fn finding(code: &'static str, source: &str, key: &str, message: String, help: &str) -> Finding {
     let key = format!("{key}:");
     let has_key = |line: &str| line.split([' ', '{', ',']).any(|word| word == key);
     Finding {

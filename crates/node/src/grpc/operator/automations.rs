@@ -60,6 +60,10 @@ impl OperatorService {
             let refusal = "this cluster has no datasets yet: upgrade all members, then run `baton cluster upgrade finalize`";
             self.require_version(since::DATASETS, refusal)?;
         }
+        if automation.has_matchers() {
+            let refusal = "this cluster has no matchers yet: upgrade all members, then run `baton cluster upgrade finalize`";
+            self.require_version(since::MATCHERS, refusal)?;
+        }
         if automation.concerns_services() {
             self.require_version(since::SERVICES, NO_SERVICES)?;
         }
@@ -76,7 +80,9 @@ impl OperatorService {
         self.require_author(caller, &automation)?;
         self.require_author_of_registered(caller, found, &automation.about().name)?;
         let request = without_roles(request_id, operator);
-        let warnings = self.automation_region_warnings(&automation);
+        let mut warnings = self.automation_region_warnings(&automation);
+        let findings = baton_plan::review_automation(&automation, &source);
+        warnings.extend(findings.iter().map(|one| format!("{}: {}; {}", one.code, one.message, one.help)));
         let command = Command::RegisterAutomation { request, automation: Box::new(automation), source };
         match self.propose(command).await? {
             (revision, Answer::Registered { name, unchanged, .. }) => {

@@ -99,9 +99,12 @@ fn describe_automation(automation: &Automation) -> (String, String) {
                     let from = if from.is_empty() { "all regions".to_owned() } else { from.join(", ") };
                     format!("its probe holds in {agree} of {from}")
                 }
-                When::Signal { labels } => {
-                    let labels: Vec<_> =
-                        labels.iter().map(|(label, value)| format!("{label}={value}")).collect();
+                When::Signal { labels, matchers } => {
+                    let labels: Vec<_> = labels
+                        .iter()
+                        .map(|(label, value)| format!("{label}={value}"))
+                        .chain(matchers.0.iter().map(ToString::to_string))
+                        .collect();
                     format!("signal {}", labels.join(", "))
                 }
             };

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::automation::{About, Start, Then, Trigger, TriggerLimits, When};
-use crate::check::field::Field;
+use crate::check::field::{Field, all_valid};
+use crate::check::fields::Fields;
 use crate::check::isolation::witnesses;
 use crate::check::nodes::Nodes;
 use crate::check::values::{read_duration, read_integer, read_keyword, read_name, read_scalar};
@@ -11,6 +12,7 @@ use crate::check::{header, lists, texts};
 use crate::document::Node;
 use crate::fault::shortened;
 use crate::keys::{HOLD, THEN, TRIGGER_SPEC, WHEN};
+use crate::matcher::{self, Matcher};
 use crate::plan::Plan;
 use crate::signal_value::SignalValue;
 use crate::stored::Since;
@@ -19,6 +21,8 @@ use crate::stored::Since;
 const SILENCE_LABELS: [&str; 2] = ["region", "since"];
 /// The default of `when.silent`.
 const DEFAULT_SILENT_MS: u64 = 10_000;
+const MAX_MATCHERS: usize = 16;
+const MAX_MATCHER_BYTES: usize = 1024;
 const DEFAULT_AGREE: u32 = 2;
 /// The default of `when.for`: how long a probe must stay true.
 const DEFAULT_STABLE_FOR: &str = "5s";
@@ -48,13 +52,13 @@ fn read_when(field: Field<'_>, plan: Option<Plan>) -> Option<When> {
     let returned_ms = fields.get("returned").map(read_duration);
     let agree = fields.get("agree").map_or(Some(DEFAULT_AGREE), |field| read_integer(field, 1, 100));
     let witnesses = witnesses(&fields);
-    let labels = fields.get("signal").map(labels);
+    let signal = fields.get("signal").or(fields.get("matchers")).map(|first| read_signal(&fields, first));
     // `from: otherRegions` is the same as no `from`: a region that is down has no agent that answers.
     let from = fields.get("from").filter(|field| field.node.text() != Some("otherRegions"));
     let from = from.map(|field| lists::texts(field, "the region", "write `from: [west]`"));
     let (is_probe, held) = (fields.has("probe"), fields.get("for").and_then(read_duration));
     let of_probe = from.is_some() || held.is_some();
-    match (region, labels, is_probe) {
+    match (region, signal, is_probe) {
         (Some(region), None, false)
             if returned_ms.is_some() && silent_ms.is_none() && !of_probe && !fields.has("agree") =>
         {
@@ -73,9 +77,7 @@ fn read_when(field: Field<'_>, plan: Option<Plan>) -> Option<When> {
             agree: agree?,
             witnesses: witnesses?,
         }),
-        (None, Some(labels), false) if !of_probe && silent_ms.is_none() && !fields.has("agree") => {
-            Some(When::Signal { labels: labels? })
-        }
+        (None, Some(signal), false) if !of_probe && silent_ms.is_none() && !fields.has("agree") => signal,
         (None, None, true) if silent_ms.is_none() => {
             Some(When::Probe { from: from.unwrap_or_default(), agree: agree?, plan: Box::new(plan?) })
         }
@@ -129,13 +131,40 @@ fn region(field: Field<'_>) -> Option<String> {
     literal
 }
 
-fn labels(field: Field<'_>) -> Option<BTreeMap<String, String>> {
-    let labels = header::labels(field);
-    if labels.is_empty() && field.is_mapping() {
-        let message = "this would start the plan for every signal";
-        return field.refuse(message, "name at least one label, such as `{alertname: EastDown}`");
+/// Reads `signal` and `matchers`. `first` is one of the two.
+fn read_signal(fields: &Fields<'_>, first: Field<'_>) -> Option<When> {
+    let labels = fields.get("signal").map(header::labels).unwrap_or_default();
+    let matchers = fields.get("matchers").map_or(Some(Vec::new()), read_matchers)?;
+    let needs_no_label = fields.get("signal").is_none_or(|field| field.is_empty_mapping())
+        && matchers.iter().all(|matcher| matcher.matches(&BTreeMap::new()));
+    match (needs_no_label, matchers.is_empty()) {
+        (false, _) => Some(When::Signal { labels, matchers: Since(matchers) }),
+        (true, true) => first.refuse(
+            "this would start the plan for every signal",
+            "name at least one label, such as `{alertname: EastDown}`",
+        ),
+        (true, false) => first.refuse(
+            "these matchers also accept every signal that lacks their labels",
+            "require at least one label, such as `alertname=~\"East.+\"`",
+        ),
     }
-    Some(labels)
+}
+
+fn read_matchers(field: Field<'_>) -> Option<Vec<Matcher>> {
+    if !field.is_list() {
+        return field.refuse_type("a list", matcher::EXAMPLE);
+    }
+    if field.node.items().len() > MAX_MATCHERS {
+        return field
+            .refuse(format!("a trigger has at most {MAX_MATCHERS} matchers"), "join values with `|`");
+    }
+    all_valid(field.items().into_iter().map(|item| {
+        let text = read_scalar(item)?;
+        if text.len() > MAX_MATCHER_BYTES {
+            return item.refuse(format!("a matcher has at most {MAX_MATCHER_BYTES} bytes"), "shorten it");
+        }
+        item.accept(Matcher::parse(&text))
+    }))
 }
 
 fn read_then(field: Field<'_>, when: Option<&When>) -> Option<Then> {
