@@ -99,6 +99,11 @@ impl State {
                     reply
                 })
             }
+            Command::DeletePlan { request, plan, reason: _ } => {
+                self.apply_once_for(&team, at, request, &("delete plan", plan), |state| {
+                    state.delete_plan(at, plan)
+                })
+            }
             Command::RegisterTemplate { request, template, source } => {
                 self.apply_once(at, request, &("register template", source), |state| {
                     state.register_template(at, request, template, source)

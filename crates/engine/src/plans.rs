@@ -6,6 +6,7 @@ pub(crate) mod proof;
 pub(crate) mod register;
 pub mod retention;
 pub(crate) mod size_limits;
+mod unregister;
 pub(crate) mod versions;
 
 pub use self::kind::PlanKind;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_engine::command::{Mode, Request};
 use baton_engine::{Batch, Command, Stamp, State};
-use baton_plan::since::KEPT_VERSIONS;
+use baton_plan::since::{KEPT_VERSIONS, PLAN_DELETION};
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
@@ -62,4 +62,27 @@ fn a_run_that_outlasts_the_retention_keeps_its_child_plan_and_its_finally() {
 #[test]
 fn an_older_cluster_version_deletes_them_as_its_programs_do() {
     assert_eq!(deleted_versions(KEPT_VERSIONS - 1), [[true, true], [true, true]]);
+}
+
+#[test]
+fn a_deleted_plan_loses_its_last_version_after_the_retention() {
+    let mut state = State::new(PLAN_DELETION);
+    apply(&mut state, 0, Command::BeginTerm { node: 1 });
+    let (request, keep_ms) = (Request::new("keep", "ana"), Some(30 * DAY_MS));
+    apply(&mut state, 0, Command::SetRetention { request, keep_ms, reason: "test".into() });
+    register(&mut state, 0);
+    for (day, plan) in [(1, "parent"), (200, "child")] {
+        apply(
+            &mut state,
+            day,
+            Command::DeletePlan {
+                request: Request::new(plan, "ana"),
+                plan: plan.into(),
+                reason: String::new(),
+            },
+        );
+    }
+    let deleted =
+        ["parent", "finally:parent", "child"].map(|plan| state.plans[plan].versions[0].is_deleted());
+    assert_eq!(deleted, [true, true, false]);
 }

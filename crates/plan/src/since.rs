@@ -214,4 +214,6 @@ changes! {
     TEAM_REQUESTS = 4 => separates_requests;
     /// Triggers can have matchers.
     MATCHERS = 4;
+    /// Plans can be deleted.
+    PLAN_DELETION = 4;
 }

@@ -2,7 +2,7 @@
 
 use baton_api as api;
 
-use crate::view::{Plan, PlanList, Registration, Template, TemplateList};
+use crate::view::{AutomationChanged, Plan, PlanList, Registration, Template, TemplateList};
 use crate::{Client, Error, Origin, convert};
 
 impl Client {
@@ -19,6 +19,27 @@ impl Client {
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(register_plan)).await;
         answer.map(convert::view).map_err(Error::usage_as_invalid_plan)
+    }
+
+    /// Deletes a plan. Its runs stay readable, and so does [`Self::get_plan`] with a version.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] while anything needs the plan; [`Error::NotFound`]; else as for every write.
+    pub async fn delete_plan(
+        &self,
+        name: &str,
+        reason: &str,
+        origin: &Origin,
+    ) -> Result<AutomationChanged, Error> {
+        let request = api::DeletePlanRequest {
+            request_id: origin.request_id.clone(),
+            operator: origin.operator.clone(),
+            name: name.to_owned(),
+            reason: reason.to_owned(),
+        };
+        let revision = self.ask(Some(&origin.request_id), request, rpc!(delete_plan)).await?.revision;
+        let (kind, name, status) = ("plan".into(), Some(name.into()), "deleted".into());
+        Ok(AutomationChanged { kind, name, status, revision, warnings: Vec::new() })
     }
 
     /// The newest version of every plan. With `stale`, any coordinator may answer, with the state that it knows.

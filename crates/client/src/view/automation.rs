@@ -74,7 +74,7 @@ pub struct Firing {
 /// A change to a trigger, a notification, or the switch of all.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct AutomationChanged {
-    /// `trigger`, `notification` or `automation`.
+    /// The kind of file, such as `trigger` or `plan`; or `automation` for all.
     pub kind: String,
     /// Its name; `None` for all.
     pub name: Option<String>,

@@ -211,6 +211,7 @@ impl Operator for Fake {
         get_drill_terms(DrillTermsRequest) -> DrillTerms;
         take_leader_away(TakeLeaderAwayRequest) -> TakeLeaderAwayResponse;
         get_drill_marks(DrillMarksRequest) -> DrillMarks;
+        delete_plan(DeletePlanRequest) -> DeletePlanResponse;
         record_leader_drill(RecordLeaderDrillRequest) -> RecordLeaderDrillResponse;
         register_automation(RegisterAutomationRequest) -> RegisterAutomationResponse;
         list_automations(ListAutomationsRequest) -> ListAutomationsResponse;

@@ -51,6 +51,9 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
             let reason = disturbances.leader_loss.as_ref().map_or("", |_| "a drill that removes the leader");
             (request, "start run", plan.clone(), reason)
         }
+        Command::DeletePlan { request, plan, reason } => {
+            (request, "delete plan", plan.clone(), reason.as_str())
+        }
         Command::Decide { request, run, decision, reason, .. } => {
             let (what, step) = describe_decision(decision);
             let about = step.map_or_else(|| run.clone(), |step| format!("{run}/{step}"));

@@ -28,7 +28,9 @@ impl State {
             |kind, name| self.plans_of_automation(&self.automations.get(kind, name)?.automation).pop();
         match command {
             Command::RegisterPlan { plan, .. } => Some(plan.name.clone()),
-            Command::StartRun { plan, .. } => self.automations.plan_behind(plan),
+            Command::StartRun { plan, .. } | Command::DeletePlan { plan, .. } => {
+                self.automations.plan_behind(plan)
+            }
             Command::Decide { run, .. } => self.automations.plan_behind(&self.runs.get(run)?.plan),
             Command::RegisterAutomation { automation, .. } => self.plans_of_automation(automation).pop(),
             Command::ChangeAutomation { kind, name, .. } => of_registered(*kind, name),

@@ -422,6 +422,15 @@ pub enum Command {
         /// The result.
         result: LeaderDrill,
     },
+    /// Deletes a plan. Its runs stay readable.
+    DeletePlan {
+        /// Who asks.
+        request: Request,
+        /// The plan's name.
+        plan: String,
+        /// Why.
+        reason: String,
+    },
 }
 
 /// Why an epoch began.

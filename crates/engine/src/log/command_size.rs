@@ -44,6 +44,7 @@ impl Command {
         match self {
             Command::RegisterPlan { request, .. }
             | Command::RegisterTemplate { request, .. }
+            | Command::DeletePlan { request, .. }
             | Command::StartRun { request, .. }
             | Command::Decide { request, .. }
             | Command::DeclareLost { request, .. }

@@ -55,6 +55,7 @@ impl Command {
             Command::StopAgent { .. } => since::DOUBTED_SILENCE,
             Command::NoteOutage { .. } | Command::ConfirmData { .. } => since::OUTAGES,
             Command::ChangeAgent { .. } => since::DRAINING,
+            Command::DeletePlan { .. } => since::PLAN_DELETION,
             Command::SetRetention { .. } => since::RETENTION,
             Command::RecordReadiness { .. } => since::READINESS,
             Command::CloseGate { .. } => since::EXPLAINED_GATES,

@@ -1,5 +1,6 @@
 //! Deletes the runs and the plan versions that retention no longer keeps.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::log::{Answer, Moment, Rejection, Reply};
@@ -43,7 +44,7 @@ impl State {
     }
 
     /// The plan versions that a run has carried out, or may still carry out.
-    fn needed_versions(&self, run: &Run) -> Vec<(String, u32)> {
+    pub(super) fn needed_versions(&self, run: &Run) -> Vec<(String, u32)> {
         let mut needed: Vec<_> = run.frames.iter().map(|frame| (frame.plan.clone(), frame.version)).collect();
         if self.rules().keeps_versions() {
             needed.extend(run.pins.clone());
@@ -63,13 +64,15 @@ impl State {
         history.versions.iter().rfind(|one| one.source == version.source).cloned()
     }
 
-    /// Deletes versions of a plan that only deleted runs have used. The newest version stays.
+    /// Deletes versions that only deleted runs have used: those of this plan, and those of deleted plans.
     pub(super) fn delete_old_versions(&mut self, plan: &str) {
         let deleted_until_ms = self.retention.deleted_until_ms;
         let needed = self.active.iter().flat_map(|id| self.needed_versions(&self.runs[id]));
-        let in_use: Vec<_> = needed.filter(|(name, _)| name == plan).map(|(_, version)| version).collect();
-        if let Some(history) = self.plans.get_mut(plan) {
-            history.delete_old(deleted_until_ms, |version| in_use.contains(&version));
+        let in_use: BTreeSet<_> = needed.collect();
+        for (name, history) in
+            self.plans.iter_mut().filter(|(name, history)| *name == plan || history.deleted_ms.is_some())
+        {
+            history.delete_old(deleted_until_ms, |version| in_use.contains(&(name.clone(), version)));
         }
     }
 }

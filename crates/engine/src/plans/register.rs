@@ -21,13 +21,14 @@ impl State {
         source: &str,
     ) -> Reply {
         let history = self.plans.entry(plan.name.clone()).or_default();
-        let newest = history.versions.last();
+        let newest = history.version(None);
         let unchanged = newest.is_some_and(|newest| newest.source == source && newest.plan == *plan);
         if !unchanged {
             let version = history.versions.len() as u32 + 1;
             let kept =
                 PlanVersion::new(version, plan.clone(), source.to_owned(), at, request.operator.clone());
             history.versions.push(Arc::new(kept));
+            history.deleted_ms = None;
         }
         let version = history.versions.len() as u32;
         self.delete_old_versions(&plan.name);
@@ -41,15 +42,18 @@ impl State {
         Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
     }
 
+    /// The plans whose newest version runs this one, also in `finally`.
+    pub(super) fn parents_of(&self, child: &str) -> impl Iterator<Item = &String> {
+        let newest = self.plans.values().filter_map(|history| Some(&history.version(None)?.plan));
+        newest.filter(move |plan| plan.child_plans().any(|one| one == child)).map(|plan| &plan.name)
+    }
+
     /// A run uses the newest versions of its child plans, so earlier checks of its readiness say nothing any more.
     fn forget_checks_of_parents(&mut self, child: &str) {
         let (mut open, mut parents) = (vec![child.to_owned()], BTreeSet::new());
         while let Some(child) = open.pop() {
-            for (name, history) in &self.plans {
-                let is_parent = history
-                    .version(None)
-                    .is_some_and(|newest| newest.plan.child_plans().any(|one| *one == child));
-                if is_parent && parents.insert(name.clone()) {
+            for name in self.parents_of(&child) {
+                if parents.insert(name.clone()) {
                     open.push(name.clone());
                 }
             }

@@ -131,6 +131,9 @@ pub struct PlanHistory {
     /// By version: its last success.
     #[serde(with = "since_4")]
     pub(super) proofs: BTreeMap<u32, Proof>,
+    /// The cluster time at which the plan was deleted, until it is registered again. Its versions stay for its runs.
+    #[serde(with = "since_4")]
+    pub(super) deleted_ms: Option<u64>,
 }
 
 /// A run or a drill in which a version of a plan has succeeded.
@@ -148,18 +151,19 @@ pub struct Proof {
 const MAX_RUN_MS: u64 = 90 * 24 * 3_600_000;
 
 impl PlanHistory {
-    /// The given version, or the newest.
+    /// The given version, or the newest. A deleted plan has no newest version.
     pub fn version(&self, version: Option<u32>) -> Option<&Arc<PlanVersion>> {
         match version {
-            None => self.versions.last(),
+            None => self.versions.last().filter(|_| self.deleted_ms.is_none()),
             Some(number) => self.versions.get((number as usize).checked_sub(1)?),
         }
     }
 
-    /// Deletes the content of versions whose last run ended before this cluster time. The newest one stays.
+    /// Deletes the content of versions whose last run ended before this cluster time. The newest one stays, unless
+    /// the plan is deleted.
     pub(super) fn delete_old(&mut self, until_ms: u64, is_in_use: impl Fn(u32) -> bool) {
         let later: Vec<_> = self.versions.iter().skip(1).map(|next| next.registered.stamp.time_ms).collect();
-        for (version, replaced_ms) in self.versions.iter_mut().zip(later) {
+        for (version, replaced_ms) in self.versions.iter_mut().zip(later.into_iter().chain(self.deleted_ms)) {
             let used_ms = self.used_ms.get(&version.version).copied();
             let used_ms = used_ms.unwrap_or(replaced_ms.saturating_add(MAX_RUN_MS));
             if used_ms.max(replaced_ms) < until_ms && !version.is_deleted() && !is_in_use(version.version) {

@@ -42,7 +42,7 @@ impl State {
 
     /// Refuses a resource that no plan declares: it is a typing error.
     fn require_declared_resource(&self, name: &str) -> Result<(), Rejection> {
-        let newest = self.plans.values().filter_map(|history| history.versions.last());
+        let newest = self.plans.values().filter_map(|history| history.version(None));
         let declared = newest.flat_map(|version| &version.plan.resources).map(|one| one.name.as_str());
         let known: BTreeSet<_> = declared.chain(self.resources.by_name.keys().map(String::as_str)).collect();
         let under_way = || self.active_runs().any(|run| self.draws_on(run, name));

@@ -276,9 +276,11 @@ impl State {
             Some(asked) if PlanKind::of(name).is_internal() => {
                 history.version(Some(asked)).cloned().ok_or_else(missing)
             }
-            Some(asked) if asked as usize != newest => Err(Rejection::Refused(format!(
-                "version {asked} of plan `{name}` is not the newest, which is {newest}; look at it and start that one"
-            ))),
+            Some(asked) if asked as usize != newest && history.version(None).is_some() => {
+                Err(Rejection::Refused(format!(
+                    "version {asked} of plan `{name}` is not the newest, which is {newest}; look at it and start that one"
+                )))
+            }
             _ => history.version(None).cloned().ok_or_else(missing),
         }
     }

@@ -44,6 +44,9 @@ impl Script {
                 return vec!["(the wall clock jumps)".into()];
             }
             "plan" => return self.plan(words[1], body),
+            "delete-plan" => {
+                Command::DeletePlan { request: self.request(), plan: words[1].into(), reason: rest(2) }
+            }
             "start" => self.start(&words),
             "as" => {
                 self.roles = words[2..].iter().map(|role| (*role).to_owned()).collect();

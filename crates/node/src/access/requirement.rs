@@ -157,13 +157,14 @@ mod tests {
     }
 
     /// What each role may call, for some plans or for all. Which plan a call concerns is checked behind the door.
-    const TABLE: [(&str, &str); 19] = [
+    const TABLE: [(&str, &str); 20] = [
         ("ListRuns", "viewer dba operator-shop operator author-shop author admin"),
         ("GetRun", "viewer dba operator-shop operator author-shop author admin"),
         ("Decide", "dba operator-shop operator author-shop author admin"),
         ("StartRun", "operator-shop operator author-shop author admin"),
         ("SendSignal", "operator-shop operator author-shop author admin"),
         ("RegisterPlan", "author-shop author admin"),
+        ("DeletePlan", "author-shop author admin"),
         ("RegisterAutomation", "author-shop author admin"),
         ("ChangeAutomation", "author-shop author admin"),
         ("DeclareLost", "operator author admin"),
@@ -231,7 +232,7 @@ mod tests {
             true,
             "DeclareLost RestoreRegion SwitchAutomation TransferLeader ConfirmData ChangeAgent TakeLeaderAway RecordLeaderDrill",
         ),
-        (Requirement::Role("author"), true, "RegisterPlan RegisterAutomation ChangeAutomation"),
+        (Requirement::Role("author"), true, "RegisterPlan DeletePlan RegisterAutomation ChangeAutomation"),
         (Requirement::RoleForAll("author"), true, "SetCapacity"),
         (Requirement::RoleForAll("admin"), false, "GetAudit"),
         (

@@ -32,6 +32,7 @@ impl State {
 
     /// Refuses to continue a failed run if its locks are held, or if an undo failed in it.
     pub(super) fn check_reopenable(&self, at: Moment, run: &Run) -> Result<(), Rejection> {
+        self.require_no_deleted_plan(run, "continue")?;
         self.check_drill_may_continue(at, run)?;
         require_no_failed_undo(run, &self.plans)?;
         if !self.locks_of_drills_in_the_way(run).is_empty() {

@@ -26,6 +26,7 @@ impl State {
             if self.rules().completes_undos() {
                 check_undoable(run, &self.plans)?;
             }
+            self.require_no_deleted_plan(run, "be undone")?;
             self.require_no_real_run(at, run, "be undone now")?;
             self.require_free_locks(at, run, "be undone")?;
         }

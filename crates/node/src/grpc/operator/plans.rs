@@ -1,16 +1,16 @@
 //! Plans and step templates. They are checked once, here, and the log carries the checked form.
 
 use baton_api::{
-    GetPlanRequest, GetPlanResponse, GetTemplateRequest, GetTemplateResponse, ListPlansRequest,
-    ListPlansResponse, ListTemplatesRequest, ListTemplatesResponse, RegisterPlanRequest,
-    RegisterPlanResponse,
+    DeletePlanRequest, DeletePlanResponse, GetPlanRequest, GetPlanResponse, GetTemplateRequest,
+    GetTemplateResponse, ListPlansRequest, ListPlansResponse, ListTemplatesRequest, ListTemplatesResponse,
+    RegisterPlanRequest, RegisterPlanResponse,
 };
 use baton_engine::plans::PlanKind;
 use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
-use baton_plan::CheckedDocument;
 use baton_plan::automation::Kind;
 use baton_plan::problem::{Problem, render};
+use baton_plan::{CheckedDocument, since};
 use tokio::sync::Semaphore;
 use tonic::Status;
 
@@ -82,6 +82,20 @@ impl OperatorService {
         }
     }
 
+    pub(super) async fn handle_delete_plan(
+        &self,
+        request: DeletePlanRequest,
+        caller: &Caller,
+    ) -> Handled<DeletePlanResponse> {
+        let DeletePlanRequest { request_id, operator, name, reason } = request;
+        self.require_role(caller, "author", self.plan_behind(&name).as_deref())?;
+        let refusal = "this cluster cannot delete plans yet: upgrade all members, then run `baton cluster upgrade finalize`";
+        self.require_version(since::PLAN_DELETION, refusal)?;
+        let command =
+            Command::DeletePlan { request: without_roles(request_id, operator), plan: name, reason };
+        Ok(DeletePlanResponse { revision: self.commit(command).await? })
+    }
+
     pub(super) async fn handle_list_plans(&self, request: ListPlansRequest) -> Handled<ListPlansResponse> {
         let revision = self.revision(request.stale).await?;
         self.cluster.read(|state| {
@@ -100,7 +114,10 @@ impl OperatorService {
             let history = state.plans.get(&name).ok_or_else(|| no_plan(&name))?;
             let found = history.version((version != 0).then_some(version)).ok_or_else(|| {
                 let newest = history.versions.len();
-                Status::not_found(format!("plan `{name}` has no version {version}; the newest is {newest}"))
+                Status::not_found(match version {
+                    0 => format!("plan `{name}` was deleted; `baton plan get {name}@{newest}` prints its last version"),
+                    _ => format!("plan `{name}` has no version {version}; the newest is {newest}"),
+                })
             })?;
             if found.is_deleted() {
                 return Err(Status::not_found(format!(
@@ -112,7 +129,7 @@ impl OperatorService {
             })?;
             let plan = Some(view::plan(state, history, found));
             Ok(GetPlanResponse { plan, source: found.source.clone(), revision, checked })
- })
+        })
     }
 
     pub(super) async fn handle_list_templates(

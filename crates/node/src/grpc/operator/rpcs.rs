@@ -66,6 +66,8 @@ macro_rules! rpcs {
 rpcs! {
     register_plan(RegisterPlanRequest) -> RegisterPlanResponse:
         Changes, Role("author"), handle_register_plan with caller, claims(operator);
+    delete_plan(DeletePlanRequest) -> DeletePlanResponse:
+        Changes, Role("author"), handle_delete_plan with caller, claims(operator);
     list_plans(ListPlansRequest) -> ListPlansResponse:
         Reads, Role("viewer"), handle_list_plans;
     get_plan(GetPlanRequest) -> GetPlanResponse:
