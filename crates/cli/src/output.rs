@@ -30,6 +30,9 @@ pub(crate) struct Output {
 
 /// Data that can be printed in every format.
 pub(crate) trait Data: Serialize {
+    /// Whether its text for people is a file, which a pipe gets as it was written.
+    const IS_FILE: bool = false;
+
     /// The text for people. It ends with a line break unless it is empty.
     fn table(&self) -> String;
 
@@ -42,7 +45,11 @@ pub(crate) fn text(data: &impl Data, format: Format) -> Result<String, Failure> 
     Ok(match format {
         Format::Table => data.table(),
         Format::Json => serde_json::to_string_pretty(data).map_err(json_failure)? + "\n",
-        Format::Yaml => serde_saphyr::to_string(data).map_err(yaml_failure)?,
+        Format::Yaml => match serde_saphyr::to_string(data).map_err(yaml_failure)? {
+            yaml if terminal::is_plain(&yaml) => yaml,
+            // An escape counts only between double quotes. JSON has those, and is valid YAML.
+            _ => text(data, Format::Json)?,
+        },
         Format::Name => lines(data.names()),
     })
 }
@@ -63,8 +70,12 @@ pub(crate) fn lines(texts: Vec<String>) -> String {
 }
 
 /// Prints data. The command has then succeeded.
-pub(crate) fn print(data: &impl Data, output: Output) -> Result<Exit, Failure> {
-    print_text(&text(data, output.format)?)
+pub(crate) fn print<D: Data>(data: &D, output: Output) -> Result<Exit, Failure> {
+    let text = text(data, output.format)?;
+    if D::IS_FILE && output.format == Format::Table && !io::stdout().is_terminal() {
+        return emit_unescaped(&text).map(|()| Exit::Done).map_err(failure::io("stdout"));
+    }
+    print_text(&text)
 }
 
 /// Prints a text that has only one format. The command has then succeeded.
@@ -79,8 +90,11 @@ pub(crate) fn write(text: &str) -> Result<(), Failure> {
 }
 
 fn emit(text: &str) -> io::Result<()> {
-    // Only a terminal gets filtered text. Pipes get the data unchanged.
-    let text = if io::stdout().is_terminal() { terminal::safe(text) } else { text.into() };
+    // Pipes get escaped text too, because they end in pagers, tickets and logs.
+    emit_unescaped(&terminal::safe(text))
+}
+
+fn emit_unescaped(text: &str) -> io::Result<()> {
     let mut stdout = anstream::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => std::process::exit(0),
@@ -128,6 +142,26 @@ impl<F: FnMut(&str) -> io::Result<()>> Write for LineChunkWriter<F> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Data for Vec<String> {
+        fn table(&self) -> String {
+            self.concat()
+        }
+
+        fn names(&self) -> Vec<String> {
+            self.clone()
+        }
+    }
+
+    #[test]
+    fn programs_read_escaped_text_as_it_was() {
+        for value in ["a\rb", "a\u{9b}b\u{7f}", "a\\\u{202e}b", "a\n\u{2028}b"] {
+            let data = vec![value.to_owned()];
+            let printed = |format| terminal::safe(&text(&data, format).unwrap()).into_owned();
+            assert_eq!(serde_json::from_str::<Vec<String>>(&printed(Format::Json)).unwrap(), data);
+            assert_eq!(serde_saphyr::from_str::<Vec<String>>(&printed(Format::Yaml)).unwrap(), data);
+        }
+    }
 
     #[test]
     fn a_long_answer_is_passed_on_in_pieces_of_whole_lines() {

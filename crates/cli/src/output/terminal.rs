@@ -14,26 +14,35 @@ pub(crate) fn width() -> Option<usize> {
     (size.ws_col > 0).then_some(size.ws_col.into())
 }
 
+fn is_shown(letter: char) -> bool {
+    matches!(letter, '\n' | '\t') || !is_terminal_control(letter)
+}
+
+/// Whether a text needs no filter.
+pub(super) fn is_plain(text: &str) -> bool {
+    text.chars().all(is_shown)
+}
+
 /// Filters foreign text with several lines. Removes colours as well.
 pub(crate) fn sanitize(text: &str) -> String {
-    let shown =
-        |letter| if matches!(letter, '\n' | '\t') || !is_terminal_control(letter) { letter } else { '·' };
+    let shown = |letter| if is_shown(letter) { letter } else { '·' };
     text.chars().map(shown).collect()
 }
 
-/// Filters a page that this program formatted. Keeps line breaks, tabs and its own colours.
+/// Filters a page that this program formatted. Keeps line breaks, tabs and its own colours. Other control
+/// characters get the escapes of JSON, so JSON keeps its meaning.
 pub(crate) fn safe(page: &str) -> Cow<'_, str> {
-    let is_plain = |letter: char| letter == '\n' || letter == '\t' || !is_terminal_control(letter);
-    if page.chars().all(is_plain) {
+    if is_plain(page) {
         return page.into();
     }
     let mut shown = String::with_capacity(page.len());
     let mut left = page;
     while let Some(letter) = left.chars().next() {
         let length = style_code_length(left).unwrap_or(0);
-        match (length, is_plain(letter)) {
+        match (length, is_shown(letter)) {
             (0, true) => shown.push(letter),
-            (0, false) => shown.push('·'),
+            (0, false) if left.starts_with("\r\n") => {}
+            (0, false) => shown.push_str(&format!("\\u{:04x}", u32::from(letter))),
             (length, _) => shown.push_str(&left[..length]),
         }
         left = &left[length.max(letter.len_utf8())..];
@@ -60,12 +69,13 @@ mod tests {
             assert_eq!(safe(page), page);
         }
         let shown = [
-            ("\u{1b}[2Jgone", "·[2Jgone"),
-            ("\u{1b}[8mhidden", "·[8mhidden"),
-            ("\u{1b}]0;title\u{7}", "·]0;title·"),
-            ("a\rb\u{9b}2J", "a·b·2J"),
-            ("yes\u{202e}on", "yes·on"),
-            ("\u{1b}", "·"),
+            ("\u{1b}[2Jgone", r"\u001b[2Jgone"),
+            ("\u{1b}[8mhidden", r"\u001b[8mhidden"),
+            ("\u{1b}]0;title\u{7}", r"\u001b]0;title\u0007"),
+            ("a\rb\u{9b}2J", r"a\u000db\u009b2J"),
+            ("a\r\nb", "a\nb"),
+            ("yes\u{202e}on", r"yes\u202eon"),
+            ("\u{1b}", r"\u001b"),
         ];
         for (page, expected) in shown {
             assert_eq!(safe(page), expected);
