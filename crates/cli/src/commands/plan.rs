@@ -98,6 +98,19 @@ pub(crate) enum Command {
         #[command(flatten)]
         change: ChangeArgs,
     },
+    /// Delete a plan, and keep its runs readable
+    ///
+    /// The command is refused while an active run, another plan, a trigger, a drill, a notification or a service needs the
+    /// plan. To retry or undo one of its runs later, register it again.
+    Delete {
+        /// The plan's name
+        name: String,
+        /// Reason, recorded in the audit
+        #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+        reason: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// List registered plans
     List(ReadArgs),
     /// Print a registered plan exactly as it was written
@@ -146,6 +159,10 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);
             let (source, _) = load_checked(&file, Some(&client), change.output.format).await?;
             output::print(&client.register_plan(&source, &origin).await?, change.output)
+        }
+        Command::Delete { name, reason, change } => {
+            let (client, origin) = (change.connection.client()?, change.request.origin()?);
+            output::print(&client.delete_plan(&name, &reason, &origin).await?, change.output)
         }
         Command::List(read) => {
             output::print(&read.connection.client()?.list_plans(read.stale).await?, read.output)

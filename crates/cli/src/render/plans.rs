@@ -33,6 +33,8 @@ impl Data for PlanList {
 }
 
 impl Data for Plan {
+    const IS_FILE: bool = true;
+
     /// The text exactly as it was registered, so that it can be saved to a file.
     fn table(&self) -> String {
         self.source.clone()
@@ -67,6 +69,8 @@ impl Data for TemplateList {
 }
 
 impl Data for Template {
+    const IS_FILE: bool = true;
+
     /// The text exactly as it was registered, so that it can be saved to a file.
     fn table(&self) -> String {
         self.source.clone()

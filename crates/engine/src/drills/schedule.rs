@@ -27,7 +27,8 @@ impl State {
     pub(crate) fn check_drill(&self, drill: &Drill) -> Result<(), Rejection> {
         let target = &drill.target;
         let version = self.require_plan(target)?;
-        if let Some(expected) = drill.expected_plan.0.as_ref().filter(|plan| !self.plans.contains_key(*plan))
+        if let Some(expected) =
+            drill.expected_plan.0.as_ref().filter(|plan| self.newest_version(plan).is_none())
         {
             return Err(Rejection::NotFound(format!(
                 "the drill expects a run of plan `{expected}`, which is not registered; register it first, with `baton plan \

@@ -182,7 +182,7 @@ impl State {
                 state;
             let plans = state.plans.iter().filter(|(name, _)| !PlanKind::of(name).is_unlisted());
             let plans =
-                plans.map(|(name, history)| (name, history.versions.last().map(Arc::as_ptr), history.runs));
+                plans.map(|(name, history)| (name, history.version(None).map(Arc::as_ptr), history.runs));
             let runs =
                 state.active_runs().filter(|run| !run.kind().is_unlisted()).map(|run| (&run.id, run.changed));
             let agents = agents

@@ -8,7 +8,7 @@ use baton_plan::dataset::Dataset;
 use baton_plan::problem::{render, render_warnings};
 use baton_plan::{
     Automation, CheckReport, Checked, CheckedDocument, CheckedFile, Finding, Problem, RegionNeed, Risk,
-    check_document_bytes, is_automation, region_needs, review_dataset, review_promotions,
+    check_document_bytes, is_automation, region_needs, review_automation, review_promotions,
 };
 use owo_colors::OwoColorize;
 use serde::Serialize;
@@ -140,14 +140,11 @@ impl Report {
     }
 
     fn add_automation(&mut self, file: &str, source: &str, checked: Result<Automation, Vec<Problem>>) {
-        let findings = match &checked {
-            Ok(Automation::Dataset(dataset)) => review_dataset(dataset, source),
-            _ => Vec::new(),
-        };
+        let findings = checked.as_ref().map(|one| review_automation(one, source)).unwrap_or_default();
         match &checked {
             Err(problems) => self.page += &render(source, file, problems),
-            Ok(_) if self.strict => self.page += &findings_page(file, &findings),
-            Ok(_) => {}
+            Ok(Automation::Dataset(_)) if !self.strict => {}
+            Ok(_) => self.page += &findings_page(file, &findings),
         }
         self.checked.add_automation(file, checked, findings);
     }

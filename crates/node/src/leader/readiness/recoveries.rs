@@ -25,7 +25,10 @@ impl Recoveries {
 /// Numbers that change with each service, plan and trigger.
 fn inputs(state: &State) -> Vec<u64> {
     let services = state.service_names().filter_map(|name| Some(state.service(name)?.1.generation));
-    let plans = state.plans.values().map(|history| history.versions.len() as u64);
+    let plans = state
+        .plans
+        .values()
+        .map(|history| history.version(None).map_or(0, |newest| u64::from(newest.version)));
     let files = state.automations.by_name.values().filter(|one| one.disabled.is_none());
     services.chain(plans).chain(files.map(|one| one.at.index)).collect()
 }
