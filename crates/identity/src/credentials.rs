@@ -197,6 +197,9 @@ fn verifier(roots: RootCertStore) -> Result<Arc<dyn ClientCertVerifier>, Error> 
 fn load(folder: Folder) -> Result<LoadedCredentials, Error> {
     // Read before the files, so that a file that changes meanwhile is loaded again.
     let modification_times = folder.modification_times();
+    for warning in folder.key_warnings() {
+        tracing::warn!("{warning}");
+    }
     let root = roots(&folder.read(ROOT)?)?;
     let chain = parse_chain(CERTIFICATE, &folder.read(CERTIFICATE)?)?;
     let first =

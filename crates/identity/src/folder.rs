@@ -109,6 +109,15 @@ impl Folder {
         self.write(SERVERS, &(servers.join(",") + "\n"))
     }
 
+    /// A warning for each key that every user of this machine can read.
+    pub(crate) fn key_warnings(&self) -> Vec<String> {
+        let allows = |path: &Path, bit: u32| fs::metadata(path).is_ok_and(|found| found.mode() & bit != 0);
+        let keys = [KEY, ISSUER_KEY].into_iter().map(|file| self.0.join(file));
+        keys.filter(|key| allows(&self.0, 0o001) && allows(key, 0o004))
+            .map(|key| format!("every user can read the key {}; protect it with `chmod o-r`", key.display()))
+            .collect()
+    }
+
     pub(crate) fn check_writable(&self) -> Result<(), Error> {
         access(&self.0, Access::WRITE_OK | Access::EXEC_OK)
             .map_err(|error| Error::of(format!("cannot write to {}", self.0.display()), error))
@@ -146,5 +155,24 @@ impl Folder {
     pub(crate) fn modification_times(&self) -> [Option<SystemTime>; 3] {
         [ROOT, CERTIFICATE, KEY]
             .map(|file| fs::metadata(self.0.join(file)).and_then(|found| found.modified()).ok())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_key_that_every_user_can_read_gets_a_warning() {
+        let directory = tempfile::tempdir().unwrap();
+        let folder = Folder::at(directory.path());
+        folder.write(KEY, "").unwrap();
+        for (of_folder, of_key, warnings) in [(0o755, 0o640, 0), (0o700, 0o644, 0), (0o755, 0o644, 1)] {
+            fs::set_permissions(folder.path(), fs::Permissions::from_mode(of_folder)).unwrap();
+            fs::set_permissions(folder.path().join(KEY), fs::Permissions::from_mode(of_key)).unwrap();
+            assert_eq!(folder.key_warnings().len(), warnings);
+        }
     }
 }

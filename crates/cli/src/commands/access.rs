@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use baton_client::view::{ChangeResult, Grant, IdentityProvider};
 use baton_client::{AccessChange, Client, Origin};
+use baton_engine::access::ROLES;
 use baton_identity::credentials::Credentials;
 use baton_identity::folder::{Folder, ROOT};
 use baton_identity::invitation::{Invitation, digest_of, secret};
@@ -16,7 +17,7 @@ use crate::arguments::operator::derived_origin;
 use crate::commands::cert::parse_identity_name;
 use crate::commands::flags::{ChangeArgs, ReadArgs};
 use crate::failure::{Exit, Failure};
-use crate::output;
+use crate::output::{self, Format};
 use crate::render::{AccessChanged, Invited};
 
 /// Subcommands of `baton access`.
@@ -132,7 +133,10 @@ pub(crate) struct GrantArgs {
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
-        Command::Grant(granting) => granting.run(AccessChange::Grant, "has").await,
+        Command::Grant(granting) => {
+            warn_of_unknown_role(&granting.role, granting.change.output.format);
+            granting.run(AccessChange::Grant, "has").await
+        }
         Command::Revoke(granting) => granting.run(AccessChange::Withdraw, "no longer has").await,
         Command::List(read) => {
             output::print(&read.connection.client()?.access(read.stale).await?, read.output)
@@ -168,12 +172,24 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
                 Failure::usage("a group cannot have a certificate; invite a person or a program")
             })?;
             if let Some(role) = role {
+                warn_of_unknown_role(&role, output.format);
                 let grant = Grant { to: name.to_string(), role, plans };
                 client.change_access(&AccessChange::Grant(grant), &derived_origin(&origin, "role")).await?;
             }
             let word = create_invitation(&client, &connection, &name, ttl, &origin).await?;
             output::print(&Invited::to_log_in(name.to_string(), word), output)
         }
+    }
+}
+
+/// Approvals can require any role, so a typing error cannot be refused.
+fn warn_of_unknown_role(role: &str, format: Format) {
+    if !ROLES.contains(&role) {
+        let text = format!(
+            "warning: `{role}` is none of {}; it only allows reading, and answering approvals that require it",
+            ROLES.join(", ")
+        );
+        output::stderr::notice(&text, format);
     }
 }
 

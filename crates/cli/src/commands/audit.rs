@@ -30,7 +30,7 @@ pub(crate) enum Command {
     },
     /// Print all records that the cluster still has, one JSON object per line
     ///
-    /// The cluster keeps the newest 5000 records. Use `--follow` to stream new ones to a file or a log collector.
+    /// The cluster keeps the newest 20,000 records. Use `--follow` to stream new ones to a file or a log collector.
     Export {
         /// Keep printing new records until Ctrl-C
         #[arg(long)]
@@ -117,7 +117,9 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
 /// which count only once.
 fn verify(text: &str) -> Result<usize, Failure> {
     let mut known: BTreeMap<u64, AuditRecord> = BTreeMap::new();
-    for (at, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()) {
+    for (at, line) in
+        text.trim_start_matches('\u{feff}').lines().enumerate().filter(|(_, line)| !line.trim().is_empty())
+    {
         let wrong = |what: String| Failure::new(Exit::Error, format!("line {}: {what}", at + 1));
         let record: AuditRecord =
             serde_json::from_str(line).map_err(|error| wrong(format!("not an audit record: {error}")))?;
@@ -137,6 +139,10 @@ fn verify(text: &str) -> Result<usize, Failure> {
             return Err(wrong(format!("record {number} or the one before it was changed")));
         }
         known.insert(number, record);
+    }
+    if known.is_empty() {
+        return Err(Failure::new(Exit::Error, "there is no audit record to verify")
+            .hint("check whether `baton audit export` has written this file"));
     }
     Ok(known.len())
 }
@@ -179,7 +185,8 @@ mod tests {
     #[test]
     fn an_export_that_was_started_again_repeats_records_and_lacks_none() {
         let verified = |text: &str| verify(text).map_err(|failure| format!("{failure:?}"));
-        assert_eq!(verified(""), Ok(0));
+        assert!(verified("\n").unwrap_err().contains("no audit record"));
+        assert_eq!(verified(&format!("\u{feff}{}", export(1, 2).replace('\n', "\r\n"))), Ok(2));
         assert_eq!(verified(&(export(1, 3) + &export(1, 5))), Ok(5));
         assert_eq!(verified(&(export(3, 5) + &export(3, 6) + &export(5, 8))), Ok(6));
         assert!(verified(&(export(1, 3) + &export(5, 6))).unwrap_err().contains("record 5 follows record 3"));

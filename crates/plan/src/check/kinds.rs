@@ -44,7 +44,7 @@ pub(super) fn barrier(field: Field<'_>, needs: usize, step_ms: Option<u64>) -> O
 
 /// Reads `atLeast`, which cannot be more than the number of things that exist.
 fn at_least(field: Field<'_>, there_are: usize, of: &str) -> Option<u32> {
-    let number = read_open_share(field, 1000)?;
+    let number = read_open_share(field, MAX_ITEMS as u32)?;
     if there_are > 0 && number as usize > there_are && !is_open_number(number) {
         return field.refuse(
             format!("`atLeast` is {number}, and there are {there_are} {of}"),

@@ -1,7 +1,12 @@
 //! Keys of other tools that have no counterpart here, with advice on how to do the same thing.
 
 /// The words, a key that the mapping must have for the advice to apply, and the advice.
-static FOREIGN_KEYS: [(&[&str], &str, &str); 18] = [
+static FOREIGN_KEYS: [(&[&str], &str, &str); 19] = [
+    (
+        &["timeZone", "tz", "between"],
+        "days",
+        "write `timeZone` and `between` beside `schedule`, directly under `spec`",
+    ),
     (
         &["user", "runAs", "runAsUser", "become", "becomeUser", "sudo", "remoteUser"],
         "command",

@@ -18,7 +18,11 @@ pub(crate) static BARRIER: Object = Object {
     name: "a barrier",
     doc: "Continues when enough of the steps that it needs are done.",
     keys: &[
-        key("atLeast", Share(1000), "How many of them, or which share of them, such as `75%`. Default: all."),
+        key(
+            "atLeast",
+            Share(10_000),
+            "How many of them, or which share of them, such as `75%`. Default: all.",
+        ),
         key(
             "timeout",
             OpenDuration,
@@ -58,7 +62,7 @@ pub(crate) static FOR_EACH: Object = Object {
         key("parallel", OpenWhole(1, 1000), "How many items may run at the same time. Default: all."),
         key(
             "atLeast",
-            Share(1000),
+            Share(10_000),
             "How many must succeed, or which share of them, such as `75%`; a share is rounded up. Default: all.",
         ),
     ],

@@ -52,6 +52,9 @@ const MAX_INLINE_STEPS: usize = 200;
 /// How often a watch without updates checks that a quorum still follows this leader.
 const QUORUM_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
+/// A start looks for a delayed run among this many, so that it stays fast in a busy cluster.
+const MAX_SEARCHED_RUNS: usize = 100;
+
 /// The updates of a watched run.
 pub(super) type Views = Pin<Box<dyn Stream<Item = Result<api::RunView, Status>> + Send>>;
 
@@ -68,6 +71,7 @@ impl OperatorService {
             request.operator = proven.operator;
             request.roles = proven.roles;
         }
+        let name = request.plan.clone();
         let (request_id, not_before_ms) = (request.request_id.clone(), request.not_before_ms);
         let command = self.start_command(request)?;
         match self.propose(command).await? {
@@ -76,6 +80,7 @@ impl OperatorService {
                 warnings.extend(self.region_warnings(&run));
                 warnings.extend(self.real_steps_warning(&run));
                 warnings.extend(self.isolation_warning(&run));
+                warnings.extend(self.delayed_run_warning(&name, &run));
                 Ok(StartRunResponse { run, revision, warnings })
             }
             (_, other) => Err(unexpected(&other)),
@@ -120,6 +125,20 @@ impl OperatorService {
         };
         let regions = state.run(run).map(|run| state.answering(run).into_iter().collect());
         Ok(AnsweringRegions { regions: regions.unwrap_or_default() })
+    }
+
+    /// Warns of another run of the plan that waits for its time.
+    fn delayed_run_warning(&self, plan: &str, started: &str) -> Option<String> {
+        self.cluster.read(|state| {
+            let ids = state.active.range(format!("{plan}-")..).take(MAX_SEARCHED_RUNS);
+            let mut runs = ids.filter(|id| *id != started).filter_map(|id| state.runs.get(id));
+            let run = runs
+                .find(|run| run.plan == plan && run.queued && run.not_before_wall_ms > state.stamp.wall_ms)?;
+            let (id, due) = (&run.id, utc(run.not_before_wall_ms));
+            Some(format!(
+                "run {id} of this plan is due at {due}; if it is no longer needed: `baton run cancel {id}`"
+            ))
+        })
     }
 
     /// Warns of a run that isolates regions although they answer.
