@@ -105,3 +105,26 @@ fn a_run_keeps_its_version_and_a_stale_one_is_refused() {
     let differs = cluster.baton(&["plan", "diff", "talks@1", "talks@2", "--exit-code"]).with_code(1);
     assert!(differs.stdout.contains("one") && differs.stdout.contains("two"), "{differs:?}");
 }
+
+#[test]
+fn the_runs_of_a_deleted_plan_stay_readable() {
+    let cluster = Cluster::start(&[], "");
+    let plan = cluster.plan("old", "  # \u{202e}\n  steps: [{name: a, noop: {}}]\n");
+    let delayed = cluster.run_with(&plan, &["--at", "2099-01-01T00:00:00Z"]);
+    let started = cluster.baton(&["run", "start", &plan]).success();
+    assert!(started.stderr.contains("baton run cancel old-1"), "{started:?}");
+    cluster.baton(&["plan", "delete", &plan]).fails_with(7, "run `old-1` has not ended");
+    cluster.baton(&["run", "cancel", &delayed, "--reason", "yes\u{202e}on"]).success();
+    cluster.baton(&["plan", "delete", &plan]).success();
+
+    assert_eq!(cluster.json(&["plan", "list"])["plans"], json!([]));
+    cluster.baton(&["run", "start", &plan]).with_code(4);
+    cluster.baton(&["plan", "get", &plan]).fails_with(4, "baton plan get old@1");
+    assert!(cluster.baton(&["plan", "get", "old@1"]).success().stdout.contains('\u{202e}'));
+    for command in ["show", "events", "report", "graph"] {
+        let shown = cluster.baton(&["run", command, &delayed]).success();
+        assert!(!shown.stdout.contains('\u{202e}'), "{shown:?}");
+    }
+    assert_eq!(cluster.json(&["run", "list", "--plan", &plan])["runs"].as_array().map(Vec::len), Some(2));
+    assert!(cluster.baton(&["audit", "list"]).success().stdout.contains("delete plan"));
+}

@@ -2,7 +2,7 @@
 
 use crate::support::marks::{assert_contains, once, statuses};
 use crate::support::provider::Provider;
-use crate::support::{Cluster, run_baton};
+use crate::support::{Cluster, CommandOutput, run_baton};
 
 fn start_secured_cluster(agents: &[(&str, &str)]) -> Cluster {
     let mut cluster = Cluster::start_secured("", &[]);
@@ -133,58 +133,93 @@ fn roles_are_enforced_and_the_verified_name_is_recorded() {
     cluster.baton(&["run", "list"]).fails_with(7, "was revoked");
 }
 
-#[test]
-fn a_child_plan_needs_the_role_of_an_operator_wherever_it_is_written() {
-    let mut cluster = start_secured_cluster(&[]);
-    cluster.plan("pay-failover", "  steps: [{name: a, noop: {}}]\n");
-    cluster.invite("shop", &["--person", "shop", "--role", "author", "--plans", "shop-*"]).success();
-    (1..=3).for_each(|id| cluster.wait_until_caught_up(id));
-    cluster.act_as("shop");
-    cluster.plan("shop-child", "  steps: [{name: a, noop: {}}]\n");
-    for spec in [
-        "{steps: [{name: c, plan: CHILD}]}",
-        "{steps: [{name: c, plan: CHILD, inMode: {graceful: {noop: {}}}}]}",
-        "{steps: [{name: a, noop: {}}], finally: [{name: c, plan: CHILD}]}",
-    ] {
-        let register = |child: &str| {
-            let spec = spec.replace("CHILD", child);
-            let text =
-                format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: shop-end}}\nspec: {spec}\n");
-            cluster.baton(&["plan", "register", &cluster.write("shop-end.yaml", &text)])
-        };
-        register("pay-failover").fails_with(7, "needs the role `operator`");
-        register("shop-child").success();
-    }
+/// The kind, name and spec of files that the author of `shop-*` may register with `TEAM` as `shop`, and the role that is
+/// missing with `pay`.
+const FILES_OF_TEAMS: [(&str, &str, &str, &str); 15] = [
+    ("Plan", "TEAM-b", "steps: [NOOP]", "author"),
+    ("Plan", "shop-b", "steps: [{name: c, plan: TEAM-a}]", "operator"),
+    ("Plan", "shop-b", "steps: [{name: c, plan: TEAM-a, inMode: {graceful: {noop: {}}}}]", "operator"),
+    ("Plan", "shop-b", "steps: [NOOP], finally: [{name: c, plan: TEAM-a}]", "operator"),
+    ("Plan", "shop-b", "data: [TEAM-ledger], steps: [NOOP]", "author"),
+    ("Service", "TEAM-web", "regions: [east, west], active: [east]", "author"),
+    ("Service", "TEAM-new", "regions: [east, west], active: [east]", "author"),
+    (
+        "Service",
+        "shop-db",
+        "regions: [east, west], active: [east], limits: {atMost: 1}, data: [TEAM-ledger]",
+        "author",
+    ),
+    ("Plan", "shop-b", "steps: [{WORK, activates: TEAM-web}]", "author"),
+    ("Plan", "shop-b", "steps: [NOOP], finally: [{WORK, activates: TEAM-web}]", "author"),
+    ("Trigger", "shop-new", "when: {signal: {alertname: X}}, then: {plan: TEAM-a}", "author"),
+    ("Trigger", "TEAM-new", "when: {signal: {alertname: X}}, then: {plan: shop-a}", "author"),
+    ("Trigger", "lost-TEAM", "when: {signal: {alertname: X}}, then: {plan: shop-a}", "author"),
+    ("Drill", "weekly", "plan: TEAM-a", "author"),
+    ("Notification", "page", "on: [failed], plans: [TEAM-*], command: [page]", "author"),
+];
+
+/// Commands that the author of `pay-*` may give, and the role that the author of `shop-*` lacks for each.
+const COMMANDS_OF_PAY: [(&str, &str); 9] = [
+    ("run start pay-end", "operator"),
+    ("run approve pay-end-1 c/ok", "operator"),
+    ("run cancel finally:pay-end-1", "operator"),
+    ("signal send Lost --label team=pay", "operator"),
+    ("trigger disable lost-pay", "author"),
+    ("trigger delete lost-pay", "author"),
+    ("service set pay-web west inactive --reason checked", "operator"),
+    ("service delete pay-web", "author"),
+    ("plan delete pay-end", "author"),
+];
+
+fn register(cluster: &Cluster, team: &str, kind: &str, name: &str, spec: &str) -> CommandOutput {
+    let text =
+        format!("{{apiVersion: baton/v1, kind: {kind}, metadata: {{name: {name}}}, spec: {{{spec}}}}}")
+            .replace("NOOP", "{name: a, noop: {}}")
+            .replace("WORK", "name: w, region: west, idempotent: true, command: x")
+            .replace("TEAM", team);
+    cluster.baton(&[&kind.to_lowercase(), "register", &cluster.write("file.yaml", &text)])
 }
 
 #[test]
-fn a_team_cannot_act_for_all_teams_or_take_the_names_of_another() {
+fn a_role_for_some_plans_holds_on_every_path() {
     let mut cluster = start_secured_cluster(&[]);
     for team in ["shop", "pay"] {
-        cluster.plan(&format!("{team}-a"), "  steps: [{name: a, noop: {}}]\n");
+        for (kind, name, spec) in [
+            ("Plan", "TEAM-a", "steps: [NOOP]"),
+            ("Plan", "TEAM-ask", "steps: [{name: ok, approval: {message: go}}]"),
+            ("Plan", "TEAM-end", "steps: [{name: c, plan: TEAM-ask}], finally: [{name: z, wait: 1h}]"),
+            ("Service", "TEAM-web", "regions: [east, west], active: [east]"),
+            ("Trigger", "lost-TEAM", "when: {matchers: [team=~TEAM.*]}, then: {plan: TEAM-ask}"),
+        ] {
+            register(&cluster, team, kind, name, spec).success();
+        }
         cluster
             .invite(team, &["--person", team, "--role", "author", "--plans", &format!("{team}-*")])
             .success();
     }
+    let granted = cluster.baton(&["access", "grant", "--person", "shop", "--role", "operater"]).success();
+    assert_contains(&granted.stderr, &["`operater` is none of"]);
     (1..=3).for_each(|id| cluster.wait_until_caught_up(id));
     cluster.act_as("shop");
-    let off = "{name: off, region: west, idempotent: true, command: x, probe: {command: x}, isolates: {region: east, scope: machines}}";
-    let table = [
-        ("plan", "Plan", "shop-off", format!("{{steps: [{off}]}}")),
-        ("plan", "Plan", "shop-off", format!("{{steps: [{{name: a, noop: {{}}}}], finally: [{off}]}}")),
-        ("plan", "Plan", "shop-b", "{data: [pay-ledger], steps: [{name: a, noop: {}}]}".to_owned()),
-        (
-            "trigger",
-            "Trigger",
-            "pay-lost",
-            "{when: {signal: {alertname: X}}, then: {plan: shop-a}}".to_owned(),
-        ),
-    ];
-    for (command, kind, name, spec) in table {
-        let text = format!("apiVersion: baton/v1\nkind: {kind}\nmetadata: {{name: {name}}}\nspec: {spec}\n");
-        cluster
-            .baton(&[command, "register", &cluster.write("file.yaml", &text)])
-            .fails_with(7, "needs the role `author`");
+    for (kind, name, spec, role) in FILES_OF_TEAMS {
+        register(&cluster, "pay", kind, name, spec).fails_with(7, &format!("needs the role `{role}`"));
+        register(&cluster, "shop", kind, name, spec).success();
+    }
+    // These concern all teams.
+    let off = "{WORK, probe: {command: x}, isolates: {region: east, scope: machines}}";
+    for (kind, spec) in [
+        ("Plan", format!("steps: [{off}]")),
+        ("Plan", format!("steps: [NOOP], finally: [{off}]")),
+        ("Notification", "on: [failed], command: [page]".to_owned()),
+    ] {
+        register(&cluster, "shop", kind, "shop-off", &spec).fails_with(7, "needs the role `author`");
+    }
+    for (command, role) in COMMANDS_OF_PAY {
+        let words = Vec::from_iter(command.split(' '));
+        cluster.act_as("shop");
+        cluster.baton(&words).fails_with(7, &format!("needs the role `{role}`"));
+        cluster.act_as("pay");
+        cluster.baton(&words).success();
     }
 
     for team in ["shop", "pay", "shop", "pay"] {
