@@ -56,7 +56,7 @@ impl ActionReader<'_> {
 
     /// [`Self::read`], but reports a missing action, unless a misspelt key was meant to be one.
     pub(super) fn require(&self, fields: &Fields<'_>) -> Option<Action> {
-        if !fields.has_merge() && !fields.has_action() {
+        if !fields.has_action() {
             let help = format!("{}; `noop: {{}}` does nothing", list_actions(fields));
             fields.report(format!("{} does nothing", self.who), help);
         }

@@ -14,7 +14,6 @@ pub(super) struct Fields<'a> {
     entries: Vec<(&'a Key, &'a Node)>,
     /// The likely correct names of misspelt keys, so that these are not reported as missing too.
     meant: Vec<&'static str>,
-    merge: bool,
 }
 
 impl Field<'_> {
@@ -35,14 +34,8 @@ impl Field<'_> {
             };
             return self.refuse(message, help);
         };
-        let mut fields = Fields {
-            object,
-            diagnostics,
-            mapping: self,
-            entries: Vec::new(),
-            meant: Vec::new(),
-            merge: false,
-        };
+        let mut fields =
+            Fields { object, diagnostics, mapping: self, entries: Vec::new(), meant: Vec::new() };
         for (key, value) in entries {
             match object.key(&key.name) {
                 None if diagnostics.is_full() => diagnostics.count(),
@@ -60,12 +53,6 @@ impl Field<'_> {
 
 impl<'a> Fields<'a> {
     fn report_unknown(&mut self, name: &str, entry: Field<'_>) {
-        if name == "<<" {
-            self.merge = true;
-            let message = "YAML 1.2 has no merge key `<<`";
-            return entry
-                .report_at_key(message, "write the keys out; an alias can still stand for a whole value");
-        }
         let advice = self.object.advice(name);
         let meant = self.object.likely_key(name).filter(|_| advice.is_none());
         self.meant.extend(meant);
@@ -101,11 +88,6 @@ impl<'a> Fields<'a> {
     /// Whether an action is given, possibly misspelt.
     pub(super) fn has_action(&self) -> bool {
         self.object.actions().any(|key| self.has(key))
-    }
-
-    /// Whether the mapping has a YAML merge, so that any key may be missing.
-    pub(super) fn has_merge(&self) -> bool {
-        self.merge
     }
 
     /// Whether a key is given, possibly misspelt.

@@ -120,6 +120,7 @@ pub(super) fn read(
         .unwrap_or_default();
     let mut content = with_large_stack(|| read_content(&document, as_plan.as_ref(), wanted, &templates))
         .unwrap_or_else(|message| Err(defect(message)))
+        .map_err(|problems| merge_key_problems(&document).unwrap_or(problems))
         .map_err(|problems| add_odd_space_hints(problems, source))?;
     if let Content::Document(
         CheckedDocument::Plan(Checked { warnings, findings, .. })
@@ -133,6 +134,24 @@ pub(super) fn read(
         *findings = open;
     }
     Ok(content)
+}
+
+/// A problem for each `<<`, if there is one. The other problems of such a file mostly follow from the missing keys.
+fn merge_key_problems(document: &Node) -> Option<Vec<Problem>> {
+    fn search(field: Field<'_>) {
+        for (name, entry) in field.entries() {
+            if name == "<<" {
+                let help = "write the keys out; an alias can still stand for a whole value";
+                entry.report_at_key("YAML 1.2 has no merge key `<<`", help);
+            } else {
+                search(entry);
+            }
+        }
+        field.items().into_iter().for_each(search);
+    }
+    let report = Diagnostics::default();
+    search(Field::top(document, &report));
+    report.finish().err()
 }
 
 /// Adds a hint about characters that look like spaces but are not: such a line looks right in every editor.

@@ -1,4 +1,4 @@
-//! Findings that the plan's owner accepts, by a comment at the step or above it:
+//! Findings that the plan's owner accepts, by a comment at the step, above it, or at the top of the file:
 //! `# accept B101: the provider fences the old primary`.
 
 use super::Finding;
@@ -21,12 +21,19 @@ pub(crate) fn without_accepted(source: &str, mut findings: Vec<Finding>) -> (Vec
     if accepted.is_empty() {
         return (findings, Vec::new());
     }
+    let top = lines.iter().take_while(|line| is_preamble(line)).count().max(1);
     findings.retain(|finding| {
-        let about = comment_range(&lines, finding);
+        let of_step = finding.step.as_ref().map(|_| comment_range(&lines, finding));
+        let applies =
+            |line: usize| line <= top || of_step.as_ref().is_some_and(|range| range.contains(&line));
         let fits = |one: &&mut Acceptance<'_>| {
-            one.has_reason && about.contains(&one.line) && one.codes.contains(&finding.code)
+            one.has_reason && applies(one.line) && one.codes.contains(&finding.code)
         };
-        accepted.iter_mut().find(fits).map(|one| one.is_used = true).is_none()
+        let mut is_open = true;
+        for one in accepted.iter_mut().filter(fits) {
+            (one.is_used, is_open) = (true, false);
+        }
+        is_open
     });
     // These findings need the datasets, which one file does not have.
     let is_about_data = |one: &Acceptance<'_>| {
@@ -49,6 +56,12 @@ pub(crate) fn without_accepted(source: &str, mut findings: Vec<Finding>) -> (Vec
     (findings, odd.collect())
 }
 
+/// Whether a line can stand before the first key of a file.
+fn is_preamble(line: &str) -> bool {
+    let text = line.trim_start_matches('\u{feff}').trim_start_matches("---").trim();
+    text.is_empty() || text.starts_with(['#', '%'])
+}
+
 /// Parses `# accept B101, B203: why`.
 fn acceptance(line: usize, text: &str) -> Option<Acceptance<'_>> {
     let (_, said) = text.split_once("# accept ")?;
@@ -63,14 +76,9 @@ fn acceptance(line: usize, text: &str) -> Option<Acceptance<'_>> {
     })
 }
 
-/// The lines on which a comment is about a finding: those of the step down to its name, and the comments above it. For the
-/// whole plan, the comments at the top of the file.
+/// The lines on which a comment is about a finding: those of the step down to its name, and the comments above it.
 fn comment_range(lines: &[&str], finding: &Finding) -> std::ops::RangeInclusive<usize> {
     let is_comment = |line: usize| lines.get(line - 1).is_some_and(|text| text.trim_start().starts_with('#'));
-    if finding.step.is_none() {
-        let last = (1..).take_while(|line| is_comment(*line)).last().unwrap_or(1);
-        return 1..=last;
-    }
     let begins = |line: &usize| lines.get(line - 1).is_some_and(|text| text.trim_start().starts_with('-'));
     let start = (1..=finding.line).rev().find(begins).unwrap_or(finding.line);
     let first = (1..start).rev().take_while(|line| is_comment(*line)).last().unwrap_or(start);

@@ -465,6 +465,11 @@ spec:
     assert!(read("#", "").0);
     assert!(!read(reason, "").0);
     assert!(!read("#", reason).0);
+    for (top, above) in [("", "#"), ("\u{feff}# title\r\n\r\n---\r\n", "#"), ("", reason)] {
+        let checked = crate::check(&format!("{top}{reason}\n{}", plan(above, ""))).unwrap();
+        assert!(checked.findings.iter().all(|finding| finding.code != "B101"), "{top:?}");
+        assert_eq!(checked.warnings, []);
+    }
     let (found, warnings) = read("# accept B101", "");
     assert!(found && warnings.iter().any(|warning| warning == "B101 is accepted without a reason"));
     let (_, warnings) = read("# accept B999: no such thing", "");
