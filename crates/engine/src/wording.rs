@@ -11,6 +11,8 @@ pub(crate) enum Phrase {
     NoLeader,
     StartDelayed,
     BarrierTimedOut,
+    StrictRepeat,
+    NoResult,
 }
 
 impl Phrase {
@@ -25,6 +27,11 @@ impl Phrase {
             }
             Phrase::StartDelayed => ("but the start was held back", "and something else came first"),
             Phrase::BarrierTimedOut => ("it timed out", "its time is over"),
+            Phrase::StrictRepeat => (
+                "does not answer, and may still be running it; with `strict: true`, it is not repeated meanwhile",
+                "was lost while doing it, and `strict` waits for proof that it can act no more",
+            ),
+            Phrase::NoResult => ("but its result is unknown", "which ended without an answer"),
         };
         if rules.types_causes() { new } else { old }
     }

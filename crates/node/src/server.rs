@@ -212,7 +212,7 @@ async fn coordinate(
         anyhow::Result::<()>::Err(cluster.removed().await)
     };
     let ended = tokio::select! {
-        () = server => Err(anyhow::anyhow!("the server has stopped")),
+        () = server => Err(anyhow::anyhow!("the coordinator has stopped")),
         refused = formed => refused,
         () = shutdown => {
             cluster.hand_over().await;

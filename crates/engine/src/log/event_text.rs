@@ -94,7 +94,7 @@ impl Event {
                 let of = direction_prefix(*direction);
                 let ended = match outcome {
                     None => "never started",
-                    Some(Outcome::Unknown) => "ended without an answer",
+                    Some(Outcome::Unknown) => "ended with an unknown result",
                     Some(outcome) => outcome.word(),
                 };
                 let alarm = if self.is_alarm() { "ALARM: " } else { "" };
@@ -126,9 +126,9 @@ impl Event {
                     Choice::Finish => "it is done",
                     Choice::Override => "the gate is overridden",
                     Choice::Skip => "the run goes on without it",
-                    Choice::Repeat { .. } => "it shall be done again from the first step of its branch",
+                    Choice::Repeat { .. } => "it is repeated from the first step of its branch",
                     Choice::Ask => "its probe is asked again",
-                    Choice::Retry | Choice::Resolve(Resolution::Retry) => "it shall be attempted again",
+                    Choice::Retry | Choice::Resolve(Resolution::Retry) => "it is attempted again",
                     Choice::Resolve(Resolution::Succeeded) => "it happened",
                     Choice::Resolve(Resolution::Failed) => "it did not happen",
                 };
@@ -143,7 +143,7 @@ impl Event {
             Event::RunQueued { reason } => format!("the run has not begun: {reason}"),
             Event::LocksTaken { locks } if locks.is_empty() => "the run begins".into(),
             Event::LocksTaken { locks } => format!("the run holds {}", locks.join(", ")),
-            Event::TimeOver { reason } => format!("time is over: {reason}"),
+            Event::TimeOver { reason } => format!("timed out: {reason}"),
             Event::Escalated { step, operator, reason } => {
                 let what = step.as_deref().unwrap_or("the run");
                 format!("{operator} escalated {what} to ungraceful{}", reason_suffix(reason))
@@ -237,7 +237,7 @@ impl Event {
                 format!("the recovery is not over within its objective of {}", format(*objective_ms))
             }
             Event::StepReady { step, lasts_ms } => {
-                format!("{step} is ready, and keeps running for up to {}", format(*lasts_ms))
+                format!("{step} is up, and keeps running for up to {}", format(*lasts_ms))
             }
             Event::QuestionWithdrawn { step, reason } => {
                 format!("{step} does not need an answer any more: {reason}")

@@ -13,7 +13,7 @@ pub(super) fn is_able(members: &[MemberView], id: u64) -> bool {
 pub(super) fn of(members: &[MemberView], now: &Quorum, during_change: &Quorum) -> Vec<String> {
     let unable = members.iter().filter_map(|member| {
         let why = member.cannot_write.as_ref().filter(|_| member.reachable)?;
-        Some(format!("server {} in {} takes no writes: {why}", member.id, member.region))
+        Some(format!("coordinator {} in {} takes no writes: {why}", member.id, member.region))
     });
     unable.chain(quorum_warning(members, now, during_change)).collect()
 }
@@ -33,8 +33,8 @@ pub(super) fn quorum_warning(members: &[MemberView], now: &Quorum, during_change
     let missing: Vec<String> = missing.map(|id| describe_unavailable(members, *id)).collect();
     let (all, able) = (voters.len(), voters.len() - missing.len());
     let cause = match missing.is_empty() {
-        true => format!("it needs every server with a vote, and has only {all}"),
-        false => format!("only {able} of {all} servers with a vote can write ({})", missing.join(", ")),
+        true => format!("it needs every coordinator with a vote, and has only {all}"),
+        false => format!("only {able} of {all} coordinators with a vote can write ({})", missing.join(", ")),
     };
     let change = if during_change.is_changing() { ", while a change of members is in progress" } else { "" };
     Some(format!("{consequence}: {cause}{change}"))
@@ -42,8 +42,8 @@ pub(super) fn quorum_warning(members: &[MemberView], now: &Quorum, during_change
 
 fn describe_unavailable(members: &[MemberView], id: u64) -> String {
     match members.iter().any(|member| member.id == id && member.reachable) {
-        true => format!("server {id} takes no writes"),
-        false => format!("server {id} does not answer"),
+        true => format!("coordinator {id} takes no writes"),
+        false => format!("coordinator {id} does not answer"),
     }
 }
 
@@ -66,7 +66,7 @@ mod tests {
     #[test]
     fn no_warning_means_that_any_member_may_be_lost() {
         let members = [1, 2, 3].map(|id| member(id, true, None));
-        let two = "one more loss stops the cluster: it needs every server with a vote, and has only 2";
+        let two = "one more loss stops the cluster: it needs every coordinator with a vote, and has only 2";
         assert_eq!(of(&members[..2]), [two]);
         let joint = Quorum::new([[1, 2].into(), [1, 2, 3].into()]);
         assert_eq!(
@@ -83,15 +83,15 @@ mod tests {
         assert_eq!(
             of(&[well(1), well(2), full.clone()]),
             [
-                "server 3 in west takes no writes: its disk is full",
-                "one more loss stops the cluster: only 2 of 3 servers with a vote can write (server 3 takes no writes)",
+                "coordinator 3 in west takes no writes: its disk is full",
+                "one more loss stops the cluster: only 2 of 3 coordinators with a vote can write (coordinator 3 takes no writes)",
             ]
         );
         let stopped = [well(1), member(2, false, None), full];
         assert_eq!(
             of(&stopped)[1],
-            "nothing can be done until one is back: only 1 of 3 servers with a vote can write (server 2 does not answer, \
-             server 3 takes no writes)"
+            "nothing can be done until one is back: only 1 of 3 coordinators with a vote can write (coordinator 2 does not answer, \
+             coordinator 3 takes no writes)"
         );
     }
 

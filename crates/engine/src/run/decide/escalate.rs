@@ -37,7 +37,7 @@ impl State {
         if let Some(index) = index.filter(|index| run.steps[*index].status.is_settled()) {
             let step = step.unwrap_or_default();
             let word = run.steps[index].status.word();
-            return Err(Rejection::Refused(format!("step `{step}` of run `{id}` is {word} already")));
+            return Err(Rejection::Refused(format!("step `{step}` of run `{id}` has ended already: {word}")));
         }
         if let Some((index, other)) = index.and_then(|index| Some((index, self.replacement(run, index)?))) {
             let [step, other] = [index, other].map(|index| scope::name(run, &self.plans, index));

@@ -12,7 +12,7 @@ impl State {
         }
         if !run.is_on_course() {
             return Err(Rejection::Refused(format!(
-                "run `{id}` is {}; only a running one can be paused",
+                "the status of run `{id}` is {}; only a running one can be paused",
                 run.status_text()
             )));
         }

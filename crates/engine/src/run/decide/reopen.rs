@@ -19,7 +19,7 @@ impl State {
         }
         if run.status != RunStatus::Failed {
             return Err(Rejection::Refused(format!(
-                "run `{id}` is {}; only one that has failed can be tried again as a whole",
+                "the status of run `{id}` is {}; only one that has failed can be tried again as a whole",
                 run.status_text()
             )));
         }

@@ -23,7 +23,8 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         if state.direction != Direction::Do || state.status != Status::Failed {
             let status = state.status.word();
-            let why = format!("it is {status}, and only a step that failed is repeated with its branch");
+            let why =
+                format!("its status is {status}, and only a step that failed is repeated with its branch");
             return Err(decision.refused(&why));
         }
         if has_ended {
@@ -36,7 +37,7 @@ impl Transition<'_> {
         if let Some(around) = self.run.chain(index).skip(1).find(|index| !stands(index)) {
             let name = self.name(around);
             let status = self.run.steps[around].status.word();
-            return Err(decision.refused(&format!("it belongs to `{name}`, which is {status}")));
+            return Err(decision.refused(&format!("it belongs to `{name}`, whose status is {status}")));
         }
         let branch = self.branch(index);
         if let Some(open) = branch.iter().find(|step| self.run.open.contains(step)) {

@@ -18,8 +18,10 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         let status = state.status;
         if !matches!(status, Status::InDoubt | Status::Failed | Status::UndoFailed) {
-            let why =
-                format!("it is {}; only a step in doubt, or one that failed, can be resolved", status.word());
+            let why = format!(
+                "its status is {}; only a step in doubt, or one that failed, can be resolved",
+                status.word()
+            );
             return Err(decision.refused(&why));
         }
         if status != Status::InDoubt && resolution == Resolution::Failed {

@@ -19,7 +19,7 @@ impl State {
         }
         if run.status != RunStatus::Paused {
             return Err(Rejection::Refused(format!(
-                "run `{id}` is {}; only a paused one can be resumed",
+                "the status of run `{id}` is {}; only a paused one can be resumed",
                 run.status_text()
             )));
         }

@@ -18,7 +18,7 @@ impl Transition<'_> {
     ) -> Result<(), Rejection> {
         let state = &self.run.steps[index];
         if decision.choice == Choice::Ask && state.status != Status::InDoubt {
-            return Err(decision.refused(&format!("it is {}", state.status.word())));
+            return Err(decision.refused(&format!("its status is {}", state.status.word())));
         }
         match (state.status, state.direction) {
             (Status::Failed, Direction::Do) => self.retry_failed(index, decision),
@@ -53,7 +53,7 @@ impl Transition<'_> {
                 Ok(())
             }
             (Status::InDoubt, _) => Err(decision.in_doubt_refusal()),
-            (status, _) => Err(decision.refused(&format!("it is {}", status.word()))),
+            (status, _) => Err(decision.refused(&format!("its status is {}", status.word()))),
         }
     }
 

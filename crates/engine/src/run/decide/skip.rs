@@ -30,7 +30,7 @@ impl Transition<'_> {
             }
             (Status::InDoubt, _) if state.lacks_outputs() => return Err(decision.missing_outputs_refusal()),
             (Status::InDoubt, _) => return Err(decision.in_doubt_refusal()),
-            (status, _) => return Err(decision.refused(&format!("it is {}", status.word()))),
+            (status, _) => return Err(decision.refused(&format!("its status is {}", status.word()))),
         }
         Ok(())
     }

@@ -4,6 +4,7 @@
 //! agents, timeouts, killed processes, and failures before a retry.
 
 use baton_plan::plan::{StepIndex, Work};
+use baton_plan::since::Rules;
 
 use crate::legacy::Worded;
 use crate::log::AgentInstance;
@@ -32,15 +33,13 @@ pub(crate) enum Verdict {
 
 /// Decides about a current attempt whose agent's lease expired, or that ended without success. See rule
 /// R5 and the matrix's columns I, P and N.
-pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt) -> Verdict {
+pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt, rules: Rules) -> Verdict {
     let can_act_no_more = attempt.gone || work.fenced;
     let agent = &attempt.instance.agent;
     let said_failed = attempt.outcome == Some(Outcome::Failed);
     if work.idempotent {
         return if work.strict && !can_act_no_more {
-            Verdict::Park(format!(
-                "{agent} was lost while doing it, and `strict` waits for proof that it can act no more"
-            ))
+            Verdict::Park(format!("{agent} {}", Phrase::StrictRepeat.text(rules)))
         } else {
             Verdict::Again(format!("{agent} did not finish it, and repeating it is harmless"))
         };
@@ -49,7 +48,7 @@ pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt) -> Verdi
         return if said_failed || sabotage::planted(Bug::RetryUnknown) {
             Verdict::Again("its exit code says that nothing happened".into())
         } else {
-            Verdict::Park(format!("{}, and there is no probe to ask", describe_evidence(attempt)))
+            Verdict::Park(format!("{}, and there is no probe to ask", describe_evidence(attempt, rules)))
         };
     }
     match state.probing.as_deref() {
@@ -62,7 +61,7 @@ pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt) -> Verdi
         {
             Verdict::Park(format!(
                 "{}, and its probe may have looked for other ids",
-                describe_evidence(attempt)
+                describe_evidence(attempt, rules)
             ))
         }
         Some(Probing { answer: Some(ProbeAnswer::DidNotHappen), asked_after_end, .. }) => {
@@ -82,7 +81,7 @@ pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt) -> Verdi
             Verdict::Again("its probe does not contradict that it did not happen".into())
         }
         Some(Probing { answer: Some(ProbeAnswer::Unknown), .. }) => {
-            Verdict::Park(format!("{}, and its probe cannot tell", describe_evidence(attempt)))
+            Verdict::Park(format!("{}, and its probe cannot tell", describe_evidence(attempt, rules)))
         }
     }
 }
@@ -99,7 +98,7 @@ pub(crate) fn must_probe_first(work: &Work, state: &StepState) -> bool {
 }
 
 /// What is known about an attempt without a result, for people.
-fn describe_evidence(attempt: &Attempt) -> String {
+fn describe_evidence(attempt: &Attempt, rules: Rules) -> String {
     let agent = &attempt.instance.agent;
     let it = match attempt.direction {
         Direction::Do => "it",
@@ -108,11 +107,12 @@ fn describe_evidence(attempt: &Attempt) -> String {
     if let (Some(Outcome::Failed), Some(code)) = (attempt.outcome, attempt.exit_code) {
         return format!("{agent} began {it}, which failed with exit code {code}");
     }
+    let no_result = Phrase::NoResult.text(rules);
     match (attempt.lapsed, attempt.gone) {
         (true, false) => format!("{agent} began {it} and fell silent"),
         (_, true) => match &attempt.reason {
-            Some(reason) => format!("{agent} began {it}, which ended without an answer ({reason})"),
-            None => format!("{agent} began {it}, which ended without an answer"),
+            Some(reason) => format!("{agent} began {it}, {no_result} ({reason})"),
+            None => format!("{agent} began {it}, {no_result}"),
         },
         (false, false) => format!("{agent} began {it}"),
     }
@@ -127,7 +127,7 @@ impl Transition<'_> {
         if !in_doubt || state.idle || state.awaiting_success.is_some() || !state.status.is_open() {
             return;
         }
-        let verdict = decide(self.work(index), state, attempt);
+        let verdict = decide(self.work(index), state, attempt, self.rules);
         // The machines may be on again since the probe was asked.
         if verdict == Verdict::Happened && !self.proves_isolation(index) {
             return self.ask_again_later(index);
@@ -190,7 +190,10 @@ impl Transition<'_> {
     pub(crate) fn ask_probe(&mut self, index: StepIndex) {
         if self.probe_agent(index).is_none() {
             let region = self.run.steps[index].region.clone().unwrap_or_default();
-            let known = self.run.steps[index].attempt().map(describe_evidence).unwrap_or_default();
+            let known = self.run.steps[index]
+                .attempt()
+                .map(|attempt| describe_evidence(attempt, self.rules))
+                .unwrap_or_default();
             let nobody = Reason::NoAgent(Box::new(self.available().no_agent_for_step(index, &region)))
                 .sentence(self.rules);
             self.leave_in_doubt(index, format!("{known}, and nobody can ask its probe: {nobody}"));

@@ -248,9 +248,8 @@ impl StepAdvisor<'_> {
         let acting = self.step().attempt().filter(|attempt| !attempt.gone);
         let beware = acting.filter(|_| !self.work().fenced).map_or_else(String::new, |attempt| {
             let agent = &attempt.instance.agent;
-            format!(
-                "; if a process that {agent} started still acts on it, it happens twice: be sure that none is left"
-            )
+            let harm = if self.work().idempotent { "two attempts overlap" } else { "it happens twice" };
+            format!("; first make sure that its process on {agent} has ended, or {harm}")
         });
         let now = if self.can_ask() && self.state.rules().probes_resolutions() {
             "now, unless its probe contradicts you"
@@ -409,7 +408,7 @@ impl StepAdvisor<'_> {
             return (question, choices);
         }
         let until = self.step().deadline_ms.map(|deadline_ms| {
-            format!(" The time for it ends in {}.", format_age(deadline_ms.saturating_sub(self.now_ms)))
+            format!(" It times out in {}.", format_age(deadline_ms.saturating_sub(self.now_ms)))
         });
         let until = until.unwrap_or_default();
         let (known, yes, agreed, declined) = match &self.work().action {
@@ -431,7 +430,13 @@ impl StepAdvisor<'_> {
                 (question, Choice::Approve, isolated, "the region is not isolated")
             }
         };
-        (known, vec![self.choice(yes, agreed), self.choice(Choice::Decline, format!("{declined}: {no}"))])
+        let mut choices =
+            vec![self.choice(yes, agreed), self.choice(Choice::Decline, format!("{declined}: {no}"))];
+        if self.step().gate == Some(false) {
+            choices
+                .push(self.choice(Choice::Retry, "the gate is checked again, and passes only if it holds"));
+        }
+        (known, choices)
     }
 
     /// How many people have approved, who, and who else may.

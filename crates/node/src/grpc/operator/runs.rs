@@ -147,8 +147,8 @@ impl OperatorService {
         let regions = Vec::from_iter(answering).join(", ");
         (!regions.is_empty()).then(|| {
             format!(
-                "{regions} answers, and this run isolates it, because its mode is ungraceful; `--mode graceful` asks the \
-                 region itself"
+                "{regions} answers, and this run can isolate it, because its mode is ungraceful; for a planned move, use \
+                 `--mode graceful`"
             )
         })
     }
@@ -226,7 +226,7 @@ impl OperatorService {
                 let region = request.params.get(&param.name).map(|region| region.trim().to_lowercase());
                 if let Some(region) = region.filter(|region| is_region(region) && is_new(state, &members, region)) {
                     return Err(Status::aborted(format!(
-                        "parameter `{}` names region {region}, which has neither a server nor an agent; the regions are {}. If \
+                        "parameter `{}` names region {region}, which has neither a coordinator nor an agent; the regions are {}. If \
                          the plan starts them there, add `--new-regions`",
                         param.name,
                         format_regions(&known_regions(state, &members))

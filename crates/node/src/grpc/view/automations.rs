@@ -90,7 +90,10 @@ fn describe_automation(automation: &Automation) -> (String, String) {
         Automation::Trigger(trigger) => {
             let when = match &trigger.when {
                 When::Region { region, silent_ms, agree, .. } => {
-                    format!("region {region} is silent for {}, as {agree} others agree", format(*silent_ms))
+                    format!(
+                        "region {region} is silent for {}, as seen from {agree} other regions",
+                        format(*silent_ms)
+                    )
                 }
                 When::Returned { region, after_ms } => {
                     format!("region {region} has returned for {}", format(*after_ms))

@@ -113,12 +113,12 @@ fn describe_wait(config: &Config, step: &Step) -> Option<String> {
         Step::Refuse(_) | Step::CreateCluster(..) => None,
         Step::WaitForLeader => Some("the cluster is being formed".into()),
         Step::WaitToBeAdded => Some(format!(
-            "server {id} waits to be added: `baton cluster add --id {id} --region {region} --address {at}`"
+            "coordinator {id} waits to be added: `baton cluster add --id {id} --region {region} --address {at}`"
         )),
         Step::WaitFor(missing) => {
             let missing = missing.iter().map(|id| match config.peers.get(id) {
-                Some(address) => format!("server {id} at {address}"),
-                None => format!("server {id}"),
+                Some(address) => format!("coordinator {id} at {address}"),
+                None => format!("coordinator {id}"),
             });
             let missing = Vec::from_iter(missing).join(", ");
             Some(format!("the cluster is formed once all of --peers have answered; not yet: {missing}"))

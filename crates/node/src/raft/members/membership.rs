@@ -107,14 +107,14 @@ impl Cluster {
         let add = format!("baton cluster add --id {id} --region {region} --address {address}");
         if known.region != *region {
             return Some(format!(
-                "server {id} was started for region {region}, and the cluster has it in {}. If that is right, tell the cluster: \
+                "coordinator {id} was started for region {region}, and the cluster has it in {}. If that is right, tell the cluster: \
                  `{add}`",
                 known.region
             ));
         }
         (!is_found).then(|| {
             format!(
-                "the cluster looks for server {id} at {}, where it does not answer. If {address} is its new address, tell the \
+                "the cluster looks for coordinator {id} at {}, where it does not answer. If {address} is its new address, tell the \
                  cluster: `{add}`",
                 known.address
             )
