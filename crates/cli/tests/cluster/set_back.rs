@@ -80,7 +80,7 @@ fn c07_the_newest_log_comes_too_late_and_is_kept() {
         let warnings = status["warnings"].as_array()?.iter().filter_map(|warning| warning.as_str());
         warnings.map(str::to_owned).find(|warning| warning.contains("IT MAY BE THE ONLY COPY"))
     });
-    assert!(told.starts_with(&format!("server {leader} in ")), "{told}");
+    assert!(told.starts_with(&format!("coordinator {leader} in ")), "{told}");
     (1..=3).for_each(|id| cluster.kill_server(id));
     let (from, new): (_, PathBuf) = (cluster.data_dir(&leader.to_string()), cluster.path("new"));
     let (from, new_text) = (from.display().to_string(), new.display().to_string());
