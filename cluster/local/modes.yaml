@@ -6,7 +6,7 @@
 #   touch world/stubborn                                                      # the old side does not stop when asked
 #   baton run start cluster/local/modes.yaml --param w=$PWD/world --mode graceful
 #   baton run escalate RUN --reason "it does not stop"                        # the polite way is ended, the hard one taken
-#   baton run start cluster/local/modes.yaml --param w=$PWD/world --drill --wait
+#   baton drill run cluster/local/modes.yaml --param w=$PWD/world           # inconclusive, because it has no objective
 apiVersion: baton/v1
 kind: Plan
 metadata:

@@ -18,13 +18,12 @@ use tempfile::TempDir;
 const EXAMPLES: &str = "cluster/scenarios/README.md";
 
 /// Page, beginning of the block, and why it is not run.
-const NOT_RUN: [(&str, &str, &str); 6] = [
+const NOT_RUN: [(&str, &str, &str); 5] = [
     ("README.md", "cargo run", "would run the demo and all tests within a test"),
     ("cluster/drills.md", "baton drill", "has a limit for time; cluster/drills.rs runs it without one"),
     ("cluster/drills.md", "baton plan", "needs a plan that these pages do not register"),
     ("cluster/members.md", "baton agent remove", "the agent is live, and the next pages need it"),
     ("README.md", "cargo build", "cargo has built the binary already"),
-    (EXAMPLES, "echo fail-over", "one coordinator of these pages is dead, and they need the other two"),
 ];
 
 /// The hosts of the manual for operators. Each becomes a loopback address with folders of its own.
@@ -40,10 +39,11 @@ const PATIENCE: Duration = Duration::from_secs(120);
 fn plans_and_runs() {
     let mut reader = Reader::new();
     std::os::unix::fs::symlink(project().join("cluster"), reader.path("cluster")).expect("a link");
-    for page in ["README.md", "cluster/plans/README.md", "cluster/runs.md", EXAMPLES] {
+    for page in ["README.md", "cluster/plans/README.md", "cluster/outage.md", EXAMPLES] {
         reader.follow(page);
     }
     assert_eq!(reader.read("baton/greetings"), "hello\n", "the leader was killed, and nothing was repeated");
+    assert_eq!(reader.read("baton/primary"), "west\n", "the step in doubt happened once");
 }
 
 #[test]
@@ -84,12 +84,15 @@ fn operating_a_cluster() {
 #[test]
 fn regions_leave_and_return_behind_haproxy() {
     const PAGE: &str = "cluster/active-active.md";
+    const CONFIG: &str = "cluster/local/haproxy.cfg";
     let tools = ["/usr/sbin/haproxy", "/usr/bin/socat", "/usr/bin/curl"];
     if let Some(missing) = tools.iter().find(|tool| !Path::new(tool).exists()) {
         return eprintln!("skipped: {missing} is not installed");
     }
     let mut reader = Reader::new();
+    let config = fs::read_to_string(project().join(CONFIG)).expect("the balancer's settings");
     let mut blocks = blocks(PAGE);
+    blocks[0].text.insert_str(0, &format!("mkdir -p cluster/local\ncat > {CONFIG} <<'EOF'\n{config}EOF\n"));
     for block in &mut blocks {
         // The page's ports may be taken on 127.0.0.1, and each of these hosts gets an address of its own.
         block.text =
@@ -178,7 +181,7 @@ impl Reader {
         if text.contains("baton cluster restore") {
             // It is for a cluster that was lost.
             self.terminals.drain(..).for_each(end);
-        } else if text.starts_with("baton cluster") {
+        } else if text.starts_with("baton cluster") && !text.starts_with("baton cluster status") {
             self.until(place, "all members to be well", || self.is_well());
         }
         // A server or an agent comes last in its block, for it stays.

@@ -1,6 +1,6 @@
 # The newest backup is restored beside production, promoted, written to, counted, published under a name of its own, and taken away.
 #
-#   baton run start plans/drill.yaml --param lab=DIR --drill --wait
+#   baton drill run plans/drill.yaml --param lab=DIR
 # accept B107: all regions of the laboratory are on one machine
 apiVersion: baton/v1
 kind: Plan
