@@ -3,6 +3,7 @@
 pub(crate) mod address;
 pub(crate) mod connection;
 pub(crate) mod file_name;
+pub(crate) mod help;
 pub(crate) mod operator;
 pub(crate) mod point_in_time;
 pub(crate) mod region_name;
@@ -27,7 +28,7 @@ Exit codes:
     5  no quorum, or no leader within --timeout
     6  the run needs a person
     7  refused: no permission, a held lock, or an outdated version
-    8  the run failed
+    8  the run or drill failed
     9  the run was undone or canceled
    10  --wait-timeout expired; the run continues
   130  interrupted; the run continues
@@ -55,7 +56,7 @@ pub(crate) struct Arguments {
 /// Subcommands of `baton`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Demonstrate a failover across three local regions, kill the leader halfway, and verify that nothing was repeated
+    /// Show a failover on this machine that loses its leader and repeats nothing
     Demo(demo::DemoArgs),
     /// Run a cluster on this machine until Ctrl-C
     Dev(dev::DevArgs),
@@ -73,10 +74,10 @@ pub(crate) enum Command {
     Plan(plan::Command),
     /// Check whether plans would work now, and how long they would take
     ///
-    /// Each agent that could get a step runs the step's checks, which change nothing. While a run is active, nothing is
-    /// checked and the last results are shown.
+    /// Each agent that could get a step runs the step's checks, which change nothing. While a run executes commands,
+    /// nothing is checked, and a recorded `yes` becomes `unknown`.
     Ready(ready::ReadyArgs),
-    /// Start and follow runs, and make decisions about them
+    /// Start and follow runs, and answer their questions
     #[command(subcommand)]
     Run(run::Command),
     /// List regions, declare one lost, or restore it
@@ -109,7 +110,7 @@ pub(crate) enum Command {
     /// Manage coordinators, the leader, upgrades and backups
     #[command(subcommand)]
     Cluster(cluster::Command),
-    /// Report on recovery objectives and reviews
+    /// Report on recovery objectives, practice and reviews
     #[command(subcommand)]
     Report(report::Command),
     /// Create, renew and revoke certificates

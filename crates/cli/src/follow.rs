@@ -118,7 +118,7 @@ async fn watch(
 fn timed_out(run: &str, last: Option<&RunView>) -> Failure {
     let status = last.map_or("not known yet", |view| view.status.as_str());
     let message = format!("timed out waiting for run {run}, which continues (status: {status})");
-    let hint = format!("follow it again with: baton run watch {}", quoted(run));
+    let hint = format!("follow it again with: baton run wait {}", quoted(run));
     Failure::new(Exit::WaitTimedOut, message).hint(hint)
 }
 
@@ -126,7 +126,7 @@ fn timed_out(run: &str, last: Option<&RunView>) -> Failure {
 fn watch_failure(run: &str, error: Error) -> Failure {
     match error.is_no_quorum() {
         true => Failure::from(error).hint(format!(
-            "run {run} continues as soon as there is a quorum; follow it with: baton run watch {}",
+            "run {run} continues as soon as there is a quorum; follow it with: baton run wait {}",
             quoted(run)
         )),
         false => error.into(),
@@ -134,7 +134,7 @@ fn watch_failure(run: &str, error: Error) -> Failure {
 }
 
 fn interrupted(run: &str) -> Failure {
-    let again = format!("Follow it again with: baton run watch {}", quoted(run));
+    let again = format!("Follow it again with: baton run wait {}", quoted(run));
     Failure::new(Exit::Interrupted, format!("no longer watching; run {run} continues. {again}"))
 }
 

@@ -41,7 +41,7 @@ pub(crate) use remaining_effects::{has_undone_effects, join_names, remaining_eff
 pub(crate) use remaining_time::{forecast, objective_warning, percentiles, remaining_time};
 pub(crate) use services::{ServiceSet, limit_warning};
 pub(crate) use span::{percent, span};
-pub(crate) use status::{StatusStyle, printable, reason_suffix};
+pub(crate) use status::{StatusStyle, printable, reason_suffix, status_verb};
 pub(crate) use tree::{Branch, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, is_notable, status_label, tree};
 pub(crate) use triggers::{AutomationDetails, AutomationSwitch};
 

@@ -29,7 +29,7 @@ pub(crate) fn read(text: &str, now: &Zoned) -> Result<Zoned, String> {
     let time = parse_point(text, now, Side::After)?;
     match time.timestamp() > now.timestamp() {
         true => Ok(time),
-        false => Err(format!("{time} is over already; {FORMAT_HINT}")),
+        false => Err(format!("{time} is in the past; {FORMAT_HINT}")),
     }
 }
 
@@ -59,7 +59,7 @@ fn parse_point(text: &str, now: &Zoned, side: Side) -> Result<Zoned, String> {
     if let Ok(timestamp) = text.parse::<Timestamp>() {
         return Ok(timestamp.to_zoned(now.time_zone().clone()));
     }
-    parse_date_time_zone(text, now, side).ok_or_else(|| format!("`{text}` is no time; {FORMAT_HINT}"))?
+    parse_date_time_zone(text, now, side).ok_or_else(|| format!("`{text}` is not a time; {FORMAT_HINT}"))?
 }
 
 /// Parses `[DATE] [TIME] [ZONE]`. Returns `None` if the text has another form.
@@ -203,8 +203,8 @@ mod tests {
     #[test]
     fn what_is_no_time_or_over_says_so() {
         assert!(at("02:00 Berlin").unwrap_err().contains("no time zone `Berlin`"));
-        assert!(at("soon").unwrap_err().contains("`soon` is no time"));
-        assert!(at("2026-12-20 02:00 UTC").unwrap_err().contains("over already"));
+        assert!(at("soon").unwrap_err().contains("`soon` is not a time"));
+        assert!(at("2026-12-20 02:00 UTC").unwrap_err().contains("in the past"));
         assert!(at("+5").unwrap_err().contains("unit"));
     }
 

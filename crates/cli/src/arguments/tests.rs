@@ -2,7 +2,7 @@
 
 use clap::{CommandFactory, Parser};
 
-use super::Arguments;
+use super::{Arguments, help};
 use crate::output::Format;
 
 /// Collects the help of a command and of all commands below it, as `--help` prints it.
@@ -11,7 +11,6 @@ fn helps(command: &clap::Command, path: &str, into: &mut Vec<String>) {
     let help = command.clone().bin_name(path.clone()).term_width(100).render_long_help();
     into.push(format!("$ {path} --help\n{help}"));
     for below in command.get_subcommands().filter(|below| below.get_name() != "help") {
-        assert!(!below.is_hide_set(), "clap suggests hidden commands too; add it to `commands::internal`");
         helps(below, &path, into);
     }
 }
@@ -19,13 +18,23 @@ fn helps(command: &clap::Command, path: &str, into: &mut Vec<String>) {
 #[test]
 fn the_help_of_every_command() {
     let mut all = Vec::new();
-    helps(&Arguments::command(), "", &mut all);
+    helps(&help::command(), "", &mut all);
     insta::assert_snapshot!(all.join("\n"));
 }
 
 #[test]
 fn the_definition_is_sound() {
-    Arguments::command().debug_assert();
+    help::command().debug_assert();
+}
+
+#[test]
+fn commands_are_hidden_only_by_the_help() {
+    let baton = Arguments::command();
+    let mut rest = vec![&baton];
+    while let Some(command) = rest.pop() {
+        assert!(!command.is_hide_set(), "add {command} to `help::RARE` or `commands::internal`");
+        rest.extend(command.get_subcommands());
+    }
 }
 
 fn parse(line: &str) -> Result<Arguments, clap::Error> {

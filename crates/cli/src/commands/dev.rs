@@ -136,7 +136,7 @@ impl Folder {
     fn open(named: Option<PathBuf>) -> Result<Self, Failure> {
         let (path, temporary) = match named {
             Some(path) => {
-                std::fs::create_dir_all(&path).map_err(io(format!("{} cannot be made", path.display())))?;
+                std::fs::create_dir_all(&path).map_err(io(format!("cannot create {}", path.display())))?;
                 (path, None)
             }
             None => {

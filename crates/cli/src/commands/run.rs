@@ -31,21 +31,20 @@ pub(crate) enum Command {
     Start(start::StartArgs),
     /// List runs, newest first
     List(list::ListArgs),
-    /// Show a run and its steps
+    /// Show a run's steps, its open questions, and the commands that answer them
     ///
     /// The steps of a fan-out or a child plan are indented below their group. If the run needs a person, the output
     /// shows what is known, the commands that you can use to decide, and the effect of each.
     Show(show::ShowArgs),
     /// Draw a run's plan, with the status of each step
     Graph(graph::GraphArgs),
-    /// Follow a run and exit with its result
+    /// Like `run wait`, but print every change to stdout
+    Watch(wait::FollowArgs),
+    /// Follow a run until it ends or needs a person
     ///
     /// Exits with 0 if the run succeeded, 8 if it failed, and 9 if it was undone or canceled. Exits with 6 if the run
-    /// cannot continue until a person decides; --stay keeps watching instead.
-    Watch(wait::FollowArgs),
-    /// Wait for a run to end and exit with its result
-    ///
-    /// Like `watch`, but progress goes to stderr and only the final state to stdout.
+    /// cannot continue until a person decides; --stay keeps waiting instead. Progress goes to stderr, and the final
+    /// state to stdout. Ctrl-C does not stop the run.
     Wait(wait::FollowArgs),
     /// List the events of a run's timeline, in order
     Events(events::EventsArgs),
@@ -71,7 +70,7 @@ pub(crate) enum Command {
     /// stderr. Secrets are masked. An agent keeps at least the newest 4 MiB of an attempt, and 256 MiB in total. The
     /// last lines are also stored with the run.
     Logs(logs::LogsArgs),
-    /// Approve a step, or confirm that manual work is done
+    /// Give the approval that a step waits for
     ///
     /// An approval can require several different people, one of certain roles (--role), or someone other than the
     /// person who started the run. A second approval by the same person has no effect, even from another machine:
@@ -83,7 +82,7 @@ pub(crate) enum Command {
     Decline(decide::StepDecisionArgs),
     /// Confirm that manual work is done, with evidence
     Done(decide::DoneArgs),
-    /// Override a gate whose condition is false
+    /// Continue although a gate does not hold, or a service's limit would be broken
     ///
     /// The run continues although the condition stays false. The timeline records who overrode the gate and why.
     Override(decide::OverrideArgs),
@@ -110,7 +109,7 @@ pub(crate) enum Command {
     ///   succeeded  it happened: the steps that need it start
     ///   retry      it did not happen, and should be tried again: the probe runs if it can;
     ///              unless it finds the effect, the step starts again with a new token
-    ///   failed     it did not happen, and should not: the plan's `onFailure` applies,
+    ///   failed     it did not happen, and you give it up: the plan's `onFailure` applies,
     ///              and the step's undo does not run
     ///
     /// If the step happened in part, first finish it by hand (succeeded) or revert it by hand
@@ -123,7 +122,7 @@ pub(crate) enum Command {
     ///
     /// Running steps continue until they end.
     Pause(decide::RunDecisionArgs),
-    /// Resume a paused run
+    /// Resume a paused run, or start one that a trigger proposes
     Resume(decide::RunDecisionArgs),
     /// Cancel a run; it ends as soon as its running steps have ended
     ///
@@ -139,7 +138,7 @@ pub(crate) enum Command {
     ///
     /// Exits with 7 if there is nothing to undo, because none of the executed steps has an `undo`.
     Undo(decide::UndoArgs),
-    /// Switch an active run from graceful to ungraceful
+    /// Make a graceful run ungraceful, because the old side no longer answers
     ///
     /// From now on, the run and its child plans treat the old side as unreachable. Steps that have not started run in
     /// `ungraceful` mode. Running idempotent steps are stopped and run again in that mode. Other running steps are

@@ -48,10 +48,10 @@ pub(crate) struct ServerArgs {
     /// first start.
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_address)]
     join: Option<String>,
-    /// Timing for the distance between the coordinators; must be the same on all of them
-    #[arg(long, value_enum, default_value_t = ProfileArg::Lan)]
-    profile: ProfileArg,
-    /// A TOML file with timeouts and limits; it overrides the profile
+    /// The distance between the coordinators, which sets their timeouts; must be the same on all of them
+    #[arg(long, alias = "profile", value_enum, default_value_t = Distance::Lan)]
+    distance: Distance,
+    /// A TOML file with timeouts and limits; it overrides --distance
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// As `drills = true` in the configuration, for `baton dev`
@@ -74,14 +74,14 @@ pub(crate) struct ServerArgs {
     log_format: LogFormat,
 }
 
-/// Values of `--profile`.
+/// Values of `--distance`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum ProfileArg {
-    /// Round trips of up to 25 ms; a dead leader is replaced in about half a second
+enum Distance {
+    /// Round trips of up to 25 ms; a silent leader is given up after 425 ms
     Lan,
-    /// One continent, round trips of up to 100 ms; a dead leader is replaced in about two seconds
+    /// One continent, round trips of up to 100 ms; a silent leader is given up after 825 ms
     Regional,
-    /// Worldwide, round trips of up to 250 ms; a dead leader is replaced in four to five seconds
+    /// Worldwide, round trips of up to 250 ms; a silent leader is given up after 1.8 s
     Wan,
 }
 
@@ -92,7 +92,7 @@ enum Plain {
 }
 
 pub(crate) async fn run(arguments: ServerArgs) -> Result<Exit, Failure> {
-    let ServerArgs { id, region, listen, data_dir, peers, join, profile, config: file, .. } = arguments;
+    let ServerArgs { id, region, listen, data_dir, peers, join, distance, config: file, .. } = arguments;
     let ServerArgs { observe, certs, plain, console, log_format, .. } = arguments;
     if let Err(why) = region_name::new(&region) {
         // An existing coordinator may start, because its region is already in the cluster's log.
@@ -104,10 +104,10 @@ pub(crate) async fn run(arguments: ServerArgs) -> Result<Exit, Failure> {
     let mut config = Config::new(id, region, listen, data_dir, peers.unwrap_or_default());
     (config.join, config.drills) = (join, arguments.drills);
     (config.observe, config.certs, config.plain) = (observe, certs, plain.is_some());
-    config.apply_profile(match profile {
-        ProfileArg::Lan => Profile::Lan,
-        ProfileArg::Regional => Profile::Regional,
-        ProfileArg::Wan => Profile::Wan,
+    config.apply_profile(match distance {
+        Distance::Lan => Profile::Lan,
+        Distance::Regional => Profile::Regional,
+        Distance::Wan => Profile::Wan,
     });
     if let Some(file) = &file {
         config.read(file).map_err(|error| Failure::usage(error.to_string()))?;

@@ -5,12 +5,12 @@ use owo_colors::OwoColorize;
 use serde::Serialize;
 
 use super::reason::approval_count;
-use super::{StatusStyle, printable, reason_suffix};
+use super::{StatusStyle, printable, reason_suffix, status_verb};
 use crate::output::Data;
 
 impl Data for StartedRun {
     fn table(&self) -> String {
-        format!("{} started; follow it with: baton run watch {}\n", self.run.bold(), self.run)
+        format!("{} started; follow it with: baton run wait {}\n", self.run.bold(), self.run)
     }
 
     fn names(&self) -> Vec<String> {
@@ -21,8 +21,12 @@ impl Data for StartedRun {
 impl Data for DecisionResult {
     fn table(&self) -> String {
         let reason = reason_suffix(self.reason.as_deref());
-        let run =
-            format!("{} is {}{reason}", printable(&self.run), self.status.style(self.status().colour()));
+        let run = format!(
+            "{} {} {}{reason}",
+            printable(&self.run),
+            status_verb(&self.status),
+            self.status.style(self.status().colour())
+        );
         match step(self) {
             Some(step) => format!("{step}; {run}\n"),
             None => format!("{run}\n"),
@@ -67,7 +71,7 @@ fn step(decided: &DecisionResult) -> Option<String> {
     let pending = decided.approval.as_ref().filter(|_| status == StepStatus::AwaitingApproval);
     Some(match pending {
         Some(approval) => format!("{step} has {}", approval_count(approval)),
-        None => format!("{step} is {}", name.style(status.colour())),
+        None => format!("{step} {} {}", status_verb(name), name.style(status.colour())),
     })
 }
 

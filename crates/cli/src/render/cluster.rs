@@ -13,9 +13,12 @@ impl Data for ClusterStatus {
     fn table(&self) -> String {
         let Self { term, answered_by, .. } = self;
         let mut page = match self.leader {
-            Some(leader) => format!("{} leads, in term {term}\n", format!("server {leader}").bold()),
+            Some(leader) => format!("{} leads, in term {term}\n", format!("coordinator {leader}").bold()),
             None => {
-                format!("{} (term {term}, according to server {answered_by})\n", "nobody leads".red().bold())
+                format!(
+                    "{} (term {term}, according to coordinator {answered_by})\n",
+                    "there is no leader".red().bold()
+                )
             }
         };
         if let Some(region) = &self.preferred_region {
@@ -23,8 +26,7 @@ impl Data for ClusterStatus {
         }
         for member in &self.members {
             if let Some(index) = member.differs_at {
-                let warning =
-                    format!("THE STATE OF SERVER {} IS NOT THAT OF SERVER {answered_by}", member.id);
+                let warning = format!("COORDINATORS {} AND {answered_by} HAVE DIFFERENT STATES", member.id);
                 let _ = writeln!(
                     page,
                     "{}, since log entry {index} or before: take a backup, compare them with `baton run events`, and replace the wrong one",
@@ -50,7 +52,7 @@ impl Data for ClusterStatus {
 
 fn members(status: &ClusterStatus) -> String {
     Table::of(&status.members)
-        .column("SERVER", |member| member.id)
+        .column("COORDINATOR", |member| member.id)
         .column("REGION", |member| &member.region)
         .column("ADDRESS", |member| &member.address)
         .styled("ROLE", |member| match member.role() {
@@ -119,7 +121,9 @@ impl Data for AgentChanged {
     fn table(&self) -> String {
         let agent = &self.agent;
         match self.change {
-            AgentChange::Drain => format!("agent {agent} gets no more steps until it is started again\n"),
+            AgentChange::Drain => {
+                format!("agent {agent} gets no more steps until it is restarted or resumed\n")
+            }
             AgentChange::Resume => format!("agent {agent} gets steps again\n"),
             AgentChange::Remove => format!("agent {agent} is removed\n"),
         }

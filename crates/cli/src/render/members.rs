@@ -27,10 +27,10 @@ impl Data for MemberChanged {
         let id = self.member;
         match self.role {
             NewRole::Learner => format!(
-                "server {id} is a learner; once it has caught up, give it a vote: baton cluster promote {id}\n"
+                "coordinator {id} is a learner; once it has caught up, give it a vote: baton cluster promote {id}\n"
             ),
-            NewRole::Removed => format!("server {id} is removed, and its id is never used again\n"),
-            NewRole::Voter => format!("server {id} has a vote\n"),
+            NewRole::Removed => format!("coordinator {id} is removed, and its id is never used again\n"),
+            NewRole::Voter => format!("coordinator {id} has a vote\n"),
         }
     }
 
@@ -48,7 +48,7 @@ pub(crate) struct LeaderTransferred {
 
 impl Data for LeaderTransferred {
     fn table(&self) -> String {
-        format!("server {} leads\n", self.leader)
+        format!("coordinator {} leads\n", self.leader)
     }
 
     fn names(&self) -> Vec<String> {
@@ -169,7 +169,7 @@ impl Data for Restored {
         let Self { data_dir, member, revision, epoch, active, .. } = self;
         let [region, address, folder] = [&self.region, &self.address, data_dir].map(|word| quoted(word));
         format!(
-            "{data_dir} is the data folder of server {member}, the first of a new cluster, at revision {revision} of the old one; epoch {epoch}\n\
+            "{data_dir} is the data directory of coordinator {member}, the first of a new cluster, at revision {revision} of the old one; epoch {epoch}\n\
              {active} runs were under way; steps that must not happen twice wait until these agents have reported their later attempts: {agents}\n\
              now start it: baton server --id {member} --region {region} --listen {address} --data-dir {folder}\n\
              if the old cluster had certificates, add --certs: without it, every caller has full access\n"

@@ -26,13 +26,14 @@ impl Data for ReadinessList {
         };
         let plans: Vec<_> = self.plans.iter().filter(|plan| !is_shown(plan)).collect();
         let mut of_services =
-            Table::new(&["SERVICE", "IF LOST", "PLAN", "READY", "OVER IN", "WOULD LOSE", "IN THE WAY"]);
+            Table::new(&["SERVICE", "IF LOST", "PLAN", "READY", "WOULD TAKE", "WOULD LOSE", "IN THE WAY"]);
         for one in &self.services {
             let [plan, region, ready, takes, losses, obstacle] = row(&one.recovery);
             let plan = if one.recovery.plan.is_empty() { Cell::from(NOTHING) } else { plan };
             of_services.row([Cell::from(&one.service), region, plan, ready, takes, losses, obstacle]);
         }
-        let mut of_plans = Table::new(&["PLAN", "IF LOST", "READY", "OVER IN", "WOULD LOSE", "IN THE WAY"]);
+        let mut of_plans =
+            Table::new(&["PLAN", "IF LOST", "READY", "WOULD TAKE", "WOULD LOSE", "IN THE WAY"]);
         plans.iter().for_each(|plan| of_plans.row(row(plan)));
         let mut details = Vec::new();
         let limit = if self.services.len() + plans.len() == 1 { usize::MAX } else { MAX_LISTED };

@@ -11,9 +11,9 @@ pub(crate) fn forecast(run: &RunView) -> Option<String> {
     let met = forecast.chance_met.map(|chance| (chance.0 + 5) / 10);
     let met = met.map(|percent| format!("; {percent} % chance of meeting the objective")).unwrap_or_default();
     let from = match forecast.runs {
-        0 => "by the plan's estimates".to_owned(),
-        1 => "by one earlier run".to_owned(),
-        runs => format!("by {runs} earlier runs"),
+        0 => "based on the plan's estimates".to_owned(),
+        1 => "based on one earlier run".to_owned(),
+        runs => format!("based on {runs} earlier runs"),
     };
     Some(format!("{} for the whole recovery, {from}{met}", percentiles(forecast.p50_ms, forecast.p90_ms)))
 }

@@ -31,7 +31,10 @@ impl Data for RunView {
         if self.steps.iter().any(|step| step.critical) {
             let _ = writeln!(page, "{}", "◆ on the critical path".dimmed());
         }
-        page += &footprints(self);
+        // An open question must not have to compete with measurements.
+        if !self.needs_operator {
+            page += &footprints(self);
+        }
         let has_failed = |step: &&StepView| step.is_in_trouble() && step.last_attempt().is_some();
         for step in self.steps.iter().filter(has_failed).take(MAX_OUTPUT_TAILS) {
             page += &output_tail(step);

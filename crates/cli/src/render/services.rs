@@ -95,7 +95,7 @@ fn render_list(services: &[Service]) -> String {
 
 /// A row for each region, with the recovery from its loss, and the reasons below the table.
 fn render_regions(service: &Service) -> String {
-    let mut table = Table::new(&["REGION", "STATE", "PLAN IF LOST", "READY", "OVER IN", "WOULD LOSE"]);
+    let mut table = Table::new(&["REGION", "STATE", "PLAN IF LOST", "READY", "WOULD TAKE", "WOULD LOSE"]);
     for (region, state) in &service.regions {
         let recovery = match service.if_lost.get(region) {
             Some(recovery) => {

@@ -11,7 +11,7 @@ impl Data for RegionList {
         Table::of(&self.regions)
             .styled("REGION", |region| Cell::new(&region.region, style(region)))
             .styled("STATUS", |region| Cell::new(&region.status, style(region)))
-            .column("SERVERS", |region| {
+            .column("COORDINATORS", |region| {
                 join_or_dash(&region.members.iter().map(u64::to_string).collect::<Vec<_>>(), ",")
             })
             .column("LEADS", |region| if region.leads { "yes" } else { "" })
@@ -40,7 +40,7 @@ fn since(region: &Region) -> String {
         return match region.unheard_by.is_empty() {
             true if region.single_machine && since.is_empty() => "on one machine only".into(),
             true => since,
-            false => format!("{since} no answer to {}", region.unheard_by.join(", ")).trim_start().to_owned(),
+            false => format!("{since} not heard by {}", region.unheard_by.join(", ")).trim_start().to_owned(),
         };
     };
     let since = lost.since.map(|since| format!("since {since} ")).unwrap_or_default();
@@ -77,7 +77,7 @@ impl Data for ResourceList {
             .column("RESOURCE", |resource| &resource.resource)
             .column("CAPACITY", |resource| resource.capacity)
             .column("SET BY", |resource| if resource.set_by_operator { "an operator" } else { "the plans" })
-            .column("DRAWN", |resource| resource.drawn)
+            .column("IN USE", |resource| resource.drawn)
             .column("HOLDERS", |resource| {
                 let holders =
                     resource.holders.iter().map(|one| format!("{} {}: {}", one.run, one.step, one.units));

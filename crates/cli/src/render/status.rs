@@ -54,6 +54,15 @@ pub(crate) fn printable(text: &str) -> String {
     text.trim_end().chars().map(|letter| if is_terminal_control(letter) { '·' } else { letter }).collect()
 }
 
+/// The verb that fits before the status of a run or a step.
+pub(crate) fn status_verb(status: &str) -> &'static str {
+    match status {
+        "succeeded" | "failed" => "has",
+        "undo_failed" => "has the status",
+        _ => "is",
+    }
+}
+
 /// The text that follows a status: a colon and the reason, or nothing.
 pub(crate) fn reason_suffix(reason: Option<&str>) -> String {
     reason.map(|reason| format!(": {}", printable(reason))).unwrap_or_default()

@@ -97,7 +97,7 @@ fn short_answers() {
     let started = StartedRun { run: "p-1".into(), revision: 1, warnings: Vec::new() };
     assert_eq!(table(&registered), "p is registered as version 2\n");
     assert_eq!(table(&again), "p is registered already, as version 2\n");
-    assert_eq!(table(&started), "p-1 started; follow it with: baton run watch p-1\n");
+    assert_eq!(table(&started), "p-1 started; follow it with: baton run wait p-1\n");
     assert_eq!(shown(&started, Format::Json), "{\n  \"run\": \"p-1\"\n}\n");
     let template = Registration { kind: "StepTemplate".into(), ..registered };
     assert_eq!(table(&template), "step template p is registered as version 2\n");
@@ -135,7 +135,7 @@ fn after_a_decision_it_is_said_what_became_of_it() {
         table(&approved("awaiting_approval")),
         "go-ahead has 1 of 2 approvals (ada); p-1 is running\n"
     );
-    assert_eq!(table(&approved("succeeded")), "go-ahead is succeeded; p-1 is running\n");
+    assert_eq!(table(&approved("succeeded")), "go-ahead has succeeded; p-1 is running\n");
     insta::assert_snapshot!(shown(&approved("awaiting_approval"), Format::Json));
 }
 

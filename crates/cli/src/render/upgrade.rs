@@ -12,10 +12,10 @@ impl Data for Upgrade {
     fn table(&self) -> String {
         let mut page = format!("the cluster has version {}\n\n", self.cluster_version.bold());
         let members = Table::of(&self.members)
-            .column("SERVER", |member| member.id)
+            .column("COORDINATOR", |member| member.id)
             .column("REGION", |member| &member.region)
             .column("RELEASE", |member| or_dash(member.release.as_ref()))
-            .column("KNOWS VERSION", |member| or_dash(member.newest_version));
+            .column("SUPPORTS VERSION", |member| or_dash(member.newest_version));
         page += &members.text();
         if !self.agents.is_empty() {
             let agents = Table::of(&self.agents)
@@ -30,10 +30,10 @@ impl Data for Upgrade {
             (true, _) => page += "the upgrade is finalized\n",
             (false, []) => {
                 let _ = writeln!(page, "version {next} can be finalized: baton cluster upgrade finalize");
-                page += "until then you can roll back any server to the previous release\n";
+                page += "until then you can roll back any coordinator to the previous release\n";
             }
             (false, waits_for) => {
-                let _ = writeln!(page, "version {next} waits:");
+                let _ = writeln!(page, "version {next} cannot be finalized yet:");
                 waits_for.iter().for_each(|why| _ = writeln!(page, "  {}", printable(why)));
             }
         }

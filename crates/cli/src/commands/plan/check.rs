@@ -281,7 +281,11 @@ fn format_count(count: usize, what: &str) -> String {
 
 impl Data for Report {
     fn table(&self) -> String {
-        self.checked.files.iter().map(summary_line).collect()
+        let lines: String = self.checked.files.iter().map(|file| summary_line(file, self.strict)).collect();
+        match self.verdict().filter(|_| self.checked.files.len() > 1) {
+            Some(_) => format!("{lines}{} the check has failed\n", "✗".red()),
+            None => lines,
+        }
     }
 
     fn names(&self) -> Vec<String> {
@@ -290,7 +294,7 @@ impl Data for Report {
     }
 }
 
-fn summary_line(file: &CheckedFile) -> String {
+fn summary_line(file: &CheckedFile, strict: bool) -> String {
     let Some(name) = &file.name else {
         return format!("{} {}: {}\n", "✗".red(), file.file, format_count(file.problems, "problem"));
     };
@@ -298,7 +302,8 @@ fn summary_line(file: &CheckedFile) -> String {
         Some("StepTemplate") => "step template".to_owned(),
         kind => kind.unwrap_or("plan").to_lowercase(),
     };
-    let mut line = format!("{} {}: {kind} {name}", "✓".green(), file.file);
+    let glyph = if strict && file.findings > 0 { "✗".red().to_string() } else { "✓".green().to_string() };
+    let mut line = format!("{glyph} {}: {kind} {name}", file.file);
     line += &file.steps.map(|steps| format!(", {}", format_count(steps, "step"))).unwrap_or_default();
     for (count, what) in [(file.warnings, "warning"), (file.findings, "finding")] {
         if count > 0 {

@@ -161,15 +161,15 @@ impl Data for Comparison {
     fn table(&self) -> String {
         Table::of(&self.plans)
             .column("PLAN", |line| &line.plan)
-            .column("RECOVERS IN", |line| span(line.p50_ms))
-            .column("ONE OF TEN OVER", |line| span(line.p90_ms))
+            .column("WOULD TAKE", |line| span(line.p50_ms))
+            .column("90 % WITHIN", |line| span(line.p90_ms))
             .column("OBJECTIVE", |line| or_dash(line.objective_ms.map(span)))
             .column("MET", |line| or_dash(line.chance_met.map(percent)))
             .column("DATA LOSS", |line| or_dash(line.data_loss_ms.map(span)))
-            .column("ALLOWED", |line| or_dash(line.rpo_ms.map(span)))
-            .column("AN OUTAGE COSTS", |line| format_cost(line.cost_an_outage))
-            .column("RUNNING A YEAR", |line| format_cost(line.running_cost_a_year))
-            .column("ALL A YEAR", |line| format_cost(line.cost_a_year))
+            .column("LOSS OBJECTIVE", |line| or_dash(line.rpo_ms.map(span)))
+            .column("COST PER OUTAGE", |line| format_cost(line.cost_an_outage))
+            .column("STANDBY PER YEAR", |line| format_cost(line.running_cost_a_year))
+            .column("TOTAL PER YEAR", |line| format_cost(line.cost_a_year))
             .text()
     }
 

@@ -38,7 +38,7 @@ pub(crate) struct RunDecisionArgs {
 /// Flags of `baton run undo`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct UndoArgs {
-    /// Confirm the warning of this number, that another recovery has run since
+    /// Undo although another recovery has run since; the refusal prints this number
     #[arg(long, value_name = "N", requires = "run")]
     question: Option<u64>,
     #[command(flatten)]
@@ -345,7 +345,7 @@ fn print_next_steps(run: &RunView, format: Format) {
             stderr::print_line(line);
         }
     } else {
-        stderr::print_line(format!("it has not ended yet; follow it with: baton run watch {}", run.run));
+        stderr::print_line(format!("the run has not ended yet; follow it with: baton run wait {}", run.run));
     }
 }
 

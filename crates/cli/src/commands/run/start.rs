@@ -37,8 +37,8 @@ pub(crate) struct StartArgs {
     /// `graceful` if the old side still answers, otherwise `ungraceful`
     #[arg(long, value_enum, default_value = "ungraceful")]
     mode: Mode,
-    /// Run as a drill; the run is marked as one everywhere
-    #[arg(long)]
+    /// Like `baton drill run`, but without a verdict
+    #[arg(long, hide = true)]
     drill: bool,
     /// If another run holds a lock, wait for it instead of being refused
     #[arg(long)]

@@ -46,6 +46,19 @@ fn findings_count_only_where_they_are_asked_for() {
 }
 
 #[test]
+fn a_check_that_fails_ends_with_a_cross() {
+    let owned = SOUND.replace("name: p", "name: p, owner: sre");
+    let glyphs = |files: &[(&str, &str)], strict| -> String {
+        plain(&report(files, strict).table()).lines().filter_map(|line| line.chars().next()).collect()
+    };
+    assert_eq!(glyphs(&[("a", SOUND)], false), "✓");
+    assert_eq!(glyphs(&[("a", SOUND)], true), "✗");
+    assert_eq!(glyphs(&[("a", SOUND), ("b", &owned)], true), "✗✓✗");
+    assert_eq!(glyphs(&[("a", "kind: Plan"), ("b", &owned)], false), "✗✓✗");
+    assert_eq!(glyphs(&[("a", &owned), ("b", &owned)], true), "✓✓");
+}
+
+#[test]
 fn a_step_that_is_certain_to_fail_is_said_once() {
     let plan = "{apiVersion: baton/v1, kind: Plan, metadata: {name: p}, spec: {steps: [
         {name: a, region: east, idempotent: true, command: 'echo ${run.id}'}]}}";
