@@ -21,7 +21,7 @@
 //! | Which certificates does a new cluster get? | `local::certs` |
 //! | Which forms of time do `--at` and `--since` accept? | `arguments::point_in_time` |
 //! | What do coordinators and agents log? | `process::logging` |
-//! | Which commands are missing from the help? | `commands::internal` |
+//! | Which commands are missing from the help? | `arguments::help`, `commands::internal` |
 //! | Where is `cluster.json` written? | `local::manifest` |
 
 mod arguments;
@@ -40,7 +40,7 @@ mod report;
 use std::process::ExitCode;
 
 use arguments::{Arguments, Command};
-use clap::{CommandFactory, FromArgMatches};
+use clap::FromArgMatches;
 use failure::{Exit, Failure};
 use output::format::Format;
 
@@ -49,7 +49,7 @@ fn main() -> ExitCode {
     if let Some(exit) = commands::internal::run() {
         return exit;
     }
-    let parsed = Arguments::command()
+    let parsed = arguments::help::command()
         .try_get_matches()
         .and_then(|matches| Ok((Arguments::from_arg_matches(&matches)?, Format::requested(&matches))));
     let (arguments, format) = match parsed {
