@@ -59,6 +59,7 @@ mod reach;
 pub mod ready;
 pub mod reference;
 mod regions;
+pub mod reserved;
 mod review;
 pub mod rule;
 pub mod schedule;

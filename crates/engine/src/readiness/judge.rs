@@ -1,12 +1,15 @@
 //! Turns a survey, the answers of agents and a forecast into a result.
 
-use baton_plan::duration;
+use std::collections::BTreeMap;
+
 use baton_plan::shell::quoted;
+use baton_plan::{duration, reserved};
 
 use crate::effect::query::{Query, QueryAnswer, Unanswered};
 use crate::readiness::scenario::{StepCheck, Survey};
 use crate::readiness::state::{CheckResult, Problem};
 use crate::run::forecast::DurationRange;
+use crate::run::forecast::kind;
 
 /// Results are replicated, so their size is limited.
 const MAX_PROBLEMS: usize = 50;
@@ -34,8 +37,17 @@ impl Survey {
         let mut problems = self.problems.clone();
         let mut warnings = self.warnings.clone();
         let mut unchecked = self.unchecked.clone();
+        let mut coverage = self.coverage.clone();
 
         for check in &self.checks {
+            let mut answers = check
+                .agents
+                .iter()
+                .flat_map(|agent| check.queries.iter().flat_map(|query| answer(agent, query)));
+            if let Some(is_deep) = coverage.get_mut(&*kind(&check.step)) {
+                *is_deep &= answers
+                    .all(|answer| answer.outputs.get(reserved::CHECKED).is_none_or(|how| how != "part"));
+            }
             let (failed, unanswered) = self.judge_step(check, &answer);
             match check {
                 // The played run has followed only the success of the step.
@@ -89,8 +101,8 @@ impl Survey {
             wall_ms,
             flags: self.scenario.flags(),
             services: self.services.clone(),
-            checked_in_depth: self.covered(true),
-            checked_in_part: self.covered(false),
+            checked_in_depth: covered(&coverage, true),
+            checked_in_part: covered(&coverage, false),
             waits: self.truncate(self.waits.clone()),
         }
     }
@@ -132,11 +144,6 @@ impl Survey {
         (failed, unanswered)
     }
 
-    fn covered(&self, in_depth: bool) -> Vec<String> {
-        let steps = self.coverage.iter().filter(|(_, is_deep)| **is_deep == in_depth);
-        steps.take(MAX_COVERED).map(|(step, _)| step.clone()).collect()
-    }
-
     fn simulate_command(&self) -> String {
         let lost: String =
             self.if_lost.iter().map(|region| format!(" --what-if region.{region}=lost")).collect();
@@ -155,4 +162,9 @@ impl Survey {
         }
         problems
     }
+}
+
+fn covered(coverage: &BTreeMap<String, bool>, in_depth: bool) -> Vec<String> {
+    let steps = coverage.iter().filter(|(_, is_deep)| **is_deep == in_depth);
+    steps.take(MAX_COVERED).map(|(step, _)| step.clone()).collect()
 }

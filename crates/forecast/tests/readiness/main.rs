@@ -338,6 +338,15 @@ fn a_new_version_of_a_child_plan_discards_the_result_of_its_parent() {
 }
 
 #[test]
+fn a_check_can_say_that_it_was_partial() {
+    let step = "\n    - {name: a, region: west, idempotent: true, command: [go], ready: {command: [can]}}";
+    let outputs = [("baton_checked".into(), "part".into())].into();
+    let answer = QueryAnswer { succeeded: true, outputs, ..QueryAnswer::default() };
+    let result = Cluster::new(NEWEST).survey(step).judge(|_, _| Ok(answer.clone()), outlook(1), 1);
+    assert_eq!((result.ready, result.checked_in_part), (Some(true), vec!["a".into()]));
+}
+
+#[test]
 fn agents_that_only_a_run_knows_or_creates_are_assumed() {
     let result = Cluster::new(NEWEST).judge(
         r#"
