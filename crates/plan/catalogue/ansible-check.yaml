@@ -6,7 +6,7 @@
 #
 # Idempotent: yes, check mode changes nothing.
 # Probe:      none is needed.
-# Ready:      the playbook passes Ansible's syntax check.
+# Ready:      the playbook passes Ansible's syntax check. The step is checked in part: no host is contacted.
 # Undo:       none is needed.
 # Traps:      tasks with `command`, `shell` and `uri` are skipped, and tasks that need their results can fail. A task with `check_mode: false`
 #             is carried out. Exit codes are those of `ansible-playbook`.
@@ -56,7 +56,16 @@ spec:
     - ${params.limit}
   noEffect: [75]
   ready:
-    command: [ansible-playbook, --syntax-check, --inventory, "${params.inventory}", --extra-vars, "${params.extra-vars}", "${params.playbook}"]
+    command:
+      - sh
+      - -euc
+      - |
+        ansible-playbook --syntax-check --inventory "$2" --extra-vars "$3" "$1"
+        echo baton_checked=part >>"$BATON_OUTPUT"
+      - ansible-check
+      - ${params.playbook}
+      - ${params.inventory}
+      - ${params.extra-vars}
   timeout: 1h
   estimate: 1m
   # It changes nothing that would stay.

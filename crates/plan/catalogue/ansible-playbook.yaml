@@ -9,7 +9,7 @@
 # Idempotent: as far as the playbook is, which Ansible's own modules mostly are; with `command` and `shell` tasks see for
 #             yourself. Strict: an old run must not go on beside a new one.
 # Probe:      none: a second run is the question and the answer, and says `changed=0`.
-# Ready:      the playbook passes Ansible's syntax check.
+# Ready:      the playbook passes Ansible's syntax check. The step is checked in part: no host is contacted.
 # Undo:       none: write a playbook that takes it back.
 # Traps:      exit 4 is several things. With counts, hosts were not reached, and others may have changed. Without counts the playbook,
 #             the inventory or the variables cannot be read, or a file that a task includes cannot: then the tasks before it are
@@ -64,6 +64,15 @@ spec:
     - ${params.limit}
   noEffect: [75]
   ready:
-    command: [ansible-playbook, --syntax-check, --inventory, "${params.inventory}", --extra-vars, "${params.extra-vars}", "${params.playbook}"]
+    command:
+      - sh
+      - -euc
+      - |
+        ansible-playbook --syntax-check --inventory "$2" --extra-vars "$3" "$1"
+        echo baton_checked=part >>"$BATON_OUTPUT"
+      - ansible-playbook
+      - ${params.playbook}
+      - ${params.inventory}
+      - ${params.extra-vars}
   timeout: 1h
   estimate: 1m

@@ -4,7 +4,8 @@
 #
 # Idempotent: yes, by the token, and by what the older jobs restore.
 # Probe:      none is needed: asking again is starting again.
-# Ready:      AWS accepts the agent's credentials.
+# Ready:      AWS accepts the agent's credentials. The step is checked in part: AWS has no dry run for a restore, whose rights
+#             also depend on the vault, the key and `role`.
 # Undo:       none: what was restored is deleted by hand, or by a step that knows what it is.
 # Traps:      an older job of the same recovery point with other metadata may be this run's or not: then the step fails and names it, and a
 #             person decides (`run resolve`). The role needs `backup:ListRestoreJobs` and `backup:GetRestoreJobMetadata`. A job that was aborted or has failed stays so under its token; a new run has a new one. The metadata must name

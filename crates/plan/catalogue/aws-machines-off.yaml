@@ -4,7 +4,8 @@
 #
 # Idempotent: yes: an instance that is off stays off.
 # Probe:      every instance with the tag is stopped or terminated. A tag that no instance has proves nothing.
-# Ready:      AWS accepts the agent's credentials.
+# Ready:      instances have the tag, and EC2's dry run allows the agent to stop them. If the dry run gives neither yes nor no,
+#             the step is checked in part.
 # Undo:       none: a person starts them when the region is wanted again.
 # Traps:      only instances count. Functions, containers without instances and managed databases in the region act on. An
 #             auto-scaling group starts others in their place: suspend it first, or set it to 0. The role needs
@@ -62,6 +63,20 @@ spec:
       - ${params.tag}
   retry: {attempts: 3, backoff: 5s, maxBackoff: 30s}
   ready:
-    command: [aws, --region, "${params.region}", sts, get-caller-identity]
+    command:
+      - sh
+      - -euc
+      - |
+        found=$(aws --region "$1" ec2 describe-instances --query 'Reservations[].Instances[].InstanceId' --output text \
+          --filters "Name=tag:$${2%%=*},Values=$${2#*=}")
+        case $found in '' | None) echo "no instance has the tag $2" >&2; exit 1 ;; esac
+        case $(aws --region "$1" ec2 stop-instances --dry-run --instance-ids $found 2>&1) in
+          *'(DryRunOperation)'*) ;;
+          *'(UnauthorizedOperation)'*) echo "the agent lacks ec2:StopInstances for the instances with the tag $2" >&2; exit 1 ;;
+          *) echo baton_checked=part >>"$BATON_OUTPUT" ;;
+        esac
+      - aws-machines-off
+      - ${params.region}
+      - ${params.tag}
   timeout: 5m
   estimate: 30s

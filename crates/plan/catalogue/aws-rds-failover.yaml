@@ -4,7 +4,8 @@
 #
 # Idempotent: no: a second failover of an instance brings it back to where it was.
 # Probe:      the database is where it is wanted. It never says no, because a request may be accepted long before it shows.
-# Ready:      AWS accepts the agent's credentials.
+# Ready:      the database exists, and IAM's simulator allows the failover. If the role lacks `iam:SimulatePrincipalPolicy`, or
+#             the right depends on a condition, the step is checked in part.
 # Undo:       none: another failover is the way back.
 # Traps:      `global-failover` loses what was not replicated; `global-switchover` loses nothing, and needs both regions. AWS fails
 #             instances over by itself as well: one that did so in the last 10 minutes is waited for first. Exit 75: AWS refused, and nothing
@@ -109,6 +110,31 @@ spec:
     timeout: 1m
   retry: {attempts: 5, backoff: 5s, maxBackoff: 30s}
   ready:
-    command: [aws, --region, "${params.region}", sts, get-caller-identity]
+    command:
+      - sh
+      - -euc
+      - |
+        case $2 in
+          instance) action=rds:RebootDBInstance type=db-instance arn='DBInstances[0].DBInstanceArn' ;;
+          cluster) action=rds:FailoverDBCluster type=db-cluster arn='DBClusters[0].DBClusterArn' ;;
+          global-failover) action=rds:FailoverGlobalCluster type=global-cluster arn='GlobalClusters[0].GlobalClusterArn' ;;
+          global-switchover) action=rds:SwitchoverGlobalCluster type=global-cluster arn='GlobalClusters[0].GlobalClusterArn' ;;
+        esac
+        resource=$(aws --region "$1" rds "describe-$${type}s" "--$type-identifier" "$3" --query "$arn" --output text)
+        caller=$(aws --region "$1" sts get-caller-identity --query Arn --output text)
+        caller=$(printf %s "$caller" | sed 's|:sts:\(.*\):assumed-role/\([^/]*\)/.*|:iam:\1:role/\2|')
+        # The simulator's no counts only if it rests on no condition and no policy of the organization.
+        case $(AWS_MAX_ATTEMPTS=1 timeout 10 aws --region "$1" iam simulate-principal-policy --policy-source-arn "$caller" \
+          --action-names "$action" --resource-arns "$resource" --output text --query 'EvaluationResults[0].[EvalDecision,
+          length([MissingContextValues, ResourceSpecificResults[].MissingContextValues][][]), OrganizationsDecisionDetail.AllowedByOrganizations]' |
+          tr '\t' ' ') in
+          allowed*) ;;
+          *'Deny 0 True' | *'Deny 0 None') echo "$caller lacks $action on $resource" >&2; exit 1 ;;
+          *) echo baton_checked=part >>"$BATON_OUTPUT" ;;
+        esac
+      - aws-rds-failover
+      - ${params.region}
+      - ${params.kind}
+      - ${params.database}
   timeout: 1h
   estimate: 2m

@@ -3,7 +3,8 @@
 #
 # Idempotent: no. AWS refuses to promote what is no replica any more.
 # Probe:      it is no replica and stands still. It never says no, because a request may be accepted long before it shows.
-# Ready:      AWS accepts the agent's credentials.
+# Ready:      the database exists, and IAM's simulator allows the promotion. If the role lacks `iam:SimulatePrincipalPolicy`, or
+#             the right depends on a condition, the step is checked in part.
 # Undo:       none: the way back is a new replica.
 # Traps:      the old primary goes on taking writes: cut it off first. What it had not sent yet is lost. A database that never was a replica
 #             counts as promoted. The restart takes minutes. Exit 75: AWS refused, and nothing happened. Aurora global databases move with
@@ -86,6 +87,29 @@ spec:
     timeout: 1m
   retry: {attempts: 5, backoff: 5s, maxBackoff: 30s}
   ready:
-    command: [aws, --region, "${params.region}", sts, get-caller-identity]
+    command:
+      - sh
+      - -euc
+      - |
+        case $2 in
+          instance) action=rds:PromoteReadReplica arn='DBInstances[0].DBInstanceArn' ;;
+          cluster) action=rds:PromoteReadReplicaDBCluster arn='DBClusters[0].DBClusterArn' ;;
+        esac
+        resource=$(aws --region "$1" rds "describe-db-$2s" "--db-$2-identifier" "$3" --query "$arn" --output text)
+        caller=$(aws --region "$1" sts get-caller-identity --query Arn --output text)
+        caller=$(printf %s "$caller" | sed 's|:sts:\(.*\):assumed-role/\([^/]*\)/.*|:iam:\1:role/\2|')
+        # The simulator's no counts only if it rests on no condition and no policy of the organization.
+        case $(AWS_MAX_ATTEMPTS=1 timeout 10 aws --region "$1" iam simulate-principal-policy --policy-source-arn "$caller" \
+          --action-names "$action" --resource-arns "$resource" --output text --query 'EvaluationResults[0].[EvalDecision,
+          length([MissingContextValues, ResourceSpecificResults[].MissingContextValues][][]), OrganizationsDecisionDetail.AllowedByOrganizations]' |
+          tr '\t' ' ') in
+          allowed*) ;;
+          *'Deny 0 True' | *'Deny 0 None') echo "$caller lacks $action on $resource" >&2; exit 1 ;;
+          *) echo baton_checked=part >>"$BATON_OUTPUT" ;;
+        esac
+      - aws-rds-promote
+      - ${params.region}
+      - ${params.kind}
+      - ${params.database}
   timeout: 1h
   estimate: 5m

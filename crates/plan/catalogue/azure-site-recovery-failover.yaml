@@ -3,7 +3,8 @@
 #
 # Idempotent: no.
 # Probe:      the item's active location is the wanted one. It never says no, because a request may be accepted long before it shows.
-# Ready:      Azure accepts the agent's credentials.
+# Ready:      the item exists, and a role of the agent allows the failover. Deny assignments are not checked. If Azure does not
+#             list the roles' rights, the step is checked in part.
 # Undo:       none: a failover is taken back by reprotection and a failback, with plans of their own.
 # Traps:      the failover is not committed: until `az … commit` another recovery point can still be chosen. An item that is not
 #             protected (`UnplannedFailoverCommitted` and the like apart) is refused by Azure, and so is one with a test failover:
@@ -89,6 +90,24 @@ spec:
       - ${params.location}
     timeout: 1m
   ready:
-    command: [az, account, get-access-token, --output, none]
+    command:
+      - sh
+      - -feuc
+      - |
+        action=Microsoft.RecoveryServices/vaults/replicationFabrics/replicationProtectionContainers/replicationProtectedItems/$2Failover/action
+        az rest --method get --url "$1?api-version=2025-01-01" --output none
+        roles=$(az rest --method get --url "$1/providers/Microsoft.Authorization/permissions?api-version=2022-04-01" --output tsv \
+          --query "value[].join(';', [join(',', actions), join(',', notActions)])") || { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }
+        lower() { printf %s "$1" | tr A-Z, 'a-z '; }
+        wanted=$(lower "$action")
+        matches() { for pattern in $(lower "$1"); do case $wanted in $pattern) return 0 ;; esac; done; return 1; }
+        for role in $roles; do
+          if matches "$${role%;*}" && ! matches "$${role#*;}"; then exit 0; fi
+        done
+        echo "the agent lacks $action" >&2
+        exit 1
+      - azure-site-recovery-failover
+      - ${params.item}
+      - ${params.kind}
   timeout: 4h
   estimate: 15m

@@ -3,7 +3,8 @@
 #
 # Idempotent: no.
 # Probe:      all machines of the plan are active at the wanted location. It never says no, because a request may be accepted long before it shows.
-# Ready:      Azure accepts the agent's credentials.
+# Ready:      the recovery plan exists, and a role of the agent allows the failover. Deny assignments are not checked. If Azure
+#             does not list the roles' rights, the step is checked in part.
 # Undo:       none: a failover is taken back by reprotection and a failback, with plans of their own.
 # Traps:      the failover is not committed. A recovery plan with a manual action waits for a person in Azure's portal. Exit 75: Azure refused,
 #             or some machines are there already, and nothing happened: `azure-site-recovery-failover` moves the others one by one.
@@ -93,6 +94,24 @@ spec:
     command: [sh, -euc, *script, probe, "${params.plan}", "${params.location}", "", "", "", "", ""]
     timeout: 1m
   ready:
-    command: [az, account, get-access-token, --output, none]
+    command:
+      - sh
+      - -feuc
+      - |
+        action=Microsoft.RecoveryServices/vaults/replicationRecoveryPlans/$2Failover/action
+        az rest --method get --url "$1?api-version=2025-01-01" --output none
+        roles=$(az rest --method get --url "$1/providers/Microsoft.Authorization/permissions?api-version=2022-04-01" --output tsv \
+          --query "value[].join(';', [join(',', actions), join(',', notActions)])") || { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }
+        lower() { printf %s "$1" | tr A-Z, 'a-z '; }
+        wanted=$(lower "$action")
+        matches() { for pattern in $(lower "$1"); do case $wanted in $pattern) return 0 ;; esac; done; return 1; }
+        for role in $roles; do
+          if matches "$${role%;*}" && ! matches "$${role#*;}"; then exit 0; fi
+        done
+        echo "the agent lacks $action" >&2
+        exit 1
+      - azure-site-recovery-plan-failover
+      - ${params.plan}
+      - ${params.kind}
   timeout: 4h
   estimate: 30m

@@ -3,7 +3,8 @@
 #
 # Idempotent: no. One test of an item can be there at a time; one that is under way or done is waited for and not started again.
 # Probe:      the copy is there. It never says no, because a request may be accepted long before it shows.
-# Ready:      Azure accepts the agent's credentials.
+# Ready:      the item exists, and a role of the agent allows the failover. Deny assignments are not checked. If Azure does not
+#             list the roles' rights, the step is checked in part.
 # Undo:       removes the copy. A plan for drills can do that with `baton run undo` once people have looked.
 # Traps:      in a network that reaches the real one the copy acts as the real machine does: choose one that is cut off. The copy costs money
 #             until it is removed, and as long as it is there Azure refuses another test.
@@ -74,7 +75,24 @@ spec:
       - ${params.item}
     timeout: 1m
   ready:
-    command: [az, account, get-access-token, --output, none]
+    command:
+      - sh
+      - -feuc
+      - |
+        action=Microsoft.RecoveryServices/vaults/replicationFabrics/replicationProtectionContainers/replicationProtectedItems/testFailover/action
+        az rest --method get --url "$1?api-version=2025-01-01" --output none
+        roles=$(az rest --method get --url "$1/providers/Microsoft.Authorization/permissions?api-version=2022-04-01" --output tsv \
+          --query "value[].join(';', [join(',', actions), join(',', notActions)])") || { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }
+        lower() { printf %s "$1" | tr A-Z, 'a-z '; }
+        wanted=$(lower "$action")
+        matches() { for pattern in $(lower "$1"); do case $wanted in $pattern) return 0 ;; esac; done; return 1; }
+        for role in $roles; do
+          if matches "$${role%;*}" && ! matches "$${role#*;}"; then exit 0; fi
+        done
+        echo "the agent lacks $action" >&2
+        exit 1
+      - azure-site-recovery-test-failover
+      - ${params.item}
   timeout: 2h
   estimate: 15m
   undo:

@@ -2,7 +2,7 @@
 #
 # Idempotent: as far as the recipes are. Strict: two runs on one node wait for each other's lock.
 # Probe:      none: a second run says `0/… resources updated`.
-# Ready:      Chef is installed.
+# Ready:      Chef is installed. The step is checked in part: only a run shows which rights the recipes need.
 # Undo:       none: write a recipe that takes it back.
 # Traps:      a recipe may restart the node (exit 35). Where it asked for that at the end of the run, the run list is through: the step is
 #             done, its output `restarts` is `true`, and what follows should wait for the node. Where it restarts at once, and after 37,

@@ -15,7 +15,7 @@
 #
 # Idempotent: no: compare and set. What somebody else changed meanwhile is not changed back.
 # Probe:      asks the authoritative server for the records.
-# Ready:      nsupdate is installed.
+# Ready:      the key may change the name's SRV records. The check deletes a record that does not exist, which changes nothing.
 # Undo:       the same in the other direction.
 # Traps:      a host with the weight 0 still gets a few clients: leave its record out to send it none, or give it a higher priority
 #             number to keep it as a reserve. Only clients that look for SRV records share themselves out; browsers do not. Exit 75: the server refused, and nothing
@@ -95,7 +95,22 @@ spec:
     timeout: 10s
   retry: {attempts: 5, backoff: 500ms, maxBackoff: 5s}
   ready:
-    command: [nsupdate, -V]
+    command:
+      run:
+        - sh
+        - -feuc
+        - |
+          server=$1 port=53
+          case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
+          said=$(printf '%s\n' "server $server $port" "key $5:$4 $TSIG_KEY" "zone $2" "update delete $${3%.}. IN SRV 0 0 0 baton.invalid." send |
+            nsupdate -v -t 10 2>&1) || { echo "$1 does not let the key $4 change $3:" $said >&2; exit 1; }
+        - dns-weight
+        - ${params.server}
+        - ${params.zone}
+        - ${params.name}
+        - ${params.key-name}
+        - ${params.algorithm}
+      secrets: {TSIG_KEY: "${params.key}"}
   timeout: 30s
   estimate: 1s
   undo:

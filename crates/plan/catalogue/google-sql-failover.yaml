@@ -3,7 +3,9 @@
 #
 # Idempotent: no: a second failover brings the instance back to where it was.
 # Probe:      the instance serves from the wanted zone. It never says no, because a request may be accepted long before it shows.
-# Ready:      the agent may read the project's instances.
+# Ready:      the instance exists, and the agent has `cloudsql.instances.failover` in the project. A role that a condition
+#             limits to the instance is not seen: write your own `ready` then. Without the Resource Manager API, the step is
+#             checked in part.
 # Undo:       none: another failover is the way back.
 # Traps:      existing connections break. Google fails over by itself as well: then the instance is in the wanted zone already. Exit 75: Google
 #             refused, for example because another operation is under way, and nothing happened. The agent's host needs `gcloud`, logged in as
@@ -79,6 +81,20 @@ spec:
     timeout: 1m
   retry: {attempts: 5, backoff: 5s, maxBackoff: 30s}
   ready:
-    command: [gcloud, sql, instances, list, --project, "${params.project}", --limit=1, --quiet]
+    command:
+      - sh
+      - -euc
+      - |
+        right=cloudsql.instances.failover
+        gcloud sql instances describe "$2" --project "$1" --quiet --format 'value(name)'
+        token=$(gcloud auth print-access-token --quiet)
+        api=$(gcloud config get api_endpoint_overrides/cloudresourcemanager --quiet 2>/dev/null) || api=''
+        granted=$(printf 'Authorization: Bearer %s\n' "$token" | curl -fsS -m 10 -H @- -H 'Content-Type: application/json' \
+          -d "{\"permissions\": [\"$right\"]}" "$${api:-https://cloudresourcemanager.googleapis.com/}v1/projects/$1:testIamPermissions") ||
+          { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }
+        case $granted in *"\"$right\""*) ;; *) echo "the agent lacks $right in the project $1" >&2; exit 1 ;; esac
+      - google-sql-failover
+      - ${params.project}
+      - ${params.instance}
   timeout: 30m
   estimate: 2m

@@ -3,7 +3,9 @@
 #
 # Idempotent: no. Google refuses to promote what is no replica any more.
 # Probe:      the instance is no replica. It never says no, because a request may be accepted long before it shows.
-# Ready:      the agent may read the project's instances.
+# Ready:      the instance exists, and the agent has `cloudsql.instances.promoteReplica` in the project. A role that a condition
+#             limits to the instance is not seen: write your own `ready` then. Without the Resource Manager API, and for a
+#             switchover, the step is checked in part.
 # Undo:       none: after a switchover the way back is another one, after a promotion a new replica.
 # Traps:      `promote` and `failover` lose what had not arrived. After `promote` the old primary goes on taking writes: cut it off first.
 #             `failover` needs a disaster recovery replica, and makes the old primary its replica once that is back. `switchover` loses nothing,
@@ -80,6 +82,22 @@ spec:
     timeout: 1m
   retry: {attempts: 5, backoff: 5s, maxBackoff: 30s}
   ready:
-    command: [gcloud, sql, instances, list, --project, "${params.project}", --limit=1, --quiet]
+    command:
+      - sh
+      - -euc
+      - |
+        right=cloudsql.instances.promoteReplica
+        gcloud sql instances describe "$2" --project "$1" --quiet --format 'value(name)'
+        [ "$3" != switchover ] || { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }
+        token=$(gcloud auth print-access-token --quiet)
+        api=$(gcloud config get api_endpoint_overrides/cloudresourcemanager --quiet 2>/dev/null) || api=''
+        granted=$(printf 'Authorization: Bearer %s\n' "$token" | curl -fsS -m 10 -H @- -H 'Content-Type: application/json' \
+          -d "{\"permissions\": [\"$right\"]}" "$${api:-https://cloudresourcemanager.googleapis.com/}v1/projects/$1:testIamPermissions") ||
+          { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }
+        case $granted in *"\"$right\""*) ;; *) echo "the agent lacks $right in the project $1" >&2; exit 1 ;; esac
+      - google-sql-promote
+      - ${params.project}
+      - ${params.instance}
+      - ${params.kind}
   timeout: 1h
   estimate: 5m

@@ -5,7 +5,7 @@
 #
 # Idempotent: yes, it only asks.
 # Probe:      none is needed.
-# Ready:      socat is installed.
+# Ready:      every balancer answers, and has the backend.
 # Undo:       none is needed.
 # Traps:      a server without requests has no errors, so only its checks count. HAProxy knows statuses only with `mode http`.
 # Tested:     against HAProxy 2.6.
@@ -77,7 +77,18 @@ spec:
     - ${params.seconds}
     - ${params.max-errors}
   ready:
-    command: [socat, -V]
+    command:
+      - sh
+      - -feuc
+      - |
+        for one in $(printf %s "$1" | tr , ' '); do
+          case $one in /*) at=UNIX-CONNECT:$one ;; *) at=TCP:$one,connect-timeout=3 ;; esac
+          echo "show servers state $2" | socat -t3 -T3 - "$at" | grep -q '^# be_id' ||
+            { echo "HAProxy at $one does not answer, or has no backend $2" >&2; exit 1; }
+        done
+      - haproxy-watch
+      - ${params.balancers}
+      - ${params.backend}
   timeout: 1h
   estimate: 30s
   # It changes nothing that would stay.

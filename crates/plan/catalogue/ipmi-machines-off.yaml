@@ -2,7 +2,7 @@
 #
 # Idempotent: yes: a machine that is off stays off.
 # Probe:      every controller says that its machine is off. One that does not answer proves nothing.
-# Ready:      ipmitool is installed.
+# Ready:      every controller accepts the user as an administrator.
 # Undo:       none: a person turns them on when they are wanted again.
 # Traps:      the controllers must be reachable although the region is not, such as over a management network of their own. Name
 #             every machine on which something can act. The agent's environment must have IPMI_PASSWORD. Some controllers refuse to turn
@@ -50,9 +50,14 @@ spec:
   ready:
     command:
       - sh
-      - -euc
+      - -feuc
       - |
         command -v ipmitool >/dev/null || { echo "ipmitool is not installed" >&2; exit 1; }
+        for one in $(printf %s "$1" | tr , ' '); do
+          ipmitool -I lanplus -H "$one" -U "$2" -E chassis power status || { echo "$one does not answer, or refuses the user $2" >&2; exit 1; }
+        done
       - ipmi-machines-off
+      - ${params.controllers}
+      - ${params.user}
   timeout: 2m
   estimate: 10s

@@ -2,7 +2,8 @@
 #
 # Idempotent: yes: what is applied is what is wanted. Strict: a late second attempt must not bring an old wish back.
 # Probe:      nothing differs from the manifests.
-# Ready:      kubectl reaches the cluster and can log in.
+# Ready:      the cluster accepts the manifests in a dry run. If that fails for another reason than a missing right, the step is
+#             checked in part, because an earlier step may create the files or the namespace.
 # Undo:       none: apply the manifests before.
 # Traps:      applied is not running: that is what `workload` waits for. Fields that somebody else owns are a conflict, which is
 #             a failure here and not taken over by force.
@@ -57,6 +58,18 @@ spec:
       - ${params.namespace}
       - ${params.manifests}
   ready:
-    command: [kubectl, "--context=${params.context}", get, --raw=/api]
+    command:
+      - sh
+      - -euc
+      - |
+        kubectl --context="$1" get --raw=/api >/dev/null
+        said=$(kubectl --context="$1" --namespace="$2" apply --server-side --field-manager=baton --dry-run=server -f "$3" 2>&1) || {
+          ! printf '%s\n' "$said" | grep 'is forbidden: User' >&2 || exit 1
+          echo baton_checked=part >>"$BATON_OUTPUT"
+        }
+      - kubernetes-apply
+      - ${params.context}
+      - ${params.namespace}
+      - ${params.manifests}
   timeout: 30m
   estimate: 2m

@@ -70,6 +70,8 @@ spec:
       - |
         answer=$(kubectl --context="$1" --namespace="$2" auth can-i patch "$3") || [ -n "$answer" ]
         [ "$answer" = yes ] || { echo "context $1 may not patch $3 in $2" >&2; exit 1; }
+        answer=$(kubectl --context="$1" --namespace="$2" auth can-i patch "$3" --subresource=scale) || [ -n "$answer" ]
+        [ "$answer" = yes ] || { echo "context $1 may not scale $3 in $2" >&2; exit 1; }
       - kubernetes-scale
       - ${params.context}
       - ${params.namespace}

@@ -3,7 +3,7 @@
 #
 # Idempotent: yes, it only asks.
 # Probe:      none is needed.
-# Ready:      kubectl reaches the cluster and may read StatefulSets.
+# Ready:      the context may read StatefulSets, and run commands in pods.
 # Undo:       none is needed.
 # Traps:      a name that can be looked up proves no server behind it: let `command` speak with it. The names exist only if the StatefulSet's
 #             `serviceName` is a headless service that selects its pods. The container must have the program.

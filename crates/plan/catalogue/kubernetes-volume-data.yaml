@@ -2,7 +2,7 @@
 #
 # Idempotent: yes, it only asks.
 # Probe:      none is needed.
-# Ready:      kubectl reaches the cluster and may read pods.
+# Ready:      the context may read pods, and run commands in them.
 # Undo:       none is needed.
 # Traps:      a file proves that a restore began, not that it ended: name one that comes last, or that the application needs. The container
 #             must have the program `find`.

@@ -3,7 +3,7 @@
 #
 # Idempotent: yes, it only asks.
 # Probe:      none is needed.
-# Ready:      kubectl reaches the cluster and can log in.
+# Ready:      the context may watch the object.
 # Undo:       none is needed.
 # Traps:      a condition may still be that of the object before a change: ask for a field that says that the change was seen, or use
 #             `kubernetes-apply` with a workload. Objects that do not exist yet are waited for, except for `delete`: then they are gone. Values of fields need
@@ -34,6 +34,15 @@ spec:
         - ${params.for}
     every: 2s
   ready:
-    command: [kubectl, "--context=${params.context}", get, --raw=/api]
+    command:
+      - sh
+      - -euc
+      - |
+        answer=$(kubectl --context="$1" --namespace="$2" auth can-i watch "$3") || [ -n "$answer" ]
+        [ "$answer" = yes ] || { echo "context $1 may not watch $3 in $2" >&2; exit 1; }
+      - kubernetes-wait
+      - ${params.context}
+      - ${params.namespace}
+      - ${params.object}
   timeout: 30m
   estimate: 1m

@@ -13,7 +13,7 @@
 #
 # Idempotent: yes. Strict: a late attempt must not demote a cluster that leads again.
 # Probe:      none is needed.
-# Ready:      Patroni answers, and is not in maintenance mode.
+# Ready:      Patroni is not in maintenance mode, and lets the agent change its configuration. The check sends an empty change.
 # Undo:       the cluster leads again, unless the other one does.
 # Traps:      Patroni's `/standby-leader` says yes as soon as the configuration does; the step waits until PostgreSQL is in recovery and has
 #             read its own log to the end. Patroni stops the primary without sending the rest of its log, so the other cluster fetches
@@ -73,13 +73,18 @@ spec:
   retry: {attempts: 3, backoff: 1s, maxBackoff: 5s}
   ready:
     command:
-      - sh
-      - -euc
-      - |
-        said=$(curl -fsS -m 10 "$1/patroni")
-        case $(printf %s "$said" | tr -d ' ') in *'"pause":true'*) echo "$1 is in maintenance mode"; exit 1 ;; esac
-      - ready
-      - ${params.url}
+      run:
+        - sh
+        - -euc
+        - |
+          said=$(curl -fsS -m 10 "$1/patroni")
+          case $(printf %s "$said" | tr -d ' ') in *'"pause":true'*) echo "$1 is in maintenance mode" >&2; exit 1 ;; esac
+          # Patroni checks the caller first, and then rejects an empty change with 400.
+          status=$(printf 'Authorization: %s\n' "$${AUTHORIZATION-}" | curl -sS -m 10 -H @- -X PATCH -d '{}' -o /dev/null -w '%{http_code}' "$1/config")
+          case $status in 200 | 400) ;; *) echo "$1 refuses changes (HTTP $status): check authorization and Patroni's allowlist" >&2; exit 1 ;; esac
+        - patroni-demote
+        - ${params.url}
+      secrets: {AUTHORIZATION: "${params.authorization}"}
   timeout: 2m
   estimate: 5s
   undo:

@@ -2,7 +2,7 @@
 #
 # Idempotent: no. Patroni keeps the change and may act on it later, so an attempt that has not succeeded can still promote.
 # Probe:      PostgreSQL takes writes within 20 seconds. It says no only while the configuration is still that of a standby cluster.
-# Ready:      Patroni answers, and is not in maintenance mode.
+# Ready:      Patroni is not in maintenance mode, and lets the agent change its configuration. The check sends an empty change.
 # Undo:       none: `patroni-demote` takes the cluster back, once another one can lead.
 # Traps:      Patroni's `/primary` says yes before PostgreSQL takes writes; the step waits until it does. Commits of the new primary would
 #             wait for ever for a standby that is lost, so with `position: lost` the step takes `synchronous_standby_names` back: set it
@@ -54,12 +54,17 @@ spec:
   retry: {attempts: 3, backoff: 500ms, maxBackoff: 5s}
   ready:
     command:
-      - sh
-      - -euc
-      - |
-        said=$(curl -fsS -m 10 "$1/patroni")
-        case $(printf %s "$said" | tr -d ' ') in *'"pause":true'*) echo "$1 is in maintenance mode"; exit 1 ;; esac
-      - ready
-      - ${params.url}
+      run:
+        - sh
+        - -euc
+        - |
+          said=$(curl -fsS -m 10 "$1/patroni")
+          case $(printf %s "$said" | tr -d ' ') in *'"pause":true'*) echo "$1 is in maintenance mode" >&2; exit 1 ;; esac
+          # Patroni checks the caller first, and then rejects an empty change with 400.
+          status=$(printf 'Authorization: %s\n' "$${AUTHORIZATION-}" | curl -sS -m 10 -H @- -X PATCH -d '{}' -o /dev/null -w '%{http_code}' "$1/config")
+          case $status in 200 | 400) ;; *) echo "$1 refuses changes (HTTP $status): check authorization and Patroni's allowlist" >&2; exit 1 ;; esac
+        - patroni-promote
+        - ${params.url}
+      secrets: {AUTHORIZATION: "${params.authorization}"}
   timeout: 2m
   estimate: 2s

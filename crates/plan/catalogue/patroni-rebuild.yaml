@@ -3,6 +3,7 @@
 #
 # Idempotent: yes: data that were thrown away are copied once more. Strict: a late attempt must not begin a finished copy again.
 # Probe:      none is needed.
+# Ready:      Patroni answers, and the agent may rename and delete the data directory.
 # Undo:       none: the data are gone.
 # Traps:      `pg_rewind` is not enough. A primary that crashed and was started again begins a new timeline, and its promoted standby the
 #             same one, so pg_rewind sees no difference and replication goes on between databases that differ. PostgreSQL's files behind
@@ -49,5 +50,15 @@ spec:
     - ${params.data}
   noEffect: [75]
   retry: {attempts: 3, backoff: 1s, maxBackoff: 5s}
+  ready:
+    command:
+      - sh
+      - -euc
+      - |
+        curl -fsS -m 10 -o /dev/null "$1/config"
+        [ -w "$(dirname "$2")" ] && { [ ! -e "$2" ] || [ -w "$2" ]; } || { echo "the agent may not rename and delete $2" >&2; exit 1; }
+      - patroni-rebuild
+      - ${params.url}
+      - ${params.data}
   timeout: 5m
   estimate: 2s

@@ -3,7 +3,7 @@
 # Idempotent: no. Repeated it makes a second backup under the same annotation.
 # Probe:      a backup without an error, annotated with this run's id, is in the repository. Of one with
 #             an error a person decides.
-# Ready:      the repository answers.
+# Ready:      the repository can be read. The step is checked in part: only a write shows that it can be written.
 # Undo:       expires that backup and no other. pgBackRest would expire those that build upon it as well: where there are some, such as
 #             a nightly one made since, the undo fails, and a person decides. So it does for the repository's only full backup (exit 104).
 # Traps:      exit 50, another backup or expiry holds the lock, and exit 58, the control file still has the old timeline
@@ -71,6 +71,7 @@ spec:
         user=$3
         info=$(as pgbackrest --config="$2" --stanza="$1" info)
         case $info in *'status: ok'* | *'no valid backups'*) ;; *) echo $info >&2; exit 1 ;; esac
+        echo baton_checked=part >>"$BATON_OUTPUT"
       - pgbackrest-backup
       - ${params.stanza}
       - ${params.config}

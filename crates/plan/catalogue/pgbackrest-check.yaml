@@ -2,7 +2,7 @@
 #
 # Idempotent: yes.
 # Probe:      none is needed.
-# Ready:      the repository answers.
+# Ready:      the repository can be read. The step is checked in part: only a write shows that it can be written.
 # Undo:       none is needed.
 # Traps:      it needs a primary that answers; run it as a preflight, not in the middle of an outage.
 # Tested:     against pgBackRest 2.45.
@@ -37,6 +37,7 @@ spec:
         user=$3
         info=$(as pgbackrest --config="$2" --stanza="$1" info)
         case $info in *'status: ok'* | *'no valid backups'*) ;; *) echo $info >&2; exit 1 ;; esac
+        echo baton_checked=part >>"$BATON_OUTPUT"
       - pgbackrest-check
       - ${params.stanza}
       - ${params.config}

@@ -3,7 +3,7 @@
 #
 # Idempotent: yes. A server that is stopped stays stopped.
 # Probe:      nothing runs on the data directory, and the marker is there.
-# Ready:      pg_ctl is installed.
+# Ready:      pg_ctl is installed, and the agent can act as the owner of the data directory.
 # Undo:       none. The old primary comes back by `postgres-rewind` or `pgbackrest-restore`, never by being started.
 # Traps:      `default_transaction_read_only` is no fence: `begin read write` gets through. A host that cannot be reached
 #             cannot be fenced from inside; make the step `optional` only where something else keeps writes away from it. A server
@@ -71,6 +71,18 @@ spec:
       - ${params.bin}
       - ${params.user}
   ready:
-    command: ["${params.bin}/pg_ctl", --version]
+    command:
+      - sh
+      - -euc
+      - |
+        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
+        user=$3
+        "$1/pg_ctl" --version
+        [ ! -d "$2" ] || as test -O "$2" || { echo "$2 does not belong to the user $(as id -un)" >&2; exit 1; }
+        [ -f "$2/PG_VERSION" ] || { echo "$2 is no data directory" >&2; exit 1; }
+      - postgres-fence
+      - ${params.bin}
+      - ${params.data}
+      - ${params.user}
   timeout: 1m
   estimate: 1s

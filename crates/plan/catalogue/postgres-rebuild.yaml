@@ -3,7 +3,7 @@
 #
 # Idempotent: yes. After an interrupted rewind, the next attempt copies.
 # Probe:      none is needed.
-# Ready:      pg_rewind is installed.
+# Ready:      pg_rewind is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
 # Undo:       none.
 # Traps:      a rewind needs checksums or `wal_log_hints`, and the log since the two parted (`wal_keep_size`). A copy fails if the server has
 #             tablespaces, and makes a linked `pg_wal` a directory. The server keeps its `*.conf` and `server.*` files and its start options, and

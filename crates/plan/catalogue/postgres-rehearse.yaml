@@ -3,7 +3,7 @@
 #
 # Idempotent: yes. Each attempt has a directory of its own.
 # Probe:      none is needed.
-# Ready:      pg_basebackup is installed.
+# Ready:      the standby accepts the role for replication, and `scratch` can be written.
 # Undo:       none is needed.
 # Traps:      `scratch` needs room for the whole database. If the host dies, a directory `baton-copy.*` stays there. Tablespaces are not supported.
 # Tested:     against PostgreSQL 15.
@@ -59,7 +59,26 @@ spec:
       - ${params.tls}
     secrets: {PGPASSWORD: "${params.password}"}
   ready:
-    command: ["${params.bin}/pg_basebackup", --version]
+    command:
+      run:
+        - sh
+        - -euc
+        - |
+          as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
+          owner=$3 tls=$7
+          "$2/pg_basebackup" --version
+          as test -w "$1" || { echo "the user $(as id -un) cannot write to $1" >&2; exit 1; }
+          [ "$tls" != host ] || tls=/etc/ssl/certs/ca-certificates.crt
+          as env $${tls:+PGSSLMODE=verify-full "PGSSLROOTCERT=$tls"} "$2/psql" -XAtqw -h "$4" -p "$5" -U "$6" -d replication=true -c IDENTIFY_SYSTEM
+        - postgres-rehearse
+        - ${params.scratch}
+        - ${params.bin}
+        - ${params.owner}
+        - ${params.host}
+        - ${params.port}
+        - ${params.user}
+        - ${params.tls}
+      secrets: {PGPASSWORD: "${params.password}"}
   timeout: 12h
   estimate: 1m
   # It leaves nothing behind.

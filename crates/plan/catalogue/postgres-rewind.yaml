@@ -4,7 +4,7 @@
 # Idempotent: no. Interrupted it leaves a directory that no server starts from.
 # Probe:      none: nothing tells a rewound directory from a half-rewound one. A doubt is a person's: `run resolve --as retry`
 #             is right where the directory may be restored from a backup instead, which is `pgbackrest-restore`.
-# Ready:      pg_rewind is installed.
+# Ready:      pg_rewind is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
 # Undo:       none.
 # Traps:      pg_rewind brings the other server's settings along (address, archive command, cluster name), and removes `standby.signal`.
 #             So the directory's own settings are kept aside and put back, and the marker comes back at once. A server that crashed, or was

@@ -3,7 +3,7 @@
 #
 # Idempotent: yes. A server that runs goes on running.
 # Probe:      a server runs on the directory.
-# Ready:      pg_ctl is installed.
+# Ready:      pg_ctl is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
 # Undo:       stops it, if this run started it.
 # Traps:      a server that is started without a log file keeps the step's pipes open for ever, so it gets one. It does not belong to its
 #             systemd unit, which starts it with the next boot.

@@ -5,7 +5,7 @@
 #
 # Idempotent: yes. It is not strict, so that an attempt on a host that dies does not hold a failover up.
 # Probe:      none. Another attempt reports the position.
-# Ready:      pg_ctl is installed, and `data` is a data directory.
+# Ready:      pg_ctl is installed, and the agent can act as the owner of the data directory.
 # Undo:       removes the marker, and starts the server with its earlier options if this run stopped it.
 # Traps:      the undo does not look at the standby. So that it cannot make a second primary, the promotion needs `activates`, or a step
 #             like `point-of-no-return` in the pattern `postgres-failover`. A server that the undo starts does not belong to its systemd unit.
@@ -59,7 +59,19 @@ spec:
     - ${run.mode}
   noEffect: [75]
   ready:
-    command: [sh, -euc, '"$1/pg_ctl" --version; [ -f "$2/PG_VERSION" ] || { echo "$2 is no data directory"; exit 1; }', postgres-stop, "${params.bin}", "${params.data}"]
+    command:
+      - sh
+      - -euc
+      - |
+        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
+        owner=$3
+        "$1/pg_ctl" --version
+        [ ! -d "$2" ] || as test -O "$2" || { echo "$2 does not belong to the user $(as id -un)" >&2; exit 1; }
+        [ -f "$2/PG_VERSION" ] || { echo "$2 is no data directory" >&2; exit 1; }
+      - postgres-stop
+      - ${params.bin}
+      - ${params.data}
+      - ${params.owner}
   timeout: 1h
   estimate: 1s
   undo:

@@ -7,7 +7,7 @@
 #
 # Idempotent: yes, it only asks.
 # Probe:      none is needed.
-# Ready:      curl is installed.
+# Ready:      Prometheus accepts the agent and the query. The result is not checked.
 # Undo:       none is needed.
 # Traps:      it fails unless the result is a scalar or exactly one series, with a finite number. So join several series with `sum`
 #             or `max`, and add `or vector(0)` if no data means 0. Very large and very small numbers have an exponent.
@@ -49,7 +49,17 @@ spec:
     secrets: {AUTHORIZATION: "${params.authorization}"}
   retry: {attempts: 3, backoff: 500ms, maxBackoff: 5s}
   ready:
-    command: [curl, --version]
+    command:
+      run:
+        - sh
+        - -euc
+        - |
+          printf 'Authorization: %s\n' "$${AUTHORIZATION:-}" |
+            curl -fsSg --max-time 10 -H @- -o /dev/null --get --data-urlencode "query=$2" "$${1%/}/api/v1/query"
+        - prometheus-query
+        - ${params.url}
+        - ${params.query}
+      secrets: {AUTHORIZATION: "${params.authorization}"}
   timeout: 30s
   estimate: 1s
   # It changes nothing that would stay.

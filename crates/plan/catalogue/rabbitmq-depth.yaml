@@ -2,7 +2,7 @@
 #
 # Idempotent: yes, it only asks.
 # Probe:      none is needed.
-# Ready:      the node answers.
+# Ready:      the agent can list the queues, and one of them matches.
 # Undo:       none is needed.
 # Traps:      without consumers no queue ever gets shorter; the step then runs into its timeout, and its log has the numbers. A queue that does
 #             not answer has no number, and counts as too long. If no queue has such a name, the step fails with exit code 3: RabbitMQ
@@ -53,10 +53,13 @@ spec:
       - sh
       - -euc
       - |
-        node=$1
-        rabbitmqctl -q $${node:+-n "$node"} ping
+        names=$(rabbitmqctl -q $${1:+-n "$1"} list_queues -p "$2" name --no-table-headers) ||
+          { echo "rabbitmqctl cannot list the queues of $2: check that RabbitMQ runs, and the agent's Erlang cookie" >&2; exit 1; }
+        printf %s "$names" | grep -qxE -e "$3" || { echo "no queue in $2 matches $3" >&2; exit 1; }
       - rabbitmq-depth
       - ${params.node}
+      - ${params.vhost}
+      - ${params.queues}
   timeout: 30m
   estimate: 1m
   # It changes nothing that would stay.

@@ -3,7 +3,7 @@
 #
 # Idempotent: yes. Strict: a late attempt must not block publishers that were let in again.
 # Probe:      the node's memory limit is 0, which is how publishers are blocked.
-# Ready:      the node answers.
+# Ready:      RabbitMQ runs on the node, and accepts the agent's Erlang cookie, which grants every right.
 # Undo:       the limit before, which the step leaves behind as `before`.
 # Traps:      a consumer that publishes over the same connection is blocked as well, and then acknowledges nothing: give it a connection of its own. The limit
 #             is this node's, and its alarm holds for the whole cluster. A node that is restarted has its configured limit again.
@@ -62,8 +62,8 @@ spec:
       - sh
       - -euc
       - |
-        node=$1
-        rabbitmqctl -q $${node:+-n "$node"} ping
+        rabbitmqctl -q $${1:+-n "$1"} list_vhosts >/dev/null ||
+          { echo "rabbitmqctl cannot use $${1:-the local node}: check that RabbitMQ runs, and the agent's Erlang cookie" >&2; exit 1; }
       - rabbitmq-drain
       - ${params.node}
   timeout: 1m

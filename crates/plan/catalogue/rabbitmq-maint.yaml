@@ -3,7 +3,7 @@
 #
 # Idempotent: yes. Strict: a late attempt must not close a node that is back in service.
 # Probe:      the node says that it is under maintenance.
-# Ready:      the node answers.
+# Ready:      RabbitMQ runs on the node, and accepts the agent's Erlang cookie, which grants every right.
 # Undo:       ends the maintenance.
 # Traps:      a node without others to hand its queues to keeps them, and nobody reaches them. Messages that are left wait there:
 #             `rabbitmq-drain` and `rabbitmq-depth` go before it. A node that is restarted is back in service.
@@ -39,8 +39,8 @@ spec:
       - sh
       - -euc
       - |
-        node=$1
-        rabbitmqctl -q $${node:+-n "$node"} ping
+        rabbitmqctl -q $${1:+-n "$1"} list_vhosts >/dev/null ||
+          { echo "rabbitmqctl cannot use $${1:-the local node}: check that RabbitMQ runs, and the agent's Erlang cookie" >&2; exit 1; }
       - rabbitmq-maint
       - ${params.node}
   timeout: 10m

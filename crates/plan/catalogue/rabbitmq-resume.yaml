@@ -2,7 +2,7 @@
 #
 # Idempotent: yes. Strict: a late attempt must not open a node that was drained since.
 # Probe:      none: a second time changes nothing.
-# Ready:      the node answers.
+# Ready:      RabbitMQ runs on the node, and accepts the agent's Erlang cookie, which grants every right.
 # Undo:       none: drain it again.
 # Traps:      queue leaders that moved to other nodes stay there; `rabbitmq-queues rebalance all` moves them back.
 # Tested:     against RabbitMQ 3.10 and 4.2.
@@ -35,8 +35,8 @@ spec:
       - sh
       - -euc
       - |
-        node=$1
-        rabbitmqctl -q $${node:+-n "$node"} ping
+        rabbitmqctl -q $${1:+-n "$1"} list_vhosts >/dev/null ||
+          { echo "rabbitmqctl cannot use $${1:-the local node}: check that RabbitMQ runs, and the agent's Erlang cookie" >&2; exit 1; }
       - rabbitmq-resume
       - ${params.node}
   timeout: 2m

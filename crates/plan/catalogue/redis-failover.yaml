@@ -4,7 +4,8 @@
 #
 # Idempotent: no: a second failover would move the master back.
 # Probe:      the replica is the master. It says no only if no Sentinel has a failover under way, or has changed the master in the last hour.
-# Ready:      a Sentinel knows the master, and the replica follows it or is the master.
+# Ready:      a Sentinel knows the master, the replica follows it or is the master, and the master allows the step's commands.
+#             Without `ACL DRYRUN` (Redis 7), the step is checked in part.
 # Undo:       none: the same step with the other address moves the master back.
 # Traps:      Sentinel chooses the replica: with several, this one must have the best `replica-priority`. If the old master does not answer,
 #             nothing is done: Sentinel replaces it by itself. Writes are held for a minute at most. The agent's host needs `redis-cli`.
@@ -106,6 +107,13 @@ spec:
           )
           case $master in *:[0-9]*) ;; *) echo "no Sentinel knows the master $2"; exit 1 ;; esac
           [ "$master" = "$3" ] || at "$3" info replication | grep -q ^master_link_status:up || { echo "$3 does not follow $master"; exit 1; }
+          for command in 'client pause 1 write' 'client unpause' 'client kill type normal' 'replicaof no one'; do
+            case $(at "$master" acl dryrun default $command) in
+              OK) ;;
+              NOPERM* | ERR* | '') echo baton_checked=part >>"$BATON_OUTPUT" ;;
+              *) echo "$master does not allow: $command"; exit 1 ;;
+            esac
+          done
         - redis-failover
         - ${params.sentinels}
         - ${params.master}

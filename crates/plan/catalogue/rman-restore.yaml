@@ -3,7 +3,7 @@
 # Idempotent: yes: RMAN leaves alone the files that are right already (restore optimization), and recovers from where it
 #             stands. Strict: two RMANs on one database hinder each other.
 # Probe:      none: a second run costs little where the first one came through.
-# Ready:      rman is installed.
+# Ready:      rman is installed. The step is checked in part: the instance may start only during the run.
 # Undo:       none: the database was lost already.
 # Traps:      RMAN ends with 1 for everything; the reason is the last `RMAN-` line, which is the step's last line of output.
 #             Without `channels` RMAN takes those that are configured for the database; more than there are tape drives wait for each other.
@@ -54,6 +54,7 @@ spec:
       - -euc
       - |
         command -v rman >/dev/null || { echo "rman is not installed" >&2; exit 1; }
+        echo baton_checked=part >>"$BATON_OUTPUT"
       - rman-restore
   timeout: 24h
   estimate: 1h

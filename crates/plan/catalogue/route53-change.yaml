@@ -9,7 +9,8 @@
 # Idempotent: no: compare and set, in one request that Route 53 carries out whole or not at all. What somebody else changed meanwhile is not
 #             changed back.
 # Probe:      asks Route 53 for the records. They may still be on their way to its name servers; `dns-verify` asks one of those.
-# Ready:      the agent may read the zone's records.
+# Ready:      the agent can read the zone, and IAM's simulator allows it to change records. If the role lacks
+#             `iam:SimulatePrincipalPolicy`, or the right depends on a condition, the step is checked in part.
 # Undo:       the same in the other direction.
 # Traps:      resolvers keep what they have for the old TTL: lower it well before. Weights also work for aliases; the value of an alias cannot be
 #             changed here. The role needs `route53:ListResourceRecordSets`, `route53:ChangeResourceRecordSets` and `route53:GetChange`.
@@ -80,7 +81,25 @@ spec:
     timeout: 1m
   retry: {attempts: 5, backoff: 2s, maxBackoff: 20s}
   ready:
-    command: [aws, route53, list-resource-record-sets, --hosted-zone-id, "${params.zone}", --max-items, 1]
+    command:
+      - sh
+      - -euc
+      - |
+        aws route53 list-resource-record-sets --hosted-zone-id "$1" --max-items 1 >/dev/null
+        caller=$(aws sts get-caller-identity --query Arn --output text)
+        caller=$(printf %s "$caller" | sed 's|:sts:\(.*\):assumed-role/\([^/]*\)/.*|:iam:\1:role/\2|')
+        action=route53:ChangeResourceRecordSets resource=$${caller%%:iam:*}:route53:::hostedzone/$1
+        # The simulator's no counts only if it rests on no condition and no policy of the organization.
+        case $(AWS_MAX_ATTEMPTS=1 timeout 10 aws iam simulate-principal-policy --policy-source-arn "$caller" \
+          --action-names "$action" --resource-arns "$resource" --output text --query 'EvaluationResults[0].[EvalDecision,
+          length([MissingContextValues, ResourceSpecificResults[].MissingContextValues][][]), OrganizationsDecisionDetail.AllowedByOrganizations]' |
+          tr '\t' ' ') in
+          allowed*) ;;
+          *'Deny 0 True' | *'Deny 0 None') echo "$caller lacks $action on $resource" >&2; exit 1 ;;
+          *) echo baton_checked=part >>"$BATON_OUTPUT" ;;
+        esac
+      - route53-change
+      - ${params.zone}
   timeout: 10m
   estimate: 1m
   undo:

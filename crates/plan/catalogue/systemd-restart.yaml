@@ -3,7 +3,8 @@
 # Idempotent: yes, in that a unit that was restarted twice runs as well. Strict: a late second restart would disturb what was
 #             built upon the first.
 # Probe:      the unit is active. Of one that does one thing and ends nobody can tell whether it was restarted.
-# Ready:      the unit is loaded.
+# Ready:      the unit is loaded. Unless the agent runs as root, the step is checked in part: polkit decides only at the
+#             restart.
 # Undo:       none.
 # Traps:      active is what the unit's type says: a `simple` one is active as soon as its process is there. Wait for what it
 #             should do with a `wait` of your own.
@@ -49,6 +50,7 @@ spec:
       - |
         state=$(systemctl show --property=LoadState --value -- "$1")
         [ "$state" = loaded ] || { echo "the unit $1 is $state" >&2; exit 1; }
+        [ "$(id -u)" = 0 ] || echo baton_checked=part >>"$BATON_OUTPUT"
       - systemd-restart
       - ${params.unit}
   timeout: 3m

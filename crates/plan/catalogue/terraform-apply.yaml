@@ -6,7 +6,7 @@
 # Probe:      the note beside the plan's file (`FILE.applied`) that this very plan was applied to its end. Without one nobody can tell:
 #             a new `terraform plan` knows neither the variables nor the targets with which the plan was saved, and a part may be
 #             done. That is a person's decision.
-# Ready:      Terraform starts in the directory.
+# Ready:      Terraform starts in the directory. The step is checked in part: the providers' rights are not tested.
 # Undo:       none: another plan, reviewed by people, is the way back.
 # Traps:      the lock of the state is waited for, `lock` long. The provider's secrets reach it by the agent's environment.
 # Tested:     against Terraform 1.15 and OpenTofu 1.11.

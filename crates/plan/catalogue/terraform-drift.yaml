@@ -2,7 +2,7 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      Terraform starts in the directory.
+# Ready:      Terraform starts in the directory. The step is checked in part: the providers' rights are not tested.
 # Undo:       none is needed.
 # Traps:      exit 2: there are changes; its log lists them. Exit 1: Terraform itself failed, and nobody can tell. Changes that were
 #             never applied are found as well as those that somebody made by hand. `optional: true` lets the run go on with a note.

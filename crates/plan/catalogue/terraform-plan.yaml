@@ -11,7 +11,7 @@
 #
 # Idempotent: yes, it changes no infrastructure. A new plan takes the place of the one before.
 # Probe:      none is needed.
-# Ready:      Terraform starts in the directory.
+# Ready:      Terraform starts in the directory. The step is checked in part: the providers' rights are not tested.
 # Undo:       none is needed: the saved plan stays, and says nothing once the state has changed.
 # Traps:      a saved plan contains secrets of the state in plain text. It is on one agent's host: choose the same `agent` for both steps.
 # Tested:     against Terraform 1.15.

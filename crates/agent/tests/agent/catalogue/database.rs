@@ -240,6 +240,11 @@ async fn a_restore_without_a_repository_leaves_the_fence() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
     let data = pair.data(0);
+    for name in ["postgres-fence", "postgres-stop"] {
+        bench.step(name, &[("data", &data)]).ready().await.assert_success();
+        bench.step(name, &[("data", "/")]).ready().await.assert_stderr_has("/ does not belong to the user");
+    }
+    pair.step(&bench, "postgres-rehearse", 0, &[]).ready().await.assert_success();
     bench.step("postgres-fence", &[("data", &data)]).run().await.assert_success();
     fs::rename(pair.path("repo"), pair.path("away")).unwrap();
     let with = [("stanza", "shop"), ("config", &pair.conf(0)), ("data", &data)];

@@ -9,6 +9,7 @@ mod kubernetes;
 mod patroni;
 mod proxies;
 mod redis;
+mod rights;
 mod tools;
 mod traffic;
 
@@ -20,6 +21,7 @@ use std::path::PathBuf;
 use baton_api::{Assignment, Native, Outcome, Report, action};
 use baton_plan::native::Kind;
 use baton_plan::plan::{Action, Command, Work};
+use baton_plan::ready::ReadyCheck;
 use baton_plan::reference::{RunField, Scope, Template};
 use baton_plan::{StepTemplate, builtin};
 
@@ -45,6 +47,7 @@ enum Part {
     Undo,
     /// What a wait asks, once.
     Ask,
+    Ready,
 }
 
 /// The expected outcomes of a step that runs twice and takes effect once.
@@ -128,6 +131,10 @@ impl Step {
         self.carry_out(Part::Ask).await
     }
 
+    async fn ready(&self) -> Report {
+        self.carry_out(Part::Ready).await
+    }
+
     /// Carries out the parts one after the other, and compares their outcomes.
     async fn assert_outcomes(&self, course: &[(Part, Outcome)]) {
         for (index, (part, outcome)) in course.iter().enumerate() {
@@ -144,6 +151,10 @@ impl Step {
             Part::Probe => (self.call(&work.probe.as_ref().expect("a probe").command), true),
             Part::Ask => match &work.action {
                 Action::WaitUntil { probe, .. } => (self.call(probe), true),
+                other => panic!("{other:?} asks nothing"),
+            },
+            Part::Ready => match &self.template.ready.0 {
+                Some(ReadyCheck::Ask(question)) => (self.call(&question.command), true),
                 other => panic!("{other:?} asks nothing"),
             },
             Part::Do | Part::Undo => (self.action(work), work.idempotent),

@@ -135,6 +135,7 @@ async fn a_server_that_is_down_or_answers_with_errors_is_sick() {
         .await
         .assert_failure(1)
         .assert_stderr_has("west had 2 errors in 2 requests");
+    watch(("except", "west")).ready().await.assert_success();
     watch(("except", "west")).run().await.assert_success();
     watch(("only", "north")).run().await.assert_failure(1).assert_stderr_has("there is no server north");
     exchange(&balancer.socket, "set server app/east health down\n");
@@ -168,6 +169,8 @@ async fn prometheus_gets_a_query_as_text_and_an_empty_result_is_no_yes() {
     for (query, value) in [(odd, "3"), ("0.5\n* 3", "1.5")] {
         step("prometheus-query", query, &[]).run().await.assert_success().assert_output("value", value);
     }
+    step("prometheus-query", odd, &[]).ready().await.assert_success();
+    step("prometheus-query", "sum(", &[]).ready().await.assert_outcome(Outcome::Failed);
     for (query, reason) in [
         ("missing", "empty"),
         (TWO, "2 series"),
