@@ -90,6 +90,16 @@ pub enum Action {
 }
 
 impl Action {
+    /// Whether the agent performs it without another program.
+    pub(crate) fn is_native(&self) -> bool {
+        match self {
+            Action::Call(call) | Action::Lasting { call, .. } | Action::Until { question: call, .. } => {
+                matches!(call, Call::Native { .. })
+            }
+            _ => false,
+        }
+    }
+
     /// How long it may run once it is ready, if it has `lasts`.
     pub(crate) fn lasts_ms(&self) -> Option<u64> {
         match self {

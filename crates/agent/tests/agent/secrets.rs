@@ -120,6 +120,14 @@ async fn a_secret_reaches_only_the_steps_that_name_it() {
     in_environment(&mut bench);
     bench.leader.hello(3).await;
     assert_eq!(bench.execute(step_with_secret_names(&bench, 8, "", show)).await.stdout, " plain \n");
+    // A program may have failed because it lacks the variable. A native action reads none.
+    let program = step_with_secret_names(&bench, 12, "", "exit 1");
+    let native = Assignment {
+        environment: program.environment.clone(),
+        ..bench.native(13, "http", json!({"url": "?"}))
+    };
+    bench.execute(program).await.assert_reason_has("DEPLOY_TOKEN");
+    assert!(!bench.execute(native).await.assert_failure(75).reason.contains("DEPLOY_TOKEN"));
     // A probe or an undo of the step that names it gets it, whatever it names itself.
     assert_eq!(
         bench.execute(step_with_secret_names(&bench, 9, "DEPLOY_TOKEN", show)).await.stdout,

@@ -75,15 +75,15 @@ impl Environment {
         Ok(Environment { variables, withheld, left_out })
     }
 
-    /// Notes for people about missing variables. After a failure, this includes the withheld ones.
-    pub(in crate::supervisor) fn notes(&self, succeeded: bool) -> impl Iterator<Item = String> {
+    /// Notes for people about missing variables. The withheld ones matter only if a program has failed.
+    pub(in crate::supervisor) fn notes(&self, program_failed: bool) -> impl Iterator<Item = String> {
         let named = |what: &str, names: &[String]| {
             (!names.is_empty()).then(|| format!("{what}: {}", names.join(", ")))
         };
         let left_out = "too long for a variable, so only in the file that BATON_OUTPUTS_FILE names";
         let withheld =
             "not in its environment, because other steps use them as secrets and this one names none";
-        let withheld = named(withheld, &self.withheld).filter(|_| !succeeded);
+        let withheld = named(withheld, &self.withheld).filter(|_| program_failed);
         named(left_out, &self.left_out).into_iter().chain(withheld)
     }
 }

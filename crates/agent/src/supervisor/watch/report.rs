@@ -31,7 +31,8 @@ impl Watch {
             let footprint = Footprint::of_children(self.cgroup.as_ref(), &self.assignment);
             values.extend(serde_json::to_string(&footprint).map(|json| (FOOTPRINT.to_owned(), json)));
         }
-        let notes = self.environment.notes(outcome == Outcome::Succeeded);
+        let notes =
+            self.environment.notes(outcome != Outcome::Succeeded && !self.assignment.action.is_native());
         let notes = std::iter::once(reason).chain(problems).chain(notes).filter(|note| !note.is_empty());
         let reason = self.secrets.mask(&notes.collect::<Vec<_>>().join("; "));
         let in_text = if environment.contains_key(HAS_SUCCESS) { &in_results } else { &self.secrets };
