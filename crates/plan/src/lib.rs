@@ -28,6 +28,7 @@
 //! | Is a plan checked for readiness, and how often? Which programs does a script need? | [`ready`], `shell/programs` |
 //! | Which step templates, patterns and kits are built in? | `catalogue` (see [`template`]), `patterns`, `kits` |
 //! | What does an agent do without a program? | [`native`] |
+//! | Which outputs does Baton read itself? | [`reserved`] |
 //! | How are plans shown and compared? | [`draw()`], [`entries()`], [`diff()`] |
 //! | When does `--strict` fail? | `verdict` in the command line's `commands/plan/check` |
 

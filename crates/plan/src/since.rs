@@ -171,6 +171,8 @@ changes! {
     PARSED_CONDITIONS = 4 => parses_conditions;
     /// Steps and attempts keep typed reasons, runs name the trigger that started them, and some sentences are reworded.
     TYPED_CAUSES = 4 => types_causes;
+    /// An attempt can say that its failure is final, and what `success` was before secrets were masked.
+    RESERVED_OUTPUTS = 4 => reads_reserved_outputs;
     /// The digest of a request covers its JSON.
     JSON_DIGESTS = 4 => digests_json;
     /// The `regionLoss` and the `finally` of a child plan apply, and it is undone like a run.

@@ -80,12 +80,16 @@ fn barriers_conditions_gates_and_what_success_means() {
         &step("never", "when: params.lag > 30, idempotent: true, command: 'exit 1'"),
         "    - {name: gate, needs: ['never'], gate: params.lag <= 30}\n",
         &step("lies", &format!("idempotent: true, {lies}, optional: true")),
+        &step(
+            "masked",
+            r#"idempotent: true, command: {run: 'echo $P', secrets: {P: 'file:/proc/sys/kernel/ostype'}}, success: 'stdout.contains("Linux") && params.lag <= 30'"#,
+        ),
         &step("true-lie", "idempotent: true, command: 'exit 3', success: 'exit_code == 3'"),
     ];
     let plan = cluster.plan("shapes", &spec.concat());
     let shown = cluster.run_to_end(&plan, 0);
     let expected = "one succeeded, two succeeded, three succeeded, most succeeded, early succeeded, never skipped, \
-                    gate succeeded, lies failed, true-lie succeeded";
+                    gate succeeded, lies failed, masked succeeded, true-lie succeeded";
     // The third waits for what only comes after the barrier.
     assert_eq!(statuses(&shown).join(", "), expected);
     assert!(text(&shown["steps"][3], "reason").contains("2 are enough"), "{shown}");

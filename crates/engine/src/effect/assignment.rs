@@ -6,6 +6,7 @@ use baton_plan::plan::StepIndex;
 use baton_plan::size;
 
 use crate::effect::environment::environment;
+use crate::effect::evaluation::success_for_agent;
 use crate::effect::orders::{AgentAction, Assignment, Effect};
 use crate::effect::render;
 use crate::guard::verdict;
@@ -84,6 +85,9 @@ impl State {
         // Only processes have an environment.
         let mut environment =
             if action == AgentAction::Noop { BTreeMap::new() } else { environment(&scope, attempt) };
+        if let Some(success) = success_for_agent(&scope, token, self.rules()) {
+            environment.insert("BATON_SUCCESS".into(), success);
+        }
         if let Some(ms) = self.longest_without_contact_ms(&scope) {
             environment.insert("BATON_ENDS_WITHOUT_CONTACT_MS".into(), ms.to_string());
         }

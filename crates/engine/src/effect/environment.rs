@@ -30,9 +30,6 @@ pub(crate) fn environment(scope: &RunScope<'_>, attempt: &Attempt) -> BTreeMap<S
     if let Some(trace) = trace_id(run) {
         variables.insert("TRACEPARENT".into(), trace_parent(&trace, attempt.token));
     }
-    if crate::run::scope::work(run, plans, index).success.is_some() {
-        variables.insert("BATON_HAS_SUCCESS".into(), "true".into());
-    }
     if let Some(item) = run.item(index) {
         variables.insert("BATON_ITEM".into(), item.to_owned());
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use baton_plan::expression::{AnswerFacts, Expression, Facts, StepFacts};
 use baton_plan::plan::{Action, StepIndex};
 use baton_plan::since::Rules;
-use baton_plan::size;
+use baton_plan::{reserved, size};
 
 use crate::effect::orders::Evaluation;
 use crate::guard::precedence;
@@ -20,6 +20,8 @@ use crate::state::State;
 
 /// The longest reason why an expression has no value. It can quote the values.
 const MAX_REASON_BYTES: usize = 8 << 10;
+/// The longest `success` with its facts that an agent gets. An older agent passes it to the process as a variable.
+const MAX_SUCCESS_BYTES: usize = 64 << 10;
 
 impl State {
     /// All expressions that must be evaluated. Each has its own copy of the facts.
@@ -62,7 +64,9 @@ impl Evaluation {
     /// Evaluates the expression, and returns the command with its value. Do not call it while a log entry is applied.
     pub fn answer(self, rules: Rules) -> Command {
         let Evaluation { run, step, subject, expression, facts } = self;
-        let mut result = expression.evaluate(&facts);
+        let of_agent =
+            facts.answer.as_ref().and_then(|answer| answer.outputs.get(reserved::SUCCESS)?.parse().ok());
+        let mut result = of_agent.map_or_else(|| expression.evaluate(&facts), Ok);
         if subject == Subject::Gate && result == Ok(false) && rules.explains_gates() {
             return Command::CloseGate { run, step, findings: expression.explain(&facts) };
         }
@@ -71,6 +75,21 @@ impl Evaluation {
         }
         Command::Evaluate { run, step, subject, result }
     }
+}
+
+/// A step's `success` and its facts as JSON, because only the agent sees the text before secrets are masked. It is empty
+/// if only the leader can evaluate the condition.
+pub(crate) fn success_for_agent(scope: &RunScope<'_>, token: u64, rules: Rules) -> Option<String> {
+    let success = scope::work(scope.run, scope.plans, scope.index).success.as_ref()?;
+    let reads = |path: &[&str]| success.reads(path) != Some(false);
+    let mut facts = facts(scope, Subject::Success(token), rules);
+    facts.steps.retain(|name, _| reads(&["steps", name]));
+    facts.params.retain(|name, _| reads(&["params", name]));
+    let json = serde_json::to_string(&(success, facts)).ok();
+    Some(
+        json.filter(|json| rules.reads_reserved_outputs() && json.len() <= MAX_SUCCESS_BYTES)
+            .unwrap_or_default(),
+    )
 }
 
 /// Whether the run has an expression that must be evaluated.

@@ -163,6 +163,9 @@ impl Script {
                     (Some(Outcome::Succeeded), Some(0), outputs);
             }
             "failed" => (ending.outcome, ending.exit_code) = (Some(Outcome::Failed), rest.parse().ok()),
+            "failed-with" => {
+                (ending.outcome, ending.exit_code, ending.outputs) = (Some(Outcome::Failed), Some(1), outputs)
+            }
             "unknown" => (ending.outcome, ending.reason) = (Some(Outcome::Unknown), rest),
             "timed-out" => {
                 (ending.outcome, ending.reason, ending.timed_out) = (Some(Outcome::Unknown), rest, true)

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use cel::{Context, Value};
+use serde::{Deserialize, Serialize};
 
 use super::names::SILENT;
 use crate::params::list::parse_lenient;
 use crate::plan::param::ParamKind;
 
 /// The values for the evaluation of a condition.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Facts {
     /// The run's parameters with their types. An integer becomes CEL's int, a boolean its bool, and everything else a
     /// string.
@@ -35,7 +36,7 @@ pub struct Facts {
 pub(super) const UNKNOWN_MS: i64 = 1 << 53;
 
 /// The values of a copy that a condition can use. `None` means unknown.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyFacts {
     /// Its lag.
     pub behind_ms: Option<u64>,
@@ -61,7 +62,7 @@ impl CopyFacts {
 }
 
 /// The values for `success`.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnswerFacts {
     /// The process's exit code.
     pub exit_code: i32,
@@ -74,7 +75,7 @@ pub struct AnswerFacts {
 }
 
 /// The values of a step that a condition can use.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepFacts {
     /// The step's status, such as `succeeded`.
     pub status: String,

@@ -1,6 +1,7 @@
 //! Applies an agent's report of how an attempt ended.
 
 use baton_plan::plan::StepIndex;
+use baton_plan::reserved;
 use baton_plan::since::Rules;
 
 use crate::legacy::Recorded;
@@ -155,7 +156,8 @@ impl Transition<'_> {
     fn handle_attempt_failure(&mut self, index: StepIndex, ending: &AttemptResult) {
         let work = self.work(index);
         let no_effect = ending.exit_code.is_some_and(|code| work.no_effect.contains(&code));
-        let may_repeat = work.idempotent || no_effect || work.probe.is_some();
+        let is_final = self.rules.reads_reserved_outputs() && ending.outputs.contains_key(reserved::FAILURE);
+        let may_repeat = !is_final && (work.idempotent || no_effect || work.probe.is_some());
         let attempts_allowed = self.retries(index).attempts;
         let state = self.state(index);
         state.failures += 1;

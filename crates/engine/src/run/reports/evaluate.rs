@@ -56,7 +56,10 @@ impl State {
 impl Transition<'_> {
     /// Applies the value of `success` to an attempt that has ended. If it has no value, the outcome is unknown.
     fn apply_success_value(&mut self, index: usize, result: &Result<bool, String>) {
-        let Some(ending) = self.state(index).awaiting_success.take() else { return };
+        let Some(mut ending) = self.state(index).awaiting_success.take() else { return };
+        if self.rules.reads_reserved_outputs() {
+            ending.outputs.remove(baton_plan::reserved::SUCCESS);
+        }
         let (outcome, reason) = match result {
             Ok(true) => (Outcome::Succeeded, None),
             Ok(false) => (Outcome::Failed, Some("its `success` is false".to_owned())),
