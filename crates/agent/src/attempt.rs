@@ -40,8 +40,8 @@ pub(crate) const ENDS_WITHOUT_CONTACT: &str = "BATON_ENDS_WITHOUT_CONTACT_MS";
 
 /// Set for an idempotent attempt that must ask to begin, because its conditions may change. It is not passed to the step.
 pub(crate) const ASKS_TO_BEGIN: &str = "BATON_ASKS_TO_BEGIN";
-/// Set if a condition decides from the step's text whether it has succeeded. Only the supervisor reads it.
-pub(crate) const HAS_SUCCESS: &str = "BATON_HAS_SUCCESS";
+/// The step's `success` and its facts as JSON; empty if only the leader can evaluate it. Only the supervisor reads it.
+pub(crate) const SUCCESS: &str = "BATON_SUCCESS";
 
 /// The token of all queries. It is older than that of any attempt, so a query never raises a target's fence.
 pub(crate) const QUERY_TOKEN: u64 = 0;

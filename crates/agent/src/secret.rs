@@ -90,7 +90,7 @@ impl Secrets {
         spelling::mask(text, &self.masked)
     }
 
-    /// The secrets that are masked in text on which the run depends: outputs, and the text that `success` reads.
+    /// The secrets that are masked in text on which the run depends: outputs, and the text for a `success` that the leader evaluates.
     pub(crate) fn for_results(&self) -> Secrets {
         Secrets { masked: self.certain.clone(), ..Secrets::default() }
     }

@@ -7,6 +7,8 @@ use std::path::Path;
 use std::thread;
 
 use baton_api::Assignment;
+use baton_plan::expression::Facts;
+use baton_plan::reserved;
 use serde_json::json;
 
 use crate::assert_report::AssertReport;
@@ -163,4 +165,24 @@ async fn an_error_that_repeats_a_secret_is_masked() {
     report.assert_failure(1);
     assert!(report.reason.ends_with("answered 403: x-key: ***"), "{report:?}");
     assert!(!format!("{report:?}").contains(SECRET), "{report:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn success_sees_a_secret_and_reports_only_its_own_value() {
+    let bench = Bench::start().await;
+    bench.leader.script(|script| script.acknowledges = false);
+    let table = [
+        ("stdout.contains('horse') && exit_code == 3", Some("true")),
+        ("!stderr.contains('horse')", Some("false")),
+        ("int(stdout) > 0", None),
+    ];
+    for (token, (success, value)) in (7..).zip(table) {
+        let mut step =
+            with_secret(&bench, token, "echo $PASSWORD $BATON_SUCCESS; echo $PASSWORD >&2; exit 3");
+        step.environment.insert("BATON_SUCCESS".into(), json!([success, Facts::default()]).to_string());
+        let report = bench.execute(step).await;
+        assert_eq!(report.outputs.get(reserved::SUCCESS).map(String::as_str), value, "{success}");
+        assert!(!format!("{report:?}").contains("horse"), "{report:?}");
+    }
+    assert_eq!(find_files_with_secret(&bench.data_dir()), [""; 0]);
 }

@@ -9,7 +9,7 @@ use baton_storage::sabotage::{self, Bug};
 
 use super::limits;
 use crate::attempt::ASKS_TO_BEGIN;
-use crate::attempt::{Assignment, ENDS_WITHOUT_CONTACT, HAS_SUCCESS};
+use crate::attempt::{Assignment, ENDS_WITHOUT_CONTACT, SUCCESS};
 use crate::attempt_dir::AttemptDir;
 use crate::secret::{KnownSources, Secrets};
 
@@ -46,7 +46,7 @@ impl Environment {
         let withheld = withheld(given.remove(NAMED_SECRETS), home);
         given.remove(ENDS_WITHOUT_CONTACT);
         given.remove(ASKS_TO_BEGIN);
-        given.remove(HAS_SUCCESS);
+        given.remove(SUCCESS);
         let all = given.clone();
         let left_out = match limits::size_of_variables(&given) > limits::MAX_TEXT_LEN {
             true => limits::leave_out(&mut given, room_for_variables(argv, secrets)),

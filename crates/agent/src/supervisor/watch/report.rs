@@ -1,8 +1,14 @@
 //! Makes the report of an attempt: its outcome, its outputs and the last lines that it wrote, without secrets.
 
+use std::collections::BTreeMap;
+
+use baton_plan::expression::{AnswerFacts, Expression, Facts};
+use baton_plan::reserved;
+
 use super::Watch;
-use crate::attempt::{Assignment, FOOTPRINT, HAS_SUCCESS, MISSING_OUTPUTS, Outcome, Report};
+use crate::attempt::{Assignment, FOOTPRINT, MISSING_OUTPUTS, Outcome, Report, SUCCESS};
 use crate::footprint::Footprint;
+use crate::secret::Secrets;
 use crate::supervisor::action_end::{ActionEnd, conclude};
 use crate::supervisor::outputs::{self, Outputs};
 
@@ -11,8 +17,9 @@ impl Watch {
         let (outcome, exit_code, reason) = conclude(end, &self.assignment);
         self.finish_output();
         self.mask_known_secrets();
-        let Assignment { ref key, probe, ref environment, .. } = self.assignment;
         let Outputs { mut values, mut problems } = outputs::read(&self.attempt.output());
+        let success = exit_code.and_then(|code| self.evaluate_success(code, &values));
+        let Assignment { ref key, probe, ref environment, .. } = self.assignment;
         let in_results = self.secrets.for_results();
         for (name, value) in &mut values {
             let masked = in_results.mask(value);
@@ -35,9 +42,30 @@ impl Watch {
             self.environment.notes(outcome != Outcome::Succeeded && !self.assignment.action.is_native());
         let notes = std::iter::once(reason).chain(problems).chain(notes).filter(|note| !note.is_empty());
         let reason = self.secrets.mask(&notes.collect::<Vec<_>>().join("; "));
-        let in_text = if environment.contains_key(HAS_SUCCESS) { &in_results } else { &self.secrets };
+        values.extend(success.map(|value| (reserved::SUCCESS.to_owned(), value.to_string())));
+        let leader_evaluates = environment.contains_key(SUCCESS) && success.is_none();
+        let in_text = if leader_evaluates { &in_results } else { &self.secrets };
         let (stdout, stderr) = (self.stdout.tail.text(in_text), self.stderr.tail.text(in_text));
         Report { key: key.clone(), probe, outcome, exit_code, reason, outputs: values, stdout, stderr }
             .with_cause(end.cause())
+    }
+
+    /// The value of the step's `success`, if masking could change it. An error is left to the leader, because its text can
+    /// quote a part of a secret.
+    fn evaluate_success(&mut self, exit_code: i32, outputs: &BTreeMap<String, String>) -> Option<bool> {
+        let (success, facts): (Expression, Facts) =
+            serde_json::from_str(self.assignment.environment.get(SUCCESS)?).ok()?;
+        let mut answer = |secrets: &Secrets| AnswerFacts {
+            exit_code,
+            stdout: self.stdout.tail.text(secrets),
+            stderr: self.stderr.tail.text(secrets),
+            outputs: outputs.iter().map(|(name, value)| (name.clone(), secrets.mask(value))).collect(),
+        };
+        let plain = answer(&Secrets::default());
+        // The leader measures copies and knows services.
+        if plain == answer(&self.secrets) || success.may_read(&["data"]) || success.may_read(&["services"]) {
+            return None;
+        }
+        success.evaluate(&Facts { answer: Some(plain), ..facts }).ok()
     }
 }
