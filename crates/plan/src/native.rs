@@ -91,6 +91,10 @@ impl Native {
         if let (Kind::Http, Some(FieldValue::Text(url))) = (self.kind, self.get("url")) {
             asked["url"] = url.render_url(&mut fill)?.into();
         }
+        let escape = asked.as_object_mut().and_then(|fields| fields.remove("escape"));
+        if let Some(json) = self.get("json").filter(|_| escape.is_some_and(|escape| escape != "false")) {
+            asked["json"] = json.json(&mut |text: &Template| text.render_chat(&mut fill))?;
+        }
         Ok(asked.to_string())
     }
 

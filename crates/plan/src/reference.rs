@@ -1,5 +1,6 @@
 //! References in a plan's fields: text with `${…}`, which a run replaces by values.
 
+mod chat;
 mod parse;
 mod url;
 
@@ -259,6 +260,18 @@ impl Template {
             }
         }
         Ok(url)
+    }
+
+    /// Fills in a message for a chat. Only the text itself can mention people or have links.
+    pub(crate) fn render_chat<E>(
+        &self,
+        fill: &mut impl FnMut(&Template) -> Result<String, E>,
+    ) -> Result<String, E> {
+        let pieces = self.pieces.iter().map(|piece| match piece {
+            Piece::Text(text) => Ok(text.clone()),
+            Piece::Reference(reference) => Ok(chat::escape(&fill(&Template::of(reference.clone()))?)),
+        });
+        pieces.collect()
     }
 
     /// All references, in their order in the text.

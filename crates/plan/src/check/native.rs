@@ -118,7 +118,19 @@ fn json(field: Field<'_>) -> Option<FieldValue> {
     }
 }
 
+/// Checks a flag that can come from a reference.
+fn check_open_flag(fields: &Fields<'_>, key: &'static str) {
+    if let Some(field) = fields.get(key)
+        && let Some(text) = scalar_text(field.node)
+        && !text.contains("${")
+        && !["true", "false"].contains(&text)
+    {
+        field.report(format!("`{}` is neither true nor false", shortened(text)), "write `true` or `false`");
+    }
+}
+
 fn check_http(fields: &Fields<'_>, is_question: bool) {
+    check_open_flag(fields, "escape");
     if let Some(field) = fields.get("url")
         && let Some(text) = field.node.text()
         && !["http://", "https://", "${"].iter().any(|start| text.starts_with(start))
@@ -213,13 +225,7 @@ fn check_haproxy(fields: &Fields<'_>, is_question: bool) {
         let help = format!("set `ready`, and ask with `wait: {{until: {{haproxy: {{…, state: {text}}}}}}}`");
         field.report(message, help);
     }
-    if let Some(field) = fields.get("last")
-        && let Some(text) = scalar_text(field.node)
-        && !text.contains("${")
-        && !["true", "false"].contains(&text)
-    {
-        field.report(format!("`{}` is neither true nor false", shortened(text)), "write `true` or `false`");
-    }
+    check_open_flag(fields, "last");
     let Some(field) = fields.get("servers") else { return };
     if field.is_empty_list() {
         field.report("there is no server", "name each as `BACKEND/SERVER`");

@@ -31,6 +31,11 @@ pub(crate) static HTTP: Object = Object {
         key("headers", ByName(&Secret), "Headers by name."),
         key("body", Secret, "The body, as text."),
         key("json", Json, "The body, as JSON; references in its strings are filled in."),
+        key(
+            "escape",
+            Template,
+            "`true` escapes the values of references in `json` for a chat, so that they cannot mention people or hide a link. Default: false.",
+        ),
         key("expect", ListOf(&STATUS), "Statuses that mean success. Default: 200 to 299."),
         key(
             "already",
