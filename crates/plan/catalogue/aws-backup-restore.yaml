@@ -31,6 +31,7 @@ spec:
     - sh
     - -euc
     - |
+      for value in "$2"; do case $value in *\'*) echo "$value has a character that is special to aws" >&2; exit 75 ;; esac; done
       sorted() { tr -d ' \t\n{}' | tr ',' '\n' | sort; }
       older() {
         aws --region "$1" backup list-restore-jobs --by-created-after "$(date -u -d '30 hours ago' +%FT%TZ)" \

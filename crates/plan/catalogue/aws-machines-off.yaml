@@ -27,6 +27,7 @@ spec:
     - sh
     - -euc
     - |
+      for value; do case $value in *[,*?]*) echo "$value could match more than one tag" >&2; exit 75 ;; esac; done
       region=$1
       ec2() { aws --region "$region" ec2 "$@" --output text; }
       found=$(ec2 describe-instances --query "Reservations[].Instances[].join(':', [InstanceId, InstanceLifecycle || 'on-demand'])" \
@@ -52,6 +53,7 @@ spec:
       - sh
       - -uc
       - |
+        for value; do case $value in *[,*?]*) echo "$value could match more than one tag" >&2; exit 75 ;; esac; done
         states=$(aws --region "$1" ec2 describe-instances --output text --query 'Reservations[].Instances[].State.Name' \
           --filters "Name=tag:$${2%%=*},Values=$${2#*=}") || exit 2
         case $states in '' | None) echo "no instance has the tag $2" >&2; exit 2 ;; esac
@@ -67,6 +69,7 @@ spec:
       - sh
       - -euc
       - |
+        for value; do case $value in *[,*?]*) echo "$value could match more than one tag" >&2; exit 75 ;; esac; done
         found=$(aws --region "$1" ec2 describe-instances --query 'Reservations[].Instances[].InstanceId' --output text \
           --filters "Name=tag:$${2%%=*},Values=$${2#*=}")
         case $found in '' | None) echo "no instance has the tag $2" >&2; exit 1 ;; esac

@@ -33,6 +33,7 @@ spec:
     - sh
     - -euc
     - |
+      for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
       api=api-version=2025-01-01 at=$1
       # Location, state, scenario and job in one answer, so that they belong together. Without a job its id ends with `None`.
       ask() {
@@ -82,6 +83,7 @@ spec:
       - sh
       - -uc
       - |
+        for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
         found=$(az rest --method get --url "$1?api-version=2025-01-01" --output tsv --query \
           "properties.join(' ', [activeLocation || '-', currentScenario.scenarioName || 'None', currentScenario.jobId || 'None'])") || exit 2
         case $found in "$2 "*) ;; *) exit 2 ;; esac
@@ -94,6 +96,7 @@ spec:
       - sh
       - -feuc
       - |
+        for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
         action=Microsoft.RecoveryServices/vaults/replicationFabrics/replicationProtectionContainers/replicationProtectedItems/$2Failover/action
         az rest --method get --url "$1?api-version=2025-01-01" --output none
         roles=$(az rest --method get --url "$1/providers/Microsoft.Authorization/permissions?api-version=2022-04-01" --output tsv \

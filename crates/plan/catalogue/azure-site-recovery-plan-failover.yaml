@@ -30,6 +30,7 @@ spec:
     - sh
     - -euc
     - &script |
+      for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
       plan=$1 location=$2 kind=$3 direction=$4 shutdown=$5 providers=$6 poll=$7 api=api-version=2025-01-01
       # The plan's newest job and its status.
       job() {
@@ -98,6 +99,7 @@ spec:
       - sh
       - -feuc
       - |
+        for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
         action=Microsoft.RecoveryServices/vaults/replicationRecoveryPlans/$2Failover/action
         az rest --method get --url "$1?api-version=2025-01-01" --output none
         roles=$(az rest --method get --url "$1/providers/Microsoft.Authorization/permissions?api-version=2022-04-01" --output tsv \

@@ -29,6 +29,7 @@ spec:
     - sh
     - -euc
     - |
+      for value in "$3"; do case $value in *[!0-9dhms]*) echo "$value is no duration" >&2; exit 75 ;; esac; done
       dir=$1 name=$2 limit=$3 least=$4 kind=$5
       # Such as `1h30m` in seconds.
       seconds=$(($(printf %s "$limit" | sed 's/[0-9]*ms//g; s/d/*86400+/g; s/h/*3600+/g; s/m/*60+/g; s/s/+/g')0))
@@ -40,7 +41,7 @@ spec:
       [ -n "$written" ] || { echo "$path is empty" >&2; exit 5; }
       age=$(($(date +%s) - $${written%.*}))
       bytes=$(find "$path" -type f -printf '%s\n' | awk '{ all += $1 } END { printf "%.0f", all }')
-      { echo "path=$path"; echo "age_s=$age"; echo "bytes=$bytes"; } >>"$BATON_OUTPUT"
+      { printf 'path=%s\n' "$path"; echo "age_s=$age"; echo "bytes=$bytes"; } >>"$BATON_OUTPUT"
       echo "$path has $bytes bytes and is $age s old"
       [ "$age" -le "$seconds" ] || { echo "it is older than $limit" >&2; exit 4; }
       [ "$bytes" -ge "$least" ] || { echo "it has less than $least bytes" >&2; exit 5; }

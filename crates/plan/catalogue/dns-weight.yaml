@@ -43,6 +43,7 @@ spec:
       - sh
       - -euc
       - &replace |
+        for value; do case $value in *[!A-Za-z0-9_.:,*\ -]*) echo "$value has a character that is special to nsupdate" >&2; exit 75 ;; esac; done
         server=$1 zone=$2 name=$${3%.}. from=$4 to=$5 ttl=$6 key=$7 algorithm=$8 port=53
         case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
         records() { printf '%s\n' "$1" | tr , '\n' | sed 's/^ *//; s/\.*$/./'; }
@@ -80,6 +81,7 @@ spec:
       - sh
       - -uc
       - &asked |
+        for value; do case $value in *[!A-Za-z0-9_.:,*\ -]*) echo "$value has a character that is special to nsupdate" >&2; exit 75 ;; esac; done
         server=$1 name=$${2%.}. to=$3 port=53
         case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
         sorted() { sed 's/^ *//; s/\.*$//' | tr A-Z a-z | sort; }
@@ -100,6 +102,7 @@ spec:
         - sh
         - -feuc
         - |
+          for value; do case $value in *[!A-Za-z0-9_.:,*\ -]*) echo "$value has a character that is special to nsupdate" >&2; exit 75 ;; esac; done
           server=$1 port=53
           case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
           said=$(printf '%s\n' "server $server $port" "key $5:$4 $TSIG_KEY" "zone $2" "update delete $${3%.}. IN SRV 0 0 0 baton.invalid." send |

@@ -27,6 +27,7 @@ spec:
     - sh
     - -euc
     - &script |
+      for value; do case $value in *[!A-Za-z0-9.:-]*) echo "$value has a character that is special to a URL" >&2; exit 75 ;; esac; done
       project=$1 instance=$2 to=$3 poll=$4
       sql() { gcloud sql "$@" --project "$project" --quiet; }
       where() {
@@ -85,6 +86,7 @@ spec:
       - sh
       - -euc
       - |
+        for value; do case $value in *[!A-Za-z0-9.:-]*) echo "$value has a character that is special to a URL" >&2; exit 75 ;; esac; done
         right=cloudsql.instances.failover
         gcloud sql instances describe "$2" --project "$1" --quiet --format 'value(name)'
         token=$(gcloud auth print-access-token --quiet)

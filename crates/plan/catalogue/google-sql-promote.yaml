@@ -28,6 +28,7 @@ spec:
     - sh
     - -euc
     - &script |
+      for value; do case $value in *[!A-Za-z0-9.:-]*) echo "$value has a character that is special to a URL" >&2; exit 75 ;; esac; done
       project=$1 instance=$2 kind=$3 poll=$4
       sql() { gcloud sql "$@" --project "$project" --quiet; }
       what() {
@@ -86,6 +87,7 @@ spec:
       - sh
       - -euc
       - |
+        for value; do case $value in *[!A-Za-z0-9.:-]*) echo "$value has a character that is special to a URL" >&2; exit 75 ;; esac; done
         right=cloudsql.instances.promoteReplica
         gcloud sql instances describe "$2" --project "$1" --quiet --format 'value(name)'
         [ "$3" != switchover ] || { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }

@@ -35,6 +35,7 @@ spec:
     - sh
     - -fuc
     - &shift |
+      for value; do case $value in *[\;!\\[:cntrl:]]*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
       server=$2 percent=$3 before=$4 all=$5 direction=$6
       ask() {
         case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1,connect-timeout=3 ;; esac
@@ -101,6 +102,7 @@ spec:
       - sh
       - -uc
       - |
+        for value; do case $value in *[\;!\\[:cntrl:]]*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
         command -v socat >/dev/null || { echo "socat is not installed"; exit 1; }
         for socket in $(printf %s "$1" | tr , ' '); do
           case $socket in /*) at=UNIX-CONNECT:$socket ;; *) at=TCP:$socket ;; esac

@@ -22,6 +22,7 @@ spec:
         - sh
         - -uc
         - |
+          for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
           case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
           # Every server: backend, name, waiting now and at most, sessions now, and more.
           said=$(echo "show stat -1 4 -1" | socat -t5 - "$at") || exit 2

@@ -27,6 +27,7 @@ spec:
     - sh
     - -fuc
     - |
+      for value; do case $value in *[\;!\\[:cntrl:]]*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
       balancers=$(printf %s "$1" | tr , ' ') backend=$2 only=$3 except=$4 left=$5 limit=$6
       look() {
         for one in $balancers; do
@@ -81,6 +82,7 @@ spec:
       - sh
       - -feuc
       - |
+        for value; do case $value in *[\;!\\[:cntrl:]]*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
         for one in $(printf %s "$1" | tr , ' '); do
           case $one in /*) at=UNIX-CONNECT:$one ;; *) at=TCP:$one,connect-timeout=3 ;; esac
           echo "show servers state $2" | socat -t3 -T3 - "$at" | grep -q '^# be_id' ||

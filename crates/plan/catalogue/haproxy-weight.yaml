@@ -32,6 +32,7 @@ spec:
     - sh
     - -euc
     - |
+      for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
       case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
       weights=$2 before=$3 found='' orders=''
       ask() { printf '%s\n' "$1" | socat -t5 - "$at"; }
@@ -57,6 +58,7 @@ spec:
       - sh
       - -uc
       - |
+        for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
         case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
         for one in $(printf %s "$2" | tr , ' '); do
           said=$(printf 'get weight %s\n' "$${one%=*}" | socat -t5 - "$at") || exit 2
@@ -72,6 +74,7 @@ spec:
       - sh
       - -uc
       - |
+        for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
         command -v socat >/dev/null || { echo "socat is not installed"; exit 1; }
         case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
         level=$(echo show cli level | socat -t5 - "$at" 2>/dev/null) || { echo "HAProxy at $1 does not answer"; exit 1; }
@@ -86,6 +89,7 @@ spec:
       - sh
       - -euc
       - |
+        for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
         case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
         weights=,$2, before=$3
         ask() { printf '%s\n' "$1" | socat -t5 - "$at"; }

@@ -20,7 +20,7 @@ spec:
   idempotent: true
   command:
     - sh
-    - -uc
+    - -fuc
     - |
       failed=0
       for one in $(printf %s "$1" | tr , ' '); do
@@ -34,7 +34,7 @@ spec:
   probe:
     command:
       - sh
-      - -uc
+      - -fuc
       - |
         for one in $(printf %s "$1" | tr , ' '); do
           case $(ipmitool -I lanplus -H "$one" -U "$2" -E chassis power status) in

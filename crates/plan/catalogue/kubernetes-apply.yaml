@@ -26,6 +26,7 @@ spec:
     - sh
     - -euc
     - |
+      for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
       kubectl --context="$1" --namespace="$2" apply --server-side --field-manager=baton -f "$3"
       [ -n "$4" ] || exit 0
       k() { kubectl --context="$context" --namespace="$namespace" "$@"; }

@@ -27,6 +27,7 @@ spec:
     - sh
     - -euc
     - |
+      for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
       k() { kubectl --context="$context" --namespace="$namespace" "$@"; }
       context=$1 namespace=$2 workload=$3 replicas=$4
       # A second attempt finds the new number; the one before is kept beside the workload.
@@ -56,6 +57,7 @@ spec:
       - sh
       - -uc
       - |
+        for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
         counts=$(kubectl --context="$1" --namespace="$2" get "$3" -o 'jsonpath={.spec.replicas} {.status.readyReplicas}') || exit 2
         [ "$counts" = "$4 $4" ] || [ "$4 $counts" = "0 0 " ] || [ "$4 $counts" = "0 0 0" ]
       - kubernetes-scale
@@ -68,6 +70,7 @@ spec:
       - sh
       - -euc
       - |
+        for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
         answer=$(kubectl --context="$1" --namespace="$2" auth can-i patch "$3") || [ -n "$answer" ]
         [ "$answer" = yes ] || { echo "context $1 may not patch $3 in $2" >&2; exit 1; }
         answer=$(kubectl --context="$1" --namespace="$2" auth can-i patch "$3" --subresource=scale) || [ -n "$answer" ]
@@ -84,6 +87,7 @@ spec:
       - sh
       - -euc
       - |
+        for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
         k() { kubectl --context="$context" --namespace="$namespace" "$@"; }
         context=$1 namespace=$2 workload=$3 before=$4 replicas=$5
         now=$(k get "$workload" -o 'jsonpath={.spec.replicas}')

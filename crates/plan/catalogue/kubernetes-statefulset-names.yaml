@@ -27,6 +27,7 @@ spec:
         - sh
         - -uc
         - |
+          for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
           k() { kubectl --context="$context" --namespace="$namespace" "$@"; }
           context=$1 namespace=$2 name=$3 from=$4 command=$5
           found=$(k get statefulset "$name" -o 'jsonpath={.spec.replicas} {.spec.serviceName} {.spec.ordinals.start}') || exit 2

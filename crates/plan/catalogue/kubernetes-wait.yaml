@@ -26,7 +26,9 @@ spec:
         - sh
         - -uc
         # It ends with 1 for a condition that does not hold and for an object that is not there; both are asked again.
-        - kubectl --context="$1" --namespace="$2" wait "$3" --for="$4" --timeout=5s
+        - |
+          for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
+          kubectl --context="$1" --namespace="$2" wait "$3" --for="$4" --timeout=5s
         - kubernetes-wait
         - ${params.context}
         - ${params.namespace}
@@ -38,6 +40,7 @@ spec:
       - sh
       - -euc
       - |
+        for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
         answer=$(kubectl --context="$1" --namespace="$2" auth can-i watch "$3") || [ -n "$answer" ]
         [ "$answer" = yes ] || { echo "context $1 may not watch $3 in $2" >&2; exit 1; }
       - kubernetes-wait

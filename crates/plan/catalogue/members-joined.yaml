@@ -27,7 +27,8 @@ spec:
           - -uc
           - |
             kind=$1 member=$2 count=$3 user=$4 password=$${PASSWORD:-}
-            fetch() { printf 'user = "%s:%s"\n' "$user" "$password" | curl -sSf --max-time 10 --anyauth --config - "$member$1"; }
+            login=$(printf %s "$user:$password" | tr -d '\r\n' | sed 's/["\\]/\\&/g')
+            fetch() { printf 'user = "%s"\n' "$login" | curl -sSfg --max-time 10 --anyauth --config - --url "$member$1"; }
             field() { printf %s "$said" | tr -d ' \n' | sed -n "s/.*\"$1\":\"\{0,1\}\([A-Za-z0-9_]*\).*/\1/p"; }
             case $kind in
               hazelcast)

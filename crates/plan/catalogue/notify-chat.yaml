@@ -19,6 +19,7 @@ spec:
     url: {type: string, pattern: "https?://.+", description: "Where it is sent."}
     message: {type: string, description: "What is said."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
+    escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:
     delivered: "`true` or `false`."
   idempotent: true
@@ -28,6 +29,7 @@ spec:
     headers: {Authorization: {secret: "${params.authorization}"}}
     json: {text: "[${run.plan} ${run.id}] ${params.message}"}
     idempotencyKey: Idempotency-Key
+    escape: ${params.escape}
     mayFail: true
     timeout: 5s
   timeout: 10s

@@ -25,9 +25,10 @@ spec:
   idempotent: true
   command:
     - sh
-    - -uc
+    - -fuc
     - |
       to=$1 from=$2 message=$3 smtp=$4 tls=$5 plan=$6 run=$7
+      case $to$from in *[[:cntrl:]]*) echo "an address has a control character" >&2; echo delivered=false >>"$BATON_OUTPUT"; exit ;; esac
       mail() {
         # The plan's name and the run's id are words, and the text comes after the headers. A line of a mail has 998 characters at most.
         printf 'From: %s\nTo: %s\nSubject: [%s %s]\nDate: %s\nMessage-ID: <%s@baton>\n' "$from" "$(printf %s "$to" | sed 's/,/,\n /g')" "$plan" "$run" \

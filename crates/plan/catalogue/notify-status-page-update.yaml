@@ -26,6 +26,7 @@ spec:
     message: {type: string, description: "What is said."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
     status: {type: string, enum: [investigating, identified, monitoring, resolved], default: resolved, description: "How far it is."}
+    escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:
     delivered: "`true` or `false`."
   idempotent: true
@@ -34,6 +35,7 @@ spec:
     method: PATCH
     headers: {Authorization: {secret: "${params.authorization}"}}
     json: {incident: {status: "${params.status}", body: "${params.message}"}}
+    escape: ${params.escape}
     mayFail: true
     timeout: 5s
   timeout: 10s

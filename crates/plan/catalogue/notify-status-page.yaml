@@ -20,6 +20,7 @@ spec:
     message: {type: string, description: "What is said."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
     status: {type: string, enum: [investigating, identified, monitoring, resolved], default: identified, description: "How far it is."}
+    escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:
     delivered: "`true` or `false`."
     incident: The incident's id, where it was opened.
@@ -31,6 +32,7 @@ spec:
     json: {incident: {name: "${run.plan} ${run.id}", status: "${params.status}", body: "${params.message}"}}
     outputs: {incident: /id}
     idempotencyKey: Idempotency-Key
+    escape: ${params.escape}
     mayFail: true
     timeout: 5s
   timeout: 10s

@@ -18,6 +18,7 @@ spec:
   params:
     url: {type: string, pattern: "https?://.+", description: "The workflow's address."}
     message: {type: string, description: "What is said."}
+    escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:
     delivered: "`true` or `false`."
   idempotent: true
@@ -32,6 +33,7 @@ spec:
             type: AdaptiveCard
             version: "1.2"
             body: [{type: TextBlock, wrap: true, text: "[${run.plan} ${run.id}] ${params.message}"}]
+    escape: ${params.escape}
     mayFail: true
     timeout: 5s
   timeout: 10s

@@ -40,9 +40,10 @@ spec:
       - sh
       - -euc
       - |
+        for value; do case $value in *[\"\\{}]*) echo "$value has a character that is special to JSON" >&2; exit 75 ;; esac; done
         url=$1 leader=$2 port=$3
         # Not as an argument, where others could read it.
-        login() { [ -z "$${AUTHORIZATION-}" ] || printf 'header = "Authorization: %s"\n' "$AUTHORIZATION"; }
+        login() { printf 'Authorization: %s\n' "$${AUTHORIZATION-}"; }
         ask() { curl -fs -m 5 "$1/patroni" | tr -d ' '; }
         host=$${leader#*://}
         paused() { echo "$1 is in maintenance mode: nothing was demoted; run patronictl resume" >&2; exit 75; }
@@ -52,7 +53,7 @@ spec:
           *) echo "$leader does not answer, or its PostgreSQL does not run: nothing was demoted" >&2; exit 75 ;;
         esac
         case $(ask "$url") in *'"pause":true'*) paused "$url" ;; esac
-        login | curl -fsS -m 10 -K - -X PATCH "$url/config" \
+        login | curl -fsS -m 10 -H @- -X PATCH "$url/config" \
           -d "{\"standby_cluster\": {\"host\": \"$${host%:*}\", \"port\": $port}}" >&2
         before='' position=''
         until [ -n "$position" ] && [ "$position" = "$before" ]; do
@@ -95,12 +96,12 @@ spec:
         - -euc
         - |
           url=$1 leader=$2
-          login() { [ -z "$${AUTHORIZATION-}" ] || printf 'header = "Authorization: %s"\n' "$AUTHORIZATION"; }
+          login() { printf 'Authorization: %s\n' "$${AUTHORIZATION-}"; }
           case $(curl -fsS -m 5 "$leader/config" | tr -d ' ') in
             *'"standby_cluster":{'*) ;;
             *) echo "$leader leads, or cannot be asked: $url must not lead as well" >&2; exit 1 ;;
           esac
-          login | curl -fsS -m 10 -K - -X PATCH "$url/config" -d '{"standby_cluster": null}' >&2
+          login | curl -fsS -m 10 -H @- -X PATCH "$url/config" -d '{"standby_cluster": null}' >&2
         - patroni-demote
         - ${params.url}
         - ${params.leader}

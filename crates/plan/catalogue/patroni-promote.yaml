@@ -26,7 +26,7 @@ spec:
       - -euc
       - &script |
         url=$1 position=$2
-        login() { [ -z "$${AUTHORIZATION-}" ] || printf 'header = "Authorization: %s"\n' "$AUTHORIZATION"; }
+        login() { printf 'Authorization: %s\n' "$${AUTHORIZATION-}"; }
         # `primary`, `paused` in maintenance mode, or how far it has replayed.
         state() {
           curl -fs -m 5 "$url/patroni" | tr -d ' ' |
@@ -41,7 +41,7 @@ spec:
         case $position in lost) position=0 change="$change, \"postgresql\": {\"parameters\": {\"synchronous_standby_names\": \"\"}}" ;; esac
         until now=$(state) && [ -n "$now" ] && { [ "$now" = primary ] || [ "$now" = paused ] || [ "$now" -ge "$position" ]; }; do sleep 0.1; done
         [ "$now" != paused ] || { echo "$url is in maintenance mode: nothing was changed; run patronictl resume" >&2; exit 75; }
-        login | curl -fsS -m 10 -K - -X PATCH "$url/config" -d "{$change}" >&2
+        login | curl -fsS -m 10 -H @- -X PATCH "$url/config" -d "{$change}" >&2
         until [ "$(state)" = primary ]; do sleep 0.1; done
       - patroni-promote
       - ${params.url}

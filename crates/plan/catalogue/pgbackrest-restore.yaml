@@ -47,6 +47,7 @@ spec:
     - sh
     - -euc
     - |
+      for value; do case $value in *[[:cntrl:]]*) echo "$value has a control character" >&2; exit 38 ;; esac; done
       as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
       stanza=$1 config=$2 user=$3 data=$4 type=$5 source=$6 slot=$7 conf=$8
       shift 8

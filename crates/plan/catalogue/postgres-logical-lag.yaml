@@ -43,6 +43,7 @@ spec:
       - sh
       - -euc
       - |
+        for value in "$6" "$8"; do case $value in *[!A-Za-z0-9_]*) echo "$value has a character that is special to SQL" >&2; exit 75 ;; esac; done
         host=$1 port=$2 source=$3 source_port=$4 database=$5 name=$6 extension=$7 sequences=$8 user=$9
         shift 9
         export PGCONNECT_TIMEOUT=3 PGDATABASE="$database" PGUSER="$user"

@@ -33,6 +33,7 @@ spec:
       - sh
       - -euc
       - |
+        for value in "$1"; do case $value in *[\"\'\`\$[:cntrl:]]*) echo "$value has a character that is special to pg_ctl" >&2; exit 75 ;; esac; done
         as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
         data=$${1%/} bin=$2 owner=$3 tls=$7 kept=$${1%/}.baton-rebuild name=$BATON_REGION
         refuse() { echo "$1" >&2; exit 75; }

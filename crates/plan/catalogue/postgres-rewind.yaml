@@ -31,6 +31,7 @@ spec:
     - sh
     - -euc
     - |
+      for value in "$1" "$3" "$7"; do case $value in *[\"\'\`\$[:cntrl:]]*) echo "$value has a character that is special to pg_ctl" >&2; exit 75 ;; esac; done
       as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
       data=$1 source=$2 slot=$3 bin=$4 user=$5 restore=$6 settings=$7 kept=$1.baton-settings
       quoted() { printf %s "$1" | sed "s/'/''/g"; }

@@ -26,6 +26,7 @@ spec:
     - sh
     - -euc
     - |
+      for value; do case $value in *[\"\'\`\$[:cntrl:]]*) echo "$value has a character that is special to pg_ctl" >&2; exit 75 ;; esac; done
       as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
       data=$1 log=$2 bin=$3 user=$4 settings=$5; [ -n "$log" ] || log=$data/startup.log
       [ -f "$data/standby.signal" ] || { echo "$data is not marked as a standby" >&2; exit 1; }

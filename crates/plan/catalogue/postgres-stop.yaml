@@ -29,6 +29,7 @@ spec:
     - sh
     - -euc
     - |
+      for value; do case $value in *[\"\'\`\$[:cntrl:]]*) echo "$value has a character that is special to pg_ctl" >&2; exit 75 ;; esac; done
       as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
       data=$1 bin=$2 owner=$3 mode=$4
       runs() { status=0; as "$bin/pg_ctl" status -D "$data" >/dev/null || status=$?; [ "$status" != 3 ]; }

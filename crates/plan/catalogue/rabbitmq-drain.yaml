@@ -25,6 +25,7 @@ spec:
     - sh
     - -euc
     - |
+      for value in "$2"; do case $value in *-*) echo "$value is no memory limit" >&2; exit 75 ;; esac; done
       node=$1 limit=$2
       usual() { rabbitmqctl -q $${node:+-n "$node"} eval 'application:get_env(rabbit, vm_memory_high_watermark).' | tr -d ' "{}' | sed 's/^ok,//; s/^relative,//; s/,/ /'; }
       ctl() { rabbitmqctl -q $${node:+-n "$node"} "$@"; }

@@ -26,6 +26,7 @@ spec:
     - sh
     - -uc
     - |
+      for value in "$2" "$4"; do case $value in *[\;\\]*) echo "$value has a character that is special to RMAN" >&2; exit 75 ;; esac; done
       said=$({
         echo "RUN {"
         channel=0

@@ -34,6 +34,7 @@ spec:
     - sh
     - -euc
     - &script |
+      for value; do case $value in *[!A-Za-z0-9_.:,=/-]*) echo "$value has a character that is special to aws" >&2; exit 75 ;; esac; done
       zone=$1 name=$${2%.}. type=$3 from=$4 to=$5 poll=$6
       quoted() { printf '%s\n' "$1" | tr , '\n' | LC_ALL=C sort | sed "s/.*/$2/" | paste -sd, -; }
       # Finds the records that have $1, and writes down what gives them $2. It fails if any of them has something else.

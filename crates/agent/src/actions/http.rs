@@ -33,6 +33,9 @@ pub(super) struct Http {
     headers: BTreeMap<String, Option<String>>,
     body: Option<String>,
     json: Option<Value>,
+    /// Coordinators apply this key and remove it. One of an older release passes it on.
+    #[serde(rename = "escape")]
+    _escape: Option<String>,
     expect: Option<Vec<u16>>,
     #[serde(default)]
     already: Vec<u16>,

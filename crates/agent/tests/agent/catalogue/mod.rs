@@ -12,6 +12,7 @@ mod redis;
 mod rights;
 mod tools;
 mod traffic;
+mod values;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -91,6 +92,11 @@ impl Bench {
         let (leader, folder) = (self.leader.clone(), self.path(""));
         Step { leader, folder, template, values, outputs: RefCell::default(), environment: BTreeMap::new() }
     }
+}
+
+/// Parameters that are written as `name=value`, with this separator between them.
+fn parse_params(text: &str, separator: char) -> Vec<(&str, &str)> {
+    text.split(separator).filter_map(|pair| pair.split_once('=')).collect()
 }
 
 impl Step {

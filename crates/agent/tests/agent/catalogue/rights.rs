@@ -3,7 +3,7 @@
 use baton_api::Outcome;
 use baton_plan::reserved::CHECKED;
 
-use super::Step;
+use super::{Step, parse_params};
 use crate::bench::Bench;
 use crate::targets::dns;
 use crate::targets::server::find_program;
@@ -94,7 +94,7 @@ async fn each_template_asks_for_the_right_that_it_needs() {
         ),
     ];
     for (name, with, question, answers) in table {
-        let with: Vec<_> = with.split(' ').filter_map(|pair| pair.split_once('=')).collect();
+        let with = parse_params(with, ' ');
         let caller = "*get-caller-identity*) echo arn:aws:sts::1:assumed-role/baton/i-1";
         let stub =
             format!(r#"case "$*" in *'{question}'*) eval "$ANSWER" ;; {caller} ;; *) echo yes ;; esac"#);
