@@ -10,8 +10,8 @@
 # Traps:      `global-failover` loses what was not replicated; `global-switchover` loses nothing, and needs both regions. AWS fails
 #             instances over by itself as well: one that did so in the last 10 minutes is waited for first. Exit 75: AWS refused, and nothing
 #             happened. The role needs `rds:Describe…` and the right to do it, such as `rds:RebootDBInstance`.
-# Tested:     clusters with aws 1.45 against moto 5.2; instances and global databases, which moto does not fail over, with a stub that answers
-#             as AWS's documentation says: no account is there.
+# Tested:     clusters with aws 1.45 against moto 5.2. Other kinds, kills, late failures and rights with a stub of `aws`; not
+#             with AWS.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -30,6 +30,7 @@ spec:
     - -euc
     - &script |
       region=$1 kind=$2 database=$3 to=$4 poll=$5
+      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
       rds() { aws --region "$region" rds "$@" --output text; }
       # Place and status in one answer, so that they belong together.
       state() {
@@ -45,7 +46,8 @@ spec:
       where() {
         found=$(state) || return 1
         case $found in
-          *' rebooting' | *'ing-over' | *' pending' | *' cancelling') echo moving ;;
+          *' rebooting' | *'ing-over' | *' pending') echo moving ;;
+          *' cancelling') echo cancelling ;;
           "$to "*) echo there ;;
           *) echo elsewhere ;;
         esac
@@ -58,6 +60,10 @@ spec:
         recent=$(rds describe-events --source-type db-instance --source-identifier "$database" --event-categories failover \
           --duration 10 --query 'length(Events)') || exit 75
         [ "$recent" = 0 ] || { echo "it was failed over in the last 10 minutes: waiting until AWS shows where it is"; return 1; }
+      }
+      last_event() {
+        case $kind in global-*) kind=cluster database=$${to##*:} ;; esac
+        rds describe-events --source-type "db-$kind" --source-identifier "$database" --duration 60 --query 'Events[-1].Message'
       }
       request() {
         case $kind in
@@ -76,25 +82,28 @@ spec:
             *'(Internal'* | *'(ServiceUnavailable'* | *'(5'*) ;;
             *'An error occurred ('*) exit 75 ;;
           esac
-          asked=unclear
         }
       }
       if [ "$0" = probe ]; then
         case $(where) in there) exit 0 ;; *) exit 2 ;; esac
       fi
       asked='' left=60
+      # An instance shows its old zone for minutes after its failover.
+      [ "$kind" != instance ] || left=180
       while :; do
         # What fails before the request changed nothing. After it only the state tells what happened.
         now=$(where) || [ -n "$asked" ] || exit 75
         case $now$asked in
           there*) break ;;
           elsewhere) ! settled || send ;;
-          # An instance shows its old zone for minutes after its failover.
-          moving?*) [ "$kind" = instance ] || asked=begun ;;
-          elsewherebegun) echo "AWS has ended the failover, and $database is not at $to: $(state)" >&2; exit 1 ;;
-          elsewhereunclear)
-            left=$((left - 1))
-            [ "$left" != 0 ] || { echo "no answer came to the request, and nothing has changed since" >&2; exit 1; } ;;
+          # The status may change a moment before the writer does.
+          moving?*) [ "$kind" = instance ] || asked=begun left=6 ;;
+          cancelling?*) asked=begun left=1 ;;
+          elsewhere?*) left=$((left - 1)) ;;
+        esac
+        case $left$asked in
+          0begun) end_in failure "AWS has ended the failover, and $database is not at $to but at $(state). Last event: $(last_event)" ;;
+          0*) end_in doubt "AWS shows no failover under way, and $database is not at $to. Last event: $(last_event)" ;;
         esac
         sleep "$poll"
       done

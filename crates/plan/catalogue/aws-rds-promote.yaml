@@ -9,8 +9,8 @@
 # Traps:      the old primary goes on taking writes: cut it off first. What it had not sent yet is lost. A database that never was a replica
 #             counts as promoted. The restart takes minutes. Exit 75: AWS refused, and nothing happened. Aurora global databases move with
 #             `aws-rds-failover`. The role needs `rds:Describe…` and `rds:PromoteReadReplica` or `rds:PromoteReadReplicaDBCluster`.
-# Tested:     clusters with aws 1.45 against moto 5.2; instances, which stay replicas in moto, with a stub that answers as AWS's documentation says: no
-#             account is there.
+# Tested:     clusters with aws 1.45 against moto 5.2. Other kinds, kills, late failures and rights with a stub of `aws`; not
+#             with AWS.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -28,6 +28,7 @@ spec:
     - -euc
     - &script |
       region=$1 kind=$2 database=$3 poll=$4
+      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
       rds() { aws --region "$region" rds "$@" --output text; }
       # What it is and its status in one answer, so that they belong together.
       state() {
@@ -40,8 +41,9 @@ spec:
       }
       what() {
         found=$(state) || return 1
-        case $found in *' modifying' | *' rebooting' | *' promoting') echo changing ;; *) echo "$${found%% *}" ;; esac
+        case $found in *' modifying' | *' rebooting' | *' promoting' | 'replica backing-up') echo changing ;; *) echo "$${found%% *}" ;; esac
       }
+      last_event() { rds describe-events --source-type "db-$kind" --source-identifier "$database" --duration 60 --query 'Events[-1].Message'; }
       request() {
         case $kind in
           instance) rds promote-read-replica --db-instance-identifier "$database" ;;
@@ -56,7 +58,6 @@ spec:
             *'(Internal'* | *'(ServiceUnavailable'* | *'(5'*) ;;
             *'An error occurred ('*) exit 75 ;;
           esac
-          asked=unclear
         }
       }
       if [ "$0" = probe ]; then
@@ -69,10 +70,13 @@ spec:
         case $now$asked in
           promoted*) break ;;
           replica) send ;;
-          changing?*) left=60 ;;
-          replica?*)
-            left=$((left - 1))
-            [ "$left" != 0 ] || { echo "AWS does not show a promotion under way, and $database is still a replica" >&2; exit 1; } ;;
+          # The status may change a moment before the role does.
+          changing?*) asked=begun left=6 ;;
+          replica?*) left=$((left - 1)) ;;
+        esac
+        case $left$asked in
+          0begun) end_in failure "AWS has ended the promotion, and $database is still a replica. Last event: $(last_event)" ;;
+          0*) end_in doubt "AWS shows no promotion under way, and $database is still a replica. Last event: $(last_event)" ;;
         esac
         sleep "$poll"
       done

@@ -11,7 +11,8 @@
 #             exit 75 then, and `testFailoverCleanup` comes first.
 #             A planned failover loses nothing and needs both sides; which providers know it, and the `provider` that it names, is in Azure's
 #             documentation (Hyper-V: `HyperVReplicaAzure`). `azure-site-recovery-test-failover` tries it out beforehand.
-# Tested:     with az 2.91 against a server that answers as the examples in Azure's API specification do: no subscription is there.
+# Tested:     with a stub of `az` that follows Azure's API specification; not with Azure. Includes kills before and after the
+#             request.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -34,41 +35,50 @@ spec:
     - -euc
     - |
       for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
-      api=api-version=2025-01-01 at=$1
+      api=api-version=2025-01-01 at=$1 kind=$5
       # Location, state, scenario and job in one answer, so that they belong together. Without a job its id ends with `None`.
       ask() {
         az rest --method get --url "$at?$api" --output tsv --query \
           "properties.join(' ', [activeLocation || '-', protectionState || '-', currentScenario.scenarioName || 'None', currentScenario.jobId || 'None'])"
       }
-      state() { set -- $1; echo "$2"; }
+      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
+      job_error() { az rest --method get --url "$1?$api" --output tsv --query 'properties.errors[].serviceErrorDetails.message'; }
       wanted="\"failoverDirection\": \"$2\""
       case $5 in unplanned)
         if [ "$6" = true ]; then source=Required; else source=NotRequired; fi
         wanted="$wanted, \"sourceSiteOperations\": \"$source\"" ;;
       esac
       [ -z "$7" ] || wanted="$wanted, \"providerSpecificDetails\": {\"instanceType\": \"$7\"}"
-      # Nothing was asked of Azure yet: what fails here changed nothing.
-      found=$(ask) || exit 75
-      before=$(state "$found") job=''
-      case $found in
-        "$3 "*) ;;
-        *" TestFailover "*) echo "the item has a test failover, and Azure does nothing else until that is removed" >&2; exit 75 ;;
-        *None) az rest --method post --url "$at/$5Failover?$api" --body "{\"properties\": {$wanted}}" >/dev/null ;;
-      esac
-      # The job may not be there right after the request, so no job proves nothing until there was one.
-      until case $found in "$3 "*) ;; *) false ;; esac; do
+      send() {
+        asked=yes before=$state
+        said=$(az rest --method post --url "$at/$${kind}Failover?$api" --body "{\"properties\": {$wanted}}" 2>&1) || {
+          echo "$said" >&2
+          # Azure's refusals: the status in words, and the reason as JSON.
+          refused=$(printf '%s\n' "$said" | grep '^ERROR: [A-Za-z -]*({') || refused=''
+          case $refused in '' | *'Server Error('* | *'Unavailable('* | *'Gateway'*'('*) ;; *) exit 75 ;; esac
+        }
+      }
+      asked='' job='' left=60
+      while :; do
+        # What fails before the request changed nothing. After it only the state tells what happened.
+        found=$(ask) || [ -n "$asked$job" ] || exit 75
+        state=$(printf %s "$found" | cut -d ' ' -f 2)
         case $found in
           '') ;;
+          "$3 "*) break ;;
           *None)
-            now=$(state "$found")
-            case $now in "$before") ;; *Failed) job=ended ;; esac
-            [ -z "$job" ] || { echo "Azure's job has ended, and the item is still active at $${found%% *}: $now" >&2; exit 1; } ;;
-          *) job=there ;;
+            [ -z "$job" ] || end_in failure "Azure's job has ended, and the item is still active at $${found%% *}: $state $(job_error "$job")"
+            [ -n "$asked" ] || send
+            # The job may not be shown yet, or may have ended between two questions.
+            case $state in "$before") ;; *Failed) end_in failure "Azure's job has failed: $state" ;; esac
+            left=$((left - 1))
+            [ "$left" != 0 ] || end_in doubt "Azure shows no job for the request, and nothing has changed" ;;
+          *" TestFailover "*) [ -n "$asked" ] || { echo "the item has a test failover: clean that up first" >&2; exit 75; } ;;
+          *"lannedFailover "*) job=$${found##* } ;;
         esac
         sleep "$4"
-        found=$(ask) || found=''
       done
-      echo "state=$(state "$found")" >>"$BATON_OUTPUT"
+      echo "state=$state" >>"$BATON_OUTPUT"
     - azure-site-recovery-failover
     - ${params.item}
     - ${params.direction}

@@ -10,7 +10,8 @@
 #             or some machines are there already, and nothing happened: `azure-site-recovery-failover` moves the others one by one.
 #             A planned failover loses nothing and needs both sides. Azure wants the providers of the plan's machines by name: `A2A` for
 #             those that Azure runs itself, `InMageRcm` for VMware, `HyperVReplicaAzure` for Hyper-V.
-# Tested:     with az 2.91 against a server that answers as the examples in Azure's API specification do: no subscription is there.
+# Tested:     with a stub of `az` that follows Azure's API specification; not with Azure. Includes kills before and after the
+#             request.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -42,6 +43,8 @@ spec:
           "$${plan%/replicationRecoveryPlans/*}/replicationProtectedItems?\$filter=RecoveryPlanName%20eq%20'$${plan##*/}'&$api") || return 1
         case $(printf '%s\n' "$places" | sort -u | tr '\n' ' ') in "$location ") echo there ;; *"$location "*) echo partly ;; *) echo elsewhere ;; esac
       }
+      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
+      job_error() { az rest --method get --url "$1?$api" --output tsv --query 'properties.errors[].serviceErrorDetails.message'; }
       ended() { case $${found#* } in None | Succeeded | Completed* | Failed | Cancelled) ;; *) return 1 ;; esac; }
       send() {
         wanted="\"failoverDirection\": \"$direction\", \"providerSpecificDetails\": [$(
@@ -56,7 +59,6 @@ spec:
           # Azure's refusals: the status in words, and the reason as JSON.
           refused=$(printf '%s\n' "$said" | grep '^ERROR: [A-Za-z -]*({') || refused=''
           case $refused in '' | *'Server Error('* | *'Unavailable('* | *'Gateway'*'('*) ;; *) exit 75 ;; esac
-          asked=unclear
         }
       }
       if [ "$0" = probe ]; then
@@ -73,11 +75,12 @@ spec:
             there*) break ;;
             elsewhere) before=$found; send ;;
             partly) echo "some machines of the plan are active at $location already, others are not" >&2; exit 75 ;;
-            *)
+            elsewhere?* | partly?*)
               # The new job may not be shown yet.
-              [ "$found" = "$before" ] || { echo "Azure's job ended: $${found#* }; not all machines are active at $location" >&2; exit 1; }
-              [ "$asked" = yes ] || left=$((left - 1))
-              [ "$left" != 0 ] || { echo "no answer came to the request, and nothing has changed since" >&2; exit 1; } ;;
+              [ "$found" = "$before" ] ||
+                end_in failure "Azure's job has ended, and not all machines are active at $location: $${found#* } $(job_error "$${found% *}")"
+              left=$((left - 1))
+              [ "$left" != 0 ] || end_in doubt "Azure shows no job for the request, and nothing has changed" ;;
           esac
         fi
         sleep "$poll"

@@ -8,7 +8,8 @@
 # Undo:       removes the copy. A plan for drills can do that with `baton run undo` once people have looked.
 # Traps:      in a network that reaches the real one the copy acts as the real machine does: choose one that is cut off. The copy costs money
 #             until it is removed, and as long as it is there Azure refuses another test.
-# Tested:     with az 2.91 against a server that answers as the examples in Azure's API specification do: no subscription is there.
+# Tested:     with a stub of `az` that follows Azure's API specification; not with Azure. Includes kills before and after the
+#             request.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -34,30 +35,40 @@ spec:
         az rest --method get --url "$at?$api" --output tsv --query \
           "properties.join(' ', [testFailoverState || 'None', currentScenario.scenarioName || 'None', currentScenario.jobId || 'None'])"
       }
-      # Nothing was asked of Azure yet: what fails here changed nothing.
-      found=$(ask) || exit 75
-      before=$${found%% *} job=''
-      case $found in
-        "WaitingForCompletion "* | *" TestFailover "*) ;;
-        # After a removal the state stays `MarkedForDeletion`.
-        *None) az rest --method post --url "$at/testFailover?$api" --body "{\"properties\": {
-          \"failoverDirection\": \"PrimaryToRecovery\", \"networkType\": \"VmNetworkAsInput\", \"networkId\": \"$2\",
-          \"providerSpecificDetails\": {\"instanceType\": \"$3\"}}}" >/dev/null ;;
-        *) echo "Azure is busy with something else for this item" >&2; exit 75 ;;
-      esac
-      # The job may not be there right after the request, so no job proves nothing until there was one.
-      until case $found in "WaitingForCompletion "*) ;; *) false ;; esac; do
+      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
+      job_error() { az rest --method get --url "$1?$api" --output tsv --query 'properties.errors[].serviceErrorDetails.message'; }
+      wanted="\"failoverDirection\": \"PrimaryToRecovery\", \"networkType\": \"VmNetworkAsInput\", \"networkId\": \"$2\",
+        \"providerSpecificDetails\": {\"instanceType\": \"$3\"}"
+      send() {
+        asked=yes before=$state
+        said=$(az rest --method post --url "$at/testFailover?$api" --body "{\"properties\": {$wanted}}" 2>&1) || {
+          echo "$said" >&2
+          # Azure's refusals: the status in words, and the reason as JSON.
+          refused=$(printf '%s\n' "$said" | grep '^ERROR: [A-Za-z -]*({') || refused=''
+          case $refused in '' | *'Server Error('* | *'Unavailable('* | *'Gateway'*'('*) ;; *) exit 75 ;; esac
+        }
+      }
+      asked='' job='' left=60
+      while :; do
+        # What fails before the request changed nothing. After it only the state tells what happened.
+        found=$(ask) || [ -n "$asked$job" ] || exit 75
+        state=$${found%% *}
         case $found in
           '') ;;
+          "WaitingForCompletion "*) break ;;
           *None)
-            case $${found%% *} in "$before") ;; *Failed) job=ended ;; esac
-            [ -z "$job" ] || { echo "Azure's job has ended, and there is no copy: $${found%% *}" >&2; exit 1; } ;;
-          *) job=there ;;
+            [ -z "$job" ] || end_in failure "Azure's job has ended, and there is no copy: $state $(job_error "$job")"
+            [ -n "$asked" ] || send
+            # The job may not be shown yet, or may have ended between two questions.
+            case $state in "$before") ;; *Failed) end_in failure "Azure's job has failed: $state" ;; esac
+            left=$((left - 1))
+            [ "$left" != 0 ] || end_in doubt "Azure shows no job for the request, and nothing has changed" ;;
+          *" TestFailover "*) job=$${found##* } ;;
+          *) [ -n "$asked" ] || { echo "Azure runs another job for this item: $${found#* }" >&2; exit 75; } ;;
         esac
         sleep "$4"
-        found=$(ask) || found=''
       done
-      echo "state=$${found%% *}" >>"$BATON_OUTPUT"
+      echo "state=$state" >>"$BATON_OUTPUT"
     - azure-site-recovery-test-failover
     - ${params.item}
     - ${params.network}

@@ -6,7 +6,7 @@
 # Undo:       the same in the other direction.
 # Traps:      an update whose answer is lost has moved the traffic all the same; the probe finds that out. Resolvers keep what
 #             they have for the old TTL: lower it well before. The server listens on TCP.
-# Tested:     against Knot DNS 3.2 and BIND 9.18.
+# Tested:     against Knot DNS 3.2 and BIND 9.18; kills against Knot DNS.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -32,6 +32,8 @@ spec:
     to: ["${params.to}"]
     ttl: 5
     tsig: {name: "${params.key-name}", key: {secret: "${params.key}"}}
+  probe:
+    dns: {server: "${params.server}", zone: "${params.zone}", name: "${params.name}", from: ["${params.from}"], to: ["${params.to}"]}
   retry: {attempts: 5, backoff: 500ms, maxBackoff: 5s}
   timeout: 30s
   estimate: 1s
@@ -45,5 +47,7 @@ spec:
       to: ["${params.from}"]
       ttl: 5
       tsig: {name: "${params.key-name}", key: {secret: "${params.key}"}}
+    probe:
+      dns: {server: "${params.server}", zone: "${params.zone}", name: "${params.name}", from: ["${params.to}"], to: ["${params.from}"]}
     retry: {attempts: 5, backoff: 500ms, maxBackoff: 5s}
     timeout: 30s

@@ -20,7 +20,7 @@
 # Traps:      a host with the weight 0 still gets a few clients: leave its record out to send it none, or give it a higher priority
 #             number to keep it as a reserve. Only clients that look for SRV records share themselves out; browsers do not. Exit 75: the server refused, and nothing
 #             happened. Resolvers keep what they have for the old TTL. The agent's host needs `nsupdate` and `dig`.
-# Tested:     against BIND 9.18.
+# Tested:     against Knot DNS 3.2 and BIND 9.18; kills against Knot DNS.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -46,6 +46,7 @@ spec:
         for value; do case $value in *[!A-Za-z0-9_.:,*\ -]*) echo "$value has a character that is special to nsupdate" >&2; exit 75 ;; esac; done
         server=$1 zone=$2 name=$${3%.}. from=$4 to=$5 ttl=$6 key=$7 algorithm=$8 port=53
         case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
+        end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
         records() { printf '%s\n' "$1" | tr , '\n' | sed 's/^ *//; s/\.*$/./'; }
         order() {
           echo "server $server $port"
@@ -60,11 +61,12 @@ spec:
         said=$(order | nsupdate -v -t 10 2>&1) || status=$?
         [ -z "$said" ] || printf '%s\n' "$said" >&2
         case $said in
-          # The records may be as wanted already, or the server does not say how far it came: the probe tells.
-          *NXRRSET* | *SERVFAIL*) exit 1 ;;
+          # The records may be as wanted already: the probe tells.
+          *NXRRSET*) exit 1 ;;
+          *SERVFAIL*) ;;
           *"update failed: "*) exit 75 ;;
         esac
-        exit "$status"
+        [ "$status" = 0 ] || end_in doubt "$1 gave no clear answer to the update"
       - dns-weight
       - ${params.server}
       - ${params.zone}
@@ -82,18 +84,20 @@ spec:
       - -uc
       - &asked |
         for value; do case $value in *[!A-Za-z0-9_.:,*\ -]*) echo "$value has a character that is special to nsupdate" >&2; exit 75 ;; esac; done
-        server=$1 name=$${2%.}. to=$3 port=53
+        server=$1 name=$${2%.}. to=$3 from=$4 port=53
         case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
         sorted() { sed 's/^ *//; s/\.*$//' | tr A-Z a-z | sort; }
         said=$(dig "@$server" -p "$port" +tcp +norecurse +time=5 +tries=1 +noall +comments +answer "$name" SRV) || exit 2
         # Only an authoritative answer counts.
         printf '%s\n' "$said" | grep -q '^;; flags:[^;]* aa[ ;]' || exit 2
         has=$(printf '%s\n' "$said" | sed -n 's/^[^;].*[[:space:]]SRV[[:space:]]*//p' | sorted)
-        [ "$has" = "$(printf '%s\n' "$to" | tr , '\n' | sorted)" ]
+        are() { [ "$has" = "$(printf '%s\n' "$1" | tr , '\n' | sorted)" ]; }
+        if are "$to"; then exit 0; elif are "$from"; then exit 1; else exit 2; fi
       - dns-weight
       - ${params.server}
       - ${params.name}
       - ${params.to}
+      - ${params.from}
     timeout: 10s
   retry: {attempts: 5, backoff: 500ms, maxBackoff: 5s}
   ready:
@@ -135,7 +139,7 @@ spec:
       secrets: {TSIG_KEY: "${params.key}"}
     noEffect: [75]
     probe:
-      command: [sh, -uc, *asked, dns-weight, "${params.server}", "${params.name}", "${params.from}"]
+      command: [sh, -uc, *asked, dns-weight, "${params.server}", "${params.name}", "${params.from}", "${params.to}"]
       timeout: 10s
     retry: {attempts: 5, backoff: 500ms, maxBackoff: 5s}
     timeout: 30s

@@ -10,7 +10,8 @@
 # Traps:      existing connections break. Google fails over by itself as well: then the instance is in the wanted zone already. Exit 75: Google
 #             refused, for example because another operation is under way, and nothing happened. The agent's host needs `gcloud`, logged in as
 #             somebody with `cloudsql.instances.get` and `cloudsql.instances.failover`, and `curl`.
-# Tested:     with gcloud 528 against a server that answers as the API's description says: no project is there.
+# Tested:     with stubs of `gcloud` and `curl` that follow the API's description; not with Google Cloud. Includes kills before
+#             and after the request.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -29,6 +30,7 @@ spec:
     - &script |
       for value; do case $value in *[!A-Za-z0-9.:-]*) echo "$value has a character that is special to a URL" >&2; exit 75 ;; esac; done
       project=$1 instance=$2 to=$3 poll=$4
+      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
       sql() { gcloud sql "$@" --project "$project" --quiet; }
       where() {
         zone=$(sql instances describe "$instance" --format 'value(gceZone)') || return 1
@@ -37,11 +39,11 @@ spec:
         case $under_way in *FAILOVER,PENDING* | *FAILOVER,RUNNING*) echo moving ;; *) echo elsewhere ;; esac
       }
       newest() {
-        sql operations list --instance "$instance" --limit 10 --format 'csv[no-heading](operationType,status,name,error.errors[0].message)' |
-          grep -Em1 '^(FAILOVER),' || :
+        all=$(sql operations list --instance "$instance" --limit 10 --format 'csv[no-heading](operationType,status,name,error.errors[0].message)') || return 1
+        printf '%s\n' "$all" | grep -Em1 '^(FAILOVER),' || :
       }
       send() {
-        earlier=$(newest)
+        earlier=$(newest) || exit 75
         other=$(sql instances describe "$instance" --format 'csv[no-heading](secondaryGceZone,settings.settingsVersion)') || exit 75
         [ "$${other%,*}" = "$to" ] || { echo "the other zone of $instance is $${other%,*}, not $to" >&2; exit 75; }
         token=$(gcloud auth print-access-token --quiet) || exit 75
@@ -50,7 +52,7 @@ spec:
         said=$(printf 'header = "Authorization: Bearer %s"\n' "$token" | curl -sS --config - -w ' HTTP %{http_code}' \
           -H 'Content-Type: application/json' -d "{\"failoverContext\": {\"settingsVersion\": \"$${other#*,}\"}}" \
           "$${api:-https://sqladmin.googleapis.com/}sql/v1beta4/projects/$project/instances/$instance/failover") || :
-        case $said in *' HTTP 2'??) ;; *' HTTP 4'??) echo "$said" >&2; exit 75 ;; *) echo "no clear answer: $said" >&2; asked=unclear ;; esac
+        case $said in *' HTTP 2'??) ;; *' HTTP 4'??) echo "$said" >&2; exit 75 ;; *) echo "no clear answer: $said" >&2 ;; esac
       }
       if [ "$0" = probe ]; then
         case $(where) in there) exit 0 ;; *) exit 2 ;; esac
@@ -64,10 +66,10 @@ spec:
           elsewhere) send ;;
           elsewhere?*)
             # Google ends an operation with DONE, also if it has failed.
-            operation=$(newest)
-            case $operation in "$earlier") ;; *,DONE,*,?*) echo "Google's operation has failed: $operation" >&2; exit 1 ;; esac
+            operation=$(newest) || operation=''
+            case $operation in "$earlier") ;; *,DONE,*,?*) end_in failure "Google's operation has failed: $operation" ;; esac
             left=$((left - 1))
-            [ "$left" != 0 ] || { echo "Google shows no operation under way, and nothing has changed" >&2; exit 1; } ;;
+            [ "$left" != 0 ] || end_in doubt "Google shows no operation under way, and nothing has changed" ;;
         esac
         sleep "$poll"
       done

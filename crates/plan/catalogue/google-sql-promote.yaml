@@ -11,7 +11,8 @@
 #             `failover` needs a disaster recovery replica, and makes the old primary its replica once that is back. `switchover` loses nothing,
 #             and needs both sides. An instance that never was a replica counts as promoted. Exit 75: Google refused, and nothing
 #             happened. The agent's host needs `gcloud`, logged in as somebody with `cloudsql.instances.promoteReplica`, and `curl`.
-# Tested:     with gcloud 528 against a server that answers as the API's description says: no project is there.
+# Tested:     with stubs of `gcloud` and `curl` that follow the API's description; not with Google Cloud. Includes kills before
+#             and after the request.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -30,6 +31,7 @@ spec:
     - &script |
       for value; do case $value in *[!A-Za-z0-9.:-]*) echo "$value has a character that is special to a URL" >&2; exit 75 ;; esac; done
       project=$1 instance=$2 kind=$3 poll=$4
+      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
       sql() { gcloud sql "$@" --project "$project" --quiet; }
       what() {
         under_way=$(sql operations list --instance "$instance" --limit 10 --format 'csv[no-heading](operationType,status)') || return 1
@@ -39,11 +41,11 @@ spec:
         sql instances describe "$instance" --format 'value(instanceType)'
       }
       newest() {
-        sql operations list --instance "$instance" --limit 10 --format 'csv[no-heading](operationType,status,name,error.errors[0].message)' |
-          grep -Em1 '^(PROMOTE_REPLICA|SWITCHOVER),' || :
+        all=$(sql operations list --instance "$instance" --limit 10 --format 'csv[no-heading](operationType,status,name,error.errors[0].message)') || return 1
+        printf '%s\n' "$all" | grep -Em1 '^(PROMOTE_REPLICA|SWITCHOVER),' || :
       }
       send() {
-        earlier=$(newest)
+        earlier=$(newest) || exit 75
         case $kind in promote) request=promoteReplica ;; failover) request=promoteReplica?failover=true ;; *) request=switchover ;; esac
         token=$(gcloud auth print-access-token --quiet) || exit 75
         api=$(gcloud config get api_endpoint_overrides/sql --quiet 2>/dev/null) || api=''
@@ -51,7 +53,7 @@ spec:
         said=$(printf 'header = "Authorization: Bearer %s"\n' "$token" | curl -sS --config - -w ' HTTP %{http_code}' \
           -X POST -d '' \
           "$${api:-https://sqladmin.googleapis.com/}sql/v1beta4/projects/$project/instances/$instance/$request") || :
-        case $said in *' HTTP 2'??) ;; *' HTTP 4'??) echo "$said" >&2; exit 75 ;; *) echo "no clear answer: $said" >&2; asked=unclear ;; esac
+        case $said in *' HTTP 2'??) ;; *' HTTP 4'??) echo "$said" >&2; exit 75 ;; *) echo "no clear answer: $said" >&2 ;; esac
       }
       if [ "$0" = probe ]; then
         case $(what) in CLOUD_SQL_INSTANCE) exit 0 ;; *) exit 2 ;; esac
@@ -65,10 +67,10 @@ spec:
           READ_REPLICA_INSTANCE) send ;;
           READ_REPLICA_INSTANCE?*)
             # Google ends an operation with DONE, also if it has failed.
-            operation=$(newest)
-            case $operation in "$earlier") ;; *,DONE,*,?*) echo "Google's operation has failed: $operation" >&2; exit 1 ;; esac
+            operation=$(newest) || operation=''
+            case $operation in "$earlier") ;; *,DONE,*,?*) end_in failure "Google's operation has failed: $operation" ;; esac
             left=$((left - 1))
-            [ "$left" != 0 ] || { echo "Google shows no operation under way, and nothing has changed" >&2; exit 1; } ;;
+            [ "$left" != 0 ] || end_in doubt "Google shows no operation under way, and nothing has changed" ;;
         esac
         sleep "$poll"
       done

@@ -8,7 +8,7 @@
 #             wait for ever for a standby that is lost, so with `position: lost` the step takes `synchronous_standby_names` back: set it
 #             again once there is a standby. It does so in the same request, because a change before the promotion has Patroni look for
 #             the lost primary, which takes seconds. `url` must lead to the member that leads its cluster. The agent's host needs `curl`.
-# Tested:     against Patroni 3.0.2 and 4.1.5 with PostgreSQL 15.
+# Tested:     against Patroni 3.0.2 and 4.1.5 with PostgreSQL 15; kills and rights against 3.0.2.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -26,6 +26,7 @@ spec:
       - -euc
       - &script |
         url=$1 position=$2
+        end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
         login() { printf 'Authorization: %s\n' "$${AUTHORIZATION-}"; }
         # `primary`, `paused` in maintenance mode, or how far it has replayed.
         state() {
@@ -41,7 +42,12 @@ spec:
         case $position in lost) position=0 change="$change, \"postgresql\": {\"parameters\": {\"synchronous_standby_names\": \"\"}}" ;; esac
         until now=$(state) && [ -n "$now" ] && { [ "$now" = primary ] || [ "$now" = paused ] || [ "$now" -ge "$position" ]; }; do sleep 0.1; done
         [ "$now" != paused ] || { echo "$url is in maintenance mode: nothing was changed; run patronictl resume" >&2; exit 75; }
-        login | curl -fsS -m 10 -H @- -X PATCH "$url/config" -d "{$change}" >&2
+        status=$(login | curl -sS -m 10 -H @- -X PATCH "$url/config" -d "{$change}" -o /dev/null -w '%{http_code}') || :
+        case $status in
+          2??) ;;
+          401 | 403) echo "$url refuses changes (HTTP $status): check authorization and Patroni's allowlist" >&2; exit 75 ;;
+          *) end_in doubt "$url gave no clear answer to the change (HTTP $status)" ;;
+        esac
         until [ "$(state)" = primary ]; do sleep 0.1; done
       - patroni-promote
       - ${params.url}

@@ -34,7 +34,9 @@ spec:
     user: ${params.user}
     password: {secret: "${params.password}"}
     tls: {ca: "${params.tls}"}
-    sql: SELECT pg_promote(true, $1) AS promoted
+    sql: |-
+      SELECT pg_promote(true, $1) AS promoted,
+        CASE WHEN pg_is_in_recovery() THEN 'the promotion has not finished, and goes on' END AS baton_doubt
     args: ["${params.wait}"]
     expect: t
     already: ["55000"]

@@ -7,7 +7,7 @@
 # Traps:      without consumers no queue ever gets shorter; the step then runs into its timeout, and its log has the numbers. A queue that does
 #             not answer has no number, and counts as too long. If no queue has such a name, the step fails with exit code 3: RabbitMQ
 #             says the same of a virtual host that does not exist.
-# Tested:     against RabbitMQ 3.10 and 4.2.
+# Tested:     against RabbitMQ 3.10 and 4.2; the check of readiness with a stub.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

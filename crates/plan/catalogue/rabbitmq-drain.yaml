@@ -7,7 +7,7 @@
 # Undo:       the limit before, which the step leaves behind as `before`.
 # Traps:      a consumer that publishes over the same connection is blocked as well, and then acknowledges nothing: give it a connection of its own. The limit
 #             is this node's, and its alarm holds for the whole cluster. A node that is restarted has its configured limit again.
-# Tested:     against RabbitMQ 3.10 and 4.2.
+# Tested:     against RabbitMQ 3.10 and 4.2; the check of readiness with a stub.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

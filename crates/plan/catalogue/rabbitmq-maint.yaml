@@ -7,7 +7,7 @@
 # Undo:       ends the maintenance.
 # Traps:      a node without others to hand its queues to keeps them, and nobody reaches them. Messages that are left wait there:
 #             `rabbitmq-drain` and `rabbitmq-depth` go before it. A node that is restarted is back in service.
-# Tested:     against RabbitMQ 3.10 and 4.2.
+# Tested:     against RabbitMQ 3.10 and 4.2; the check of readiness with a stub.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -5,7 +5,7 @@
 # Ready:      RabbitMQ runs on the node, and accepts the agent's Erlang cookie, which grants every right.
 # Undo:       none: drain it again.
 # Traps:      queue leaders that moved to other nodes stay there; `rabbitmq-queues rebalance all` moves them back.
-# Tested:     against RabbitMQ 3.10 and 4.2.
+# Tested:     against RabbitMQ 3.10 and 4.2; the check of readiness with a stub.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

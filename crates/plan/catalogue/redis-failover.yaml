@@ -31,17 +31,18 @@ spec:
       - |
         sentinels=$(printf %s "$1" | tr , ' ') name=$2 to=$3
         at() { place=$1; shift; timeout 5 redis-cli -h "$${place%:*}" -p "$${place##*:}" "$@"; }
+        end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
         server() { at "$@" | tr -d '\r'; }
         # The password is that of the servers.
-        sentinel() (
-          unset REDISCLI_AUTH
-          for one in $sentinels; do at "$one" sentinel "$@" 2>/dev/null && exit; done
-          echo "no Sentinel answers" >&2
-          exit 1
-        )
-        master() { sentinel get-master-addr-by-name "$name" | paste -sd:; }
+        sentinel() (unset REDISCLI_AUTH; at "$chosen" sentinel "$@")
+        # Only one Sentinel is used. If an answer is lost, another one would start a second failover.
+        for chosen in $sentinels ''; do
+          [ -n "$chosen" ] || { echo "no Sentinel answers" >&2; exit 75; }
+          ! sentinel master "$name" >/dev/null || break
+        done
+        master() { (chosen=$1; sentinel get-master-addr-by-name "$name") | paste -sd:; }
         offset() { server "$1" info replication | sed -n 's/^master_repl_offset://p'; }
-        old=$(master) || exit 75
+        old=$(master "$chosen") || exit 75
         [ "$old" != "$to" ] || { echo held=0 >>"$BATON_OUTPUT"; exit; }
         server "$to" info replication | grep -qx master_link_status:up || { echo "$to does not follow $old" >&2; exit 75; }
         best=$(sentinel replicas "$name" | paste - - | awk '$1 == "name" { name = $2 } $1 == "flags" { is_up = $2 == "slave" }
@@ -55,15 +56,27 @@ spec:
         [ "$(offset "$old")" = "$(offset "$to")" ] || { release; echo "$to is behind $old" >&2; exit 75; }
         said=$(sentinel failover "$name") || said="no answer"
         case $said in
-          OK) ;;
-          *INPROG* | *NOGOODSLAVE*) release; echo "Sentinel refuses: $said" >&2; exit 75 ;;
-          *) echo "Sentinel says: $said" >&2; exit 1 ;;
+          OK | "no answer") ;;
+          *) release; echo "Sentinel refuses: $said" >&2; exit 75 ;;
         esac
-        until new=$(master) && [ -n "$new" ] && [ "$new" != "$old" ] && [ "$(server "$new" role | head -n1)" = master ]; do sleep 0.05; done
+        while :; do
+          flags=$(sentinel master "$name" | paste - - | grep '^flags') || flags=''
+          for one in $chosen $sentinels; do new=$(master "$one"); [ -z "$new" ] || break; done
+          if [ -n "$new" ] && [ "$new" != "$old" ]; then
+            [ "$(server "$new" role | head -n1)" != master ] || break
+          elif [ "$one$new" = "$chosen$old" ]; then
+            case $said/$flags in
+              */ | *failover_in_progress*) ;;
+              OK/*) release; end_in failure "Sentinel $chosen has aborted the failover, and $old is still the master: read its log" ;;
+              *) end_in doubt "Sentinel $chosen did not answer the request, and shows no failover" ;;
+            esac
+          fi
+          sleep 0.05
+        done
         server "$old" replicaof "$${new%:*}" "$${new##*:}" >&2
         release
         server "$old" client kill type normal >&2
-        [ "$new" = "$to" ] || { echo "Sentinel has made $new the master, and not $to" >&2; exit 1; }
+        [ "$new" = "$to" ] || end_in failure "Sentinel has made $new the master, and not $to"
         echo "held=$(($(date +%s%3N) - begun))" >>"$BATON_OUTPUT"
       - redis-failover
       - ${params.sentinels}

@@ -15,7 +15,7 @@
 # Traps:      resolvers keep what they have for the old TTL: lower it well before. Weights also work for aliases; the value of an alias cannot be
 #             changed here. The role needs `route53:ListResourceRecordSets`, `route53:ChangeResourceRecordSets` and `route53:GetChange`.
 #             Changes need AWS's region us-east-1. If that is down, they fail, or wait for up to an hour with accelerated recovery.
-# Tested:     with aws 1.45 against moto 5.2: no account is there.
+# Tested:     with aws 1.45 against moto 5.2. Kills and rights with a stub of `aws`; not with AWS.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -36,6 +36,7 @@ spec:
     - &script |
       for value; do case $value in *[!A-Za-z0-9_.:,=/-]*) echo "$value has a character that is special to aws" >&2; exit 75 ;; esac; done
       zone=$1 name=$${2%.}. type=$3 from=$4 to=$5 poll=$6
+      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
       quoted() { printf '%s\n' "$1" | tr , '\n' | LC_ALL=C sort | sed "s/.*/$2/" | paste -sd, -; }
       # Finds the records that have $1, and writes down what gives them $2. It fails if any of them has something else.
       changes() {
@@ -66,8 +67,12 @@ spec:
       sets() { printf '%s\n' "$1" | tr , '\n' | sed -n 's/=.*//p' | LC_ALL=C sort | paste -sd, -; }
       [ "$(sets "$from")" = "$(sets "$to")" ] || { echo "from and to must name the same sets: nothing was changed" >&2; exit 75; }
       changes "$from" "$to" || { echo "$name has not what is expected, $from: nothing was changed" >&2; exit 1; }
-      change=$(aws route53 change-resource-record-sets --hosted-zone-id "$zone" --change-batch "{\"Changes\": $found}" \
-        --query ChangeInfo.Id --output text)
+      said=$(AWS_MAX_ATTEMPTS=1 aws route53 change-resource-record-sets --hosted-zone-id "$zone" --change-batch "{\"Changes\": $found}" \
+        --query ChangeInfo.Id --output text 2>&1) || {
+        case $said in *'(Internal'* | *'(ServiceUnavailable'* | *'(5'*) ;; *'An error occurred ('*) echo "$said" >&2; exit 1 ;; esac
+        end_in doubt "Route 53 gave no clear answer: $said"
+      }
+      change=$(printf '%s\n' "$said" | tail -n 1)
       until [ "$(aws route53 get-change --id "$change" --query ChangeInfo.Status --output text)" = INSYNC ]; do sleep "$poll"; done
     - change
     - ${params.zone}

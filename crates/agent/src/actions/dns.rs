@@ -174,8 +174,12 @@ impl Dns {
     fn ask(&self) -> Result<ActionResult, ActionResult> {
         let found = self.current_records().map_err(Failure::with_unknown_outcome)?.records;
         let summary = format!("{} is {}", self.name, format_records(&found));
+        // Records that are neither `from` nor `to` may have been `to` in between.
+        let are_others =
+            self.from.as_ref().is_some_and(|from| self.parse_values(from).as_ref() != Ok(&found));
         Ok(match found == self.desired_values()? {
             true => ActionResult::Done(ActionOutput { outputs: Vec::new(), text: summary + "\n" }),
+            false if are_others => ActionResult::Unknown(summary),
             false => ActionResult::Failed(summary),
         })
     }

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use baton_plan::reserved;
 use tokio::time::timeout;
 use tokio_postgres::Error;
 
@@ -79,6 +80,9 @@ impl Postgres {
         if let Some(wanted) = self.expect.as_deref().or(is_question.then_some("t"))
             && answered.as_deref() != Some(wanted)
         {
+            if let Some((_, Some(why))) = rows.first.iter().find(|(name, _)| name == reserved::DOUBT) {
+                return ActionResult::Unknown(why.clone());
+            }
             let answered = answered.map_or("nothing".to_owned(), |answered| format!("`{answered}`"));
             return ActionResult::Failed(format!("the SQL answered {answered}, not `{wanted}`"));
         }

@@ -1,6 +1,8 @@
 //! How an attempt ended, and what that means for its step. Pure.
 
-use baton_plan::duration;
+use std::collections::BTreeMap;
+
+use baton_plan::{duration, reserved};
 
 use crate::attempt::{Assignment, Cause, Outcome};
 
@@ -9,7 +11,7 @@ use crate::attempt::{Assignment, Cause, Outcome};
 pub(super) enum ActionEnd {
     /// It exited with this code.
     Exited(i32),
-    /// A native action reported its outcome. `None` means that the outcome is unknown.
+    /// The action reported its outcome. `None` means that the outcome is unknown.
     Answered { code: Option<i32>, reason: String, cause: Cause },
     /// A signal ended it that the supervisor did not send.
     Signalled(i32),
@@ -28,6 +30,16 @@ pub(super) enum ActionEnd {
 }
 
 impl ActionEnd {
+    /// The end as a process that has failed describes it in its outputs.
+    pub(super) fn explained_by(&self, outputs: &BTreeMap<String, String>) -> ActionEnd {
+        let (code, reason) = match (self, outputs.get(reserved::DOUBT), outputs.get(reserved::FAILURE)) {
+            (ActionEnd::Exited(1..), Some(reason), _) => (None, reason),
+            (ActionEnd::Exited(code @ 1..), None, Some(reason)) => (Some(*code), reason),
+            _ => return self.clone(),
+        };
+        ActionEnd::Answered { code, reason: reason.clone(), cause: Cause::Other }
+    }
+
     pub(super) fn cause(&self) -> Cause {
         match self {
             ActionEnd::TimedOut { .. } => Cause::TimedOut,

@@ -14,10 +14,10 @@ use crate::supervisor::outputs::{self, Outputs};
 
 impl Watch {
     pub(in crate::supervisor) fn build_report(&mut self, end: &ActionEnd) -> Report {
-        let (outcome, exit_code, reason) = conclude(end, &self.assignment);
         self.finish_output();
         self.mask_known_secrets();
         let Outputs { mut values, mut problems } = outputs::read(&self.attempt.output());
+        let (outcome, exit_code, reason) = conclude(&end.explained_by(&values), &self.assignment);
         let success = exit_code.and_then(|code| self.evaluate_success(code, &values));
         let Assignment { ref key, probe, ref environment, .. } = self.assignment;
         let in_results = self.secrets.for_results();

@@ -2,8 +2,6 @@
 
 use std::fs;
 
-use baton_api::Outcome;
-
 use super::{REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
@@ -41,70 +39,12 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
     }
 }
 
-/// AWS does what it is asked, and its answer is lost.
-const LOSES_ANSWER: &str = r#"case "$*" in
+const INSTANCE: &str = r#"case "$*" in
   *describe-events*) cat "$D/events" ;;
   *SecondaryAvailabilityZone*) echo eu-west-1b ;;
   *" describe-"*) cat "$D/state" ;;
-  *) echo "$AWS_MAX_ATTEMPTS" >> "$D/requests"
-    [ ! -e "$D/refusal" ] || { cat "$D/refusal" >&2; exit 254; }
-    cp "$D/after" "$D/state"; echo "Connection was closed" >&2; exit 255 ;;
+  *) touch "$D/requests" ;;
 esac"#;
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_database_whose_answer_is_lost_is_moved_once() {
-    let bench = Bench::start().await;
-    let arn = "arn:aws:rds:eu-west-1:1:cluster:orders";
-    let table = [
-        ("aws-rds-failover", "instance", "eu-west-1b", "eu-west-1a", "eu-west-1b"),
-        ("aws-rds-failover", "global-failover", arn, "arn:aws:rds:us-east-2:1:cluster:orders", arn),
-        ("aws-rds-failover", "global-switchover", arn, "arn:aws:rds:us-east-2:1:cluster:orders", arn),
-        ("aws-rds-promote", "instance", "", "replica", "promoted"),
-    ];
-    bench.write("events", "0");
-    for (name, kind, to, before, after) in table {
-        bench.write("state", &format!("{before} available"));
-        bench.write("after", &format!("{after} available"));
-        bench.write("requests", "");
-        let with =
-            [("region", "eu-west-1"), ("kind", kind), ("database", "orders"), ("poll", "0"), ("to", to)];
-        let with = if to.is_empty() { &with[..4] } else { &with };
-        let moved = bench.step(name, with).with_stub("aws", LOSES_ANSWER);
-        moved.assert_outcomes(&REQUESTED_ONCE).await;
-        assert_eq!(bench.lines("requests"), ["1"], "{kind}: one request, which `aws` does not repeat");
-        bench.write("state", &format!("{before} available"));
-        bench.write("refusal", "An error occurred (InvalidDBInstanceState) when calling");
-        let refused = moved.run().await;
-        assert_eq!(refused.exit_code, Some(75), "{kind}: {refused:?}");
-        bench.remove("refusal");
-        // The request never arrives.
-        bench.write("after", &format!("{before} available"));
-        let lost = moved.run().await;
-        assert_eq!(lost.exit_code, Some(1), "{kind}: {lost:?}");
-        bench.write("state", &format!("{before} rebooting"));
-        let under_way = moved.probe().await;
-        assert_eq!(under_way.outcome(), Outcome::Unknown, "{kind}: {under_way:?}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_failover_that_aws_cancels_fails_at_once() {
-    let bench = Bench::start().await;
-    let answers = r#"case "$*" in
-  *" describe-"*) if rm "$D/cancelling" 2>/dev/null; then echo "arn:east cancelling"; else echo "arn:east available"; fi ;;
-  *) echo sent >> "$D/requests"; touch "$D/cancelling" ;;
-esac"#;
-    let with = [
-        ("region", "eu-west-1"),
-        ("kind", "global-failover"),
-        ("database", "shop"),
-        ("to", "arn:west"),
-        ("poll", "0"),
-    ];
-    let failed = bench.step("aws-rds-failover", &with).with_stub("aws", answers).run().await;
-    failed.assert_outcome(Outcome::Failed).assert_stderr_has("AWS has ended the failover");
-    assert_eq!(bench.lines("requests"), ["sent"]);
-}
 
 /// AWS shows the previous zone for a while.
 #[tokio::test(flavor = "multi_thread")]
@@ -115,7 +55,7 @@ async fn an_instance_that_aws_has_just_failed_over_is_left_where_it_is() {
     let failover = |to| {
         let with =
             [("region", "eu-west-1"), ("kind", "instance"), ("database", "shop"), ("to", to), ("poll", "0")];
-        bench.step("aws-rds-failover", &with).with_stub("aws", LOSES_ANSWER)
+        bench.step("aws-rds-failover", &with).with_stub("aws", INSTANCE)
     };
     let (there, elsewhere) = (failover("eu-west-1b"), failover("eu-west-1c"));
     let shown = async {

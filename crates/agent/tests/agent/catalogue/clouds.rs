@@ -1,8 +1,8 @@
-//! AWS, Azure Site Recovery and Google Cloud SQL, played by stubs of their commands that keep a state in files.
+//! AWS and Azure Site Recovery, played by stubs of their commands that keep a state in files.
 
 use baton_api::Outcome;
 
-use super::{Part, REQUESTED_ONCE, Step};
+use super::{REQUESTED_ONCE, Step};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, find_supervisors, kill};
 
@@ -103,56 +103,24 @@ esac"#;
     assert!(!bench.path("jobs").exists(), "there was no other job");
 }
 
-/// A stub of `az`. As in the examples of Azure's API specification, the id ends with `None` if there is no job.
-const AZ: &str = r#"jobs=/Subscriptions/1/resourceGroups/shop/vaults/shop/replicationJobs
-case "$*" in
-  *"method post"*) echo failover >> "$D/failovers"; echo "UnplannedFailover $jobs/7" > "$D/job" ;;
-  *activeLocation*)
-    [ ! -e "$D/job" ] || echo asked >> "$D/polls"
-    case "$*" in *protectionState*) state=" $(cat "$D/state")" ;; esac
-    echo "$(cat "$D/location")$state $(cat "$D/job" 2>/dev/null || echo "None $jobs/None")" ;;
-esac"#;
-
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failover_of_azure_is_asked_for_once() {
-    let mut bench = Bench::start().await;
-    bench.write("location", "Primary\n");
-    // A job of an earlier failover.
-    bench.write("state", "UnplannedFailoverFailed\n");
-    let item = "/subscriptions/1/replicationProtectedItems/shop";
-    let with = [("item", item), ("poll", "0")];
-    let failover = bench.step("azure-site-recovery-failover", &with).with_stub("az", AZ);
-    failover.probe().await.assert_outcome(Outcome::Unknown);
-    interrupt_while_polling(&mut bench, &failover).await;
-    let under_way = failover.probe().await;
-    assert_eq!(under_way.outcome(), Outcome::Unknown, "a failover under way is no \"no\": {under_way:?}");
-    bench.remove("job");
-    bench.write("location", "Recovery\n");
-    bench.write("state", "UnplannedFailoverCommitPending\n");
-    failover.probe().await.assert_success();
-    failover.run().await.assert_success().assert_output("state", "UnplannedFailoverCommitPending");
-    assert_eq!(bench.lines("failovers"), ["failover"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_failover_of_azure_that_ends_without_a_move_has_failed() {
+async fn azure_gets_no_request_for_machines_that_have_moved_or_are_being_tested() {
     let bench = Bench::start().await;
-    let answers = r#"case "$*" in
-  *"method post"*) echo failover >> "$D/failovers" ;;
-  *) if [ ! -e "$D/failovers" ]; then echo "Primary Protected $(cat "$D/scenario" 2>/dev/null || echo None /replicationJobs/None)"
-    elif [ -e "$D/seen" ]; then echo "Primary Protected None /replicationJobs/None"
-    else touch "$D/seen"; echo "Primary Protected UnplannedFailover /replicationJobs/7"; fi ;;
-esac"#;
-    let with = [("item", "/Subscriptions/1/shop"), ("poll", "0")];
-    let failover = bench.step("azure-site-recovery-failover", &with).with_stub("az", answers);
-    // A copy that a test has left is in the way.
-    bench.write("scenario", "TestFailover /replicationJobs/3");
-    failover.run().await.assert_failure(75);
-    bench.remove("scenario");
-    let failed = failover.run().await;
-    assert_eq!(failed.exit_code, Some(1), "{failed:?}");
-    failed.assert_stderr_has("still active at Primary");
-    assert_eq!(bench.lines("failovers"), ["failover"]);
+    let item = |answer| bench.step("azure-site-recovery-failover", &[("item", "/i")]).with_stub("az", answer);
+    item("echo Primary Protected TestFailover /jobs/3").run().await.assert_failure(75);
+    item("echo Recovery CommitPending None /jobs/None")
+        .run()
+        .await
+        .assert_success()
+        .assert_output("state", "CommitPending");
+    let partly = r#"case "$*" in *activeLocation*) echo Recovery; echo Primary ;; *) echo 7 Failed ;; esac"#;
+    bench
+        .step("azure-site-recovery-plan-failover", &[("plan", "/p")])
+        .with_stub("az", partly)
+        .run()
+        .await
+        .assert_failure(75);
+    assert!(!bench.lines("asked").concat().contains("post"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -176,91 +144,4 @@ esac"#;
     test.probe().await.assert_outcome(Outcome::Unknown);
     test.run().await.assert_success();
     assert_eq!(bench.lines("copies"), ["new", "new"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_recovery_plan_of_azure_is_failed_over_once() {
-    let bench = Bench::start().await;
-    // The job appears at the second poll, and ends at the third.
-    let answers = r#"case "$*" in
-  *"method post"*) echo "$*" >> "$D/failovers"; echo "None None" > "$D/job"; echo "7 InProgress" > "$D/next"; echo "('Connection aborted.')" >&2; exit 1 ;;
-  *RecoveryPlanName%20eq%20"'shop'"*) cat "$D/places" ;;
-  *currentScenarioStatus*) cat "$D/job"
-    if [ -e "$D/next" ]; then mv "$D/next" "$D/job"
-    elif grep -q InProgress "$D/job"; then cp "$D/after" "$D/places"; echo "7 $(cat "$D/ends")" > "$D/job"; fi ;;
-esac"#;
-    let plan = "/subscriptions/1/vaults/shop/replicationRecoveryPlans/shop";
-    let with = [("plan", plan), ("providers", "A2A,InMageRcm"), ("poll", "0")];
-    let failover = bench.step("azure-site-recovery-plan-failover", &with).with_stub("az", answers);
-    let table = [
-        ("Recovery\nRecovery\n", "Succeeded", Outcome::Succeeded, Outcome::Succeeded),
-        ("Recovery\nPrimary\n", "Failed", Outcome::Failed, Outcome::Unknown),
-    ];
-    for (after, ends, done, probed) in table {
-        bench.write("job", "None None");
-        bench.write("places", "Primary\nPrimary\n");
-        bench.write("after", after);
-        bench.write("ends", ends);
-        bench.write("failovers", "");
-        // If only some of them have moved, a person has to decide.
-        let course =
-            [(Part::Probe, Outcome::Unknown), (Part::Do, done), (Part::Probe, probed), (Part::Do, done)];
-        failover.assert_outcomes(&course).await;
-        let asked = bench.lines("failovers");
-        assert_eq!(asked.len(), 1, "{asked:?}");
-        let providers =
-            r#""providerSpecificDetails": [{"instanceType": "A2A"},{"instanceType": "InMageRcm"}]"#;
-        assert!(asked[0].contains("/unplannedFailover?") && asked[0].contains(providers), "{asked:?}");
-    }
-}
-
-/// Google does what it is asked, and its answer is lost.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_database_of_google_is_moved_once() {
-    let bench = Bench::start().await;
-    let gcloud = r#"case "$*" in
-  *"operations list"*) cat "$D/operations" ;;
-  *gceZone* | *instanceType*) cat "$D/state" ;;
-  *settingsVersion*) echo west-c,3 ;;
-  *print-access-token*) echo hush ;;
-esac"#;
-    let curl = r#"grep -q 'Bearer hush' || exit 2
-echo "$*" >> "$D/requests"
-[ ! -e "$D/refuses" ] || { printf '{} HTTP 409'; exit; }
-[ ! -e "$D/fails" ] || mv "$D/fails" "$D/operations"
-cp "$D/after" "$D/state"; printf ' HTTP 000'; exit 52"#;
-    let replica = ("READ_REPLICA_INSTANCE", "CLOUD_SQL_INSTANCE");
-    let table = [
-        ("google-sql-failover", ("to", "west-c"), ("west-b", "west-c"), "/failover", "FAILOVER"),
-        ("google-sql-promote", ("kind", "promote"), replica, "/promoteReplica", "PROMOTE_REPLICA"),
-        (
-            "google-sql-promote",
-            ("kind", "failover"),
-            replica,
-            "/promoteReplica?failover=true",
-            "PROMOTE_REPLICA",
-        ),
-        ("google-sql-promote", ("kind", "switchover"), replica, "/switchover", "SWITCHOVER"),
-    ];
-    for (name, own, (before, after), request, operation) in table {
-        bench.write("state", before);
-        bench.write("after", after);
-        bench.write("requests", "");
-        bench.write("operations", "BACKUP_VOLUME,RUNNING\n");
-        let with = [("project", "shop"), ("instance", "orders"), own, ("poll", "0")];
-        let moved = bench.step(name, &with).with_stub("gcloud", gcloud).with_stub("curl", curl);
-        moved.assert_outcomes(&REQUESTED_ONCE).await;
-        let asked = bench.lines("requests");
-        assert!(asked.len() == 1 && asked[0].ends_with(&format!("instances/orders{request}")), "{asked:?}");
-        bench.write("state", before);
-        bench.write("refuses", "");
-        assert_eq!(moved.run().await.exit_code, Some(75), "{request}");
-        bench.remove("refuses");
-        bench.write("after", before);
-        bench.write("fails", &format!("{operation},DONE,7,the zone is full\n"));
-        moved.run().await.assert_outcome(Outcome::Failed).assert_stderr_has("the zone is full");
-        bench.write("operations", &format!("{operation},RUNNING\n"));
-        let under_way = moved.probe().await;
-        assert_eq!(under_way.outcome(), Outcome::Unknown, "{request}: {under_way:?}");
-    }
 }

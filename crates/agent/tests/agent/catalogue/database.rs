@@ -169,7 +169,7 @@ async fn assert_slow_promotion_completes(bench: &Bench, pair: &Pair) -> Frozen {
     let checkpointer = pair.freeze(1, "checkpointer");
     let startup = pair.freeze(1, "startup");
     let promote = pair.step(bench, "postgres-promote", 1, &[("wait", "1")]);
-    promote.run().await.assert_failure(1).assert_reason_has("the SQL answered `f`, not `t`");
+    promote.run().await.assert_outcome(Outcome::Unknown).assert_reason_has("has not finished");
     promote.probe().await.assert_outcome(Outcome::Unknown);
     drop(startup);
     while promote.probe().await.outcome() != Outcome::Succeeded {}

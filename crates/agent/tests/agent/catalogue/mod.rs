@@ -4,6 +4,7 @@
 mod aws;
 mod checks;
 mod clouds;
+mod contract;
 mod database;
 mod kubernetes;
 mod patroni;

@@ -64,13 +64,16 @@ async fn a_saved_terraform_plan_is_applied_once() {
     fs::write(dir.join("main.tf"), "resource \"terraform_data\" \"a\" {\n  input = \"west\"\n}\n").unwrap();
     let run = |arguments: &[&str]| {
         let mut command = Command::new(&terraform);
+        command.env("CHECKPOINT_DISABLE", "1");
         let ran = command.arg(format!("-chdir={}", dir.display())).args(arguments).output().unwrap();
         assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
     };
     run(&["init", "-input=false"]);
     run(&["plan", "-input=false", "-out=saved"]);
     let dir = dir.display().to_string();
-    let mut apply = bench.step("terraform-apply", &[("dir", &dir), ("plan", "saved")]);
+    let mut apply = bench
+        .step("terraform-apply", &[("dir", &dir), ("plan", "saved")])
+        .with_variable("CHECKPOINT_DISABLE", "1");
     let before = apply.probe().await;
     assert_eq!(before.outcome(), Outcome::Unknown, "nobody has applied it: {before:?}");
     apply.run().await.assert_success();

@@ -1,0 +1,49 @@
+# A Patroni standby cluster whose primary is lost. Its `pre_promote` script counts promotions, and can keep one pending.
+. ./postgres.sh
+needs="$needs patroni etcd curl"
+standby='"standby_cluster": {"restore_command": "false"}'
+
+# Starts the member $1 with PostgreSQL on port $2 and its API on port $3.
+member() {
+  cat >"$1.json" <<END
+{"scope": "west", "name": "$1", "etcd3": {"host": "127.0.0.1:$port3"}, "watchdog": {"mode": "off"},
+ "restapi": {"listen": "127.0.0.1:$3", "connect_address": "127.0.0.1:$3", "authentication": {"username": "a", "password": "b"}},
+ "bootstrap": {"dcs": {"ttl": 120, "loop_wait": 1, "retry_timeout": 30, $standby}},
+ "postgresql": {"listen": "127.0.0.1:$2", "connect_address": "127.0.0.1:$2", "data_dir": "$T/$1", "bin_dir": "$bin",
+  "pgpass": "$T/$1.pgpass", "pre_promote": "sh $T/call pre_promote", "basebackup": ["no-sync", {"checkpoint": "fast"}],
+  "authentication": {"superuser": {"username": "postgres"}, "replication": {"username": "postgres"}}}}
+END
+  spawn $as patroni "$1.json"
+  await curl -fs "127.0.0.1:$3/health"
+}
+pre_promote() { echo >>effects; await test ! -e hold; }
+is_standby() { curl -fs "127.0.0.1:$port2/patroni" | grep '"running".*"standby_leader".*replayed_location'; }
+start() {
+  spawn etcd --data-dir etcd --listen-client-urls "http://127.0.0.1:$port3" --advertise-client-urls "http://127.0.0.1:$port3" \
+    --listen-peer-urls "http://127.0.0.1:$port4" --initial-advertise-peer-urls "http://127.0.0.1:$port4" \
+    --initial-cluster "default=http://127.0.0.1:$port4"
+  create data
+  await curl -fs "127.0.0.1:$port3/health"
+  member data "$port1" "$port2"
+  printf 'Basic %s' "$(printf a:b | base64)" >authorization
+  replace curl
+  replace seq
+}
+# The probe asks three times, and not for 20 seconds.
+on_seq() { seq 3; }
+reset() {
+  await curl -fs -u a:b -X PATCH -d "{$standby}" "127.0.0.1:$port2/config"
+  await is_standby
+  : >effects
+  case $fault in KilledPending) touch hold ;; KilledElsewhere) member other "$port5" "$port6" ;; esac
+}
+params() {
+  # Patroni promotes its leader, whichever member is asked.
+  [ "$fault" != KilledElsewhere ] || port2=$port6
+  lines "url=http://127.0.0.1:$port2" position=lost
+  [ "$fault" = Refused ] || echo "authorization=file:$T/authorization"
+}
+on_curl() { case "$*" in *standby_cluster*) intercept curl "$@" ;; *) exec curl "$@" ;; esac; }
+is_primary() { curl -fs "127.0.0.1:$port2/patroni" | grep '"location"'; }
+finish() { rm -f hold; [ "$fault" = Refused ] || await is_primary; }
+stop() { stop_spawned; halt data; halt other; }
