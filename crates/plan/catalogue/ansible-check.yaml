@@ -8,8 +8,9 @@
 # Probe:      none is needed.
 # Ready:      the playbook passes Ansible's syntax check. The step is checked in part: no host is contacted.
 # Undo:       none is needed.
-# Traps:      tasks with `command`, `shell` and `uri` are skipped, and tasks that need their results can fail. A task with `check_mode: false`
-#             is carried out. Exit codes are those of `ansible-playbook`.
+# Traps:      Ansible skips `command`, `shell` and `uri` tasks, so tasks that need their results can fail.
+#             A task with `check_mode: false` really runs.
+#             The exit codes are those of the template `ansible-playbook`.
 # Tested:     against ansible-core 2.14 and 2.19.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,4 +1,4 @@
-# Runs an Ansible playbook and counts what it did, by the JSON callback. Host by host, two at a time:
+# Runs an Ansible playbook, and counts its changes. This example runs it on two hosts at a time:
 #
 #     - name: configure
 #       region: ${params.to}
@@ -6,17 +6,17 @@
 #       with: {playbook: /srv/shop.yaml, inventory: /srv/hosts, limit: "${item}"}
 #       forEach: {items: [app-1, app-2, app-3], parallel: 2}
 #
-# Idempotent: as far as the playbook is, which Ansible's own modules mostly are; with `command` and `shell` tasks see for
-#             yourself. Strict: an old run must not go on beside a new one.
-# Probe:      none: a second run is the question and the answer, and says `changed=0`.
+# Idempotent: only if the playbook is: check its `command` and `shell` tasks. It is repeated only once the earlier attempt
+#             cannot act (`strict: true`).
+# Probe:      none. Run it again: `changed=0` means that everything was done.
 # Ready:      the playbook passes Ansible's syntax check. The step is checked in part: no host is contacted.
-# Undo:       none: write a playbook that takes it back.
-# Traps:      exit 4 is several things. With counts, hosts were not reached, and others may have changed. Without counts the playbook,
-#             the inventory or the variables cannot be read, or a file that a task includes cannot: then the tasks before it are
-#             done, and nobody counted them. A check of the syntax tells the two apart: where that fails as well nothing was done,
-#             exit 75 here. An inventory that is not there is a warning of Ansible's and exit 0, with no host at all: exit 75 as well.
-#             Fewer replicas in a list do not remove the ones that are there; check mode fails with `uri` and `until`. The JSON
-#             callback is in the collection ansible.posix, which the package `ansible` has and `ansible-core` alone has not.
+# Undo:       none. Write a playbook that reverts the changes.
+# Traps:      exit 75: nothing was done. No host matched, or the playbook, the inventory or the variables cannot be read.
+#             Exit 4 with counts: some hosts were unreachable, and others may have changed.
+#             Exit 4 without counts: an included file cannot be read, and the tasks before it have run.
+#             Ansible evaluates `{{ … }}` in `extra-vars`, so pass no text from an alert there.
+#             Removing a replica from a list does not delete it. Check mode fails with `uri` and `until`.
+#             The host needs the collection ansible.posix. It comes with the package `ansible`, but not with `ansible-core`.
 # Tested:     against ansible-core 2.14 and 2.19.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,16 +1,17 @@
-# Starts a restore job of AWS Backup and waits for its end. The request carries BATON_REQUEST_ID as its idempotency token:
-# an attempt that begins again, on whichever agent, is answered with the job that is there, and goes on waiting for it. AWS may
-# forget a token after an hour. So a further attempt first looks for a job that is older, and restores the same with the same metadata.
+# Starts a restore job of AWS Backup, and waits until it has finished.
 #
-# Idempotent: yes, by the token, and by what the older jobs restore.
-# Probe:      none is needed: asking again is starting again.
+# Idempotent: yes. Every attempt sends the same token, so AWS returns the existing job. AWS may forget the token after an hour,
+#             so a later attempt first looks for an older job with the same recovery point and metadata.
+# Probe:      none is needed: the next attempt finds the job.
 # Ready:      AWS accepts the agent's credentials. The step is checked in part: AWS has no dry run for a restore, whose rights
 #             also depend on the vault, the key and `role`.
-# Undo:       none: what was restored is deleted by hand, or by a step that knows what it is.
-# Traps:      an older job of the same recovery point with other metadata may be this run's or not: then the step fails and names it, and a
-#             person decides (`run resolve`). The role needs `backup:ListRestoreJobs` and `backup:GetRestoreJobMetadata`. A job that was aborted or has failed stays so under its token; a new run has a new one. The metadata must name
-#             everything that the type of resource wants: `aws backup get-recovery-point-restore-metadata` prints it.
-# Tested:     against a stub that answers as the aws command does, by its documentation: no account is there.
+# Undo:       none. Delete the restored resource yourself.
+# Traps:      if an older job restores the same recovery point with other metadata, the step fails and names it. Check whether
+#             that job belongs to this run.
+#             A failed or aborted job keeps its token. Start a new run to get a new job.
+#             `aws backup get-recovery-point-restore-metadata` prints the metadata that the resource needs.
+#             The agent also needs `backup:ListRestoreJobs` and `backup:GetRestoreJobMetadata`.
+# Tested:     with a stub of `aws` that follows the documentation; not with AWS.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -22,7 +23,7 @@ spec:
     recovery-point: {type: string, pattern: "arn:.+", description: "The recovery point's ARN."}
     role: {type: string, pattern: "arn:.+", description: "The role's ARN that restores."}
     metadata: {type: string, description: "The metadata as JSON."}
-    poll: {type: integer, min: 0, max: 600, default: "15", description: "Seconds between two questions."}
+    poll: {type: integer, min: 0, max: 600, default: "15", description: "Seconds between two polls."}
   outputs:
     job: The restore job's id.
     resource: The ARN of what was restored.

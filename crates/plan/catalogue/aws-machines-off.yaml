@@ -6,13 +6,14 @@
 # Probe:      every instance with the tag is stopped or terminated. A tag that no instance has proves nothing.
 # Ready:      instances have the tag, and EC2's dry run allows the agent to stop them. If the dry run gives neither yes nor no,
 #             the step is checked in part.
-# Undo:       none: a person starts them when the region is wanted again.
-# Traps:      only instances count. Functions, containers without instances and managed databases in the region act on. An
-#             auto-scaling group starts others in their place: suspend it first, or set it to 0. The role needs
-#             `ec2:DescribeInstances`, `ec2:StopInstances` and, for Spot instances, `ec2:TerminateInstances`. An instance with stop
-#             protection, or with its root on an instance store, stays on, and the step fails; the others are off. Run it in another
-#             region than the one that it turns off.
-# Tested:     with aws 1.46 against moto 5.2, and a stub that refuses as AWS does: no account is there.
+# Undo:       none. Start the instances yourself when the region is back.
+# Traps:      run it outside of the region that it turns off.
+#             Functions, containers without instances and managed databases keep running.
+#             An auto-scaling group replaces the instances: suspend it first, or set it to 0.
+#             An instance with stop protection, or with its root on an instance store, stays on. The step stops the others, and
+#             fails.
+#             The agent needs `ec2:DescribeInstances`, `ec2:StopInstances` and, for Spot instances, `ec2:TerminateInstances`.
+# Tested:     with aws 1.46 against moto 5.2, and a stub that refuses as AWS does; not with AWS.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -1,16 +1,17 @@
-# Fails a protected item of Azure Site Recovery over, planned or unplanned, and waits for its end. Azure takes no token, so the state of the item is
-# asked first: one whose failover is under way or done is waited for and not failed over again, on whichever agent.
+# Fails a protected item of Azure Site Recovery over, and waits until it has moved. If a failover is running or done already,
+# the step starts no other one.
 #
 # Idempotent: no.
-# Probe:      the item's active location is the wanted one. It never says no, because a request may be accepted long before it shows.
+# Probe:      the item is active at `location`. It never says no, because a request can be accepted long before it shows. If the
+#             step is in doubt, check the vault's jobs in Azure.
 # Ready:      the item exists, and a role of the agent allows the failover. Deny assignments are not checked. If Azure does not
 #             list the roles' rights, the step is checked in part.
-# Undo:       none: a failover is taken back by reprotection and a failback, with plans of their own.
-# Traps:      the failover is not committed: until `az … commit` another recovery point can still be chosen. An item that is not
-#             protected (`UnplannedFailoverCommitted` and the like apart) is refused by Azure, and so is one with a test failover:
-#             exit 75 then, and `testFailoverCleanup` comes first.
-#             A planned failover loses nothing and needs both sides; which providers know it, and the `provider` that it names, is in Azure's
-#             documentation (Hyper-V: `HyperVReplicaAzure`). `azure-site-recovery-test-failover` tries it out beforehand.
+# Undo:       none. To go back, reprotect the item and fail back.
+# Traps:      the failover is not committed. Until you commit it, you can choose another recovery point.
+#             Exit 75: nothing happened, for example because the item is not protected, or has a test failover to clean up.
+#             A planned failover loses nothing, but needs both sides. Azure's documentation lists the providers that support it,
+#             such as `HyperVReplicaAzure`.
+#             Rehearse with `azure-site-recovery-test-failover`.
 # Tested:     with a stub of `az` that follows Azure's API specification; not with Azure. Includes kills before and after the
 #             request.
 apiVersion: baton/v1
@@ -21,12 +22,12 @@ metadata:
 spec:
   params:
     item: {type: string, pattern: "/[Ss]ubscriptions/.+", description: "The id of the replication protected item."}
-    direction: {type: string, enum: [PrimaryToRecovery, RecoveryToPrimary], default: PrimaryToRecovery, description: "Which way."}
+    direction: {type: string, enum: [PrimaryToRecovery, RecoveryToPrimary], default: PrimaryToRecovery, description: "The direction."}
     location: {type: string, enum: [Primary, Recovery], default: Recovery, description: "Where it is active afterwards."}
     kind: {type: string, enum: [unplanned, planned], default: unplanned, description: "`planned` brings over the last changes first, so both sides must answer."}
     shutdown: {type: boolean, default: "false", description: "Whether an unplanned failover tries to shut the source down first."}
     provider: {type: string, pattern: "[A-Za-z0-9]*", default: "", description: "The replication provider's `instanceType`, where Azure wants it."}
-    poll: {type: integer, min: 0, max: 600, default: "15", description: "Seconds between two questions."}
+    poll: {type: integer, min: 0, max: 600, default: "15", description: "Seconds between two polls."}
   outputs:
     state: The item's protection state afterwards.
   idempotent: false

@@ -1,15 +1,17 @@
-# Fails all machines of a recovery plan of Azure Site Recovery over, planned or unplanned, and waits for the plan's end, its own scripts included.
-# Azure takes no token, so the state is asked first, and the request is sent once.
+# Fails all machines of an Azure Site Recovery plan over, and waits until that plan and its scripts have finished. The step
+# checks the state first, and sends its request once.
 #
 # Idempotent: no.
-# Probe:      all machines of the plan are active at the wanted location. It never says no, because a request may be accepted long before it shows.
+# Probe:      all machines are active at `location`. It never says no, because a request can be accepted long before it shows.
+#             If the step is in doubt, check the vault's jobs in Azure.
 # Ready:      the recovery plan exists, and a role of the agent allows the failover. Deny assignments are not checked. If Azure
 #             does not list the roles' rights, the step is checked in part.
-# Undo:       none: a failover is taken back by reprotection and a failback, with plans of their own.
-# Traps:      the failover is not committed. A recovery plan with a manual action waits for a person in Azure's portal. Exit 75: Azure refused,
-#             or some machines are there already, and nothing happened: `azure-site-recovery-failover` moves the others one by one.
-#             A planned failover loses nothing and needs both sides. Azure wants the providers of the plan's machines by name: `A2A` for
-#             those that Azure runs itself, `InMageRcm` for VMware, `HyperVReplicaAzure` for Hyper-V.
+# Undo:       none. To go back, reprotect the machines and fail back.
+# Traps:      the failover is not committed. A manual action waits for a person in Azure's portal.
+#             Exit 75: nothing happened. Azure refused, or some machines have moved already: move the others with
+#             `azure-site-recovery-failover`.
+#             A planned failover loses nothing, but needs both sides.
+#             `providers` is `A2A` for machines in Azure, `InMageRcm` for VMware, and `HyperVReplicaAzure` for Hyper-V.
 # Tested:     with a stub of `az` that follows Azure's API specification; not with Azure. Includes kills before and after the
 #             request.
 apiVersion: baton/v1
@@ -20,12 +22,12 @@ metadata:
 spec:
   params:
     plan: {type: string, pattern: "/[Ss]ubscriptions/[^'?]+", description: "The id of the recovery plan."}
-    direction: {type: string, enum: [PrimaryToRecovery, RecoveryToPrimary], default: PrimaryToRecovery, description: "Which way."}
+    direction: {type: string, enum: [PrimaryToRecovery, RecoveryToPrimary], default: PrimaryToRecovery, description: "The direction."}
     location: {type: string, enum: [Primary, Recovery], default: Recovery, description: "Where its machines are active afterwards."}
     kind: {type: string, enum: [unplanned, planned], default: unplanned, description: "`planned` brings over the last changes first, so both sides must answer."}
     shutdown: {type: boolean, default: "false", description: "Whether an unplanned failover tries to shut the machines down first."}
     providers: {type: string, pattern: "[A-Za-z0-9]+(,[A-Za-z0-9]+)*", default: A2A, description: "The `instanceType` of each replication provider, with commas."}
-    poll: {type: integer, min: 0, max: 600, default: "15", description: "Seconds between two questions."}
+    poll: {type: integer, min: 0, max: 600, default: "15", description: "Seconds between two polls."}
   idempotent: false
   command:
     - sh

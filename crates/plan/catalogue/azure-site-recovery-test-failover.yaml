@@ -1,13 +1,14 @@
-# Tries out the failover of a protected item of Azure Site Recovery: starts a copy of the machine in a network of its own, and waits until
-# it is there. Replication goes on, and the real machine is not touched.
+# Starts a test copy of a protected item of Azure Site Recovery in another network, and waits until it exists. The real machine
+# and its replication are not touched.
 #
-# Idempotent: no. One test of an item can be there at a time; one that is under way or done is waited for and not started again.
-# Probe:      the copy is there. It never says no, because a request may be accepted long before it shows.
+# Idempotent: no. An item can have one test at a time. If one is running or done already, the step starts no other one.
+# Probe:      the copy exists. It never says no, because a request can be accepted long before it shows. If the step is in
+#             doubt, check the vault's jobs in Azure.
 # Ready:      the item exists, and a role of the agent allows the failover. Deny assignments are not checked. If Azure does not
 #             list the roles' rights, the step is checked in part.
-# Undo:       removes the copy. A plan for drills can do that with `baton run undo` once people have looked.
-# Traps:      in a network that reaches the real one the copy acts as the real machine does: choose one that is cut off. The copy costs money
-#             until it is removed, and as long as it is there Azure refuses another test.
+# Undo:       removes the copy. After a drill, inspect the copy and then use `baton run undo`.
+# Traps:      the copy behaves like the real machine, so choose a network that cannot reach production.
+#             Until the copy is removed, it costs money and Azure refuses another test.
 # Tested:     with a stub of `az` that follows Azure's API specification; not with Azure. Includes kills before and after the
 #             request.
 apiVersion: baton/v1
@@ -20,7 +21,7 @@ spec:
     item: {type: string, pattern: "/[Ss]ubscriptions/.+", description: "The id of the replication protected item."}
     network: {type: string, pattern: "/[Ss]ubscriptions/[^\"\\\\]+", description: "The id of the virtual network for the copy."}
     provider: {type: string, pattern: "[A-Za-z0-9]+", default: A2A, description: "The replication provider's `instanceType`."}
-    poll: {type: integer, min: 0, max: 600, default: "15", description: "Seconds between two questions."}
+    poll: {type: integer, min: 0, max: 600, default: "15", description: "Seconds between two polls."}
   outputs:
     state: The state of the test.
   idempotent: false

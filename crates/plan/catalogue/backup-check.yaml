@@ -1,10 +1,9 @@
-# Has a backup tool check one of its backups, by the program that `backup-start` describes. For backups that are plain files there is
-# `backup-verify`.
+# Verifies a backup, using the program that `backup-start` describes. For backups that are plain files, use `backup-verify`.
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
-# Traps:      it is as good as your program's `verify`: one that restores the backup somewhere and asks it a question says most.
+# Traps:      the check is only as good as your program's `verify`. The best one restores the backup and queries it.
 # Tested:     with snapshots of EBS against moto 5.2, and of LVM against a stub.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,17 +1,18 @@
-# Starts a backup with any tool, once, and leaves its id behind. `backup-wait` waits for its end, and `backup-check` has the tool check it.
-# A small program of your own speaks with the tool (`cluster/plans/templates.md` has one for volume snapshots):
+# Starts a backup with any tool, and outputs its id. `backup-wait` waits until it has finished, and `backup-check` verifies it.
+# You supply a small program that calls the tool:
 #
 #     PROGRAM start NAME     starts a backup that can be found by NAME, and prints its id
 #     PROGRAM find NAME      prints the id of that backup, or nothing if there is none
-#     PROGRAM state ID       prints `running`, `done` or `failed`, and more if it likes, such as `running 40%`
-#     PROGRAM verify ID      ends with 0 if the backup can be relied on
-#     PROGRAM delete ID      deletes it; one that is gone already is deleted
+#     PROGRAM state ID       prints `running`, `done` or `failed`, and optional details, such as `running 40%`
+#     PROGRAM verify ID      exits with 0 if the backup is intact
+#     PROGRAM delete ID      deletes it, and also succeeds if it is gone already
 #
-# Idempotent: yes: every attempt looks for the backup before it starts one. Strict: two attempts must not do that at the same time.
-# Probe:      none: a further attempt is one, and finds the id.
+# Idempotent: yes: every attempt looks for the backup before it starts one. It is repeated only once the earlier attempt cannot
+#             act (`strict: true`).
+# Probe:      none is needed: the next attempt finds the backup.
 # Undo:       deletes the backup.
-# Traps:      a tool that shows a new backup only after a while must let `start` wait until `find` finds it. NAME has letters, digits, `-`,
-#             `_` and `.`, and is the same for all attempts of this step in this run.
+# Traps:      if the tool lists a new backup only after a delay, `start` must wait until `find` finds it.
+#             NAME is the same for all attempts of a step. It consists of letters, digits, `-`, `_` and `.`.
 # Tested:     with snapshots of EBS against moto 5.2, and of LVM against a stub.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -4,10 +4,10 @@
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
-# Traps:      exit 3: there is no backup; 4: it is too old; 5: too small; 6: its checksum is missing or wrong. A backup that is still
-#             being written is the newest as well: let `name` leave it out. A good checksum says that the file is as it was written,
-#             not that it can be restored: only a restore says that.
-# Tested:     for real.
+# Traps:      exit 3: there is no backup; 4: it is too old; 5: it is too small; 6: its checksum is missing or wrong.
+#             A backup that is still being written counts as the newest. Exclude it with `name`.
+#             A correct checksum does not prove that the backup can be restored.
+# Tested:     on Linux.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -1,4 +1,4 @@
-# Waits for the end of a backup that `backup-start` has started. Its log says how far it is.
+# Waits until a backup from `backup-start` has finished. The step's log shows the progress.
 #
 #     - {name: backup, region: "${params.to}", uses: backup-start, with: {program: /usr/local/bin/snapshot}}
 #     - name: saved
@@ -7,11 +7,11 @@
 #       uses: backup-wait
 #       with: {program: /usr/local/bin/snapshot, id: "${steps.backup.outputs.id}"}
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Undo:       none is needed: that of `backup-start` deletes the backup.
-# Traps:      exit 3: the tool says that the backup failed. `run retry RUN backup --from-start` makes another one. A question that gets no
-#             answer is asked again until the timeout.
+# Undo:       none is needed. The undo of `backup-start` deletes the backup.
+# Traps:      exit 3: the backup has failed. `baton run retry RUN backup --from-start` makes another one.
+#             If the tool does not answer, the step keeps asking until its timeout.
 # Tested:     with snapshots of EBS against moto 5.2, and of LVM against a stub.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -22,7 +22,7 @@ spec:
   params:
     program: {type: list, description: "The program of `backup-start`."}
     id: {type: string, pattern: ".+", description: "The backup's id."}
-    poll: {type: integer, min: 0, max: 600, default: "10", description: "Seconds between two questions."}
+    poll: {type: integer, min: 0, max: 600, default: "10", description: "Seconds between two polls."}
   outputs:
     waited_s: How long it took from here on, in seconds.
   idempotent: true

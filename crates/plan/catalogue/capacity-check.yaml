@@ -7,12 +7,12 @@
 #       with: {command: [/usr/local/bin/free-slots, "${params.to}"], needed: "12"}
 #       retry: {attempts: 20, backoff: 5s}      # where machines still start
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
-# Traps:      exit 1: there is not enough; exit 2: the command failed, or printed no number. What is free now may be taken a moment later:
-#             reserve it where you can.
-# Tested:     for real.
+# Traps:      exit 1: there is not enough capacity. Exit 2: the command failed, or printed no number.
+#             The step reserves nothing, so others can still take the capacity.
+# Tested:     on Linux.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -1,12 +1,12 @@
-# Converges a node with Chef, once, with a run list of its own.
+# Runs Chef once on the agent's host, with the given run list.
 #
-# Idempotent: as far as the recipes are. Strict: two runs on one node wait for each other's lock.
-# Probe:      none: a second run says `0/… resources updated`.
+# Idempotent: only if the recipes are. It is repeated only once the earlier attempt cannot act (`strict: true`).
+# Probe:      none. Run it again: `0/… resources updated` means that everything was done.
 # Ready:      Chef is installed. The step is checked in part: only a run shows which rights the recipes need.
-# Undo:       none: write a recipe that takes it back.
-# Traps:      a recipe may restart the node (exit 35). Where it asked for that at the end of the run, the run list is through: the step is
-#             done, its output `restarts` is `true`, and what follows should wait for the node. Where it restarts at once, and after 37,
-#             another attempt goes on. 213 says that Chef replaced itself and has to be started again.
+# Undo:       none. Write a recipe that reverts the changes.
+# Traps:      if a recipe requests a reboot at the end of the run, the step succeeds with `restarts=true`. Later steps should
+#             wait for the node.
+#             After an immediate reboot (exit 35), a needed one (37) or an upgrade of Chef (213), the next attempt continues.
 # Tested:     against a stub that answers as chef-client does, by its documentation.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,11 +1,10 @@
-# Moves the addresses of a name from one place to another, at its zone's primary name server (RFC 2136, TSIG): Knot DNS,
-# BIND, and whatever else takes such updates.
+# Changes the address of a name at its zone's primary name server. The server must accept updates (RFC 2136) over TCP, as Knot
+# DNS and BIND do.
 #
-# Idempotent: no: compare and set. What somebody else changed meanwhile is not changed back.
-# Probe:      asks the authoritative server for the records.
-# Undo:       the same in the other direction.
-# Traps:      an update whose answer is lost has moved the traffic all the same; the probe finds that out. Resolvers keep what
-#             they have for the old TTL: lower it well before. The server listens on TCP.
+# Idempotent: no. It changes the records only if they are still `from`, so it never overwrites someone else's change.
+# Probe:      yes if the records are `to`, and no if they are `from`. With any other records, the step is in doubt.
+# Undo:       changes `to` back to `from`.
+# Traps:      resolvers keep the old address until its TTL ends, so lower the TTL well in advance.
 # Tested:     against Knot DNS 3.2 and BIND 9.18; kills against Knot DNS.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,10 +1,9 @@
-# Waits until a name server answers with the addresses that are wanted. Asked of each secondary, it says that the shift has
-# reached it.
+# Waits until a name server answers with the address `to`. Use it for each secondary, to confirm that a change has arrived.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
-# Traps:      only a server that is authoritative for the zone is believed; a resolver may still have the old answer.
+# Traps:      the server must be authoritative for the zone. Resolvers may still have the old answer.
 # Tested:     against Knot DNS 3.2 and BIND 9.18.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,5 +1,4 @@
-# Moves traffic by degrees at a zone's primary name server: replaces the SRV records of a name, whose weights say how clients
-# share themselves out, only if they are what is expected (RFC 2136, TSIG).
+# Moves traffic in stages, by replacing a name's weighted SRV records at its zone's primary name server (RFC 2136, TSIG).
 #
 #     - name: a-tenth
 #       region: ${params.to}
@@ -13,13 +12,15 @@
 #         key-name: coordinator
 #         key: env:TSIG_KEY
 #
-# Idempotent: no: compare and set. What somebody else changed meanwhile is not changed back.
-# Probe:      asks the authoritative server for the records.
+# Idempotent: no. It changes the records only if they are still `from`, so it never overwrites someone else's change.
+# Probe:      yes if the records are `to`, and no if they are `from`. With any other records, the step is in doubt.
 # Ready:      the key may change the name's SRV records. The check deletes a record that does not exist, which changes nothing.
-# Undo:       the same in the other direction.
-# Traps:      a host with the weight 0 still gets a few clients: leave its record out to send it none, or give it a higher priority
-#             number to keep it as a reserve. Only clients that look for SRV records share themselves out; browsers do not. Exit 75: the server refused, and nothing
-#             happened. Resolvers keep what they have for the old TTL. The agent's host needs `nsupdate` and `dig`.
+# Undo:       changes `to` back to `from`.
+# Traps:      a host with weight 0 still gets a few clients. Remove its record, or give it a higher priority number to keep it
+#             in reserve.
+#             Browsers ignore SRV records. Resolvers keep the old records until their TTL ends.
+#             Exit 75: the update was refused, and nothing happened.
+#             The agent's host needs `nsupdate` and `dig`.
 # Tested:     against Knot DNS 3.2 and BIND 9.18; kills against Knot DNS.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -4,7 +4,7 @@
 # Probe:      none.
 # Undo:       none is needed. The kernel removes the rules with the step's process.
 # Traps:      needs CAP_NET_ADMIN and Linux 5.12. Forwarded traffic, such as that of containers, is not cut. Neither is traffic with a coordinator.
-# Tested:     for real, between network namespaces.
+# Tested:     on Linux, between network namespaces.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

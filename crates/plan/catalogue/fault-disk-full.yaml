@@ -4,7 +4,7 @@
 # Probe:      none.
 # Undo:       none is needed. The file has no name, so the kernel frees its space with the step's process.
 # Traps:      it refuses a file system that the agent or a coordinator writes to. The file system must support `fallocate` and `O_TMPFILE`.
-# Tested:     for real, on tmpfs.
+# Tested:     on Linux, on tmpfs.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

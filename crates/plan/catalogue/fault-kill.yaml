@@ -4,7 +4,7 @@
 # Probe:      none.
 # Undo:       none. Whatever manages the process has to start it again, or a later step does.
 # Traps:      it refuses process 1, Baton's own processes, and a process that is younger than the file.
-# Tested:     for real.
+# Tested:     on Linux.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

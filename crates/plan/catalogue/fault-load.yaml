@@ -4,7 +4,7 @@
 # Probe:      none.
 # Undo:       none is needed. The load ends with the step's process.
 # Traps:      it slows everything on the host, including the agent. If memory runs out, the kernel kills this process first, and the step fails.
-# Tested:     for real.
+# Tested:     on Linux.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -4,7 +4,7 @@
 # Probe:      none.
 # Undo:       none is needed. The kernel removes the rules with the step's process.
 # Traps:      needs CAP_NET_ADMIN and Linux 5.12. Packets that are waiting when the fault ends are lost. Traffic with a coordinator is not delayed.
-# Tested:     for real, between network namespaces.
+# Tested:     on Linux, between network namespaces.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

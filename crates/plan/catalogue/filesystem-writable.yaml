@@ -4,9 +4,8 @@
 # Idempotent: yes: the file is the same each time, `.baton-HOST`.
 # Probe:      none is needed.
 # Undo:       none is needed.
-# Traps:      a server that is silent blocks whoever asks for its files, so each question is ended after 20 seconds. That one host can write
-#             says nothing of the others.
-# Tested:     with tmpfs and ext4; no NFS or Ceph is there.
+# Traps:      a dead file server blocks every access, so each try is ended after 20 seconds. Only this agent's host is checked.
+# Tested:     with tmpfs and ext4; not with NFS or Ceph.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -4,10 +4,10 @@
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
-# Traps:      a node that was bootstrapped alone is a primary component too, so `members` says how many nodes make a real one. Two of
-#             those must not be in one region, unless that region is the home. Give the dataset an entry for its home,
-#             so that Baton also compares both nodes. Without one, writes that wait in the receive queue are not counted.
-# Tested:     against MariaDB 10.11 with Galera 4.
+# Traps:      a node that was bootstrapped alone also calls itself primary. So set `members` higher than the number of nodes in
+#             any one region other than the home.
+#             Give the dataset an entry for its home. Without one, writes that wait in the receive queue are not counted.
+# Tested:     against MariaDB 10.11 with Galera 4; not with MySQL.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

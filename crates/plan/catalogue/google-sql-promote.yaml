@@ -1,16 +1,20 @@
-# Makes a replica of Google Cloud SQL the primary, in whatever region, and waits for the end. Google takes no token, so the state is asked
-# first, and the request is sent once, with curl: gcloud repeats requests whose answer is lost.
+# Makes a Google Cloud SQL replica the primary, and waits until that has finished. The step checks the state first, and sends
+# its request once.
 #
-# Idempotent: no. Google refuses to promote what is no replica any more.
-# Probe:      the instance is no replica. It never says no, because a request may be accepted long before it shows.
+# Idempotent: no. Google refuses to promote an instance that is not a replica.
+# Probe:      the instance is not a replica. It never says no, because a request can be accepted long before it shows. If the
+#             step is in doubt, check `gcloud sql operations list`.
 # Ready:      the instance exists, and the agent has `cloudsql.instances.promoteReplica` in the project. A role that a condition
 #             limits to the instance is not seen: write your own `ready` then. Without the Resource Manager API, and for a
 #             switchover, the step is checked in part.
-# Undo:       none: after a switchover the way back is another one, after a promotion a new replica.
-# Traps:      `promote` and `failover` lose what had not arrived. After `promote` the old primary goes on taking writes: cut it off first.
-#             `failover` needs a disaster recovery replica, and makes the old primary its replica once that is back. `switchover` loses nothing,
-#             and needs both sides. An instance that never was a replica counts as promoted. Exit 75: Google refused, and nothing
-#             happened. The agent's host needs `gcloud`, logged in as somebody with `cloudsql.instances.promoteReplica`, and `curl`.
+# Undo:       none. To go back, switch over again or, after a promotion, create a new replica.
+# Traps:      `promote` loses writes that were not replicated, and the old primary keeps taking writes: isolate it first.
+#             `failover` loses them too. It needs a disaster recovery replica, and turns the old primary into a replica once
+#             that is back.
+#             `switchover` loses nothing, but needs both sides.
+#             An instance that never was a replica counts as promoted. Exit 75: Google refused, and nothing happened.
+#             The agent's host needs `gcloud`, logged in with `cloudsql.instances.promoteReplica`. It also needs `curl`, because
+#             gcloud would repeat a request whose answer is lost.
 # Tested:     with stubs of `gcloud` and `curl` that follow the API's description; not with Google Cloud. Includes kills before
 #             and after the request.
 apiVersion: baton/v1
@@ -23,7 +27,7 @@ spec:
     project: {type: string, pattern: "[a-z0-9.:-]+", description: "The Google Cloud project."}
     instance: {type: string, pattern: "[a-z][a-z0-9-]*", description: "The replica."}
     kind: {type: string, enum: [promote, failover, switchover], default: promote, description: "What becomes of the old primary: it stays as it is, becomes a replica once it is back, or changes places at once."}
-    poll: {type: integer, min: 0, max: 600, default: "5", description: "Seconds between two questions."}
+    poll: {type: integer, min: 0, max: 600, default: "5", description: "Seconds between two polls."}
   idempotent: false
   command:
     - sh

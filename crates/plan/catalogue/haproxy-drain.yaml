@@ -1,13 +1,13 @@
-# Takes a server out of an HAProxy gently: no new sessions come to it, those that are there go on.
+# Drains a server of an HAProxy: it gets no new sessions, and its open sessions continue.
 #
 # It refuses to drain the last server of the backend that takes traffic, unless `last` is true. Nothing happens then.
 #
 # Idempotent: yes.
-# Probe:      the server's administrative state, which is always asked.
-# Undo:       sets it to `ready`, whatever it was before: HAProxy keeps no note of that. Where somebody may have
-#             set it by hand, write the step out with an undo of its own.
-# Traps:      `haproxy-wait-idle` waits for those. Sessions that never end keep it busy; `haproxy-maint` cuts them. A drained server that is checked and fails shows as down.
-#             Agents before 0.4 drain the last server too.
+# Probe:      the server's state is `drain`.
+# Undo:       sets the state `ready`, whatever the state was before. If people also set it by hand, write your own step and
+#             undo.
+# Traps:      `haproxy-wait-idle` waits for the open sessions to end, and `haproxy-maint` cuts them.
+#             A drained server that fails its health check shows as down. Agents before 0.4 drain the last server too.
 # Tested:     against HAProxy 2.6.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,10 +1,10 @@
-# Takes a server out of an HAProxy at once: nothing comes to it, it is not checked any more, and its sessions are cut.
+# Takes a server out of an HAProxy at once: its sessions are cut, and it gets neither traffic nor health checks.
 #
 # Idempotent: yes.
-# Probe:      the server's administrative state, which is always asked.
-# Undo:       sets it to `ready`, whatever it was before: HAProxy keeps no note of that. Where somebody may have
-#             set it by hand, write the step out with an undo of its own.
-# Traps:      nothing of it survives a reload of HAProxy: change the configuration as well.
+# Probe:      the server's state is `maint`.
+# Undo:       sets the state `ready`, whatever the state was before. If people also set it by hand, write your own step and
+#             undo.
+# Traps:      a reload of HAProxy brings the server back, so change the configuration too.
 # Tested:     against HAProxy 2.6.
 apiVersion: baton/v1
 kind: StepTemplate

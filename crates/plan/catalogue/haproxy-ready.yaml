@@ -1,10 +1,10 @@
-# Takes a server into an HAProxy: it gets traffic as soon as its checks pass.
+# Puts a server of an HAProxy into service. It gets traffic as soon as its health checks pass.
 #
 # Idempotent: yes.
-# Probe:      the server's administrative state, which is always asked.
-# Undo:       sets it to `maint`, whatever it was before: HAProxy keeps no note of that. Where somebody may have
-#             set it by hand, write the step out with an undo of its own.
-# Traps:      ready is not up: wait for the checks with `haproxy-wait-up`.
+# Probe:      the server's state is `ready`.
+# Undo:       sets the state `maint`, whatever the state was before. If people also set it by hand, write your own step and
+#             undo.
+# Traps:      the server may still be down. `haproxy-wait-up` waits for its health checks.
 # Tested:     against HAProxy 2.6.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -8,10 +8,10 @@
 # It asks all balancers before it changes one, and refuses to drain the last server that takes traffic. A smaller share never
 # brings a drained server back. If a balancer refuses the change, the others get the share `before` again.
 #
-# Idempotent: yes. Strict: a late attempt must not bring an earlier stage back.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      none is needed.
 # Ready:      every balancer answers, and its socket has the level `admin`.
-# Undo:       the share `before`.
+# Undo:       sets the share `before`.
 # Traps:      a share is a percentage of the configured weight. If that is below 10, all weights of the backend are multiplied until
 #             the share is 0 or 100 again, which replaces weights that were set by hand. Static algorithms (`static-rr`, or
 #             `hash-type map-based`) refuse stages. A reload brings the configured weights and states back.

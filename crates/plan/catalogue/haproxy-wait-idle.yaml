@@ -1,7 +1,7 @@
 # Waits until a server of an HAProxy has no sessions left, and none that wait for it. After `haproxy-drain` it can then be stopped without
 # cutting anybody off.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
 # Traps:      a server that still takes new sessions can be idle for a moment: drain it first. Sessions that never end, such as those of

@@ -1,6 +1,6 @@
 # Waits until HAProxy's own checks say that a server is up, and have said so for a while.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
 # Traps:      a server without `check` counts as up whatever it does.

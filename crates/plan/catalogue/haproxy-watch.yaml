@@ -1,9 +1,9 @@
-# Watches the servers of a backend on several HAProxys for a while, and fails if one of them is sick: it is down, fails a health
+# Watches the servers of a backend on several HAProxys for a while, and fails if one of them is unhealthy: it is down, fails a health
 # check, or has too many errors. Errors are answers with a status of 500 or more, and connections or answers that failed.
 #
 # It watches the server `only`, or else all that are not drained, in maintenance or named in `except`. If there is none, it fails.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      every balancer answers, and has the backend.
 # Undo:       none is needed.

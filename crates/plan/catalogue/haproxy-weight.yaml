@@ -5,14 +5,15 @@
 #       uses: haproxy-weight
 #       with: {socket: /run/haproxy/admin.sock, weights: "app/east=90,app/west=10"}
 #
-# Idempotent: yes. Strict: a late attempt must not bring an earlier stage back.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      every server has its weight.
 # Ready:      HAProxy answers, and the socket has the level `admin`.
-# Undo:       the weights before, which the step leaves behind as `before`. A server that has another weight by now is left as it is.
-# Traps:      a further attempt that finds its own weights takes the configured ones for those before; where stages follow each other,
-#             name them as `before`. A weight of 0 takes new sessions away, except those that are persistent. Algorithms that
-#             are static (`static-rr`, or `hash-type map-based`) refuse weights other than 0 and the configured one. A reload
-#             brings the configured weights back. The agent's host needs `socat`.
+# Undo:       restores the weights in the output `before`, except those that someone else has changed since.
+# Traps:      a repeated attempt cannot know the earlier weights, and assumes the configured ones. With several stages, set
+#             `before`.
+#             A server with weight 0 still gets persistent sessions.
+#             Static algorithms (`static-rr`, `hash-type map-based`) accept only 0 and the configured weight.
+#             A reload restores the configured weights. The agent's host needs `socat`.
 # Tested:     against HAProxy 2.6.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -3,10 +3,10 @@
 # Idempotent: yes: a machine that is off stays off.
 # Probe:      every controller says that its machine is off. One that does not answer proves nothing.
 # Ready:      every controller accepts the user as an administrator.
-# Undo:       none: a person turns them on when they are wanted again.
-# Traps:      the controllers must be reachable although the region is not, such as over a management network of their own. Name
-#             every machine on which something can act. The agent's environment must have IPMI_PASSWORD. Some controllers refuse to turn
-#             off a machine that is off, so a refusal counts only if the machine is not off.
+# Undo:       none. Turn the machines on yourself when the region is back.
+# Traps:      the controllers must stay reachable when the region is not, for example over a separate management network.
+#             List every machine that could still act. Set IPMI_PASSWORD in the agent's environment.
+#             A controller's refusal is ignored if its machine is off already.
 # Tested:     with ipmitool 1.8.19 against the simulator of OpenIPMI 2.0.33.
 apiVersion: baton/v1
 kind: StepTemplate

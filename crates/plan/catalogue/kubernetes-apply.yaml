@@ -1,14 +1,13 @@
-# Applies manifests, on the server's side, and waits until a workload of theirs is rolled out.
+# Applies manifests with server-side apply, and waits until `workload` is rolled out.
 #
-# Idempotent: yes: what is applied is what is wanted. Strict: a late second attempt must not bring an old wish back.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      nothing differs from the manifests.
 # Ready:      the cluster accepts the manifests in a dry run. If that fails for another reason than a missing right, the step is
 #             checked in part, because an earlier step may create the files or the namespace.
-# Undo:       none: apply the manifests before.
-# Traps:      applied is not running: that is what `workload` waits for. Fields that somebody else owns are a conflict, which is
-#             a failure here and not taken over by force.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against an API in memory whose controllers take one step at a time; no cluster runs where the
-#             tests do.
+# Undo:       none. Apply the previous manifests.
+# Traps:      without `workload`, the step does not wait for pods. It fails if another field manager owns a field that it would
+#             change.
+# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -19,7 +18,7 @@ spec:
     context: {type: string, description: "The kubeconfig context, which says which cluster."}
     namespace: {type: string, default: default, description: "The namespace."}
     manifests: {type: string, pattern: "/.+", description: "A file or a directory."}
-    workload: {type: string, default: "", description: "`deployment/NAME`, waited for after; nothing is without it."}
+    workload: {type: string, default: "", description: "`deployment/NAME`, whose rollout the step waits for."}
   idempotent: true
   strict: true
   command:

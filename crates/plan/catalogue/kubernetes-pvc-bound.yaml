@@ -1,13 +1,13 @@
 # Waits until a claim is bound to a volume.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      kubectl reaches the cluster and may read claims.
 # Undo:       none is needed.
-# Traps:      a storage class with `WaitForFirstConsumer` binds when a pod wants the claim and not before: scale first, then wait.
-#             A volume that is bound may be empty: `kubernetes-volume-data` looks into it. A claim that is Lost comes back only by hand, and shows as a timeout here.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against an API in memory whose controllers take one step at a time; no cluster runs where the
-#             tests do.
+# Traps:      with `WaitForFirstConsumer`, a claim is bound only once a pod needs it: scale first, then wait.
+#             A bound volume may be empty. `kubernetes-volume-data` checks its content.
+#             If the step times out, check whether the claim is `Lost`. That needs a repair by hand.
+# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -1,13 +1,11 @@
 # Sets the number of a workload's replicas and waits until they are available.
 #
-# Idempotent: yes: a number that is set is set. Strict: a late second attempt must not undo a later step's number.
-# Probe:      as many replicas are wanted and ready.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
+# Probe:      both the desired and the ready replicas equal `replicas`.
 # Ready:      kubectl reaches the cluster and may change the workload.
-# Undo:       the number before, which the step leaves behind as `before`; a number that somebody else has set since stays.
-# Traps:      an autoscaler sets its own number afterwards; a cluster without room accepts the number and never reaches it, which
-#             shows as a timeout here.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against an API in memory whose controllers take one step at a time; no cluster runs where the
-#             tests do.
+# Undo:       restores the number in the output `before`, unless someone else has changed it since.
+# Traps:      an autoscaler overrides the number. If the cluster has no room for the pods, the step times out.
+# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -18,7 +16,7 @@ spec:
     context: {type: string, description: "The kubeconfig context, which says which cluster."}
     namespace: {type: string, default: default, description: "The namespace."}
     workload: {type: string, pattern: "(deployment|statefulset)/[a-z0-9.-]+", description: "`deployment/NAME` or `statefulset/NAME`."}
-    replicas: {type: integer, min: 0, max: 10000, description: "How many."}
+    replicas: {type: integer, min: 0, max: 10000, description: "The number of replicas."}
   outputs:
     before: How many there were.
   idempotent: true

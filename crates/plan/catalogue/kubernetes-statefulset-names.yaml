@@ -1,14 +1,15 @@
-# Waits until every pod of a StatefulSet answers under its own name, such as `db-1.db`, by which the members of a database find each other. One
-# of the pods asks.
+# Waits until every pod of a StatefulSet can be reached under its own name, such as `db-1.db`. The check runs in one of the
+# pods.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      the context may read StatefulSets, and run commands in pods.
 # Undo:       none is needed.
-# Traps:      a name that can be looked up proves no server behind it: let `command` speak with it. The names exist only if the StatefulSet's
-#             `serviceName` is a headless service that selects its pods. The container must have the program.
-# Tested:     with kubectl 1.32 against an API in memory for the StatefulSet, and a stub that runs the command on the spot: no cluster runs where
-#             the tests do.
+# Traps:      by default, the step only looks the names up. Set `command` to test a connection. The container must have that
+#             program.
+#             The names exist only if `serviceName` is a headless service that selects the pods.
+# Tested:     with kubectl 1.32 against a simulated API for the StatefulSet, and a stub that runs the command locally; not with
+#             a real cluster.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

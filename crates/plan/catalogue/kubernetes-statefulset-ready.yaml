@@ -1,13 +1,13 @@
 # Waits until every replica of a StatefulSet is ready and of the newest revision. A StatefulSet starts them one after the
 # other, each when the one before it is ready, so one that does not come up holds up all that follow.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      kubectl reaches the cluster and may read StatefulSets.
 # Undo:       none is needed.
-# Traps:      where pods are replaced by hand (`OnDelete`) their revision does not count: only you know when you replace them. A pod whose volume cannot be bound stays Pending without end: ask `kubernetes-pvc-bound` first.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against an API in memory whose controllers take one step at a time; no cluster runs where the
-#             tests do.
+# Traps:      with the update strategy `OnDelete`, the revision is not checked.
+#             A pod whose volume cannot be bound stays Pending. Use `kubernetes-pvc-bound` first.
+# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -1,12 +1,12 @@
 # Waits until a volume contains data, and is not only bound: one of the pods that have it mounted finds a file that is not empty.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      the context may read pods, and run commands in them.
 # Undo:       none is needed.
 # Traps:      a file proves that a restore began, not that it ended: name one that comes last, or that the application needs. The container
 #             must have the program `find`.
-# Tested:     with a stub of kubectl that runs the same command on the spot: no cluster runs where the tests do.
+# Tested:     with a stub of kubectl that runs the same command locally; not with a real cluster.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

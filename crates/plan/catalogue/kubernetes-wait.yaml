@@ -1,14 +1,15 @@
 # Waits until Kubernetes objects have a condition, whatever it is: `condition=Ready`, `delete`, or the value of a field, such as
 # `jsonpath={.status.phase}=Running`.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      the context may watch the object.
 # Undo:       none is needed.
-# Traps:      a condition may still be that of the object before a change: ask for a field that says that the change was seen, or use
-#             `kubernetes-apply` with a workload. Objects that do not exist yet are waited for, except for `delete`: then they are gone. Values of fields need
-#             kubectl 1.23 or later.
-# Tested:     with kubectl 1.32 against a small API of its own; no cluster runs where the tests do.
+# Traps:      right after a change, a condition may still describe the old state. Wait for a field that shows the change, or use
+#             `kubernetes-apply` with `workload`.
+#             The step waits for a missing object to appear. With `delete`, a missing object is a success.
+#             `jsonpath` needs kubectl 1.23 or later.
+# Tested:     with kubectl 1.32 against a simulated API; not with a real cluster.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

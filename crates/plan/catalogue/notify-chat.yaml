@@ -1,14 +1,13 @@
-# Tells a chat room what happens. It sends `{text: …}`, as Slack and Mattermost take it at an incoming webhook. For Microsoft Teams,
-# whose workflows take cards only, there is `notify-teams`.
+# Posts a message to an incoming webhook of Slack or Mattermost. For Microsoft Teams, use `notify-teams`.
 #
-# It never blocks: whatever becomes of it within five seconds, the step is done, and its output `delivered` says which.
+# The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
 #
-# Idempotent: yes, in that a message told twice does no harm; the header `Idempotency-Key` lets the other side see that it is
-#             the same one.
+# Idempotent: yes. A repeated message has the same header `Idempotency-Key`, so the receiver can drop it.
 # Probe:      none is needed.
-# Undo:       none: what was said was said.
-# Traps:      `delivered` says that the webhook took it, and a workflow of Teams takes it without showing it. Let no other step need it.
-# Tested:     against a server that records what it is asked.
+# Undo:       none: a message cannot be recalled.
+# Traps:      mentions and links in `message` are shown as text, unless `escape` is false.
+#             `delivered` means only that the webhook accepted the message. No other step should need this one.
+# Tested:     against a server that records the requests.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -17,7 +16,7 @@ metadata:
 spec:
   params:
     url: {type: string, pattern: "https?://.+", description: "Where it is sent."}
-    message: {type: string, description: "What is said."}
+    message: {type: string, description: "The message."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
     escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:

@@ -1,13 +1,13 @@
-# Sends a mail about what happens, by the host's own `sendmail` or by an SMTP server.
+# Sends a mail through the host's `sendmail`, or through an SMTP server.
 #
-# It never blocks: whatever becomes of it within 20 seconds, the step is done, and its output `delivered` says which.
+# The step succeeds within 20 seconds, even if the message is not delivered. The output `delivered` has the result.
 #
-# Idempotent: yes, in that a message told twice does no harm; its `Message-ID` is the same, so that many servers keep one of them.
+# Idempotent: yes. A repeated mail has the same `Message-ID`, so many servers drop it.
 # Probe:      none is needed.
-# Undo:       none: what was said was said.
-# Traps:      let no other step need it. `delivered` says that the server took the mail, not that it arrived. Without `smtp` the host needs `sendmail`,
-#             with it `curl`.
-# Tested:     against a stub of `sendmail`, and an SMTP server that records what it is told.
+# Undo:       none: a message cannot be recalled.
+# Traps:      `delivered` means only that the server accepted the mail. No other step should need this one.
+#             The agent's host needs `sendmail` or, with `smtp`, `curl`.
+# Tested:     against a stub of `sendmail`, and an SMTP server that records the mails.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -17,7 +17,7 @@ spec:
   params:
     to: {type: list, pattern: "[^ ,<>@]+@[^ ,<>@]+", description: "The addresses."}
     from: {type: string, pattern: "[^ ,<>@]+@[^ ,<>@]+", description: "The sender's address."}
-    message: {type: string, description: "What is said."}
+    message: {type: string, description: "The message."}
     smtp: {type: string, pattern: "(smtps?://.+)?", default: "", description: "The server, such as `smtp://mail.shop.test:25`; `sendmail` without it."}
     tls: {type: boolean, default: "true", description: "Whether `smtp://` must change to TLS (STARTTLS)."}
   outputs:

@@ -1,4 +1,4 @@
-# Says how an incident of a status page goes on, as Statuspage's API takes it: `notify-status-page` opened it and left its id behind.
+# Updates an incident that `notify-status-page` has opened, through Statuspage's API.
 #
 #     - name: all-well
 #       needs: [told, verify]
@@ -6,14 +6,13 @@
 #       uses: notify-status-page-update
 #       with: {url: "https://api.statuspage.io/v1/pages/PAGE/incidents", incident: "${steps.told.outputs.incident}", status: resolved, …}
 #
-# It never blocks: whatever becomes of it within five seconds, the step is done, and its output `delivered` says which.
+# The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
 #
-# Idempotent: yes, in that a message told twice does no harm.
+# Idempotent: yes: a repeated message does no harm.
 # Probe:      none is needed.
-# Undo:       none: what was said was said.
-# Traps:      where the incident could not be opened it has no id, and this step fails: make it `optional`, as above. Let no other step
-#             need it.
-# Tested:     against a server that records what it is asked.
+# Undo:       none: a message cannot be recalled.
+# Traps:      if the incident could not be opened, this step fails, so make it `optional`. No other step should need this one.
+# Tested:     against a server that records the requests.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -23,9 +22,9 @@ spec:
   params:
     url: {type: string, pattern: "https?://.+[^/]", description: "Where incidents are opened."}
     incident: {type: string, pattern: "[A-Za-z0-9_-]+", description: "The incident's id."}
-    message: {type: string, description: "What is said."}
+    message: {type: string, description: "The message."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
-    status: {type: string, enum: [investigating, identified, monitoring, resolved], default: resolved, description: "How far it is."}
+    status: {type: string, enum: [investigating, identified, monitoring, resolved], default: resolved, description: "The incident's status."}
     escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:
     delivered: "`true` or `false`."

@@ -1,14 +1,13 @@
-# Opens an incident on a status page, as Statuspage's API takes it. `notify-status-page-update` says how it goes on.
+# Opens an incident on a status page, through Statuspage's API. `notify-status-page-update` updates it.
 #
-# It never blocks: whatever becomes of it within five seconds, the step is done, and its output `delivered` says which.
+# The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
 #
-# Idempotent: yes, in that a message told twice does no harm; the header `Idempotency-Key` lets the other side see that it is
-#             the same one.
+# Idempotent: yes. A repeated message has the same header `Idempotency-Key`, so the receiver can drop it.
 # Probe:      none is needed.
-# Undo:       none: what was said was said.
-# Traps:      each use opens an incident of its own, also one that is `resolved` from the beginning. Let no other step need it but
-#             `notify-status-page-update`.
-# Tested:     against a server that records what it is asked.
+# Undo:       none: a message cannot be recalled.
+# Traps:      every use opens a new incident, even with the status `resolved`. Only `notify-status-page-update` should need this
+#             step.
+# Tested:     against a server that records the requests.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -17,9 +16,9 @@ metadata:
 spec:
   params:
     url: {type: string, pattern: "https?://.+", description: "Where it is sent."}
-    message: {type: string, description: "What is said."}
+    message: {type: string, description: "The message."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
-    status: {type: string, enum: [investigating, identified, monitoring, resolved], default: identified, description: "How far it is."}
+    status: {type: string, enum: [investigating, identified, monitoring, resolved], default: identified, description: "The incident's status."}
     escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:
     delivered: "`true` or `false`."

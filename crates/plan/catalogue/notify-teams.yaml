@@ -1,14 +1,15 @@
-# Tells a channel of Microsoft Teams what happens. It sends an Adaptive Card, as a workflow takes it that begins with "when a Teams
-# webhook request is received".
+# Posts an Adaptive Card to a channel of Microsoft Teams, through a workflow with the trigger "when a Teams webhook request is
+# received".
 #
-# It never blocks: whatever becomes of it within five seconds, the step is done, and its output `delivered` says which.
+# The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
 #
-# Idempotent: yes, in that a message told twice does no harm.
+# Idempotent: yes: a repeated message does no harm.
 # Probe:      none is needed.
-# Undo:       none: what was said was said.
-# Traps:      `delivered` says that the workflow was begun. Whether it could post the card stands in its own history. Teams
-#             takes no card of more than 28 KB. Let no other step need it.
-# Tested:     against a server that records what it is asked.
+# Undo:       none: a message cannot be recalled.
+# Traps:      mentions and links in `message` are shown as text, unless `escape` is false.
+#             `delivered` means only that the workflow has started. Its history shows whether it posted the card.
+#             Teams refuses cards above 28 KB. No other step should need this one.
+# Tested:     against a server that records the requests.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -17,7 +18,7 @@ metadata:
 spec:
   params:
     url: {type: string, pattern: "https?://.+", description: "The workflow's address."}
-    message: {type: string, description: "What is said."}
+    message: {type: string, description: "The message."}
     escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:
     delivered: "`true` or `false`."

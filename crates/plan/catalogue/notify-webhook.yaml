@@ -1,13 +1,12 @@
-# Tells a webhook what happens. It sends a JSON object with `run`, `plan`, `mode` and `message`.
+# Posts a JSON object with `run`, `plan`, `mode` and `message` to a webhook.
 #
-# It never blocks: whatever becomes of it within five seconds, the step is done, and its output `delivered` says which.
+# The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
 #
-# Idempotent: yes, in that a message told twice does no harm; the header `Idempotency-Key` lets the other side see that it is
-#             the same one.
+# Idempotent: yes. A repeated message has the same header `Idempotency-Key`, so the receiver can drop it.
 # Probe:      none is needed.
-# Undo:       none: what was said was said.
-# Traps:      let no other step need it.
-# Tested:     against a server that records what it is asked.
+# Undo:       none: a message cannot be recalled.
+# Traps:      no other step should need this one.
+# Tested:     against a server that records the requests.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -16,7 +15,7 @@ metadata:
 spec:
   params:
     url: {type: string, pattern: "https?://.+", description: "Where it is sent."}
-    message: {type: string, description: "What is said."}
+    message: {type: string, description: "The message."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
   outputs:
     delivered: "`true` or `false`."

@@ -1,5 +1,5 @@
-# Makes the Patroni cluster that has the primary the standby cluster of another one, such as before that one is promoted. Patroni stops
-# the primary and starts it again as a standby. `patroni-promote` takes the step's output `position`, so that no commit is lost:
+# Turns a primary Patroni cluster into a standby cluster of another one. Pass the output `position` to `patroni-promote`, so
+# that no commit is lost:
 #
 #     - name: demote
 #       region: ${params.from}
@@ -11,14 +11,13 @@
 #       uses: patroni-promote
 #       with: {url: "http://pg.${params.to}.shop:8008", authorization: env:PATRONI_AUTHORIZATION, position: "${steps.demote.outputs.position:-lost}"}
 #
-# Idempotent: yes. Strict: a late attempt must not demote a cluster that leads again.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      none is needed.
 # Ready:      Patroni is not in maintenance mode, and lets the agent change its configuration. The check sends an empty change.
-# Undo:       the cluster leads again, unless the other one does.
-# Traps:      Patroni's `/standby-leader` says yes as soon as the configuration does; the step waits until PostgreSQL is in recovery and has
-#             read its own log to the end. Patroni stops the primary without sending the rest of its log, so the other cluster fetches
-#             that afterwards: both must reach each other. `url` and `leader` must lead to the member that leads its cluster. The
-#             agent's host needs `curl`.
+# Undo:       makes the cluster the primary again. It refuses if the other cluster is a primary, or does not answer.
+# Traps:      the clusters must reach each other, because the other one fetches the last log only after the demotion.
+#             Patroni's `/standby-leader` reports success too early. The step waits until PostgreSQL has replayed its own log.
+#             `url` and `leader` must each reach the leader of their cluster. The agent's host needs `curl`.
 # Tested:     against Patroni 3.0.2 and 4.1.5 with PostgreSQL 15.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -99,7 +98,7 @@ spec:
           login() { printf 'Authorization: %s\n' "$${AUTHORIZATION-}"; }
           case $(curl -fsS -m 5 "$leader/config" | tr -d ' ') in
             *'"standby_cluster":{'*) ;;
-            *) echo "$leader leads, or cannot be asked: $url must not lead as well" >&2; exit 1 ;;
+            *) echo "$leader is a primary, or does not answer: $url stays a standby" >&2; exit 1 ;;
           esac
           login | curl -fsS -m 10 -H @- -X PATCH "$url/config" -d '{"standby_cluster": null}' >&2
         - patroni-demote

@@ -1,13 +1,14 @@
-# Promotes a Patroni standby cluster. Let it need `patroni-demote` of the old primary's cluster or, if that is lost, a step that isolates it.
+# Promotes a Patroni standby cluster, and waits until PostgreSQL takes writes. Run it after `patroni-demote` or, if the old
+# primary is lost, after a step that isolates it.
 #
 # Idempotent: no. Patroni keeps the change and may act on it later, so an attempt that has not succeeded can still promote.
-# Probe:      PostgreSQL takes writes within 20 seconds. It says no only while the configuration is still that of a standby cluster.
+# Probe:      PostgreSQL takes writes within 20 seconds. It says no only while the configuration still has `standby_cluster`. If
+#             the step is in doubt, read Patroni's log, and promote no other cluster.
 # Ready:      Patroni is not in maintenance mode, and lets the agent change its configuration. The check sends an empty change.
-# Undo:       none: `patroni-demote` takes the cluster back, once another one can lead.
-# Traps:      Patroni's `/primary` says yes before PostgreSQL takes writes; the step waits until it does. Commits of the new primary would
-#             wait for ever for a standby that is lost, so with `position: lost` the step takes `synchronous_standby_names` back: set it
-#             again once there is a standby. It does so in the same request, because a change before the promotion has Patroni look for
-#             the lost primary, which takes seconds. `url` must lead to the member that leads its cluster. The agent's host needs `curl`.
+# Undo:       none. To go back, use `patroni-demote` once another cluster can take over.
+# Traps:      with `position: lost`, the step also clears `synchronous_standby_names`, or commits would wait for the lost
+#             region. Set it again once there is a standby.
+#             `url` must reach the leader of the cluster. The agent's host needs `curl`.
 # Tested:     against Patroni 3.0.2 and 4.1.5 with PostgreSQL 15; kills and rights against 3.0.2.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,14 +1,15 @@
-# Throws away the data of a Patroni standby cluster's leader, so that Patroni copies them anew. An old primary that was lost needs it.
-# Patroni has to know how it copies without a leader of its own (`standby_cluster.create_replica_methods`, with `no_leader`).
+# Deletes the data of a Patroni standby cluster's leader, so that Patroni makes a new copy. Use it for an old primary that was
+# lost. Patroni needs a method with `no_leader` in `standby_cluster.create_replica_methods`.
 #
-# Idempotent: yes: data that were thrown away are copied once more. Strict: a late attempt must not begin a finished copy again.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      none is needed.
 # Ready:      Patroni answers, and the agent may rename and delete the data directory.
 # Undo:       none: the data are gone.
-# Traps:      `pg_rewind` is not enough. A primary that crashed and was started again begins a new timeline, and its promoted standby the
-#             same one, so pg_rewind sees no difference and replication goes on between databases that differ. PostgreSQL's files behind
-#             linked directories of the log and of tablespaces are deleted too. The data directory must
-#             not be a mount point itself. The agent runs as root or as the owner of the data, on the host that has them.
+# Traps:      `pg_rewind` cannot replace this step. A restarted primary and its promoted standby can have the same timeline
+#             number, and pg_rewind then misses that they differ.
+#             PostgreSQL's files in a linked `pg_wal` and in tablespaces are deleted too. The data directory must not be a mount
+#             point.
+#             The agent must run on the database's host, as root or as the owner of the data.
 # Tested:     against Patroni 3.0.2 and 4.1.5 with PostgreSQL 15.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,14 +1,13 @@
 # Makes a backup that carries the run's id as an annotation (`run-id`), so that it can be found again.
 #
-# Idempotent: no. Repeated it makes a second backup under the same annotation.
-# Probe:      a backup without an error, annotated with this run's id, is in the repository. Of one with
-#             an error a person decides.
+# Idempotent: no: a repeated step makes a second backup.
+# Probe:      the repository has a backup with this run's id. The step is in doubt if that backup has errors, if a backup is
+#             still running, or if the repository cannot be read. Check `pgbackrest info` then.
 # Ready:      the repository can be read. The step is checked in part: only a write shows that it can be written.
-# Undo:       expires that backup and no other. pgBackRest would expire those that build upon it as well: where there are some, such as
-#             a nightly one made since, the undo fails, and a person decides. So it does for the repository's only full backup (exit 104).
-# Traps:      exit 50, another backup or expiry holds the lock, and exit 58, the control file still has the old timeline
-#             (a `postgres-checkpoint` goes before it), say that nothing happened: it is tried again. After a backup pgBackRest
-#             expires old ones: where that fails, the backup is there, and the step is done.
+# Undo:       expires this run's backup. It fails if a later backup depends on it, or if it is the only full backup (exit 104).
+# Traps:      exit 50: another backup or expiry holds the lock. Exit 58: the server was just promoted, and needs
+#             `postgres-checkpoint` first. In both cases nothing happened, and the step is retried.
+#             If only the expiry of old backups fails, the step succeeds.
 # Tested:     against pgBackRest 2.45.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -19,7 +18,7 @@ spec:
   params:
     stanza: {type: string, pattern: "[A-Za-z0-9_-]+", description: "The stanza."}
     config: {type: string, default: /etc/pgbackrest.conf, description: "The configuration file."}
-    user: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+    user: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
     type: {type: string, enum: [full, diff, incr], default: incr, description: "The type of the backup."}
   outputs:
     label: The backup's label.
@@ -97,7 +96,7 @@ spec:
           sed -n 's/.*"label":"\([^"]*\)"$/\1/p' | sort -r); do
           all=$(info)
           case $all in *"\"prior\":\"$label\""*)
-            echo "another backup builds upon $label, and would go with it; expire it by hand when it may go" >&2; exit 1 ;;
+            echo "another backup builds upon $label, and would be deleted too; expire it by hand once neither is needed" >&2; exit 1 ;;
           esac
           as pgbackrest --config="$config" --stanza="$stanza" --set="$label" expire
         done

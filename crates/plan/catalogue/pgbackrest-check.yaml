@@ -15,7 +15,7 @@ spec:
   params:
     stanza: {type: string, pattern: "[A-Za-z0-9_-]+", description: "The stanza."}
     config: {type: string, default: /etc/pgbackrest.conf, description: "The configuration file."}
-    user: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+    user: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
   idempotent: true
   command:
     - sh

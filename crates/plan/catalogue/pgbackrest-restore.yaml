@@ -1,26 +1,27 @@
-# Restores a data directory from a backup, as a standby of the new primary or as a primary of its own. With
-# `--delta` only what differs is copied, and a restore that was interrupted is repaired by the next one. Its log says how far it is.
+# Restores a PostgreSQL data directory from a pgBackRest backup, as a standby or as a primary. The step's log shows the
+# progress.
 #
-# Back to the moment before a mistake, with four processes:
+# This example restores the moment before a mistake, with four processes:
 #
 #     - name: restore
 #       region: ${params.to}
 #       uses: pgbackrest-restore
 #       with: {stanza: shop, data: /srv/pg, type: time, target: "2026-11-21 09:59:00+00", target-action: promote, processes: "4"}
 #
-# Idempotent: yes, by `--delta`. Strict: an old executor must not write into a directory that a server runs on by now.
-# Probe:      none: what is there is found out by doing it again, which costs little.
+# Idempotent: yes: `--delta` copies only files that differ, and repairs an interrupted restore. It is repeated only once the
+#             earlier attempt cannot act (`strict: true`).
+# Probe:      none is needed: a second restore is quick.
 # Ready:      the repository answers and has a backup.
-# Undo:       none: the directory was lost already.
-# Traps:      exit 38, a server runs on the directory, or the target does not fit the type; exit 40, the directory is not empty and holds no
-#             database; exit 75, the repository cannot be read or has no such backup: nothing happened, and what was fenced stays fenced.
-#             A machine that lost its power leaves `postmaster.pid` behind, which is exit 38 as well: remove it if no server runs.
-#             An interrupted restore leaves no `global/pg_control`, so no server starts from half of one.
-#             pgBackRest takes the newest backup, and for a `time` or an `lsn` the newest one before it. It cannot tell which backup came
-#             before an `xid` or a `name`: if one was made since, give the label of an older one as `set`.
-#             The backup brings its server's settings along: `conf` puts your own back. A target is reached by the server, after its
-#             start: one that lies behind all that was archived ends the server with "recovery ended before configured recovery target
-#             was reached". Give a `time` with its zone.
+# Undo:       none: the old content is overwritten.
+# Traps:      after these exit codes, nothing has changed and a fence is still in place:
+#             38: a server runs on the directory, or `target` does not fit `type`. If no server runs, remove `postmaster.pid`.
+#             40: the directory is not empty, and holds no database.
+#             75: the repository cannot be read, or has no such backup.
+#             No server can start from an interrupted restore. The backup's settings replace yours: `conf` puts them back.
+#             pgBackRest takes the newest backup, or the newest before a `time` or `lsn`. For an `xid` or `name`, choose an
+#             earlier backup with `set`. Give a `time` with its zone.
+#             If the archive ends before `target`, the server later exits with "recovery ended before configured recovery target
+#             was reached".
 # Tested:     against pgBackRest 2.45.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -31,7 +32,7 @@ spec:
   params:
     stanza: {type: string, pattern: "[A-Za-z0-9_-]+", description: "The stanza."}
     config: {type: string, default: /etc/pgbackrest.conf, description: "The configuration file."}
-    user: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+    user: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
     data: {type: string, pattern: "/.+", description: "The data directory."}
     type: {type: string, enum: [standby, default, immediate, time, lsn, xid, name], default: standby, description: "`standby` leaves `standby.signal`; `default` replays all there is; `immediate` stops when it is consistent; the others stop at `target`."}
     target: {type: string, default: "", description: "Where the replay stops: a time, a position in the log, a transaction or the name of a restore point."}

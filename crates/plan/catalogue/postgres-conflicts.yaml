@@ -1,12 +1,12 @@
-# Fails if logical replication into a PostgreSQL database is stopped by a conflict: the check before one side of an active-active pair takes
-# all traffic. Ask it on both sides, after `postgres-stop-writes` on the side that traffic leaves.
+# Fails if a conflict has stopped logical replication into a PostgreSQL database. Before one side of an active-active pair takes
+# all traffic, run `postgres-stop-writes` on the other side, and then this check on both.
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
-# Traps:      PostgreSQL counts errors since `pg_stat_reset_subscription_stats`, also those that were solved; `errors` says how many are
-#             known. A conflict that stops nothing, such as an update of a row that is gone, is not seen here: PostgreSQL writes it
-#             into its log at most. A database without subscriptions fails.
+# Traps:      PostgreSQL also counts solved errors, until `pg_stat_reset_subscription_stats`. Set `errors` to their number.
+#             The step misses conflicts that stop nothing, such as an update of a deleted row. It fails if there is no
+#             subscription.
 # Tested:     against PostgreSQL 15; its SQL against 18 as well.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,13 +1,14 @@
-# Fences an old PostgreSQL primary, on its own host: stops it, and leaves `standby.signal` in its data directory, so that
-# whoever starts it again gets a standby and no second primary. Two primaries that both take writes cannot be joined again.
+# Stops an old PostgreSQL primary on its own host, and creates `standby.signal` in its data directory. If someone starts the
+# server again, it is a standby and not a second primary.
 #
-# Idempotent: yes. A server that is stopped stays stopped.
-# Probe:      nothing runs on the data directory, and the marker is there.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
+# Probe:      no server runs on the data directory, and `standby.signal` exists.
 # Ready:      pg_ctl is installed, and the agent can act as the owner of the data directory.
-# Undo:       none. The old primary comes back by `postgres-rewind` or `pgbackrest-restore`, never by being started.
-# Traps:      `default_transaction_read_only` is no fence: `begin read write` gets through. A host that cannot be reached
-#             cannot be fenced from inside; make the step `optional` only where something else keeps writes away from it. A server
-#             that was once restored to a target keeps it in its settings, and would promote itself there: the step unsets it.
+# Undo:       none. Bring the server back as a standby with `postgres-rebuild`. Only if no standby was promoted may you lift the
+#             fence: delete `standby.signal`, and start the server. `postgres-stop` has that undo.
+# Traps:      the step cannot fence a host that is unreachable. Make it `optional` only if something else keeps writes away.
+#             `default_transaction_read_only` is no substitute: `BEGIN READ WRITE` overrides it.
+#             The step clears the recovery target of an earlier restore, at which the server would promote itself.
 # Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -19,7 +20,7 @@ spec:
     data: {type: string, pattern: "/.+", description: "The data directory."}
     mode: {type: string, enum: [fast, immediate], default: immediate, description: "`fast` flushes to standbys that are connected; `immediate` does not wait."}
     bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where pg_ctl is."}
-    user: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+    user: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
   outputs:
     final_lineage: The lineage of the primary that has stopped. It tells a dataset that its home takes no more writes.
     final_position: A standby with this position has every commit. Empty unless the server has stopped cleanly.

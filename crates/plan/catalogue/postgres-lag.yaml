@@ -7,14 +7,13 @@
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
-# Traps:      `seconds` are those since the last commit that was replayed, so they need a database that commits steadily
-#             (a heartbeat row does); on a quiet one they are idle time. They overstate the loss a little, never understate it.
-#             A standby that has replayed no commit since it was started counts from the primary's checkpoint that it began with.
-#             One that gets its log from an archive alone has no `received` and no `bytes`.
-#             Once the old primary is gone, `received` = `replayed` says that all that arrived is there. `since` is the moment
-#             of the outage, where it is known; else the moment of asking counts.
+# Traps:      `seconds` counts from the last replayed commit to `since`, or to now. On an idle database it overstates the loss,
+#             so write a heartbeat row. After a restart without a commit, it counts from the last checkpoint.
 #             `seconds`, `behind_ms` and `loss_ms` compare the clocks of both servers. A dataset uses the positions instead.
-#             `sync` cannot see a session that runs `SET synchronous_commit`. Its commits count only once the standby is seen to lack them.
+#             A standby that reads only an archive has no `received` and no `bytes`.
+#             If `received` equals `replayed`, the standby has applied all that it has received.
+#             `sync` cannot see a session that runs `SET synchronous_commit`. Its commits count once the standby is seen to lack
+#             them.
 # Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,14 +1,13 @@
-# Promotes a PostgreSQL standby. Let it need a step that fences the old primary, and a gate on `postgres-lag`.
+# Promotes a PostgreSQL standby. Run it after a step that fences the old primary, and after a gate on the data loss.
 #
-# Idempotent: no. It makes a new timeline, and there must be one.
-# Probe:      the server is not in recovery. It says no only if the server has no request to promote, which takes a superuser
-#             to see. Otherwise the step is in doubt: a promotion goes on when the one who asked for it dies.
+# Idempotent: no: each promotion starts a new timeline.
+# Probe:      the server is not in recovery. It says no only if no promotion is pending, which only a superuser can see. If the
+#             step is in doubt, read the server's log, and promote no other standby.
 # Ready:      the server is a standby, and the role may promote it.
-# Undo:       none: a promoted server does not become a standby again by any command. Rebuild it (`postgres-rewind`,
-#             `pgbackrest-restore`).
-# Traps:      a promotion that takes longer than `wait` answers `f` and completes all the same, for example once a
-#             hanging `restore_command` ends. Do not promote another standby then. Promoting what is promoted is an error of the server's
-#             (55000), here "done before".
+# Undo:       none. To make the server a standby again, use `postgres-rebuild`.
+# Traps:      a promotion cannot be canceled. It continues after `wait` has passed, for example once a hanging `restore_command`
+#             ends.
+#             If the server is a primary already, the step succeeds.
 # Tested:     against PostgreSQL 15; its SQL against 18 as well.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -20,7 +20,7 @@ spec:
     password: {type: string, default: "", description: "Where the agent reads its password: `env:NAME` or `file:PATH`."}
     tls: {type: string, default: "", description: "Demands TLS: a PEM file with the server's authority, or `host` for Debian's list of authorities."}
     bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where the programs of PostgreSQL are."}
-    owner: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+    owner: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
     scratch: {type: string, pattern: "/.*", default: /var/tmp, description: "The directory in which the copy is made."}
   outputs:
     timeline: The timeline on which the copy took the write.

@@ -1,16 +1,16 @@
-# Makes an old PostgreSQL primary a copy of the new one again, with pg_rewind, and leaves it ready to be started as its
-# standby (`postgres-start-standby`). It needs checksums or `wal_log_hints`, and the log since the two parted.
+# Rewinds an old PostgreSQL primary with pg_rewind, so that `postgres-start-standby` can start it as a standby of the new one.
+# It needs checksums or `wal_log_hints`, and the log since the failover. `postgres-rebuild` does both steps, and takes a
+# password.
 #
-# Idempotent: no. Interrupted it leaves a directory that no server starts from.
-# Probe:      none: nothing tells a rewound directory from a half-rewound one. A doubt is a person's: `run resolve --as retry`
-#             is right where the directory may be restored from a backup instead, which is `pgbackrest-restore`.
+# Idempotent: no. After an interrupted rewind, no server can start from the directory.
+# Probe:      none, because a half-rewound directory cannot be recognized. If the step is in doubt, restore the directory with
+#             `pgbackrest-restore`. Retry the rewind only if you have such a backup.
 # Ready:      pg_rewind is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
 # Undo:       none.
-# Traps:      pg_rewind brings the other server's settings along (address, archive command, cluster name), and removes `standby.signal`.
-#             So the directory's own settings are kept aside and put back, and the marker comes back at once. A server that crashed, or was
-#             stopped with `immediate`, first recovers as a standby that nobody reaches: pg_rewind itself would recover it without the
-#             marker. That recycles log which pg_rewind needs a moment later: with an archive, say how to get it back
-#             (`restore-command`). With settings outside of the data directory, as Debian has them, that needs PostgreSQL 15.
+# Traps:      pg_rewind copies the other server's settings, and removes `standby.signal`. The step puts both back.
+#             A server that did not stop cleanly first recovers as a standby. That can recycle log that pg_rewind needs, so set
+#             `restore-command` if you have an archive. With settings outside of the data directory, as on Debian, that needs
+#             PostgreSQL 15.
 # Tested:     against PostgreSQL 15 and 18, and with a cluster of Debian's `pg_createcluster`.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -25,7 +25,7 @@ spec:
     restore-command: {type: string, default: "", description: "How the old primary gets log that it has recycled, such as `pgbackrest --stanza=shop archive-get %f \"%p\"`."}
     settings: {type: string, pattern: "(/.+)?", default: "", description: "The server's `postgresql.conf`. Without it, the one in the data directory, or Debian's for that directory."}
     bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where pg_rewind is."}
-    user: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+    user: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
   idempotent: false
   command:
     - sh

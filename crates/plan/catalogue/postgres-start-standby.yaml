@@ -1,12 +1,11 @@
-# Starts a PostgreSQL standby, and waits until it takes connections. The directory must be marked as one
-# (`standby.signal`), so that what starts is never a second primary.
+# Starts a PostgreSQL standby, and waits until it takes connections. It refuses a directory without `standby.signal`, so it
+# never starts a second primary.
 #
 # Idempotent: yes. A server that runs goes on running.
 # Probe:      a server runs on the directory.
 # Ready:      pg_ctl is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
 # Undo:       stops it, if this run started it.
-# Traps:      a server that is started without a log file keeps the step's pipes open for ever, so it gets one. It does not belong to its
-#             systemd unit, which starts it with the next boot.
+# Traps:      the server runs outside of its systemd unit until the next boot, and logs to the file `log`.
 # Tested:     against PostgreSQL 15 and 18, and with a cluster of Debian's `pg_createcluster`.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -19,7 +18,7 @@ spec:
     log: {type: string, default: "", description: "The server's log file; `startup.log` in the data directory without it."}
     settings: {type: string, pattern: "(/.+)?", default: "", description: "The server's `postgresql.conf`. Without it, the one in the data directory, or Debian's for that directory."}
     bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where pg_ctl is."}
-    user: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+    user: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
   idempotent: true
   strict: true
   command:

@@ -1,15 +1,15 @@
-# Stops writes to a PostgreSQL database whose server goes on: new transactions are read-only, and sessions that could still write are
-# ended. In an active-active pair it lets one side catch up before traffic leaves the other. Readers connect again and go on.
+# Makes new transactions of a PostgreSQL database read-only, and ends its open sessions. Readers can connect again. In an
+# active-active pair, this lets the other side catch up.
 #
-# Idempotent: yes. Strict: a late attempt must not stop a database that takes writes again.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      transactions are read-only by default.
 # Ready:      the role owns the database, and may end sessions.
-# Undo:       new transactions may write again. Sessions that began meanwhile stay read-only until they connect again, so they are ended
-#             as well.
-# Traps:      it stops applications that do as they are told, and is no fence: `BEGIN READ WRITE` gets through, and so does a role with a
-#             `default_transaction_read_only` of its own. Where the other side must not write for certain, use `postgres-fence`.
-#             The role needs to own the database and to be a member of `pg_signal_backend`; only a superuser ends the sessions of superusers.
-#             Logical replication goes on to write what comes from the other side.
+# Undo:       allows writes again, and ends the sessions that are still read-only.
+# Traps:      this is no fence: `BEGIN READ WRITE` and a role's own `default_transaction_read_only` override it. To be certain,
+#             use `postgres-fence`.
+#             The role must own the database, and be a member of `pg_signal_backend`. Only a superuser can end a superuser's
+#             session.
+#             Logical replication keeps applying the other side's writes.
 # Tested:     against PostgreSQL 15; its SQL against 18 as well.
 apiVersion: baton/v1
 kind: StepTemplate

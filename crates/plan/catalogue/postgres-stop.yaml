@@ -1,14 +1,14 @@
-# Stops a PostgreSQL primary before a promotion, on its own host, and leaves `standby.signal` like `postgres-fence`. Unlike that, it
-# can be undone, and its output `final` serves `postgres-lag` in plans without a dataset.
-# A graceful run waits for a clean stop. An ungraceful run
-# aborts the server after ten seconds, and does not wait for an agent that is gone if the step is `optional`.
+# Stops a PostgreSQL primary on its own host, and creates `standby.signal`. Unlike `postgres-fence`, it can be undone. A
+# graceful run waits for a clean stop. An ungraceful run aborts the server after ten seconds and, if the step is `optional`,
+# does not wait for an agent that is gone.
 #
-# Idempotent: yes. It is not strict, so that an attempt on a host that dies does not hold a failover up.
+# Idempotent: yes. An attempt on a host that dies does not hold the failover up.
 # Probe:      none. Another attempt reports the position.
 # Ready:      pg_ctl is installed, and the agent can act as the owner of the data directory.
-# Undo:       removes the marker, and starts the server with its earlier options if this run stopped it.
-# Traps:      the undo does not look at the standby. So that it cannot make a second primary, the promotion needs `activates`, or a step
-#             like `point-of-no-return` in the pattern `postgres-failover`. A server that the undo starts does not belong to its systemd unit.
+# Undo:       deletes `standby.signal`, and starts the server with its earlier options if this run stopped it.
+# Traps:      the undo does not check whether the standby was promoted. To prevent two primaries, give the promotion
+#             `activates`, or add a step like `point-of-no-return` of the pattern `postgres-failover`.
+#             After the undo, the server runs outside of its systemd unit.
 # Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -19,7 +19,7 @@ spec:
   params:
     data: {type: string, pattern: "/.+", description: "The data directory."}
     bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where pg_ctl is."}
-    owner: {type: string, default: postgres, description: "Whom the server belongs to; for agents that run as root."}
+    owner: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
   outputs:
     final: Where the last record of its log begins. Empty unless the server has stopped cleanly as a primary.
     final_lineage: The lineage of the primary that has stopped. It tells a dataset that its home takes no more writes.

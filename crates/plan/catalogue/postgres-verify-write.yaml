@@ -1,10 +1,10 @@
-# Shows that a PostgreSQL server takes writes: writes one row of a table of its own, and says where that stands.
+# Proves that a PostgreSQL server takes writes, by writing one row to the table `baton_writes`.
 #
-# Idempotent: yes: the row of a run is written once more.
+# Idempotent: yes: it always writes the same row.
 # Probe:      none is needed.
 # Ready:      the role may create the table, and write to it.
-# Undo:       none is needed: the row says which run wrote it.
-# Traps:      that a server is not in recovery does not say that it takes writes: its disk may be full.
+# Undo:       none is needed. The table stays.
+# Traps:      `pg_is_in_recovery()` cannot replace this check: a primary with a full disk takes no writes.
 # Tested:     against PostgreSQL 15; its SQL against 18 as well.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -20,7 +20,7 @@ spec:
     password: {type: string, default: "", description: "Where the agent reads its password: `env:NAME` or `file:PATH`."}
     tls: {type: string, default: "", description: "Demands TLS: a PEM file with the server's authority, or `host` for those that the agent's host trusts."}
   outputs:
-    lsn: Where the row stands in the log.
+    lsn: The row's position in the log.
     timeline: The server's timeline.
   idempotent: true
   postgres:

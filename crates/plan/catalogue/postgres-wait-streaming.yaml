@@ -1,4 +1,4 @@
-# Waits until a standby streams from its primary, asked at the primary.
+# Waits until a standby streams from its primary. `host` is the primary.
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.

@@ -5,7 +5,7 @@
 #       uses: prometheus-query
 #       with: {url: "http://10.0.2.9:9090", query: 'max_over_time(sum(rate(http_requests_total[5m]))[7d:5m])'}
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      Prometheus accepts the agent and the query. The result is not checked.
 # Undo:       none is needed.

@@ -8,7 +8,7 @@
 # Without `min` and `max`, write a comparison as in an alerting rule, such as `max(job:errors:ratio1m) < 0.01`. With `bool`, it must
 # be 1. An empty result, NaN and an error are never a yes.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Undo:       none is needed.
 # Traps:      a comparison leaves out the series that fail it, so one good series is enough: aggregate first, or use `min` and `max`.

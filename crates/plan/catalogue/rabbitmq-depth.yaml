@@ -1,12 +1,11 @@
-# Waits until queues of a RabbitMQ hold no more messages than a number, those that are delivered and not acknowledged included.
+# Waits until each of the RabbitMQ queues holds at most `max` messages, including unacknowledged ones.
 #
-# Idempotent: yes, it only asks.
+# Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      the agent can list the queues, and one of them matches.
 # Undo:       none is needed.
-# Traps:      without consumers no queue ever gets shorter; the step then runs into its timeout, and its log has the numbers. A queue that does
-#             not answer has no number, and counts as too long. If no queue has such a name, the step fails with exit code 3: RabbitMQ
-#             says the same of a virtual host that does not exist.
+# Traps:      without consumers, the step times out. Its log shows the counts. A queue that does not answer counts as too long.
+#             Exit 3: no queue matches, or the virtual host does not exist.
 # Tested:     against RabbitMQ 3.10 and 4.2; the check of readiness with a stub.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -19,9 +18,9 @@ spec:
     vhost: {type: string, default: /, description: "The virtual host."}
     queues: {type: string, default: ".*", description: "Their names, as an extended regular expression for the whole name."}
     max: {type: integer, min: 0, default: "0", description: "How many messages each of them may hold."}
-    poll: {type: integer, min: 0, max: 600, default: "2", description: "Seconds between two questions."}
+    poll: {type: integer, min: 0, max: 600, default: "2", description: "Seconds between two polls."}
   outputs:
-    queues: How many queues were asked after.
+    queues: How many queues matched.
     messages: How many messages they hold together.
   idempotent: true
   command:

@@ -1,12 +1,12 @@
-# Stops everybody who publishes to a RabbitMQ cluster, while consumers go on, so that its queues run empty. No message is lost: RabbitMQ
-# blocks the connections that publish, as it does when memory is short. `rabbitmq-depth` waits for the end.
+# Blocks all publishers of a RabbitMQ cluster with a memory alarm, so that consumers can empty the queues. No message is lost.
+# `rabbitmq-depth` waits until the queues are empty.
 #
-# Idempotent: yes. Strict: a late attempt must not block publishers that were let in again.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      the node's memory limit is 0, which is how publishers are blocked.
 # Ready:      RabbitMQ runs on the node, and accepts the agent's Erlang cookie, which grants every right.
-# Undo:       the limit before, which the step leaves behind as `before`.
-# Traps:      a consumer that publishes over the same connection is blocked as well, and then acknowledges nothing: give it a connection of its own. The limit
-#             is this node's, and its alarm holds for the whole cluster. A node that is restarted has its configured limit again.
+# Undo:       restores the memory limit in the output `before`.
+# Traps:      a consumer that publishes on the same connection is blocked too, so give it a separate one.
+#             The alarm of this one node blocks the whole cluster. A restart of the node ends it.
 # Tested:     against RabbitMQ 3.10 and 4.2; the check of readiness with a stub.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -33,7 +33,7 @@ spec:
       before=$(printf %s "$said" | sed -n 's/.*"vm_memory_high_watermark_setting":{"\([a-z]*\)":"\{0,1\}\([^"}]*\).*/\1 \2/p')
       before=$${before#relative }
       case $before in
-        '') echo "the node does not say its memory limit" >&2; exit 1 ;;
+        '') echo "the node does not report its memory limit" >&2; exit 1 ;;
         # An earlier attempt's.
         0 | 0.0) before=$${limit:-$(usual)} ;;
       esac

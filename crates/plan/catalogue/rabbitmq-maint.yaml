@@ -1,12 +1,13 @@
 # Takes a RabbitMQ node out of service: it closes its listeners and all connections, publishers and consumers alike, and hands the
 # leaders of its queues to other nodes.
 #
-# Idempotent: yes. Strict: a late attempt must not close a node that is back in service.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      the node says that it is under maintenance.
 # Ready:      RabbitMQ runs on the node, and accepts the agent's Erlang cookie, which grants every right.
 # Undo:       ends the maintenance.
-# Traps:      a node without others to hand its queues to keeps them, and nobody reaches them. Messages that are left wait there:
-#             `rabbitmq-drain` and `rabbitmq-depth` go before it. A node that is restarted is back in service.
+# Traps:      queues that no other node can take over become unreachable. Empty them first, with `rabbitmq-drain` and
+#             `rabbitmq-depth`.
+#             A restart puts the node back into service.
 # Tested:     against RabbitMQ 3.10 and 4.2; the check of readiness with a stub.
 apiVersion: baton/v1
 kind: StepTemplate

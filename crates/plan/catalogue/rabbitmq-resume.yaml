@@ -1,6 +1,6 @@
 # Lets publishers into a RabbitMQ again, after `rabbitmq-drain`, and ends the maintenance of a node, after `rabbitmq-maint`.
 #
-# Idempotent: yes. Strict: a late attempt must not open a node that was drained since.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      none: a second time changes nothing.
 # Ready:      RabbitMQ runs on the node, and accepts the agent's Erlang cookie, which grants every right.
 # Undo:       none: drain it again.

@@ -1,9 +1,9 @@
-# Moves the master of a Redis to a replica through Sentinel, without losing a write. Sentinel alone leaves the old master writable for
-# seconds, and throws away what it takes then. So the step first holds all writes, waits until the replica has everything, and makes the
-# old master read-only before it lets its clients go on. They are disconnected, and ask Sentinel where the master is.
+# Makes a Redis replica the master through Sentinel, without losing a write. The step pauses writes, waits until the replica has
+# caught up, and fails over. It then makes the old master a replica, and disconnects its clients.
 #
 # Idempotent: no: a second failover would move the master back.
-# Probe:      the replica is the master. It says no only if no Sentinel has a failover under way, or has changed the master in the last hour.
+# Probe:      the replica is the master. It says no only if no Sentinel runs a failover, or has changed the master in the last
+#             hour. If the step is in doubt, check `SENTINEL master NAME` and the Sentinels' logs.
 # Ready:      a Sentinel knows the master, the replica follows it or is the master, and the master allows the step's commands.
 #             Without `ACL DRYRUN` (Redis 7), the step is checked in part.
 # Undo:       none: the same step with the other address moves the master back.
@@ -50,7 +50,7 @@ spec:
           END { print names }')
         [ "$best" = "$to" ] || { echo "Sentinel would choose $${best:-no replica}: give $to the best replica-priority" >&2; exit 75; }
         begun=$(date +%s%3N)
-        [ "$(server "$old" client pause 60000 write)" = OK ] || { echo "$old does not hold its writes" >&2; exit 75; }
+        [ "$(server "$old" client pause 60000 write)" = OK ] || { echo "$old did not pause its writes" >&2; exit 75; }
         release() { server "$old" client unpause >&2; }
         for _ in $(seq 50); do [ "$(offset "$old")" != "$(offset "$to")" ] || break; sleep 0.1; done
         [ "$(offset "$old")" = "$(offset "$to")" ] || { release; echo "$to is behind $old" >&2; exit 75; }

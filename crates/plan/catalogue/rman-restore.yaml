@@ -1,14 +1,14 @@
 # Restores and recovers an Oracle database with RMAN, from a mounted instance.
 #
-# Idempotent: yes: RMAN leaves alone the files that are right already (restore optimization), and recovers from where it
-#             stands. Strict: two RMANs on one database hinder each other.
-# Probe:      none: a second run costs little where the first one came through.
+# Idempotent: yes: RMAN skips files that are restored already, and continues the recovery. It is repeated only once the earlier
+#             attempt cannot act (`strict: true`).
+# Probe:      none is needed: a second run is quick.
 # Ready:      rman is installed. The step is checked in part: the instance may start only during the run.
-# Undo:       none: the database was lost already.
-# Traps:      RMAN ends with 1 for everything; the reason is the last `RMAN-` line, which is the step's last line of output.
-#             Without `channels` RMAN takes those that are configured for the database; more than there are tape drives wait for each other.
-#             `open resetlogs` is another step: it makes an incarnation and cannot be taken back.
-# Tested:     against a stub that answers as rman does, by its documentation: Oracle is not free.
+# Undo:       none: the old files are overwritten.
+# Traps:      every error of RMAN is exit 1. The last line of the step's log has the reason.
+#             Use no more `channels` than you have tape drives.
+#             The step does not run `OPEN RESETLOGS`, which cannot be undone. Add a step for that.
+# Tested:     with a stub of `rman` that follows the documentation; not with Oracle.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -6,13 +6,13 @@
 #       uses: route53-change
 #       with: {zone: Z0123456789ABC, name: shop.example.com, from: "east=100,west=0", to: "east=90,west=10"}
 #
-# Idempotent: no: compare and set, in one request that Route 53 carries out whole or not at all. What somebody else changed meanwhile is not
-#             changed back.
-# Probe:      asks Route 53 for the records. They may still be on their way to its name servers; `dns-verify` asks one of those.
+# Idempotent: no. It changes the records only if they are still `from`, so it never overwrites someone else's change.
+# Probe:      yes if the records are `to`, and no if they are `from`. With any other records, the step is in doubt. The name
+#             servers may lag behind: `dns-verify` asks one of them.
 # Ready:      the agent can read the zone, and IAM's simulator allows it to change records. If the role lacks
 #             `iam:SimulatePrincipalPolicy`, or the right depends on a condition, the step is checked in part.
-# Undo:       the same in the other direction.
-# Traps:      resolvers keep what they have for the old TTL: lower it well before. Weights also work for aliases; the value of an alias cannot be
+# Undo:       changes `to` back to `from`.
+# Traps:      resolvers keep the old records until their TTL ends: lower it early. Weights also work for aliases; the value of an alias cannot be
 #             changed here. The role needs `route53:ListResourceRecordSets`, `route53:ChangeResourceRecordSets` and `route53:GetChange`.
 #             Changes need AWS's region us-east-1. If that is down, they fail, or wait for up to an hour with accelerated recovery.
 # Tested:     with aws 1.45 against moto 5.2. Kills and rights with a stub of `aws`; not with AWS.
@@ -28,7 +28,7 @@ spec:
     type: {type: string, enum: [A, AAAA, CNAME], default: A, description: "The records' type."}
     from: {type: string, pattern: "[A-Za-z0-9.:_-]+(,[A-Za-z0-9.:_-]+)*|[A-Za-z0-9._-]+=[0-9]{1,3}(,[A-Za-z0-9._-]+=[0-9]{1,3})*", description: "The values that the record has, with commas. For weighted records `SET=WEIGHT`, where SET is the record's set identifier."}
     to: {type: string, pattern: "[A-Za-z0-9.:_-]+(,[A-Za-z0-9.:_-]+)*|[A-Za-z0-9._-]+=[0-9]{1,3}(,[A-Za-z0-9._-]+=[0-9]{1,3})*", description: "The values or weights that it gets, in the same form."}
-    poll: {type: integer, min: 0, max: 600, default: "5", description: "Seconds between two questions."}
+    poll: {type: integer, min: 0, max: 600, default: "5", description: "Seconds between two polls."}
   idempotent: false
   command:
     - sh
@@ -66,7 +66,7 @@ spec:
       fi
       sets() { printf '%s\n' "$1" | tr , '\n' | sed -n 's/=.*//p' | LC_ALL=C sort | paste -sd, -; }
       [ "$(sets "$from")" = "$(sets "$to")" ] || { echo "from and to must name the same sets: nothing was changed" >&2; exit 75; }
-      changes "$from" "$to" || { echo "$name has not what is expected, $from: nothing was changed" >&2; exit 1; }
+      changes "$from" "$to" || { echo "$name does not have the expected records $from: nothing was changed" >&2; exit 1; }
       said=$(AWS_MAX_ATTEMPTS=1 aws route53 change-resource-record-sets --hosted-zone-id "$zone" --change-batch "{\"Changes\": $found}" \
         --query ChangeInfo.Id --output text 2>&1) || {
         case $said in *'(Internal'* | *'(ServiceUnavailable'* | *'(5'*) ;; *'An error occurred ('*) echo "$said" >&2; exit 1 ;; esac

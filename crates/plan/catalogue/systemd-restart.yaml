@@ -1,13 +1,11 @@
-# Restarts a systemd unit and waits until it is active, or, of a unit that does one thing and ends, until that is done.
+# Restarts a systemd unit, and waits until it is active. For a `oneshot` unit, it waits until that has finished.
 #
-# Idempotent: yes, in that a unit that was restarted twice runs as well. Strict: a late second restart would disturb what was
-#             built upon the first.
-# Probe:      the unit is active. Of one that does one thing and ends nobody can tell whether it was restarted.
+# Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
+# Probe:      the unit is active. For a `oneshot` unit, it cannot tell.
 # Ready:      the unit is loaded. Unless the agent runs as root, the step is checked in part: polkit decides only at the
 #             restart.
 # Undo:       none.
-# Traps:      active is what the unit's type says: a `simple` one is active as soon as its process is there. Wait for what it
-#             should do with a `wait` of your own.
+# Traps:      a `simple` unit is active as soon as its process starts. Add a `wait` step that checks the service itself.
 # Tested:     against systemd 252.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,14 +1,11 @@
-# Applies a plan that Terraform saved before (`terraform plan -out=FILE`), and nothing else: what is done is what was
-# reviewed.
+# Applies a saved Terraform plan (`terraform plan -out=FILE`), so that only reviewed changes are made.
 #
-# Idempotent: no. Terraform itself refuses a saved plan once the state has changed ("Saved plan is stale"), so a second
-#             attempt changes nothing; here that is asked after.
-# Probe:      the note beside the plan's file (`FILE.applied`) that this very plan was applied to its end. Without one nobody can tell:
-#             a new `terraform plan` knows neither the variables nor the targets with which the plan was saved, and a part may be
-#             done. That is a person's decision.
+# Idempotent: no. Once the state has changed, Terraform refuses the plan: "Saved plan is stale".
+# Probe:      `FILE.applied` records that this plan was applied completely. It never says no. If the step is in doubt, a part
+#             may be applied: run `terraform plan` with the same variables and targets to see what is left.
 # Ready:      Terraform starts in the directory. The step is checked in part: the providers' rights are not tested.
-# Undo:       none: another plan, reviewed by people, is the way back.
-# Traps:      the lock of the state is waited for, `lock` long. The provider's secrets reach it by the agent's environment.
+# Undo:       none. To go back, review and apply another plan.
+# Traps:      the step waits up to `lock` for the state's lock. Providers read their secrets from the agent's environment.
 # Tested:     against Terraform 1.15 and OpenTofu 1.11.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,11 +1,11 @@
-# Asks Terraform whether the infrastructure is as its configuration says, before anybody relies on it.
+# Fails if the infrastructure differs from its Terraform configuration.
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
 # Ready:      Terraform starts in the directory. The step is checked in part: the providers' rights are not tested.
 # Undo:       none is needed.
-# Traps:      exit 2: there are changes; its log lists them. Exit 1: Terraform itself failed, and nobody can tell. Changes that were
-#             never applied are found as well as those that somebody made by hand. `optional: true` lets the run go on with a note.
+# Traps:      exit 2: there are differences, and the step's log lists them. They include changes that were never applied.
+#             Exit 1: Terraform itself failed. With `optional: true`, the run continues in both cases.
 # Tested:     against Terraform 1.15.
 apiVersion: baton/v1
 kind: StepTemplate

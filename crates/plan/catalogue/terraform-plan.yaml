@@ -9,10 +9,10 @@
 #       uses: terraform-apply
 #       with: {dir: /srv/shop, plan: saved}
 #
-# Idempotent: yes, it changes no infrastructure. A new plan takes the place of the one before.
+# Idempotent: yes: it changes no infrastructure, and replaces the saved plan.
 # Probe:      none is needed.
 # Ready:      Terraform starts in the directory. The step is checked in part: the providers' rights are not tested.
-# Undo:       none is needed: the saved plan stays, and says nothing once the state has changed.
+# Undo:       none is needed. The file stays, and becomes stale once the state changes.
 # Traps:      a saved plan contains secrets of the state in plain text. It is on one agent's host: choose the same `agent` for both steps.
 # Tested:     against Terraform 1.15.
 apiVersion: baton/v1

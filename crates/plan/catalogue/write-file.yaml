@@ -1,12 +1,12 @@
-# Writes a text to a file, all of it or nothing.
+# Writes a text to a file, atomically.
 #
 # Idempotent: yes.
 # Probe:      the file is there and holds the text.
 # Ready:      the directory exists, and the agent may write to it.
-# Undo:       brings back the file that was there before, which is kept beside it as `.NAME.before-RUN`; where there was none, removes the
-#             file. One that somebody else has changed since stays as it is; one that held the same text before counts as the step's own.
-# Traps:      the text stands in the process list while it is written: nothing secret.
-# Tested:     for real.
+# Undo:       restores the previous file from `.NAME.before-RUN`. It deletes the file if there was none, or if that had the same
+#             text. A file that someone else has changed since stays.
+# Traps:      the text is visible in the process list, so it must not be secret.
+# Tested:     on Linux.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -15,7 +15,7 @@ metadata:
 spec:
   params:
     path: {type: string, pattern: "/.+", description: "The file's absolute path."}
-    text: {type: string, default: "", description: "What stands in the file."}
+    text: {type: string, default: "", description: "The content of the file."}
   outputs:
     bytes: The length of the file.
   idempotent: true
