@@ -206,7 +206,7 @@ impl Agent {
                     if drain_timeout.is_zero() {
                         break;
                     }
-                    tracing::info!(steps = self.held.borrow().len(), "takes no more steps, and ends after those that run");
+                    tracing::info!(steps = self.held.borrow().len(), "shutting down: accepting no new steps, and waiting for the running ones");
                     drain.begin();
                     is_leaving = true;
                     drain_deadline.as_mut().reset(Instant::now() + drain_timeout);
@@ -236,7 +236,7 @@ impl Agent {
         tokio::select! {
             () = repeated => {}
             () = &mut session => {}
-            () = sleep(GOODBYE_TIMEOUT) => tracing::warn!("no leader knows that this agent is being stopped"),
+            () = sleep(GOODBYE_TIMEOUT) => tracing::warn!("could not tell the leader that this agent is shutting down"),
         }
         Ok(())
     }
@@ -294,7 +294,7 @@ impl Agent {
                 self.platform.start(assignment);
             }
             Decision::Adopt(key) => {
-                tracing::info!(%key, "still runs; watching it again");
+                tracing::info!(%key, "the attempt is still running; watching it again");
                 self.platform.adopt(key.token);
             }
             Decision::End { token, reason } => self.platform.end(token, &reason),

@@ -81,7 +81,9 @@ impl DataDir {
                     self.clear_leftovers(&contents.facts)?;
                     return Ok(contents);
                 }
-                Some(token) => format!("it knows nothing of the attempt with token {token}, which acted"),
+                Some(token) => format!(
+                    "the journal has no record of the attempt with token {token}, which ran on this host"
+                ),
             },
             Err(why @ (Error::Missing | Error::Damaged { .. })) => why.to_string(),
             Err(error) => return Err(error.into()),

@@ -118,7 +118,7 @@ impl Launcher {
                 let Settings { home, boot, .. } = &*launcher.settings;
                 orphans::end_attempt(home, key.token, attempt.identity(), boot);
                 attempt.write_tombstone()?;
-                let reason = "its supervisor died while it ran; what it left has been ended";
+                let reason = "its supervisor died while it ran; its remaining processes were killed";
                 Ok(Report::bare(key, Outcome::Unknown, reason))
             });
         });
@@ -206,7 +206,7 @@ impl Launcher {
     fn abandon(&self, key: Key, reason: &str) {
         self.decide_end(key, |key, attempt| {
             if attempt.inspect_unlocked().executing {
-                return Err(io::Error::other("it acted after all"));
+                return Err(io::Error::other("the attempt had started after all"));
             }
             attempt.write_tombstone()?;
             Ok(Report::bare(key, Outcome::NotStarted, reason))
@@ -256,7 +256,7 @@ impl Launcher {
         let launcher = self.clone();
         let thread = thread::Builder::new().name(format!("{name}-{token}")).stack_size(512 * 1024);
         if let Err(error) = thread.spawn(move || task(&launcher)) {
-            tracing::error!(token, %error, "no thread for the attempt yet");
+            tracing::error!(token, %error, "cannot start a thread for the attempt; trying again");
             let launcher = self.clone();
             self.runtime.spawn(async move {
                 tokio::time::sleep(RETRY_INTERVAL).await;

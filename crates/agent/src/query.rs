@@ -51,7 +51,7 @@ impl Queries {
             answer(report);
         };
         if let Err(error) = thread::Builder::new().name("query".into()).stack_size(512 * 1024).spawn(task) {
-            tracing::warn!(%error, "no thread for a query");
+            tracing::warn!(%error, "cannot start a thread for a check");
         }
     }
 }

@@ -228,7 +228,7 @@ impl Session<'_> {
             tokio::select! {
                 message = self.link.inbound.message() => match message {
                     Ok(Some(message)) => self.handle_message(message)?,
-                    Ok(None) => return Err(SessionEnd::Lost("the leader closed it".into())),
+                    Ok(None) => return Err(SessionEnd::Lost("the leader closed the connection".into())),
                     Err(status) => return Err(SessionEnd::Lost(status.message().to_owned())),
                 },
                 Some(up) = outbound.recv() => self.send(convert::to_wire(up))?,

@@ -141,7 +141,7 @@ impl Haproxy {
         }
         match self.find_mismatch().map_err(Failure::with_unknown_outcome)? {
             None => Ok(ActionResult::done([("servers", self.servers.join(","))])),
-            Some(why) => Ok(ActionResult::Failed(format!("HAProxy accepted it, and still {why}"))),
+            Some(why) => Ok(ActionResult::Failed(format!("HAProxy accepted the change, but {why}"))),
         }
     }
 

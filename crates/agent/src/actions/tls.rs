@@ -38,7 +38,7 @@ pub(super) async fn connect(tls: &Tls, host: &str, stream: Stream) -> Result<Str
     let config = config.map_err(|error| error.to_string())?;
     let config = config.with_root_certificates(roots(tls)?).with_no_client_auth();
     let secured = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
-    Ok(Box::new(secured.map_err(|error| format!("no TLS with {host}: {error}"))?))
+    Ok(Box::new(secured.map_err(|error| format!("the TLS handshake with {host} failed: {error}"))?))
 }
 
 fn roots(tls: &Tls) -> Result<RootCertStore, String> {
@@ -52,7 +52,7 @@ fn roots(tls: &Tls) -> Result<RootCertStore, String> {
                 roots.add(certificate).map_err(|error| cannot(error.to_string()))?;
             }
             if roots.is_empty() {
-                return Err(cannot("there are none in it".into()));
+                return Err(cannot("the file has no certificate".into()));
             }
         }
         None => {

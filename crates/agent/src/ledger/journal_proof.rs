@@ -12,7 +12,8 @@ use crate::attempt::{Assignment, Key, Outcome, Report};
 use crate::journal::{Fact, Owner};
 
 const OLDER_JOURNAL_REASON: &str = "its agent came back with an older journal";
-pub(super) const HOST_RESTARTED_REASON: &str = "the host restarted, and nothing tells whether it had started";
+pub(super) const HOST_RESTARTED_REASON: &str =
+    "the host restarted, and it is unknown whether the attempt had started";
 
 impl Ledger {
     /// Records that the journal belongs to this cluster.

@@ -204,7 +204,7 @@ impl LeaderSearch {
             };
             if !has_warned && since.elapsed() >= WARN_AFTER {
                 has_warned = true;
-                tracing::warn!(reason, "no coordinator has welcomed this agent yet");
+                tracing::warn!(reason, "no coordinator has accepted this agent yet");
             }
             if reason != last_reason {
                 tracing::debug!(reason, "not connected");
@@ -273,7 +273,7 @@ async fn handshake(channel: Channel, server: &str, hello: FromAgent) -> Result<C
             CoordinatorAnswer::Welcome(Box::new(Link { inbound, outbound, welcome }))
         }
         Some(to_agent::Message::Refused(refused)) => CoordinatorAnswer::Refused(refused.reason),
-        _ => CoordinatorAnswer::Nothing(format!("{server} did not answer the greeting")),
+        _ => CoordinatorAnswer::Nothing(format!("{server} accepted the connection, but did not answer")),
     })
 }
 

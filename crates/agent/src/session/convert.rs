@@ -98,7 +98,7 @@ fn wrap(message: Up) -> FromAgent {
 
 /// Converts a message of the leader, or returns why it is invalid.
 pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
-    let message = message.message.ok_or("it is of a kind that is not known")?;
+    let message = message.message.ok_or("this agent does not know the kind of message; upgrade the agent")?;
     Ok(FromLeader::Event(match message {
         Down::Renewed(renewed) => return Ok(FromLeader::Renewed(renewed)),
         Down::Assignment(assignment) if assignment.begun => {
@@ -119,7 +119,11 @@ pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
             let call = match action.and_then(|action| action.action) {
                 Some(WireAction::Command(wire::Command { argv, secrets })) => Call::Process { argv, secrets },
                 Some(WireAction::Native(native)) => native_from_wire(native),
-                _ => return Err("a query has an action that is not known".into()),
+                _ => {
+                    return Err(
+                        "a query has an action that this agent does not know; upgrade the agent".into()
+                    );
+                }
             };
             let query = query::assignment(Action::Call(call), environment, timeout_ms);
             return Ok(FromLeader::Query(question, query));
@@ -135,7 +139,8 @@ fn assignment_from_wire(assignment: wire::Assignment) -> Result<Assignment, Stri
         None => (assignment.action, None),
     };
     let action = action.and_then(|action| action.action);
-    let action = action.ok_or_else(|| format!("{key} has an action that is not known"))?;
+    let action = action
+        .ok_or_else(|| format!("{key} has an action that this agent does not know; upgrade the agent"))?;
     let action = match action {
         WireAction::Command(wire::Command { argv, secrets }) if secrets.is_empty() => Action::Command(argv),
         WireAction::Command(wire::Command { argv, secrets }) => Action::Call(Call::Process { argv, secrets }),

@@ -60,7 +60,7 @@ fn parse(bytes: &[u8]) -> Outputs {
             Err(why) => outputs.problems.push(format!("BATON_OUTPUT line {number} is left out: {why}")),
         }
         if outputs.problems.len() == MAX_PROBLEMS {
-            outputs.problems.push("and perhaps more".into());
+            outputs.problems.push("further lines were not read".into());
             break;
         }
     }

@@ -57,7 +57,9 @@ pub(super) fn spawn(
     }
     start(program, arguments, environment, cgroup, is_tethered).map_err(|error| {
         match first && is_shortage(&error) {
-            true => ActionEnd::NotStarted { reason: format!("there was no room for its process: {error}") },
+            true => ActionEnd::NotStarted {
+                reason: format!("the host lacks the resources to start a process: {error}"),
+            },
             false => explain_failure(program, environment, &error),
         }
     })

@@ -124,7 +124,7 @@ async fn a_step_that_lacks_descriptors_never_started() {
         bench.remove("holding");
         bench.remove("breathe");
     }
-    assert!(reasons.iter().any(|reason| reason.contains("no room for its process")), "{reasons:?}");
+    assert!(reasons.iter().any(|reason| reason.contains("resources to start a process")), "{reasons:?}");
     assert!(reasons.contains(&String::new()), "{reasons:?}");
 }
 

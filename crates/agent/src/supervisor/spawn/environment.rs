@@ -81,8 +81,7 @@ impl Environment {
             (!names.is_empty()).then(|| format!("{what}: {}", names.join(", ")))
         };
         let left_out = "too long for a variable, so only in the file that BATON_OUTPUTS_FILE names";
-        let withheld =
-            "not in its environment, because other steps use them as secrets and this one names none";
+        let withheld = "the step did not get these variables, which are secrets of other steps (name them in its `secrets` if it needs them)";
         let withheld = named(withheld, &self.withheld).filter(|_| program_failed);
         named(left_out, &self.left_out).into_iter().chain(withheld)
     }

@@ -21,10 +21,9 @@ pub(super) fn missing_interpreter(script: &Path) -> Option<String> {
     let name = interpreter.escape_ascii();
     Some(match interpreter.ends_with(b"\r") {
         true => format!(
-            "its first line names `{name}`, which is not there: the file has the line ends of Windows; save it with those of \
-             Unix, as `dos2unix` does"
+            "the file has Windows line ends, so its first line names `{name}`; convert it with `dos2unix`"
         ),
-        false => format!("its first line names `{name}`, which is not there"),
+        false => format!("its interpreter `{name}` is not installed"),
     })
 }
 

@@ -20,7 +20,7 @@ impl Watch {
     pub(super) fn interruption(&mut self) -> Option<ActionEnd> {
         if self.must_stop {
             let reason = self.attempt.stop_reason();
-            let reason = reason.unwrap_or_else(|| "its supervisor was told to end".into());
+            let reason = reason.unwrap_or_else(|| "its supervisor got SIGTERM".into());
             return Some(ActionEnd::Stopped { reason });
         }
         let now_ns = boottime_ns();

@@ -34,7 +34,7 @@ impl Watch {
                 if boottime_ns().saturating_sub(since_ns) >= stable_ns {
                     return end;
                 }
-                last = "it held, but not for long enough".to_owned();
+                last = "the check passed, but not for all of `stableFor`".to_owned();
             } else {
                 held_since_ns = None;
                 last = match end {

@@ -40,7 +40,8 @@ impl Watch {
         let ActionEnd::Exited(code) = ended else { return ended };
         let output = self.stderr.tail.text(&self.secrets);
         let last = output.lines().rev().find(|line| !line.trim().is_empty());
-        let reason = last.map_or_else(|| format!("it ended with {code} and said nothing"), str::to_owned);
+        let reason =
+            last.map_or_else(|| format!("the action exited with {code}, and gave no reason"), str::to_owned);
         match actions::exit_meaning(code) {
             ExitMeaning::Done => ActionEnd::Exited(0),
             ExitMeaning::Failed(code, cause) => ActionEnd::Answered { code: Some(code), reason, cause },

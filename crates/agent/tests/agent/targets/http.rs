@@ -232,7 +232,7 @@ mod tls {
         (0..2).for_each(|_| go.send(()).unwrap());
         let url = format!("https://localhost:{port}/");
         let stranger = bench.run_native("http", json!({"url": url})).await;
-        stranger.assert_failure(75).assert_reason_has("no TLS with localhost");
+        stranger.assert_failure(75).assert_reason_has("TLS handshake with localhost");
         assert!(asked.lock().unwrap().is_empty());
         let ca = bench.path_text("ca.pem");
         bench.run_native("http", json!({"url": url, "tls": {"ca": ca}})).await.assert_success();
