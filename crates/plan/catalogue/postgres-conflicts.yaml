@@ -35,7 +35,7 @@ spec:
     password: {secret: "${params.password}"}
     tls: {ca: "${params.tls}"}
     # The names of the counts differ from version to version, and besides the worker that counts there are others.
-    sql: >-
+    sql: |-
       SELECT coalesce(bool_and(works), false) AND coalesce(sum(failed), 0) <= $1::int8 AS sound,
       coalesce(string_agg(subname, ' ') FILTER (WHERE NOT works), '') AS stopped,
       coalesce(sum(failed), 0)::int8 AS errors

@@ -59,7 +59,7 @@ spec:
     user: ${params.user}
     password: {secret: "${params.password}"}
     tls: {ca: "${params.tls}"}
-    sql: >-
+    sql: |-
       WITH own AS (SELECT pg_is_in_recovery() AS is_standby, $2::text <> '' AS is_asked, clock_timestamp() AS now,
       pg_last_wal_receive_lsn() AS received, pg_last_wal_replay_lsn() AS replayed,
       coalesce(pg_last_xact_replay_timestamp(), (SELECT checkpoint_time FROM pg_control_checkpoint())) AS replayed_at,

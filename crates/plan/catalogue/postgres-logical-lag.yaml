@@ -139,7 +139,8 @@ spec:
         [ "$works" = t ] || report "the subscription $name is disabled, or stopped by a conflict" \
           "resolve the conflict that the subscriber's log names, if any, then run: $psql_copy -c \"$enable\""
         [ -z "$missing" ] || report "its $missing is behind the source's, so new rows would get used keys" \
-          "$psql_home -Atc \"SELECT format('SELECT setval(%L, %s);', format('%I.%I', schemaname, sequencename), least(last_value::numeric + 1000000, max_value)) FROM pg_sequences WHERE last_value IS NOT NULL AND increment_by > 0\" | $psql_copy"
+          "$psql_home -Atc \"SELECT format('SELECT setval(%L, %s);', format('%I.%I', schemaname, sequencename), \
+        least(last_value::numeric + 1000000, max_value)) FROM pg_sequences WHERE last_value IS NOT NULL AND increment_by > 0\" | $psql_copy"
       - postgres-logical-lag
       - ${params.host}
       - ${params.port}

@@ -12,7 +12,7 @@ use baton_plan::plan::{Action, AgentChoice, Child, Command, ForEach, Items, OnFa
 use baton_plan::reference::Template;
 
 use super::native::{Translation, translate};
-use super::shell::{prose, secret, variable, word, words};
+use super::shell::{INPUT, fold, is_block, prose, secret, variable, with_input, word, words};
 use super::values::{Scenario, output_variable, param_variable};
 
 /// The label of a step's `success`, which is the only condition that sees the parameters of a step template.
@@ -408,13 +408,13 @@ impl Writer<'_> {
     fn measurement(&self, data: &str, region: &str, probe: &LagProbe) -> Line {
         let scenario = Scenario { params: &probe.params, ..self.scenario };
         let params =
-            probe.params.iter().map(|(name, value)| format!("{}={} ", param_variable(name), word(value)));
-        let variables = params.chain(["BATON_OUTPUT=/dev/stdout ".to_owned()]).collect();
+            probe.params.iter().map(|(name, value)| format!("{}={}", param_variable(name), word(value)));
+        let variables = params.chain(["BATON_OUTPUT=/dev/stdout".to_owned()]).collect();
         let agent = probe.agent.as_ref().map_or("an agent".to_owned(), |agent| format!("agent {agent}"));
         let text = format!(
-            "The copy of {data} in {region}. It would lose the output loss_ms, or else behind_ms or seconds. If the probe has \
-             no such value, or may report 0 because nothing arrives, find the copy's newest write instead. The copy cannot \
-             take over if there is an output problem. In region {}, on the host of {agent}, run:",
+            "The copy of {data} in {region}. Read its loss from loss_ms, or else from behind_ms or seconds. If there is no such \
+             value, or replication has stopped, find the copy's newest write instead. If the command prints a problem, the copy \
+             cannot take over. In region {}, on the host of {agent}, run:",
             probe.region
         );
         code(MEASURE, text, script(&probe.command, &|text| scenario.fill(text), variables, false).script)
@@ -443,7 +443,7 @@ impl Writer<'_> {
     fn command(&self, command: &Command, is_question: bool) -> Translation {
         // The parameters of a step template hide those of the plan, so they must not stay in the shell.
         let variables = self.step.with.iter().filter(|_| !self.is_builtin()).map(|binding| {
-            format!("{}={} ", param_variable(&binding.name), word(&self.scenario.fill(&binding.value)))
+            format!("{}={}", param_variable(&binding.name), word(&self.scenario.fill(&binding.value)))
         });
         script(command, &|text| self.scenario.fill_in(self.step, text), variables.collect(), is_question)
     }
@@ -456,8 +456,8 @@ fn script(
     mut variables: Vec<String>,
     is_question: bool,
 ) -> Translation {
-    let (mut folder, mut prefix) = (None, String::new());
-    let program = loop {
+    let (mut folder, mut prefix) = (None, Vec::new());
+    let arguments = loop {
         match command {
             Command::Native(native) => {
                 let Ok(fields) = native.render(|text| Ok::<_, Infallible>(fill(text)));
@@ -465,26 +465,35 @@ fn script(
                 return translate(native.kind, &fields, is_question);
             }
             // A shell of its own keeps `exit` and `set -e` away from the person's shell.
-            Command::Shell(script) => break words(&["sh", "-c", script.trim()]),
-            Command::Argv(arguments) => break words(&arguments.iter().map(fill).collect::<Vec<_>>()),
+            Command::Shell(script) => break ["sh", "-c", script.trim()].map(str::to_owned).to_vec(),
+            Command::Argv(arguments) => break arguments.iter().map(fill).collect(),
             Command::Secretive { run, secrets } => {
                 let sources = secrets.iter().map(|(name, source)| (name, fill(source)));
                 let sources = sources.filter(|(_, source)| !source.is_empty());
-                variables.extend(sources.map(|(name, source)| format!("{name}={} ", secret(&source))));
+                variables.extend(sources.map(|(name, source)| format!("{name}={}", secret(&source))));
                 command = run;
             }
             Command::Placed { run, env, workdir, user } => {
-                variables.extend(env.iter().map(|(name, value)| format!("{name}={} ", word(&fill(value)))));
+                variables.extend(env.iter().map(|(name, value)| format!("{name}={}", word(&fill(value)))));
                 folder = workdir.as_ref().map(fill);
-                prefix.extend(user.as_ref().map(|user| format!("runuser -u {} -- ", word(&fill(user)))));
+                prefix.extend(user.as_ref().map(|user| format!("runuser -u {} --", word(&fill(user)))));
                 command = run;
             }
         }
     };
-    let mut script = format!("{}{prefix}{program}", variables.concat());
-    if let Some(folder) = folder {
-        script = format!("(cd {} && {script})", word(&folder));
+    let takes_code = |flag: &str| flag.starts_with('-') && !flag.starts_with("--") && flag.ends_with('c');
+    let block = (1..arguments.len()).find(|at| takes_code(&arguments[at - 1]) && is_block(&arguments[*at]));
+    let program =
+        (0..).zip(&arguments).map(|(at, text)| if block == Some(at) { INPUT.to_owned() } else { word(text) });
+    let mut script = fold(&[variables, prefix, program.collect()].concat());
+    if let Some(folder) = &folder {
+        script = format!("cd {} && {script}", word(folder));
     }
+    let script = match block {
+        Some(at) => with_input(&script, &arguments[at]),
+        None if folder.is_some() => format!("({script})"),
+        None => script,
+    };
     let expected = if is_question { "the exit code is 0 (1 means no)" } else { "the exit code is 0" };
     Translation { script, expected: expected.to_owned() }
 }

@@ -3,7 +3,10 @@
 use baton_plan::native::Kind;
 use serde_json::Value;
 
-use super::shell::{as_variable, has_variables, prose, secret, variable, word, words};
+use super::shell::{
+    INPUT, MAX_LINE_BYTES, as_variable, fold, has_variables, is_block, prose, secret, variable, with_input,
+    word, words,
+};
 
 /// A command that a person runs, and the result that means success, or "yes" to a question.
 pub(super) struct Translation {
@@ -78,12 +81,17 @@ fn postgres(fields: &Value, is_question: bool) -> (String, String) {
             }
         });
     }
-    let sql = word(bind(fields["sql"].as_str().unwrap_or_default(), &arguments).trim());
-    let command = command.join(" ");
-    // psql fills in its variables only in SQL that it reads from stdin.
-    let script = match variables.is_empty() {
-        true => format!("{command} -c {sql}"),
-        false => format!("printf '%s\\n' {sql} |\n  {command} -v ON_ERROR_STOP=1 {}", variables.join(" ")),
+    let sql = bind(fields["sql"].as_str().unwrap_or_default().trim(), &arguments);
+    let script = if !variables.is_empty() {
+        // psql fills in its variables only in SQL that it reads from stdin.
+        command.push("-x -v ON_ERROR_STOP=1".to_owned());
+        with_input(&fold(&[command, variables].concat()), &sql)
+    } else if is_block(&sql) {
+        command.push(format!("-x -c {INPUT}"));
+        with_input(&fold(&command), &sql)
+    } else {
+        command.push(format!("-c {}", word(&sql)));
+        fold(&command)
     };
     let mut expected = match text(&fields["expect"]).or_else(|| is_question.then(|| "t".to_owned())) {
         Some(value) => format!("the result is {value}"),
@@ -96,9 +104,11 @@ fn postgres(fields: &Value, is_question: bool) -> (String, String) {
     (script, expected)
 }
 
-/// Replaces `$1`, `$2` and so on, except inside of quotes and comments.
+/// Replaces `$1`, `$2` and so on, and breaks very long lines, except inside of quotes and comments.
 fn bind(sql: &str, arguments: &[String]) -> String {
     let (mut bound, mut rest) = (String::new(), sql);
+    // After `\'`, it is not certain where a string ends.
+    let folds = sql.lines().any(|line| line.len() > 2 * MAX_LINE_BYTES) && !sql.contains("\\'");
     while let Some(first) = rest.chars().next() {
         let is_word = |letter: char| letter.is_alphanumeric() || letter == '_';
         let after = &rest[first.len_utf8()..];
@@ -110,6 +120,17 @@ fn bind(sql: &str, arguments: &[String]) -> String {
             ('$', Some(argument)) => {
                 bound += argument;
                 rest = &after[name.len()..];
+                continue;
+            }
+            (' ', _)
+                if folds
+                    && bound
+                        .rsplit('\n')
+                        .next()
+                        .is_some_and(|line| line.len() + name.len() > MAX_LINE_BYTES) =>
+            {
+                bound.push('\n');
+                rest = after;
                 continue;
             }
             ('$', None) if after[name.len()..].starts_with('$') => {
@@ -128,7 +149,10 @@ fn bind(sql: &str, arguments: &[String]) -> String {
 
 fn http(fields: &Value) -> (String, String) {
     let mut command = vec!["curl -sS -g -i".to_owned()];
-    let json = (!fields["json"].is_null()).then(|| word(&fields["json"].to_string()));
+    let json = (!fields["json"].is_null()).then(|| match fields["json"].to_string() {
+        long if long.len() > MAX_LINE_BYTES => word(&format!("{:#}", fields["json"])),
+        short => word(&short),
+    });
     let body = value_word(&fields["body"]).or_else(|| json.clone());
     match text(&fields["method"]).as_deref().unwrap_or("GET") {
         "GET" if body.is_none() => {}
@@ -162,7 +186,7 @@ fn http(fields: &Value) -> (String, String) {
     for (name, pointer) in entries(&fields["outputs"]) {
         expected += &format!("; the output {name} is {} in the response", text(pointer).unwrap_or_default());
     }
-    (command.join(" "), expected)
+    (fold(&command), expected)
 }
 
 /// The host and the port of a name server, as shell words.
@@ -184,7 +208,9 @@ fn records(fields: &Value) -> (String, String) {
 fn dns_update(fields: &Value) -> (String, String) {
     let ((host, port), (name, kind)) = (name_server(fields), records(fields));
     let data = |data: String| if kind == "TXT" { Value::from(data).to_string() } else { data };
-    let mut lines = vec![format!("'server '{host}' '{port}")];
+    let is_quoted = [&host, &port].iter().any(|word| word.contains(['\'', '"']));
+    let mut lines =
+        vec![if is_quoted { format!("'server '{host}' '{port}") } else { format!("'server {host} {port}'") }];
     if let (Some(key_name), Some(key)) = (text(&fields["tsig"]["name"]), value_word(&fields["tsig"]["key"])) {
         let algorithm = text(&fields["tsig"]["algorithm"]).unwrap_or_else(|| "hmac-sha256".to_owned());
         lines.push(word(&format!("key {algorithm}:{key_name} ")) + &key);
@@ -249,5 +275,13 @@ mod tests {
         let bound =
             "SELECT <1>, <10>, '$1''$2', \"$1\", $$ $1 $$, $é$ $1 $é$ /* $1 */ -- it's $1\n, <2>, $11";
         assert_eq!(bind(sql, &arguments), bound);
+    }
+
+    #[test]
+    fn a_long_line_is_broken_only_between_words_of_the_sql() {
+        let sql = format!("SELECT {}1", "'a b c', ".repeat(100));
+        let folded = bind(&sql, &[]);
+        assert!(folded.lines().all(|line| line.len() < 140), "{folded}");
+        assert_eq!((folded.matches("'a b c'").count(), folded.replace('\n', " ")), (100, sql));
     }
 }

@@ -5,6 +5,13 @@ use baton_plan::shell::quoted;
 /// Encloses the name of a variable inside of a text. Unicode reserves this character for such internal use.
 const MARK: char = '\u{fdd0}';
 
+/// Longer commands and statements are continued on the next line.
+pub(super) const MAX_LINE_BYTES: usize = 120;
+/// Characters with a meaning inside of double quotes. An interactive shell expands `!` there.
+const SPECIAL_IN_QUOTES: [char; 5] = ['"', '$', '`', '\\', '!'];
+/// A word whose value is the input that [`with_input`] supplies.
+pub(super) const INPUT: &str = "\"$(cat)\"";
+
 /// A text that stands for the value of a shell variable.
 pub(super) fn variable(name: &str) -> String {
     let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
@@ -27,6 +34,12 @@ pub(super) fn word(text: &str) -> String {
     }
     let parts = text.split(MARK).enumerate().filter(|(_, part)| !part.is_empty());
     let is_name = |part: &str| part.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+    if has_variables(text) && text.contains(' ') && !text.contains(SPECIAL_IN_QUOTES) {
+        let inside = parts.map(|(position, part)| {
+            if position % 2 == 1 && is_name(part) { format!("${{{part}?}}") } else { part.to_owned() }
+        });
+        return format!("\"{}\"", inside.collect::<String>());
+    }
     let quote = |(position, part): (usize, &str)| match position % 2 == 1 && is_name(part) {
         true => format!("\"${{{part}?}}\""),
         false => literal(part),
@@ -37,6 +50,36 @@ pub(super) fn word(text: &str) -> String {
 /// The texts as the words of a command.
 pub(super) fn words(texts: &[impl AsRef<str>]) -> String {
     texts.iter().map(|text| word(text.as_ref())).collect::<Vec<_>>().join(" ")
+}
+
+/// Joins the parts of a command, on as many lines as they need.
+pub(super) fn fold(parts: &[String]) -> String {
+    let mut command = String::new();
+    for part in parts {
+        match command.lines().last() {
+            Some(line) if line.len() + part.len() >= MAX_LINE_BYTES => command += " \\\n  ",
+            Some(_) => command += " ",
+            None => {}
+        }
+        command += part;
+    }
+    command
+}
+
+/// Whether a script or SQL is easier to read below its command than as a quoted word.
+pub(super) fn is_block(code: &str) -> bool {
+    !has_variables(code) && (code.trim_end().contains('\n') || word(code).contains(r"'\''"))
+}
+
+/// The command with a here-document. The parentheses make that available to [`INPUT`].
+pub(super) fn with_input(command: &str, input: &str) -> String {
+    let mut end = "EOF".to_owned();
+    // Control characters are not printed as they are, so they must not hide an end.
+    let visible = input.replace(|letter: char| !letter.is_ascii_graphic(), "");
+    while visible.contains(&end) {
+        end += &end.clone();
+    }
+    format!("({command}) <<'{end}'\n{}\n{end}", input.trim_end_matches('\n'))
 }
 
 /// The text for a sentence, with `$NAME` for each variable.
@@ -60,9 +103,9 @@ pub(super) fn secret(source: &str) -> String {
     }
 }
 
-/// Prefers double quotes for a text such as SQL that contains single ones. An interactive shell expands `!` in them.
+/// Prefers double quotes for a text such as SQL that contains single ones.
 fn literal(text: &str) -> String {
-    match text.contains('\'') && !text.contains(['"', '$', '`', '\\', '!']) {
+    match text.contains('\'') && !text.contains(SPECIAL_IN_QUOTES) {
         true => format!("\"{text}\""),
         false => quoted(text),
     }

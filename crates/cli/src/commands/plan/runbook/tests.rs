@@ -178,6 +178,11 @@ fn pasted_commands_get_what_an_agent_would_give_them() {
       region: east
       idempotent: true
       command: {run: [sh, -c, 'echo "$1 $X $PWD"', sh, "${params.note}"], env: {X: "x y"}, workdir: /}
+    - name: c
+      needs: [b]
+      region: east
+      idempotent: true
+      command: {run: [sh, -euc, "cat <<EOF\n$0 '$1' $PWD!\nEOF\n", probe, "${params.note}"], workdir: /}
 "#;
     let note = "it's $(exit 1) `x`";
     let procedure = runbook(spec, &[("note", note)], &[Setting::Graceful], false).procedures.remove(0);
@@ -186,7 +191,23 @@ fn pasted_commands_get_what_an_agent_would_give_them() {
     let output = Command::new("sh").args(["-euc", &script]).output().unwrap();
     assert_eq!(
         String::from_utf8_lossy(&output.stdout),
-        format!("a west graceful {note}\n{note} x y /\n"),
+        format!("a west graceful {note}\n{note} x y /\nprobe '{note}' /!\n"),
         "{script}"
     );
+}
+
+#[test]
+fn every_template_is_printed_in_short_lines_without_escaped_quotes() {
+    let catalogue = baton_plan::builtin();
+    for name in catalogue.names().into_iter().filter(|name| !name.starts_with("fault-")) {
+        let required =
+            catalogue.find(&name, None).unwrap().1.params.into_iter().filter(|param| param.default.is_none());
+        let with: String = required.map(|param| format!("{}: '${{run.id}}', ", param.name)).collect();
+        let spec = format!("\n  steps: [{{name: a, region: west, uses: {name}, with: {{{with}}}}}]");
+        let step = runbook(&spec, &[], &BOTH, false).procedures.remove(0).steps.remove(0);
+        for code in step.lines.into_iter().filter_map(|line| line.code) {
+            assert!(code.lines().all(|line| line.len() <= 200) && !code.contains(r"'\''"), "{name}: {code}");
+            assert!(Command::new("sh").args(["-nc", &code]).status().unwrap().success(), "{name}: {code}");
+        }
+    }
 }
