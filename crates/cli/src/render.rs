@@ -32,7 +32,7 @@ pub(crate) use answers::{CapacitySet, DecidedRuns, RegionSettled};
 pub(crate) use cluster::{AgentChange, AgentChanged, AgentList};
 pub(crate) use columns::{Cell, Table, join_or_dash, or_dash};
 pub(crate) use data::{DatasetDetails, format_promotion};
-pub(crate) use forecast::Simulated;
+pub(crate) use forecast::{Simulated, Sweep};
 pub(crate) use members::{
     BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole, Restored, Retention,
 };

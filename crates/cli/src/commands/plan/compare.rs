@@ -132,7 +132,7 @@ async fn data_loss_ms(client: &Client, plan: &Plan) -> Option<u64> {
     worst_ms
 }
 
-fn parse_amount(text: &str) -> Result<f64, String> {
+pub(super) fn parse_amount(text: &str) -> Result<f64, String> {
     // In some countries, a dot separates the thousands.
     if let Some((whole, rest)) = text.trim().split_once('.')
         && (1..=3).contains(&whole.len())
