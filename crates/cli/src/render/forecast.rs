@@ -1,11 +1,13 @@
 //! A forecast as a page.
 
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use baton_client::view::RunStatus;
-use baton_forecast::{Forecast, StepForecast};
+use baton_forecast::{Forecast, Peak, StepForecast, SweepPoint};
 use serde::Serialize;
 
+use super::footprint::format_size;
 use super::{Table, join_or_dash, or_dash, percent, span};
 use crate::output::Data;
 use crate::plans::history::{DiskLimit, FailureCount};
@@ -16,10 +18,39 @@ pub(crate) struct Simulated {
     pub(crate) version: Option<u32>,
     #[serde(flatten)]
     pub(crate) forecast: Forecast,
+    /// Replaces the sweep of the forecast.
+    #[serde(flatten)]
+    pub(crate) sweep: Sweep,
+    pub(crate) peaks: Vec<Peak>,
     /// Steps on the critical path that mostly wait for disks.
     pub(crate) limited_by_disk: Vec<DiskLimit>,
     /// How often each step has failed in earlier runs.
     pub(crate) earlier_failures: Vec<FailureCount>,
+}
+
+/// The plan with other limits, and the cost of each.
+#[derive(Debug, Serialize)]
+pub(crate) struct Sweep {
+    #[serde(rename = "sweep", skip_serializing_if = "Vec::is_empty")]
+    rows: Vec<SweepRow>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cheapest: Option<u32>,
+}
+
+#[derive(Debug, Serialize)]
+struct SweepRow {
+    #[serde(flatten)]
+    point: SweepPoint,
+    #[serde(flatten)]
+    costs: Option<Costs>,
+}
+
+/// The costs of a recovery that takes the median time.
+#[derive(Debug, Clone, Copy, Default, Serialize)]
+struct Costs {
+    outage_cost: f64,
+    step_cost: f64,
+    cost: f64,
 }
 
 impl Data for Simulated {
@@ -51,13 +82,13 @@ impl Data for Simulated {
             .column("CLASS", |(step, _)| {
                 format!("{}{}", step.class, if step.waits_for_person { ", person" } else { "" })
             })
-            .column("DECIDES", |(step, _)| percent(step.on_path))
-            .column("TAKES", |(step, _)| span(step.takes.p50_ms))
-            .column("ONE OF TEN OVER", |(step, _)| span(step.takes.p90_ms))
-            .column("HALVED, SAVES", |(step, _)| {
+            .column("ON CRITICAL PATH", |(step, _)| percent(step.on_path))
+            .column("MEDIAN", |(step, _)| span(step.takes.p50_ms))
+            .column("90 % WITHIN", |(step, _)| span(step.takes.p90_ms))
+            .column("SAVED IF HALVED", |(step, _)| {
                 or_dash(Some(step.saved_if_halved_ms).filter(|ms| *ms > 0).map(span))
             })
-            .column("KNOWN FROM", |(step, _)| match step.samples {
+            .column("BASED ON", |(step, _)| match step.samples {
                 0 => step.from.to_owned(),
                 samples => format!("{samples} runs"),
             })
@@ -71,7 +102,7 @@ impl Data for Simulated {
             page +=
                 &format!("\nthe first step before {step} waits {wait}; without it, the run saves {saved}\n");
         }
-        page + &sweep(prediction) + &failures(prediction)
+        page + &peaks(&self.peaks) + &self.sweep.render(prediction.knee) + &failures(prediction)
     }
 
     fn names(&self) -> Vec<String> {
@@ -90,17 +121,58 @@ fn headline(prediction: &Forecast) -> String {
     format!("{} takes {p50} (median), 90 % within {p90}{objective}", prediction.plan)
 }
 
-fn sweep(prediction: &Forecast) -> String {
-    if prediction.sweep.is_empty() {
+impl Sweep {
+    /// Both prices are per hour. If only one is given, the other is 0.
+    pub(crate) fn new(points: Vec<SweepPoint>, outage_price: Option<f64>, step_price: Option<f64>) -> Sweep {
+        let row = |point: SweepPoint| {
+            let hours = Duration::from_millis(point.takes.p50_ms).as_secs_f64() / 3600.0;
+            let outage_cost = outage_price.unwrap_or(0.0) * hours;
+            let step_cost = step_price.unwrap_or(0.0) * f64::from(point.peak) * hours;
+            let costs = Costs { outage_cost, step_cost, cost: outage_cost + step_cost };
+            SweepRow { point, costs: outage_price.or(step_price).map(|_| costs) }
+        };
+        let rows = Vec::from_iter(points.into_iter().map(row));
+        let costs = rows.iter().filter_map(|row| Some((row.costs?.cost, row.point.value)));
+        let cheapest = costs.min_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, value)| value);
+        Sweep { rows, cheapest }
+    }
+
+    fn render(&self, knee: Option<u32>) -> String {
+        let Some(knee) = knee else { return String::new() };
+        let mut table = Table::of(&self.rows)
+            .column("LIMIT", |row| row.point.value)
+            .column("MEDIAN", |row| span(row.point.takes.p50_ms))
+            .column("90 % WITHIN", |row| span(row.point.takes.p90_ms))
+            .column("PEAK STEPS", |row| row.point.peak);
+        let mut advice = format!("more than {knee} parallel steps save little time\n");
+        if let Some(cheapest) = self.cheapest {
+            table = table
+                .column("OUTAGE COST", |row| format!("{:.2}", row.costs.unwrap_or_default().outage_cost))
+                .column("STEP COST", |row| format!("{:.2}", row.costs.unwrap_or_default().step_cost))
+                .column("TOTAL", |row| format!("{:.2}", row.costs.unwrap_or_default().cost));
+            let _ = writeln!(advice, "the cheapest limit is {cheapest}");
+        }
+        format!("\n{}{advice}the sweep assumes that steps do not slow each other down\n", table.text())
+    }
+}
+
+fn peaks(peaks: &[Peak]) -> String {
+    if peaks.is_empty() {
         return String::new();
     }
-    let table = Table::of(&prediction.sweep)
-        .column("STEPS AT ONCE", |point| point.value)
-        .column("TAKES", |point| span(point.takes.p50_ms))
-        .column("ONE OF TEN OVER", |point| span(point.takes.p90_ms))
-        .column("MOST AT ONCE", |point| point.peak);
-    let knee = prediction.knee.map(|knee| format!("more than {knee} parallel steps save little time\n"));
-    format!("\n{}{}", table.text(), knee.unwrap_or_default())
+    let table = Table::of(peaks)
+        .column("REGION", |peak| &peak.region)
+        .column("PEAK STEPS", |peak| peak.steps)
+        .column("PEAK MEMORY", |peak| {
+            or_dash(Some(peak.memory_bytes).filter(|bytes| *bytes > 0).map(format_size))
+        })
+        .column("PEAK RESOURCES", |peak| {
+            join_or_dash(
+                &Vec::from_iter(peak.draws.iter().map(|(name, units)| format!("{name} {units}"))),
+                ", ",
+            )
+        });
+    format!("\n{}", table.text())
 }
 
 fn failures(prediction: &Forecast) -> String {
@@ -111,6 +183,26 @@ fn failures(prediction: &Forecast) -> String {
         .column("IF IT FAILS", |failing| &failing.step)
         .column("THE RUN ENDS AS", |failing| failing.status)
         .column("AFTER", |failing| span(failing.takes.p50_ms))
-        .column("TAKEN BACK", |failing| join_or_dash(&failing.undone, ", "));
+        .column("UNDONE", |failing| join_or_dash(&failing.undone, ", "));
     format!("\n{}", table.text())
+}
+
+#[cfg(test)]
+mod tests {
+    use baton_forecast::DurationRange;
+
+    use super::*;
+
+    #[test]
+    fn the_peak_is_paid_for_during_the_whole_recovery() {
+        let points = [(1, 1, 4), (2, 2, 2), (3, 3, 2), (4, 3, 2)].map(|(value, peak, hours)| SweepPoint {
+            value,
+            peak,
+            takes: DurationRange { p50_ms: hours * 3_600_000, p90_ms: 0 },
+        });
+        let sweep = Sweep::new(points.to_vec(), Some(200.0), Some(40.0));
+        let costs = Vec::from_iter(sweep.rows.iter().map(|row| row.costs.unwrap().cost));
+        assert_eq!((costs, sweep.cheapest), (vec![960.0, 560.0, 640.0, 640.0], Some(2)));
+        assert_eq!(Sweep::new(points.to_vec(), None, None).cheapest, None);
+    }
 }

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use baton_client::Client;
 use baton_engine::command::Mode as EngineMode;
-use baton_forecast::{Changes, History, Setup, Tasks};
+use baton_forecast::{Changes, History, Setup, StepMemory, Tasks, peaks};
 use baton_plan::plan::Plan;
 
+use super::compare::parse_amount;
 use super::progress::forecast;
 use crate::arguments::file_name;
 use crate::commands::flags::QueryArgs;
@@ -16,7 +17,7 @@ use crate::output;
 use crate::plans::history::{Sample, comparable_samples, count_failures, disk_limits, summarize};
 use crate::plans::plan_file::{executable_plan, load_plan};
 use crate::plans::service_defaults::{cluster_of, service_defaults};
-use crate::render::Simulated;
+use crate::render::{Simulated, Sweep};
 
 const MAX_DRAWS: i64 = 100_000;
 const MAX_SWEEP_VALUES: u32 = 64;
@@ -56,6 +57,12 @@ pub(crate) struct SimulateArgs {
     /// Compare a range of limits, such as limits.parallel=1..16
     #[arg(long, value_name = "limits.parallel=A..B", value_parser = parse_sweep)]
     sweep: Option<Limits>,
+    /// The cost of one hour of outage, to find the cheapest limit of --sweep
+    #[arg(long, value_name = "AMOUNT", value_parser = parse_amount, requires = "sweep")]
+    outage_cost: Option<f64>,
+    /// The hourly cost of the capacity for one step; the peak is paid for during the whole recovery
+    #[arg(long, value_name = "AMOUNT", value_parser = parse_amount, requires = "sweep")]
+    step_cost: Option<f64>,
     /// Exit with 3 if more than 10 % of the runs would miss the objective
     #[arg(long)]
     strict: bool,
@@ -93,13 +100,26 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
         parallel: arguments.sweep.map(|limits| limits.0).unwrap_or_default(),
         ..Tasks::default()
     };
-    let forecast = forecast(&setup, draws, seed, &tasks).map_err(Failure::usage)?;
+    let mut forecast = forecast(&setup, draws, seed, &tasks).map_err(Failure::usage)?;
+    let sweep = Sweep::new(std::mem::take(&mut forecast.sweep), arguments.outage_cost, arguments.step_cost);
+    let mut memory = StepMemory::default();
+    for sample in samples.iter().filter(|sample| !sample.is_undo) {
+        memory.add(&sample.step, sample.footprint.map_or(0, |footprint| footprint.peak_memory_bytes));
+    }
+    let peaks = peaks(&setup, seed, &memory).map_err(Failure::usage)?;
     let misses = forecast.chance_met.is_some_and(|chance| chance < 0.9);
     let mut limited_by_disk = disk_limits(&samples);
     limited_by_disk
         .retain(|limit| forecast.steps.iter().any(|step| step.step == limit.step && step.on_path >= 0.5));
     output::print(
-        &Simulated { version, forecast, limited_by_disk, earlier_failures: count_failures(&samples) },
+        &Simulated {
+            version,
+            forecast,
+            sweep,
+            peaks,
+            limited_by_disk,
+            earlier_failures: count_failures(&samples),
+        },
         query.output,
     )?;
     match strict && misses {
