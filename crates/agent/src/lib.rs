@@ -57,6 +57,7 @@ pub use actions::act;
 pub use agent::{run, run_and_drain, run_on};
 #[doc(hidden)]
 pub use attempt_dir::inspect_attempt;
+pub use baton_transport::connect::Tcp;
 pub use config::Config;
 pub use drill_marks::Mark;
 pub use footprint::Footprint;

@@ -2,7 +2,8 @@
 //! may be on any machine. [`token`] is the coordinator's side.
 
 pub mod device;
-mod http;
+#[doc(hidden)]
+pub mod http;
 pub mod token;
 mod verifier;
 

@@ -114,6 +114,15 @@ pub(crate) fn parse(source: &str) -> Result<Node, (Position, Fault)> {
     }
 }
 
+/// Parses any YAML file, such as rules for Prometheus, within the limits for plans.
+///
+/// # Errors
+/// The first syntax error, exceeded limit or wrong type.
+pub fn parse_yaml(source: &str) -> Result<serde_json::Value, String> {
+    let source = saved::without_empty_documents(source);
+    serde_saphyr::from_str_with_options(&source, options()).map_err(|error| error.to_string())
+}
+
 fn options() -> serde_saphyr::Options {
     serde_saphyr::options! {
         budget: serde_saphyr::budget! {

@@ -84,7 +84,7 @@ pub use check::{
 };
 pub use check_report::{CheckReport, CheckedFile, InFile};
 pub use diff::{Change, diff};
-pub use document::{MAX_BYTES, decoded};
+pub use document::{MAX_BYTES, decoded, parse_yaml};
 pub use draw::{Format, draw, draw_run, draw_with_status};
 pub use entries::{PlanField, entries};
 pub use explain::{explain, key_paths};

@@ -38,6 +38,11 @@ pub(crate) fn parse_time_ago(text: &str) -> Result<Duration, String> {
     since(text, &Zoned::now())
 }
 
+/// Parses a time from a file. Without a zone, it is in that of `now`.
+pub(crate) fn parse_past(text: &str, now: &Zoned) -> Result<Zoned, String> {
+    parse_point(text, now, Side::Before)
+}
+
 fn since(text: &str, now: &Zoned) -> Result<Duration, String> {
     let as_duration = match duration(text.trim()) {
         Ok(duration) => return Ok(duration),

@@ -76,7 +76,7 @@ pub(crate) async fn run(arguments: DevArgs) -> Result<Exit, Failure> {
 }
 
 /// Serves the console in the background, and returns its address.
-async fn spawn_console(cluster: &mut Cluster) -> Result<String, Failure> {
+pub(super) async fn spawn_console(cluster: &mut Cluster) -> Result<String, Failure> {
     let listener = TcpListener::bind("127.0.0.1:0").await.map_err(io("no port is free for the console"))?;
     let address = listener.local_addr().map_err(io("cannot read the address of the listening socket"))?;
     // The console uses the administrator's certificate, so visitors need a key.

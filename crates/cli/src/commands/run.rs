@@ -1,7 +1,7 @@
 //! `baton run …`: the commands for runs.
 
 pub(crate) mod decide;
-mod events;
+pub(crate) mod events;
 mod graph;
 mod list;
 mod logs;

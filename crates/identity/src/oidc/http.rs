@@ -19,21 +19,28 @@ use tokio_rustls::TlsConnector;
 use crate::Error;
 use crate::wire::Wire;
 
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// The largest answer, bytes.
-const MAX_ANSWER_BYTES: usize = 1 << 20;
+/// What a request accepts from a server.
+#[derive(Clone, Copy)]
+pub struct Limits {
+    pub timeout: Duration,
+    pub answer_bytes: usize,
+    pub requires_https: bool,
+}
+
+const PROVIDER: Limits =
+    Limits { timeout: Duration::from_secs(10), answer_bytes: 1 << 20, requires_https: true };
 /// How many characters of an unexpected answer are shown.
 const MAX_SHOWN_CHARS: usize = 120;
 
 /// A provider's answer.
-pub(super) struct Answer {
+pub struct Answer {
     pub(super) status: u16,
     pub(super) body: Bytes,
 }
 
 impl Answer {
     /// The answer, if it is JSON with these fields.
-    pub(super) fn json<T: DeserializeOwned>(&self) -> Option<T> {
+    pub fn json<T: DeserializeOwned>(&self) -> Option<T> {
         serde_json::from_slice(&self.body).ok()
     }
 
@@ -43,7 +50,7 @@ impl Answer {
     }
 
     /// Describes an unexpected answer in one sentence.
-    pub(super) fn describe_unexpected(&self, whose: &str) -> String {
+    pub fn describe_unexpected(&self, whose: &str) -> String {
         let text = String::from_utf8_lossy(&self.body);
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         let start: String =
@@ -54,15 +61,20 @@ impl Answer {
 
 /// Reads a document.
 pub(super) async fn get<T: DeserializeOwned>(address: &str) -> Result<T, Error> {
-    let answer = fetch(Method::GET, address, String::new()).await?;
+    let answer = fetch(Method::GET, address, String::new(), PROVIDER).await?;
     let found = if answer.status == 200 { answer.json() } else { None };
     found.ok_or_else(|| Error(answer.describe_unexpected(address)))
 }
 
 /// Sends a form.
 pub(super) async fn post(address: &str, form: &[(&str, &str)]) -> Result<Answer, Error> {
+    post_within(address, form, PROVIDER).await
+}
+
+/// Sends a form to any server.
+pub async fn post_within(address: &str, form: &[(&str, &str)], limits: Limits) -> Result<Answer, Error> {
     let fields: Vec<_> = form.iter().map(|(name, value)| format!("{name}={}", url_encode(value))).collect();
-    fetch(Method::POST, address, fields.join("&")).await
+    fetch(Method::POST, address, fields.join("&"), limits).await
 }
 
 /// URL-encodes a form value.
@@ -74,9 +86,9 @@ fn url_encode(value: &str) -> String {
         .collect()
 }
 
-async fn fetch(method: Method, address: &str, body: String) -> Result<Answer, Error> {
+async fn fetch(method: Method, address: &str, body: String, limits: Limits) -> Result<Answer, Error> {
     let failed = |why: String| Error(format!("{address} cannot be reached: {why}"));
-    let asked = tokio::time::timeout(REQUEST_TIMEOUT, exchange(method, address, body)).await;
+    let asked = tokio::time::timeout(limits.timeout, exchange(method, address, body, limits)).await;
     asked.map_err(|_| failed("it does not answer".into()))?.map_err(|error| failed(error.to_string()))
 }
 
@@ -84,11 +96,12 @@ async fn exchange(
     method: Method,
     address: &str,
     body: String,
+    limits: Limits,
 ) -> Result<Answer, Box<dyn StdError + Send + Sync>> {
     let uri: Uri = address.parse().map_err(|_| "this is not a valid address")?;
     let host = uri.host().ok_or("it names no host")?.trim_matches(['[', ']']).to_owned();
     let secure = uri.scheme_str() == Some("https");
-    if !secure && !["127.0.0.1", "::1", "localhost"].contains(&host.as_str()) {
+    if limits.requires_https && !secure && !["127.0.0.1", "::1", "localhost"].contains(&host.as_str()) {
         return Err("a provider must have an address that begins with https://".into());
     }
     let port = uri.port_u16().unwrap_or(if secure { 443 } else { 80 });
@@ -110,7 +123,7 @@ async fn exchange(
     tokio::spawn(connection);
     let response = sender.send_request(request).await?;
     let status = response.status().as_u16();
-    let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES).collect().await?;
+    let body = Limited::new(response.into_body(), limits.answer_bytes).collect().await?;
     Ok(Answer { status, body: body.to_bytes() })
 }
 

@@ -98,7 +98,7 @@ impl Step {
     }
 
     /// All texts in which a run replaces references.
-    pub(crate) fn texts(&self) -> impl Iterator<Item = &Template> {
+    pub fn texts(&self) -> impl Iterator<Item = &Template> {
         self.outer_texts().chain(self.parts().flat_map(StepPart::texts))
     }
 

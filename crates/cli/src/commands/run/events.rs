@@ -37,7 +37,7 @@ pub(crate) async fn run(arguments: EventsArgs) -> Result<Exit, Failure> {
 }
 
 /// Fetches all events of a run after the one with this number.
-pub(super) async fn fetch_events(
+pub(crate) async fn fetch_events(
     client: &Client,
     run: &str,
     after: u64,

@@ -67,7 +67,7 @@ pub(crate) fn reporter(client: &Client) -> Reporter {
     })
 }
 
-async fn fetch_report(client: &Client, run: &str) -> Result<(RunView, Report), Failure> {
+pub(crate) async fn fetch_report(client: &Client, run: &str) -> Result<(RunView, Report), Failure> {
     let seen = client.get_run(run, false).await?;
     let plan = executable_plan(&client.get_plan(&seen.plan, Some(seen.plan_version), false).await?)?;
     let report = Report::of(&plan, &seen, &fetch_events(client, run, 0, false).await?.events);
