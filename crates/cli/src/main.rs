@@ -13,6 +13,8 @@
 //! | What does a printed runbook say? | `commands::plan::runbook` |
 //! | What do reports say? How long did steps take before? | `report`, `plans::history` |
 //! | How does a cluster run on this machine? | `local`, for `baton dev` and `demo` |
+//! | What do the agents of a practice answer, and what counts as harm? | `practice::script`, `practice::world` |
+//! | How is a trigger scored against outages? | `prediction::score`; `prediction::rules` finds past alerts |
 //! | What does `baton drill leader` do? | `drills::leader` |
 //! | What does the report of a drill say? | `drills::verdict`; the client decides the verdict |
 //! | Which decisions ask for confirmation? Which runs does a filter select? | `commands::run::decide`, `commands::run::selection`; `output::prompt` asks |
@@ -33,6 +35,8 @@ mod follow;
 mod local;
 mod output;
 mod plans;
+mod practice;
+mod prediction;
 mod process;
 mod render;
 mod report;

@@ -43,7 +43,7 @@ pub(crate) use services::{ServiceSet, limit_warning};
 pub(crate) use span::{percent, span};
 pub(crate) use status::{StatusStyle, printable, reason_suffix, status_verb};
 pub(crate) use tree::{Branch, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, is_notable, status_label, tree};
-pub(crate) use triggers::{AutomationDetails, AutomationSwitch};
+pub(crate) use triggers::{AutomationDetails, AutomationSwitch, ScoredTest};
 
 #[cfg(test)]
 pub(crate) mod samples;

@@ -16,7 +16,7 @@ pub(crate) use data_loss::{loss_ms, measures_loss};
 pub(crate) use html::{escape_html, html_head, page};
 pub(crate) use markdown::{escape_markdown, text};
 pub(crate) use practice::Practice;
-pub(crate) use review::{Action, ActionStatus, Review};
+pub(crate) use review::{Action, ActionStatus, Review, cells};
 pub(crate) use status::{day, status_page};
 pub(crate) use timeline::{Timeline, lines};
 

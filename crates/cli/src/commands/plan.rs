@@ -6,6 +6,7 @@ mod diff;
 pub(crate) mod forecaster;
 mod history;
 mod new;
+mod practice;
 mod progress;
 mod runbook;
 mod show;
@@ -81,6 +82,13 @@ pub(crate) enum Command {
     /// The command shows one step at a time, and the participants say who would do it and how. A final report shows how
     /// long they took and what remained open.
     Tabletop(runbook::tabletop::TabletopArgs),
+    /// Practise the decisions of a run, on agents that execute nothing
+    ///
+    /// The command copies the plan to a cluster on this machine, starts it there, and lets one step go wrong. You handle
+    /// that with the console or the usual commands. Your real cluster is only read. The report goes to stdout.
+    ///
+    /// Exits with 8 if a real run would have done harm, and with 2 if the plan needs an --output.
+    Practice(practice::PracticeArgs),
     /// Show how long the steps of a plan took in earlier runs and drills
     History(history::HistoryArgs),
     /// Show the differences between two plans
@@ -153,6 +161,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Compare(arguments) => compare::run(arguments).await,
         Command::Runbook(arguments) => runbook::run(arguments).await,
         Command::Tabletop(arguments) => runbook::tabletop::run(arguments).await,
+        Command::Practice(arguments) => practice::run(arguments).await,
         Command::History(arguments) => history::run(arguments).await,
         Command::Diff(arguments) => diff::run(arguments).await,
         Command::Register { file, change } => {

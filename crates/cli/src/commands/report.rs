@@ -1,5 +1,6 @@
 //! `baton report`: which plans meet their objectives, what was never practised, and what became of reviews.
 
+mod practice;
 mod reviews;
 
 use std::collections::BTreeSet;
@@ -42,6 +43,10 @@ pub(crate) enum Command {
     /// example next to the plans. An action is done when its `done` column is not empty. It is late after the date in
     /// `until`, such as 2027-01-15.
     Reviews(reviews::ReviewsArgs),
+    /// Show who has practised which plan, and who is overdue
+    ///
+    /// The command reads the reports of `baton plan practice` and `baton plan tabletop`. No cluster is needed.
+    Practice(practice::PracticeArgs),
 }
 
 /// Flags of `baton report objectives`.
@@ -92,6 +97,7 @@ struct Line {
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
         Command::Objectives(arguments) => objectives(arguments).await,
+        Command::Practice(arguments) => practice::run(&arguments),
         Command::Reviews(arguments) => reviews::run(arguments).await,
     }
 }

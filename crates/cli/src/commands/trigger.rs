@@ -1,15 +1,12 @@
 //! `baton trigger …`: manages the triggers that start plans automatically.
 
-use std::time::Duration;
+mod replay;
 
 use clap::Subcommand;
 
 use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
-use crate::arguments::connection::duration;
-use crate::arguments::file_name;
-use crate::commands::flags::{QueryArgs, ReadArgs};
+use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
-use crate::output;
 
 const KIND: &str = "trigger";
 
@@ -22,19 +19,13 @@ pub(crate) enum Command {
     List(ReadArgs),
     /// Show a trigger and its history
     Show(ShowArgs),
-    /// Show when a trigger would have fired for past signals
+    /// Show when a trigger would have fired in the past, and score it against outages
     ///
     /// Nothing is started. The cluster keeps the newest 2000 signals, and one for each region that became silent.
-    Test {
-        /// A trigger file; - is stdin
-        #[arg(value_parser = file_name::parser())]
-        file: String,
-        /// How far to look back
-        #[arg(long, value_name = "DURATION", default_value = "720h", value_parser = duration)]
-        since: Duration,
-        #[command(flatten)]
-        query: QueryArgs,
-    },
+    ///
+    /// A trigger for an alert also gets a score: the outages that it would have warned of, and its false alarms. Outages are
+    /// silent regions, ungraceful runs, and the lines of --outages. With --prometheus, no cluster is needed.
+    Test(replay::TestArgs),
     /// Disable a trigger without deleting it
     Disable(NameArgs),
     /// Enable a trigger
@@ -51,10 +42,6 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Disable(arguments) => automation::change(KIND, "disable", arguments).await,
         Command::Enable(arguments) => automation::change(KIND, "enable", arguments).await,
         Command::Delete(arguments) => automation::change(KIND, "delete", arguments).await,
-        Command::Test { file, since, query } => {
-            let client = query.connection.client()?;
-            let source = automation::load_checked_source(&file, &client).await?;
-            output::print(&client.test_trigger(&source, since).await?, query.output)
-        }
+        Command::Test(arguments) => replay::run(arguments).await,
     }
 }

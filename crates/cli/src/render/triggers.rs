@@ -7,8 +7,11 @@ use baton_client::view::{
 use owo_colors::Style;
 use serde::Serialize;
 
-use super::{Cell, Table, or_dash, printable, reason_suffix};
+use super::{Cell, Table, or_dash, printable, reason_suffix, span};
 use crate::output::Data;
+use crate::prediction::score::Score;
+
+const DAY_MS: u64 = 86_400_000;
 
 /// Whether automation is on.
 #[derive(Debug, Serialize)]
@@ -181,4 +184,62 @@ impl Data for TriggerTest {
     fn names(&self) -> Vec<String> {
         self.firings.iter().filter_map(|firing| Some(firing.at?.to_string())).collect()
     }
+}
+
+/// When a trigger would have fired, and how well that fits the outages.
+#[derive(Debug, Serialize)]
+pub(crate) struct ScoredTest {
+    #[serde(flatten)]
+    pub(crate) test: TriggerTest,
+    pub(crate) score: Score,
+}
+
+impl Data for ScoredTest {
+    fn table(&self) -> String {
+        let (score, mut text) = (&self.score, self.test.table());
+        if !score.outages.is_empty() {
+            let table = Table::of(&score.outages)
+                .column("OUTAGE", |outage| outage.at)
+                .column("REGION", |outage| or_dash(outage.region.as_ref()))
+                .column("RUN", |outage| or_dash(outage.run.as_ref()))
+                .column("WARNED", |outage| {
+                    outage.warned_ms.map_or("no".to_owned(), |ms| span(ms) + " ahead")
+                });
+            text += &format!("\n{}", table.text());
+        }
+        text += &format!("\n{}\nthe data is from {} until {}\n", headline(score), score.from, score.until);
+        let notes = [
+            (score.recent_false_alarms, "false alarm", "may still come true"),
+            (score.alerts_with_runs, "alert", "really started a run, which counts neither way"),
+            (score.outages_without_data, "outage", "outside of that time did not count"),
+        ];
+        for (number, noun, rest) in notes.into_iter().filter(|(number, ..)| *number > 0) {
+            text += &format!("{} {rest}\n", count(number as u64, noun));
+        }
+        text
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.test.names()
+    }
+}
+
+fn headline(score: &Score) -> String {
+    let data_ms = score.until.as_ms().abs_diff(score.from.as_ms());
+    let data =
+        if data_ms < 2 * DAY_MS { span(data_ms) } else { count((data_ms + DAY_MS / 2) / DAY_MS, "day") };
+    let leads = score.outages.iter().filter_map(|outage| outage.warned_ms);
+    let ahead = leads.clone().min().zip(leads.clone().max()).map(|(least, most)| {
+        let (unit_ms, unit) = if least < 60_000 { (1000, "second") } else { (60_000, "minute") };
+        let from =
+            if least / unit_ms < most / unit_ms { format!("{} to ", least / unit_ms) } else { String::new() };
+        format!(", {from}{} ahead", count(most / unit_ms, unit))
+    });
+    let (outages, alarms) =
+        (count(score.outages.len() as u64, "outage"), count(score.false_alarms as u64, "false alarm"));
+    format!("{data} of data: warned of {} of {outages}{}; {alarms}", leads.count(), ahead.unwrap_or_default())
+}
+
+fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }

@@ -128,7 +128,7 @@ fn is_answered(text: &str, question: &str) -> bool {
 }
 
 /// The cells of a table's row; none for other lines. A line between two cells can be written as `\|`.
-fn cells(line: &str) -> Vec<String> {
+pub(crate) fn cells(line: &str) -> Vec<String> {
     if !line.contains('|') {
         // A table that was pasted from a spreadsheet.
         let cells = line.split('\t').filter(|_| line.trim().contains('\t'));

@@ -33,6 +33,7 @@ mod output;
 mod patterns;
 mod people;
 mod plans;
+mod practice;
 mod preference;
 mod readiness;
 mod region_loss;

@@ -100,7 +100,7 @@ pub(super) async fn run(arguments: ReviewsArgs) -> Result<Exit, Failure> {
 }
 
 /// The file itself, or all Markdown files below a folder.
-fn files(path: &str) -> Result<Vec<String>, Failure> {
+pub(super) fn files(path: &str) -> Result<Vec<String>, Failure> {
     let folder = file_name::path(path);
     if !folder.is_dir() {
         return Ok(vec![path.to_owned()]);

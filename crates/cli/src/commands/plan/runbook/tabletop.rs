@@ -13,6 +13,7 @@ use crate::arguments::file_name;
 use crate::failure::{Exit, Failure, io};
 use crate::output::{self, Format, stderr};
 use crate::plans::plan_file::load_plan;
+use crate::practice::record::{ABANDONED, PeopleArgs, Record};
 use crate::render::{join_or_dash, or_dash, span};
 use crate::report::escape_markdown;
 
@@ -24,6 +25,8 @@ pub(crate) struct TabletopArgs {
     plan: String,
     #[command(flatten)]
     scenario: ScenarioArgs,
+    #[command(flatten)]
+    with: PeopleArgs,
     #[command(flatten)]
     connection: Connection,
 }
@@ -81,16 +84,18 @@ pub(crate) async fn run(mut arguments: TabletopArgs) -> Result<Exit, Failure> {
         }
         discussions.push(Discussion { took: began.elapsed(), open });
     }
-    output::print_text(&report(&plan.name, &steps, &discussions))
+    output::print_text(&report(&plan.name, arguments.with.people, &steps, &discussions))
 }
 
-fn report(plan: &str, steps: &[&Instruction], discussions: &[Discussion]) -> String {
+fn report(plan: &str, people: Vec<String>, steps: &[&Instruction], discussions: &[Discussion]) -> String {
     let ms = |took: Duration| u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
     let all = span(ms(discussions.iter().map(|step| step.took).sum()));
     let (name, done, of) = (escape_markdown(plan), discussions.len(), steps.len());
+    let result = if done == 0 { ABANDONED.to_owned() } else { format!("{done} of {of} steps") };
+    let record = Record::today("tabletop", plan, people, &result).render(&[]);
     let mut page = format!(
         "# Exercise of {name}\n\n{done} of {of} steps were talked through in {all}. Nothing was executed.\n\n\
-         | step | talked for | should take | open |\n|---|---|---|---|\n"
+         {record}\n| step | talked for | should take | open |\n|---|---|---|---|\n"
     );
     for (step, discussion) in steps.iter().zip(discussions) {
         let open = escape_markdown(&join_or_dash(&discussion.open, "; "));
@@ -116,7 +121,13 @@ mod tests {
         let runbook = scenario.runbook(&baton_plan::check(plan).unwrap().plan, None).unwrap();
         let discussions =
             [Discussion { took: Duration::from_secs(61), open: vec!["whose number | key?".into()] }];
-        let text = report("shop", &runbook.procedures[0].steps.iter().collect::<Vec<_>>(), &discussions);
+        let text = report(
+            "shop",
+            vec!["ana".into()],
+            &runbook.procedures[0].steps.iter().collect::<Vec<_>>(),
+            &discussions,
+        );
+        assert_eq!(Record::parse(&text).unwrap().unwrap().people, ["ana"]);
         assert!(text.contains("1 of 2 steps were talked through in 1m01s"), "{text}");
         assert!(text.contains("| a | 1m01s | - | whose number \\| key? |\n| b | not reached"), "{text}");
     }
