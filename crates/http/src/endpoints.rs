@@ -8,7 +8,7 @@ use baton_client::view::{
     ClusterStatus, DecisionResult, EventList, PlanList, ReadinessList, RegionList, RunList, RunView,
     ServiceDetails, ServiceList, StartedRun,
 };
-use baton_client::{Error, Filter, Search, Start, StartOptions};
+use baton_client::{DecisionKind, Error, Filter, Search, Start, StartOptions};
 use baton_plan::CheckReport;
 use baton_plan::shell::quoted;
 use http::header::LOCATION;
@@ -100,13 +100,22 @@ async fn list_events(call: Call, query: EventsQuery) -> HandlerResult<EventList>
 }
 
 async fn decide(call: Call, request: DecisionRequest) -> HandlerResult<DecisionResult> {
+    request.check_fields()?;
     let DecisionRequest { decision, step, question, reason, operator, roles } = request;
     let origin = call.origin(operator, roles)?;
     let client = call.client(false)?;
     let (run, step) = (&call.name, step.as_deref());
     let dangers = client.find_decision_dangers(decision, run, step, &origin).await;
     let result = client.send_decision(decision, run, step, question.map(u64::from), &reason, &origin).await?;
-    let warnings = dangers.into_iter().map(|danger| danger.text).collect();
+    let mut warnings: Vec<_> = dangers.into_iter().map(|danger| danger.text).collect();
+    if matches!(decision, DecisionKind::Undo | DecisionKind::CancelUndo)
+        && let Ok(view) = client.get_run(run, false).await
+    {
+        let kept = view.steps_without_undo().join(", ");
+        warnings.extend(
+            (!kept.is_empty()).then(|| format!("these steps have no `undo` and keep their effects: {kept}")),
+        );
+    }
     Ok(Response::new(DecisionResult { warnings, ..result }))
 }
 

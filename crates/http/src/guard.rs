@@ -91,9 +91,12 @@ pub(crate) fn redirected_key(head: &Parts) -> Option<&str> {
 /// The request ID that the sender has chosen.
 pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Problem> {
     let Some(key) = headers.get("idempotency-key") else { return Ok(None) };
+    if headers.get_all("idempotency-key").iter().any(|other| other != key) {
+        return Err(Problem::malformed("`Idempotency-Key` is given twice"));
+    }
     // The header's standard writes the key in quotes.
     match key.to_str().map(|key| key.strip_prefix('"').and_then(|key| key.strip_suffix('"')).unwrap_or(key)) {
-        Ok(key) if (1..=MAX_NAME_CHARS).contains(&key.len()) && !key.contains('\t') => {
+        Ok(key) if !key.trim().is_empty() && key.len() <= MAX_NAME_CHARS && !key.contains('\t') => {
             Ok(Some(key.to_owned()))
         }
         _ => Err(Problem::malformed(format!(

@@ -5,7 +5,8 @@ use std::fmt;
 use std::num::NonZeroU32;
 use std::str::FromStr;
 
-use baton_client::DecisionKind;
+use baton_client::DecisionKind::{self, *};
+use baton_client::Error;
 use baton_client::view::{Mode, RunStatus};
 use schemars::JsonSchema;
 use serde::de::{Error as _, MapAccess, Visitor};
@@ -14,8 +15,9 @@ use serde_json::{Value, json};
 
 use crate::guard::MAX_NAME_CHARS;
 
-/// Text without control characters.
-const PRINTABLE: &str = r"^[^\x00-\x1f\x7f-\x9f]*$";
+/// Text that is not blank, without the characters that [`baton_client::is_terminal_control`] names.
+const PRINTABLE: &str =
+    r"^(?!\s*$)[^\x00-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]*$";
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -134,18 +136,79 @@ pub(crate) struct DecisionRequest {
     pub(crate) roles: Vec<String>,
 }
 
-/// Which decisions take a step, and which need a reason. The cluster enforces it; the schema only tells clients.
+/// These decisions must have a field, or must not have it.
+struct FieldRule {
+    field: &'static str,
+    is_required: bool,
+    decisions: &'static [DecisionKind],
+    is_given: fn(&DecisionRequest) -> bool,
+}
+
+const FIELD_RULES: [FieldRule; 4] = [
+    FieldRule {
+        field: "step",
+        is_required: false,
+        decisions: &[Pause, Resume, Cancel, CancelUndo, Undo],
+        is_given: DecisionRequest::has_step,
+    },
+    FieldRule {
+        field: "step",
+        is_required: true,
+        decisions: &[
+            Approve,
+            Decline,
+            Finish,
+            Override,
+            Skip,
+            ResolveSucceeded,
+            ResolveFailed,
+            ResolveRetry,
+            Repeat,
+            RepeatDespiteEffects,
+        ],
+        is_given: DecisionRequest::has_step,
+    },
+    FieldRule {
+        field: "reason",
+        is_required: true,
+        decisions: &[Override, Skip, ResolveSucceeded, ResolveFailed, ResolveRetry, RepeatDespiteEffects],
+        is_given: |request| !request.reason.trim().is_empty(),
+    },
+    // The cluster would ignore the number, and act although the question is out of date.
+    FieldRule {
+        field: "question",
+        is_required: false,
+        decisions: &[Pause, Resume, Cancel, CancelUndo, Escalate],
+        is_given: |request| request.question.is_some(),
+    },
+];
+
+impl DecisionRequest {
+    fn has_step(&self) -> bool {
+        self.step.as_ref().is_some_and(|step| !step.is_empty())
+    }
+
+    /// Refuses fields that do not fit the decision.
+    pub(crate) fn check_fields(&self) -> Result<(), Error> {
+        let mut rules = FIELD_RULES.iter().filter(|rule| rule.decisions.contains(&self.decision));
+        let Some(broken) = rules.find(|rule| (rule.is_given)(self) != rule.is_required) else {
+            return Ok(());
+        };
+        let verb = if broken.is_required { "needs" } else { "does not take" };
+        Err(Error::Usage(format!("the decision `{}` {verb} the field `{}`", self.decision, broken.field)))
+    }
+}
+
+/// [`FIELD_RULES`] as schemas.
 fn decision_rules() -> Value {
-    use DecisionKind::*;
-    let rule = |decisions: &[DecisionKind], then: Value| json!({"if": {"properties": {"decision": {"enum": decisions}}}, "then": then});
-    let needs =
-        |field: &str| json!({"required": [field], "properties": {field: {"type": "string", "minLength": 1}}});
-    let with_reason = [Override, Skip, ResolveSucceeded, ResolveFailed, ResolveRetry, RepeatDespiteEffects];
-    json!([
-        rule(&[Pause, Resume, Cancel, CancelUndo, Undo], json!({"properties": {"step": {"maxLength": 0}}})),
-        rule(&[&with_reason[..], &[Approve, Decline, Finish, Repeat]].concat(), needs("step")),
-        rule(&with_reason, needs("reason")),
-    ])
+    let describe = |FieldRule { field, is_required, decisions, .. }| {
+        let then = match is_required {
+            true => json!({"required": [field], "properties": {field: {"type": "string", "minLength": 1}}}),
+            false => json!({"properties": {field: {"enum": ["", null]}}}),
+        };
+        json!({"if": {"properties": {"decision": {"enum": decisions}}}, "then": then})
+    };
+    FIELD_RULES.into_iter().map(describe).collect()
 }
 
 /// What to check.
@@ -192,6 +255,8 @@ fn read_params<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeMap<String, St
         fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Self::Value, A::Error> {
             let mut params = BTreeMap::new();
             while let Some((name, value)) = entries.next_entry::<String, String>()? {
+                // A value that was read from a file can begin with a byte-order mark.
+                let value = value.trim_start_matches('\u{feff}').to_owned();
                 if params.insert(name.clone(), value).is_some() {
                     return Err(A::Error::custom(format!("parameter `{name}` is given twice")));
                 }

@@ -8,6 +8,15 @@ use serde::Serialize;
 
 pub(crate) const MEDIA_TYPE: &str = "application/problem+json";
 
+/// The cluster's messages name the flags of commands. These are the fields with the same meaning.
+const FIELD_NAMES: [(&str, &str); 5] = [
+    ("`--param ", "`params."),
+    ("`--queue`", "`queue`"),
+    ("`--new-regions`", "`new_regions`"),
+    ("`--operator`", "`operator`"),
+    ("`--role`", "`roles`"),
+];
+
 /// Why a request was not carried out.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Problem {
@@ -104,7 +113,8 @@ impl Problem {
 
 impl From<Error> for Problem {
     fn from(error: Error) -> Self {
-        let detail = error.to_string();
+        let detail =
+            FIELD_NAMES.iter().fold(error.to_string(), |text, (flag, field)| text.replace(flag, field));
         match error {
             Error::NotFound(_) => Self::new(StatusCode::NOT_FOUND, "not_found", detail),
             Error::Refused(_) => Self::new(StatusCode::CONFLICT, "refused", detail),

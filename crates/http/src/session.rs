@@ -1,6 +1,6 @@
 //! In whose name a request is sent to the cluster.
 
-use baton_client::{Client, Origin};
+use baton_client::{Client, Origin, is_terminal_control};
 use http::request::Parts;
 
 use crate::guard::{self, MAX_NAME_CHARS};
@@ -55,18 +55,20 @@ impl Call {
 
     /// The origin of a write, from `Idempotency-Key` and from what the body claims.
     pub(crate) fn origin(&self, operator: Option<String>, roles: Vec<String>) -> Result<Origin, Problem> {
-        let is_name = |name: &String| {
-            (1..=MAX_NAME_CHARS).contains(&name.chars().count()) && !name.chars().any(char::is_control)
-        };
-        if !operator.iter().chain(&roles).all(is_name) {
-            let detail =
-                format!("`operator` and each role must have 1 to {MAX_NAME_CHARS} printable characters");
-            return Err(Problem::malformed(detail));
-        }
-        let operator = operator.filter(|name| !name.trim().is_empty()).unwrap_or_else(|| ANONYMOUS.into());
+        let operator = parse_name("`operator`", operator.as_deref().unwrap_or(ANONYMOUS))?;
+        let roles = roles.iter().map(|role| parse_name("each of `roles`", role)).collect::<Result<_, _>>()?;
         let (operator, roles) = self.session.operator.clone().unwrap_or((operator, roles));
         let request_id =
             guard::idempotency_key(&self.head.headers)?.unwrap_or_else(|| self.default_key.clone());
         Ok(Origin { request_id, operator, roles })
     }
+}
+
+fn parse_name(field: &str, name: &str) -> Result<String, Problem> {
+    if name.trim().is_empty() || name.chars().count() > MAX_NAME_CHARS || name.contains(is_terminal_control) {
+        return Err(Problem::malformed(format!(
+            "{field} must have 1 to {MAX_NAME_CHARS} printable characters"
+        )));
+    }
+    Ok(name.trim().to_owned())
 }

@@ -12,6 +12,7 @@ use crate::{Problem, Session, handle, handle_until_deposed};
 
 const JSON: (&str, &str) = ("content-type", "application/json");
 const START: &str = r#"{"plan": "shop"}"#;
+const DECIDE: &str = "POST /api/v1/runs/a/decisions";
 /// The status of a request that has passed all checks, because the session below redirects it.
 const PASSED: u16 = 307;
 
@@ -53,14 +54,27 @@ async fn malformed_requests_are_refused_with_the_cause() {
         ("POST /api/v1/runs", r#"{"plan": "shop", "params": {"width": 4}}"#, 400, "params.width"),
         ("GET /api/v1/runs?stale=True", "", 400, "stale"),
         ("POST /api/v1/runs", r#"{"plan": "shop", "operator": "a\nb"}"#, 400, "printable"),
+        ("POST /api/v1/runs", r#"{"plan": "shop", "operator": " "}"#, 400, "`operator`"),
+        ("POST /api/v1/runs", r#"{"plan": "shop", "operator": "a\u202eb"}"#, 400, "`operator`"),
+        ("POST /api/v1/runs", r#"{"plan": "shop", "roles": ["d\u200bba"]}"#, 400, "`roles`"),
+        ("GET /api/v1/runs?limit=0", "", 400, "limit"),
+        ("GET /api/v1/runs?plan=a&plan=b", "", 400, "`plan`"),
+        (DECIDE, r#"{"decision": "approve"}"#, 422, "needs the field `step`"),
+        (DECIDE, r#"{"decision": "pause", "step": "a"}"#, 422, "not take the field `step`"),
+        (DECIDE, r#"{"decision": "skip", "step": "a", "reason": " "}"#, 422, "`reason`"),
+        (DECIDE, r#"{"decision": "cancel", "question": 3}"#, 422, "`question`"),
+        (DECIDE, r#"{"decision": "undo", "step": "", "question": 3}"#, PASSED, "leader.invalid"),
         ("POST /api/v1/runs", &too_large, 413, "1 MiB"),
-        ("POST /api/v1/runs/a/decisions", r#"{"decision": "dance"}"#, 400, "`approve`"),
+        (DECIDE, r#"{"decision": "dance"}"#, 400, "`approve`"),
     ] {
         let (found, problem) = send(line, &[JSON], body).await;
         assert_eq!((found, &problem["status"]), (status, &json!(status)), "{line}: {problem}");
         assert!(problem["detail"].as_str().unwrap().contains(cause), "{line}: {problem}");
     }
-    assert_eq!(send("POST /api/v1/runs", &[JSON, ("idempotency-key", "")], START).await.0, 400);
+    for keys in [&[""][..], &["\" \""], &["a", "b"]] {
+        let headers: Vec<_> = keys.iter().map(|key| ("idempotency-key", *key)).chain([JSON]).collect();
+        assert_eq!(send("POST /api/v1/runs", &headers, START).await.0, 400, "{keys:?}");
+    }
     assert_eq!(send("POST /api/v1/runs", &[JSON], &format!("\u{feff}{START}\r\n")).await.0, PASSED);
 }
 

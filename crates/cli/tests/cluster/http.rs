@@ -190,6 +190,8 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
     assert_eq!((&missing["code"], &missing["command"]), (&json!("not_found"), &json!("baton run list")));
     let unknown = leader.post("/runs", &json!({"plan": "shop", "params": {"too": "west"}})).expect(422);
     assert_eq!(unknown["command"], "baton plan show shop");
+    let nowhere = leader.post("/runs", &json!({"plan": "shop", "params": {"to": "wset"}})).expect(409);
+    assert!(nowhere["detail"].to_string().contains("`new_regions`"), "{nowhere}");
     for port in [&leader, &console] {
         port.with(&["--header", "Origin: http://other.example"]).post("/runs", &start).expect(403);
     }
