@@ -70,7 +70,7 @@ impl App {
         let forms = FormOptions {
             asks_name: console.operator.is_none(),
             asks_role: !console.has_certificate && console.roles.is_empty(),
-            draft: None,
+            ..FormOptions::default()
         };
         let reader = console.client.clone().with_deadline(PAGE_TIMEOUT);
         let feeds = Feeds::new(reader.clone(), forms.clone());
@@ -83,6 +83,9 @@ impl App {
     }
 
     pub(crate) async fn page(&self, page: &PageId, options: PageOptions) -> Response {
+        if self.console.has_certificate {
+            self.forms.rights.refresh(&self.reader).await;
+        }
         let forms = FormOptions { draft: options.draft, ..self.forms.clone() };
         let latest = match self.latest(page, options.min_revision).await {
             Ok(latest) => latest,

@@ -4,7 +4,8 @@ use axum::extract::{Form, Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use baton_client::view::Danger;
-use baton_client::{DecisionKind, Error, Origin, Start, StartOptions, new_request_id};
+use baton_client::{DecisionKind, Error, Origin, Start, StartOptions, is_terminal_control, new_request_id};
+use baton_http::MAX_NAME_CHARS;
 use serde::Deserialize;
 
 use crate::app::{App, AppState, PageOptions};
@@ -26,6 +27,9 @@ fn origin(app: &App, fields: &Fields) -> Result<Origin, Error> {
     let entered = |name: &str| Some(field(fields, name).to_owned()).filter(|value| !value.is_empty());
     let operator = app.console.operator.clone().or_else(|| entered("operator"));
     let operator = operator.ok_or_else(|| Error::Usage("enter your name; it is recorded".to_owned()))?;
+    if operator.chars().count() > MAX_NAME_CHARS || operator.contains(is_terminal_control) {
+        return Err(Error::Usage(format!("your name must have 1 to {MAX_NAME_CHARS} printable characters")));
+    }
     let mut roles = app.console.roles.clone();
     roles.extend(entered("role").filter(|_| app.forms.asks_role));
     Ok(Origin { request_id: new_request_id(), operator, roles })

@@ -14,6 +14,7 @@
 //! | How much time is left, and is the objective at risk? | `forecast`, which is pure |
 //! | In which order do steps run, and which path is the longest? | `dependencies`, which is pure |
 //! | Which word and colour does a status have? | `badge` |
+//! | How is text from users kept from disturbing a page? | `text` |
 //! | Where are the navigation bar and the cards? | `pages::layout` |
 //! | Which services come first, and what does a default from a service stand for? | `pages::services` |
 //! | Is a plan shown as ready, and has it succeeded recently? | `pages::readiness`, `pages::track_record` |
@@ -21,6 +22,7 @@
 //! | How often is a page fetched, and what does it show without a leader? | `feeds::source`, `PageId::poll_interval`, `pages::outlook` |
 //! | How does a change reach the browser? | `feeds` fetches it, `rendered_page` finds the changed parts, `live` sends them |
 //! | Who may open the pages, and who may decide? | `guard` |
+//! | Which forms does a role get? | `rights` |
 //! | As whom does the HTTP interface act on this port? | `http` |
 //! | Where does a page continue when its coordinator dies? | `peer_consoles` |
 //! | What must the program that starts the console provide? | `app`, `forecaster` |
@@ -43,9 +45,11 @@ mod pages;
 mod peer_consoles;
 mod questions;
 mod rendered_page;
+mod rights;
 mod routes;
 #[cfg(test)]
 mod samples;
+mod text;
 
 use std::io;
 

@@ -154,8 +154,8 @@ impl PageData {
     pub(crate) fn render(&self, with_clocks: bool, forms: &FormOptions) -> RenderedPage {
         let clock = PageClock(with_clocks.then(|| self.now_ms()));
         match self {
-            Self::Home(data) => data.render(clock),
-            Self::Runs(data) => data.render(clock),
+            Self::Home(data) => data.render(clock, forms),
+            Self::Runs(data) => data.render(clock, forms),
             Self::Run(data) => data.render(clock, forms),
             Self::Plans(data) => data.render(),
             Self::Plan(data) => data.render(forms),

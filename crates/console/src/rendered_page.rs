@@ -3,6 +3,8 @@
 use maud::{Markup, PreEscaped, html};
 use serde_json::{Value, json};
 
+use crate::text::replace_controls;
+
 /// Marks the position of the rows in a part. Text from users is escaped, so it cannot contain this.
 const ROWS_SLOT: &str = "<slot></slot>";
 
@@ -24,11 +26,11 @@ pub(crate) struct Part {
 
 impl Part {
     pub(crate) fn new(id: &'static str, element: Markup) -> Part {
-        Part { id, element: element.0, ..Part::default() }
+        Part { id, element: replace_controls(element.0), ..Part::default() }
     }
 
     pub(crate) fn with_rows(self, rows: Vec<(String, String)>) -> Part {
-        Part { rows, ..self }
+        Part { rows: rows.into_iter().map(|(id, row)| (id, replace_controls(row))).collect(), ..self }
     }
 
     pub(crate) fn newest_first(self) -> Part {

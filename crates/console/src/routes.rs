@@ -15,6 +15,7 @@ use crate::app::{App, AppState, PageOptions, error_page};
 use crate::pages::runs::RunQuery;
 use crate::pages::search::{self, SearchQuery};
 use crate::pages::{self, PageId, graph};
+use crate::text::replace_controls;
 use crate::{forms, guard, http, live};
 
 pub(crate) fn router(app: Arc<App>) -> Router {
@@ -108,7 +109,7 @@ async fn step(
         return app.page(&page, PageOptions { step: Some(name), ..query.options() }).await;
     }
     match app.latest(&page, query.at).await.and_then(|latest| latest.data.render_step(&name, &app.forms)) {
-        Ok(step) => Html(step.0).into_response(),
+        Ok(step) => Html(replace_controls(step.0)).into_response(),
         Err(error) => error_page(&error),
     }
 }
@@ -152,7 +153,7 @@ async fn report(State(app): AppState, Path(id): Path<String>) -> Response {
     let content_type = (header::CONTENT_TYPE, "text/html; charset=utf-8");
     let disposition = (header::CONTENT_DISPOSITION, "attachment; filename=\"report.html\"");
     match (app.console.reporter)(id).await {
-        Ok(report) => ([content_type, disposition], report).into_response(),
+        Ok(report) => ([content_type, disposition], replace_controls(report)).into_response(),
         Err(why) => error_page(&Error::NotFound(why)),
     }
 }

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use crate::problem::Problem;
 
 /// The longest name of an operator or a role, and the longest idempotency key.
-pub(crate) const MAX_NAME_CHARS: usize = 200;
+pub const MAX_NAME_CHARS: usize = 200;
 /// The query of a redirected write begins with this, because a redirect cannot add a header.
 pub(crate) const KEY_QUERY: &str = "idempotency_key=";
 /// How long a body may take to arrive.

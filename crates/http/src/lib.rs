@@ -33,7 +33,7 @@ use http::{HeaderValue, Method, Request, Response};
 use http_body::Body;
 
 use endpoints::OPERATIONS;
-pub use guard::check_origin;
+pub use guard::{MAX_NAME_CHARS, check_origin};
 pub use problem::Problem;
 use session::Call;
 pub use session::Session;

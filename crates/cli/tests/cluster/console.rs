@@ -125,6 +125,12 @@ fn the_console_of_a_person_has_a_key_and_the_persons_role() {
         request(address, "POST", &format!("/runs/{run}"), &own, "step=ok&choice=approve&role=operator")
             .expect("an answer");
     assert!(answer.status == 422 && answer.text.contains("needs the role"), "{}", answer.text);
+    let paths = [&format!("/runs/{run}"), "/plans/shop", "/cluster", "/automation"];
+    let has_form =
+        |path| request(address, "GET", path, &own, "").expect("a page").text.contains(r#"method="post""#);
+    assert_eq!(paths.map(has_form), [false; 4]);
+    cluster.baton(&["access", "grant", "--person", "ana", "--role", "operator", "--plans", "sh*"]).success();
+    cluster.wait_until("the forms of her plan", || paths.map(has_form) == [true, true, false, false]);
     send(console.id(), Signal::TERM);
     console.wait().expect("its end");
 }

@@ -16,6 +16,7 @@ use super::table::Column::{Number, Short, Text};
 use super::table::table;
 use crate::badge::{Badge, agent_badge, glyph, region_badge};
 use crate::rendered_page::{Part, RenderedPage};
+use crate::rights::ALL_PLANS;
 
 /// A dead leader is replaced within this time.
 const ELECTION_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -143,7 +144,7 @@ fn render_regions(regions: &[Region], forms: &FormOptions, is_stale: bool) -> Pa
                     b { (region.region) } " " (region_badge(region))
                     @if let Some(since) = region.silent_since { " since " (date_time(Some(since))) }
                     @if let Some(lost) = &region.lost { p { small { "Declared lost by " (lost.operator) " on " (date_time(lost.since)) ": " (lost.reason) } } }
-                    (form(region))
+                    @if forms.rights.has_role("operator", ALL_PLANS) { (form(region)) }
                 }
             }
         }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use baton_client::view::{Danger, OutlinedParam};
+use baton_client::view::{Danger, OutlinedParam, RunView, StepView};
 use baton_client::{DecisionKind, Error};
 use maud::{Markup, html};
 
 use crate::decision;
+use crate::rights::Rights;
 
 /// The most values that are suggested for a parameter.
 const MAX_SUGGESTIONS: usize = 100;
@@ -21,6 +22,7 @@ pub(crate) struct FormOptions {
     pub(crate) asks_name: bool,
     /// Visitors select their role if a step requires one.
     pub(crate) asks_role: bool,
+    pub(crate) rights: Rights,
     pub(crate) draft: Option<Draft>,
 }
 
@@ -73,6 +75,20 @@ impl Notice {
 }
 
 impl FormOptions {
+    /// The offers that the visitor's roles allow.
+    pub(super) fn allowed(
+        &self,
+        mut offers: Vec<Offer>,
+        run: &RunView,
+        step: Option<&StepView>,
+    ) -> Vec<Offer> {
+        offers.retain(|offer| {
+            DecisionKind::from_name(&offer.value)
+                .is_some_and(|decision| self.rights.can_decide(decision, run, step))
+        });
+        offers
+    }
+
     /// The notice, unless it is in `content` already. Its form can be gone because somebody else answered first.
     pub(crate) fn unplaced_notice(&self, content: &str) -> Markup {
         let Some(draft) = self.draft.as_ref().filter(|_| !content.contains("id=\"notice\"")) else {

@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::cluster::fetch_status;
+use super::form::FormOptions;
 use super::layout::{Card, render_risk, stale_warning};
 use super::outlook::Outlook;
 use super::page_clock::{PageClock, date_time, system_time_ms, time};
@@ -127,7 +128,7 @@ impl Data {
         self
     }
 
-    pub(super) fn render(&self, clock: PageClock) -> RenderedPage {
+    pub(super) fn render(&self, clock: PageClock, forms: &FormOptions) -> RenderedPage {
         let (health, runs) = (&*self.health, &*self.runs);
         let outlook = Arc::clone(&self.outlook.borrow());
         let services = outlook.services.as_deref().unwrap_or_default();
@@ -144,7 +145,7 @@ impl Data {
         };
         let cards = html! {
             div class="stack" id="questions" {
-                @for question in questions.iter().take(MAX_QUESTIONS) { (render_question(question, clock)) }
+                @for question in questions.iter().take(MAX_QUESTIONS) { (render_question(question, clock, forms)) }
                 (question::render_overflow(questions.len()))
                 @for run in blocked { (render_blocked(run)) }
             }
@@ -192,8 +193,10 @@ fn render_leader(status: &ClusterStatus) -> Markup {
 }
 
 /// A question with links to its form on the page of the run.
-fn render_question(question: &Question<'_>, clock: PageClock) -> Markup {
+fn render_question(question: &Question<'_>, clock: PageClock, forms: &FormOptions) -> Markup {
     let run = question.run;
+    let offers =
+        forms.allowed(question.step.map(question::step_offers).unwrap_or_default(), run, question.step);
     let form = format!("{}#{}", address::run(&run.run), question.form_id());
     html! {
         article class="question brief" {
@@ -207,10 +210,8 @@ fn render_question(question: &Question<'_>, clock: PageClock) -> Markup {
                 p { (question.step.map(question::step_details).unwrap_or_default()) }
             }
             p class="links" {
-                @match question.step {
-                    Some(step) => { @for offer in question::step_offers(step) { a href=(form) { (offer.label) "…" } } },
-                    None => a href=(form) { "Resume or cancel…" },
-                }
+                @for offer in &offers { a href=(form) { (offer.label) "…" } }
+                @if offers.is_empty() { a href=(form) { "Open the run" } }
             }
         }
     }

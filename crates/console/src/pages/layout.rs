@@ -1,13 +1,14 @@
 //! The layout that all pages share: head, navigation bar, cards and warnings.
 
 use baton_client::view::Time;
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::page_clock::time;
 use super::svg::sprite;
 use crate::badge::glyph;
 use crate::format;
 use crate::rendered_page::Part;
+use crate::text::replace_controls;
 
 /// The navigation bar.
 const SECTIONS: [(&str, &str); 6] = [
@@ -38,7 +39,7 @@ pub(crate) struct Head<'a> {
 
 pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
     let live = head.live.as_ref();
-    html! {
+    let page = html! {
         (DOCTYPE)
         html lang="en" {
             head {
@@ -74,7 +75,8 @@ pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
                 (shortcuts())
             }
         }
-    }
+    };
+    PreEscaped(replace_controls(page.0))
 }
 
 /// A page that only says why the requested one cannot be shown.

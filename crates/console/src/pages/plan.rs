@@ -172,6 +172,9 @@ impl Data {
     }
 
     fn render_start(&self, forms: &FormOptions) -> Markup {
+        if !forms.rights.has_role("operator", Some(&self.plan.plan)) {
+            return html! { p class="card" id="start" { "To start this plan, you need the role " code { "operator" } " for it." } };
+        }
         let offers = START_CHOICES.iter().map(|choice| Offer::new(choice.value, choice.label, choice.effect));
         let form = Form::new(START_FORM, address::plan(&self.plan.plan), offers.collect());
         let form = Form { params: &self.params, omits_reason: true, ..form };

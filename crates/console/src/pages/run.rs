@@ -19,6 +19,7 @@ use super::form::FormOptions;
 use super::graph;
 use super::layout::stale_warning;
 use super::page_clock::{PageClock, date_time};
+use super::runs::start_again_link;
 use crate::address;
 use crate::badge::run_badge;
 use crate::forecast::RunForecast;
@@ -91,7 +92,7 @@ impl Data {
         let step = step::most_relevant(&context).map(|step| step::render(&context, step));
         let parts = vec![
             stale_warning(self.is_stale.then_some(self.forecast.now_ms)),
-            Part::new("head", render_head(run)),
+            Part::new("head", render_head(run, forms)),
             Part::new("clock", clock::render(&context)),
             questions::render(&context),
             render_graph(run),
@@ -133,7 +134,7 @@ fn render_graph(run: &RunView) -> Part {
     graph::render_card(&graph::run_nodes(run), note)
 }
 
-fn render_head(run: &RunView) -> Markup {
+fn render_head(run: &RunView, forms: &FormOptions) -> Markup {
     // As in the lists of runs, the members of a fan-out or child plan count instead of their group.
     let groups = graph::group_progress(run);
     let steps: Vec<_> = run.steps.iter().filter(|step| !groups.contains_key(step.step.as_str())).collect();
@@ -145,7 +146,7 @@ fn render_head(run: &RunView) -> Markup {
             div class="title" { h1 { (run.run) } (run_badge(run)) @if run.drill { small class="tag" { "drill" } } }
             p {
                 "Plan " a href=(address::plan(&run.plan)) { (run.plan) } ", version " (run.plan_version) ", " (run.mode) ". "
-                "Started " (date_time(run.started_at)) " by " (run.operator) ". " (done) " of " (format::count(steps.len(), "step")) " done."
+                "Started " (date_time(run.started_at)) " by " bdi { (run.operator) } ". " (done) " of " (format::count(steps.len(), "step")) " done."
                 @if !failed.is_empty() { " Optional steps that failed: " (format::names(&failed, 3)) "." }
                 @else if run.exceptions > 0 { " " (format::count(run.exceptions as usize, "exception")) "." }
             }
@@ -169,7 +170,7 @@ fn render_head(run: &RunView) -> Markup {
             @if run.has_ended() {
                 p class="links" {
                     a href={ (address::run(&run.run)) "/report.html" } download { "Download the report" }
-                    a href=(address::start_again(&run.plan, &run.run)) { "Start again…" }
+                    (start_again_link(&run.plan, &run.run, forms))
                 }
             }
         }
@@ -205,5 +206,17 @@ mod tests {
         let above_graph = page.split("id=\"graph\"").next().unwrap();
         assert!(above_graph.contains("7:00") && !above_graph.contains("10:00"), "{above_graph}");
         assert_eq!(above_graph.matches("<time").count(), 2, "the start and the expected end: {above_graph}");
+    }
+
+    #[test]
+    fn control_characters_are_replaced_in_text_and_kept_in_forms() {
+        let name = "all[a\u{202e}\u{1}b]";
+        let data = Data::new(run(vec![failed(name, None)]).into(), &[]);
+        let page = data.render(PageClock(None), &FormOptions::default()).markup().0;
+        assert!(page.contains(&format!(r#"name="step" value="{name}""#)), "{page}");
+        for markup in [page, data.render_timeline_file(), graph::render_file(&data.run)] {
+            let text: String = markup.split(['<', '>']).step_by(2).collect();
+            assert!(text.contains("a\u{fffd}\u{fffd}b") && !text.contains(['\u{202e}', '\u{1}']), "{text}");
+        }
     }
 }

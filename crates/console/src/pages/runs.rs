@@ -7,6 +7,7 @@ use baton_client::{Client, Error, Filter, Search};
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use super::form::FormOptions;
 use super::layout::Card;
 use super::page_clock::{PageClock, date_time};
 use super::table::Column::{Number, Short, Text};
@@ -133,8 +134,8 @@ impl Data {
         Ok(Data { query: query.clone(), plans, page })
     }
 
-    pub(super) fn render(&self, clock: PageClock) -> RenderedPage {
-        RenderedPage::new("Runs", vec![self.render_filters(), self.render_list(clock)])
+    pub(super) fn render(&self, clock: PageClock, forms: &FormOptions) -> RenderedPage {
+        RenderedPage::new("Runs", vec![self.render_filters(), self.render_list(clock, forms)])
     }
 
     fn render_filters(&self) -> Part {
@@ -153,7 +154,7 @@ impl Data {
         })
     }
 
-    fn render_list(&self, clock: PageClock) -> Part {
+    fn render_list(&self, clock: PageClock, forms: &FormOptions) -> Part {
         let Data { query, page, .. } = self;
         let from = |after: &str| RunQuery { after: after.to_owned(), ..query.clone() }.address();
         let columns = [
@@ -165,7 +166,7 @@ impl Data {
             Short("Actions"),
         ];
         Card::new("runs", "History").note(html! { small { "Newest first" } }).render(html! {
-            @if !page.runs.is_empty() { (table(columns, page.runs.iter().map(|run| row(run, clock)))) }
+            @if !page.runs.is_empty() { (table(columns, page.runs.iter().map(|run| row(run, clock, forms)))) }
             @else if page.next.is_some() { p { "None of " (MAX_SCANNED_RUNS) " runs matches the filters. Older runs may." } }
             @else if *query == RunQuery::default() { p { "There are no runs yet. Start one from the page of a " a href="/plans" { "plan" } "." } }
             @else { p { "No run matches the filters." } }
@@ -187,15 +188,21 @@ fn select(label: &str, name: &str, options: &[(&str, &str)], selected: &str) -> 
     }
 }
 
-fn row(run: &RunSummary, clock: PageClock) -> [Markup; 6] {
+fn row(run: &RunSummary, clock: PageClock, forms: &FormOptions) -> [Markup; 6] {
     [
         run_link(&run.run, run.drill),
         html! { (summary_badge(run)) @if let Some(reason) = &run.reason { br; small { (shorten(reason, MAX_REASON_CHARS)) } } },
         date_time(run.started_at),
         html! { @match (run.started_at, run.ended_at) { (Some(from), None) => (clock.since(from)), _ => (optional_duration(duration_ms(run))) } },
         html! { (run.steps_done) " of " (run.steps) },
-        html! { @if run.ended_at.is_some() { a href=(address::start_again(&run.plan, &run.run)) { "Start again…" } } },
+        html! { @if run.ended_at.is_some() { (start_again_link(&run.plan, &run.run, forms)) } },
     ]
+}
+
+pub(super) fn start_again_link(plan: &str, run: &str, forms: &FormOptions) -> Markup {
+    // People cannot start the plans that Baton makes from other files, such as `drill:weekly`.
+    let can_start = !plan.contains(':') && forms.rights.has_role("operator", Some(plan));
+    html! { @if can_start { a href=(address::start_again(plan, run)) { "Start again…" } } }
 }
 
 pub(super) fn run_link(run: &str, is_drill: bool) -> Markup {

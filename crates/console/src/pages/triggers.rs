@@ -15,6 +15,7 @@ use super::table::table;
 use crate::address;
 use crate::badge::Badge;
 use crate::rendered_page::{Part, RenderedPage};
+use crate::rights::{ALL_PLANS, Rights};
 
 const MAX_FIRINGS: usize = 50;
 
@@ -85,7 +86,9 @@ impl Data {
             ),
         };
         let form = Form::new("switch-form", "/automation", vec![offer]);
-        Card::new("switch", "Main switch").note(note).render(form.render(forms))
+        Card::new("switch", "Main switch")
+            .note(note)
+            .render(html! { @if forms.rights.has_role("operator", ALL_PLANS) { (form.render(forms)) } })
     }
 }
 
@@ -113,11 +116,25 @@ fn render_list(kind: &str, automations: &[Automation], forms: &FormOptions) -> M
                             @if let Some(disabled) = &automation.disabled { ". Disabled by " (disabled.operator) @if let Some(reason) = &disabled.reason { ": " (reason) } }
                         }
                     }
-                    (form(automation))
+                    @if can_change(automation, &forms.rights) { (form(automation)) }
                 }
             }
         }
     }
+}
+
+/// Changing an automation takes an author of all its plans.
+fn can_change(automation: &Automation, rights: &Rights) -> bool {
+    use baton_plan::Automation::{Drill, Notification, Trigger};
+    let is_author = |plan: &String| rights.has_role("author", Some(plan));
+    rights.has_role("author", ALL_PLANS)
+        || rights.has_role("author", None)
+            && match baton_plan::check_automation(&automation.source, baton_plan::builtin()) {
+                Ok(Trigger(trigger)) => is_author(&trigger.then.plan),
+                Ok(Drill(drill)) => is_author(&drill.target),
+                Ok(Notification(one)) => !one.plans.is_empty() && one.plans.iter().all(is_author),
+                _ => true,
+            }
 }
 
 fn firing_badge(firing: &Firing) -> Badge {

@@ -66,7 +66,7 @@ fn step_node(run: &RunView, step: &StepView, progress: Option<Progress>) -> Node
     let asks = if step.doubt.is_some() { " ask" } else { "" };
     let omit = if step.status() == StepStatus::Skipped { " omit" } else { "" };
     Node {
-        id: format!("n-{}", step.step),
+        id: format!("n-{}", address::encode(&step.step)),
         name: step.step.clone(),
         address: address::step(&run.run, &step.step),
         class: format!("{}{asks}{omit}", badge.class),

@@ -12,7 +12,8 @@ use crate::{address, format};
 const MAX_NAMED_STEPS: usize = 6;
 
 pub(super) fn render_for_run(context: &Context<'_>) -> Markup {
-    let form = Form::new("course-form", address::run(&context.run.run), run_offers(context.run));
+    let offers = context.forms.allowed(run_offers(context.run), context.run, None);
+    let form = Form::new("course-form", address::run(&context.run.run), offers);
     let form = Form { is_disabled: context.is_stale, ..form };
     html! {
         div id="course" {
@@ -29,7 +30,7 @@ pub(super) fn render_for_step(context: &Context<'_>, step: &StepView) -> Markup 
         action: address::step(&context.run.run, &step.step),
         hidden: vec![("step", &step.step)],
         question: step.doubt.as_ref().and_then(|doubt| doubt.question),
-        offers: step_offers(context.run, step, has_question),
+        offers: context.forms.allowed(step_offers(context.run, step, has_question), context.run, Some(step)),
         is_disabled: context.is_stale,
         ..Form::default()
     };

@@ -8,6 +8,7 @@ use crate::badge::step_badge;
 use crate::forecast::offset_ms;
 use crate::format::{self, duration};
 use crate::pages::svg;
+use crate::text::replace_controls;
 
 const NAME_X: usize = 28;
 /// The widths of the columns after the names.
@@ -50,5 +51,5 @@ pub(super) fn render(context: &Context<'_>) -> String {
             @if omitted > 0 { text x=(NAME_X) y=(height - 9) { "Not shown: " (format::count(omitted, "step")) } }
         }
     };
-    svg::render_standalone(&picture.0)
+    svg::render_standalone(&replace_controls(picture.0))
 }

@@ -9,6 +9,7 @@ use crate::pages::form::Form;
 use crate::pages::question;
 use crate::questions::{MAX_QUESTIONS, Question};
 use crate::rendered_page::{Part, rows_slot};
+use crate::text::strip_colours;
 use crate::{address, format};
 
 /// With more questions than this, only the most urgent one is expanded.
@@ -28,12 +29,14 @@ pub(super) fn render(context: &Context<'_>) -> Part {
 
 fn render_question(context: &Context<'_>, question: &Question<'_>, id: &str, is_expanded: bool) -> Markup {
     let (run, step) = (context.run, question.step);
+    let offers = step.map_or_else(|| paused_offers(run), question::step_offers);
+    let has_answers = !offers.is_empty();
     let form = Form {
         id: question.form_id(),
         action: address::run(&run.run),
         hidden: step.iter().map(|step| ("step", step.step.as_str())).collect(),
         question: step.and_then(|step| step.doubt.as_ref()?.question),
-        offers: step.map_or_else(|| paused_offers(run), question::step_offers),
+        offers: context.forms.allowed(offers, run, step),
         roles: step.and_then(|step| step.approval.as_ref()).map_or(&[], |approval| &approval.roles),
         is_disabled: context.is_stale,
         ..Form::default()
@@ -47,6 +50,7 @@ fn render_question(context: &Context<'_>, question: &Question<'_>, id: &str, is_
                     None => p { "No new step starts until you decide." },
                 }
                 @if !form.offers.is_empty() { (form.render(context.forms)) }
+                @else if has_answers { p { "Your roles do not allow an answer. " code { "baton access list" } " shows them." } }
             }
         }
     }
@@ -58,7 +62,7 @@ fn render_facts(run: &RunView, step: &StepView) -> Markup {
         dl class="pairs" {
             dt { "Step" } dd { a href=(address::step(&run.run, &step.step)) { (step.step) } }
             @if !known.is_empty() { dt { "Status" } dd { (known) } }
-            @if let Some(line) = last_output_line(step) { dt { "Last output" } dd { code { (line) } } }
+            @if let Some(line) = last_output_line(step) { dt { "Last output" } dd { code { (strip_colours(line)) } } }
             @if let Some(approval) = &step.approval { dt { "Requires" } dd { (render_requirements(run, approval)) } }
             @for choice in question::command_line_choices(step) { dt { "Command" } dd { code { (choice.command) } br; (format::sentence(&choice.what)) } }
         }

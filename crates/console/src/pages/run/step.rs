@@ -11,6 +11,7 @@ use crate::format::{duration, duration_range};
 use crate::pages::page_clock::PageClock;
 use crate::pages::runs::run_link;
 use crate::questions::needs_attention;
+use crate::text::strip_colours;
 
 const MAX_MEMBERS: usize = 100;
 const MAX_LINKS: usize = 5;
@@ -109,7 +110,7 @@ fn render_attempts(attempts: &[AttemptView], clock: PageClock) -> Markup {
         }
         @if let Some(last) = attempts.last() {
             @for (name, text) in [("Standard output", &last.stdout), ("Standard error", &last.stderr)] {
-                @if !text.is_empty() { h3 { (name) " of attempt " (last.attempt) } pre { (text) } }
+                @if !text.is_empty() { h3 { (name) " of attempt " (last.attempt) } pre { (strip_colours(text)) } }
             }
         }
     }
