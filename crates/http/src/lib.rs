@@ -92,8 +92,9 @@ where
         Method::GET => head.uri.query().unwrap_or_default().into(),
         _ => guard::read_json(&head, body, operation.max_body_bytes).await?,
     };
-    let denied = Arc::new(AtomicBool::new(false));
-    session.client = session.client.with_denial_flag(Arc::clone(&denied));
+    let [denied, reused]: [Arc<AtomicBool>; 2] = Default::default();
+    session.client =
+        session.client.with_denial_flag(Arc::clone(&denied)).with_reuse_flag(Arc::clone(&reused));
     let command = operation.command_for(&name);
     let default_key = guard::redirected_key(&head).map_or_else(new_request_id, str::to_owned);
     let call = Call { session, name, head, default_key };
@@ -105,6 +106,7 @@ where
     };
     answer.map_err(|problem| match denied.load(Ordering::Relaxed) {
         true => Problem::forbidden(problem.detail),
+        false if reused.load(Ordering::Relaxed) => Problem::reused_key(),
         false => problem.with_default_command(command),
     })
 }

@@ -17,8 +17,11 @@ const ERROR_RESPONSES: [(&str, &str); 10] = [
     ("401", "The key of the console is missing or wrong."),
     ("403", "The caller lacks a certificate or a role, or is a page of another site."),
     ("404", "The run, the step, the plan or the service does not exist."),
-    ("409", "The present state does not allow it, or the idempotency key was used for another request."),
-    ("422", "The fields conflict with the plan, the run or each other."),
+    ("409", "The present state does not allow it."),
+    (
+        "422",
+        "The fields conflict with the plan, the run or each other, or the idempotency key was used for another request.",
+    ),
     ("4XX", "The body is too large (413), too slow (408) or not JSON (415)."),
     ("500", "A defect, or a coordinator of another version."),
     ("503", "No leader answered. Repeat the request with the same idempotency key."),

@@ -72,6 +72,12 @@ impl Problem {
         Self::new(StatusCode::FORBIDDEN, "refused", detail).with_default_command("baton access list")
     }
 
+    /// Not 409, because the header's standard tells clients to repeat a request after that status.
+    pub(crate) fn reused_key() -> Self {
+        let detail = "this `Idempotency-Key` was used for a different request; repeat that request unchanged, or use a new key";
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "refused", detail).with_default_command("baton run list")
+    }
+
     pub(crate) fn cross_site() -> Self {
         let detail = "web pages may not use this interface; send the request from a server, without `Origin`";
         Self::new(StatusCode::FORBIDDEN, "refused", detail)

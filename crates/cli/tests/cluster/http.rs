@@ -148,7 +148,13 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
         assert_eq!(started.expect(201), json!({"run": "shop-1"}));
     }
     let drill = json!({"plan": "shop", "drill": true});
-    assert_eq!(keyed(&leader, &drill).expect(409)["code"], "refused");
+    for port in [&follower, &leader, &console] {
+        assert_eq!(keyed(port, &drill).expect(422)["code"], "refused");
+    }
+    let keyed = follower.with(&["--header", "Idempotency-Key: job 8"]);
+    keyed.post("/runs/shop-1/decisions", &json!({"decision": "pause"})).expect(200);
+    keyed.post("/runs/shop-1/decisions", &json!({"decision": "cancel"})).expect(422);
+    cluster.baton(&["run", "resume", "shop-1"]).success();
 
     cluster.wait_for_step("shop-1", "ok", "awaiting_approval");
     let run = follower.get("/runs/shop-1").expect(200);
