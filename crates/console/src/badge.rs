@@ -2,7 +2,7 @@
 
 use baton_client::view::{
     Agent, AgentStatus, ObjectiveStatus, Region, RegionStatus, RunStatus, RunSummary, RunView, StepStatus,
-    StepView,
+    StepView, Verdict,
 };
 use maud::{Markup, Render, html};
 
@@ -57,7 +57,7 @@ pub(crate) fn run_badge(run: &RunView) -> Badge {
     status_badge(run.status(), run.needs_operator || run.steps.iter().any(|step| step.doubt.is_some()))
 }
 
-fn status_badge(status: RunStatus, needs_person: bool) -> Badge {
+pub(crate) fn status_badge(status: RunStatus, needs_person: bool) -> Badge {
     match status {
         _ if needs_person => Badge::new("you", "doubt", "needs a decision"),
         RunStatus::Succeeded => Badge::new("done", "done", status.to_string()),
@@ -67,6 +67,17 @@ fn status_badge(status: RunStatus, needs_person: bool) -> Badge {
         RunStatus::Unwinding => Badge::new("work", "running", "being undone"),
         _ => Badge::new("work", "running", "running"),
     }
+}
+
+pub(crate) fn verdict_badge(verdict: Verdict) -> Badge {
+    let (class, glyph) = match verdict {
+        Verdict::Passed => ("done", "done"),
+        Verdict::Failed => ("bad", "failed"),
+        Verdict::Inconclusive => ("you", "doubt"),
+        Verdict::Stopped => ("rest", "skip"),
+        Verdict::Running => ("work", "running"),
+    };
+    Badge::new(class, glyph, verdict.word())
 }
 
 pub(crate) fn objective_badge(status: ObjectiveStatus) -> Badge {

@@ -18,6 +18,7 @@
 //! | Where are the navigation bar and the cards? | `pages::layout` |
 //! | Which services come first, and what does a default from a service stand for? | `pages::services` |
 //! | Is a plan shown as ready, and has it succeeded recently? | `pages::readiness`, `pages::track_record` |
+//! | What did Baton do overnight? | `pages::firings` |
 //! | Where does a step go in a graph, and when are steps folded? | `pages::graph` |
 //! | How often is a page fetched, and what does it show without a leader? | `feeds::source`, `PageId::poll_interval`, `pages::outlook` |
 //! | How does a change reach the browser? | `feeds` fetches it, `rendered_page` finds the changed parts, `live` sends them |

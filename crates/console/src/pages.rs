@@ -1,8 +1,10 @@
 //! The pages. Each has a module with its `Data`, which it fetches and renders. `maud` escapes all text from plans and people.
 
+mod automation;
 mod cluster;
 mod data;
 mod drills;
+mod firings;
 pub(crate) mod form;
 pub(crate) mod graph;
 mod home;
@@ -12,6 +14,7 @@ mod page_clock;
 pub(crate) mod plan;
 pub(crate) mod plan_forecast;
 mod plans;
+mod promotion;
 mod question;
 mod readiness;
 pub(crate) mod run;
@@ -22,7 +25,6 @@ mod services;
 mod svg;
 mod table;
 mod track_record;
-mod triggers;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -89,7 +91,7 @@ pub(crate) enum PageData {
     Plans(Arc<plans::Data>),
     Plan(Arc<plan::Data>),
     Drills(Arc<drills::Data>),
-    Automation(Arc<triggers::Data>),
+    Automation(Arc<automation::Data>),
     Cluster(Arc<cluster::Data>),
 }
 
@@ -112,7 +114,10 @@ impl PageData {
                 let before = if let Some(Self::Drills(before)) = before { Some(&**before) } else { None };
                 Self::Drills(drills::Data::fetch(client, before).await?.into())
             }
-            PageId::Automation => Self::Automation(triggers::Data::fetch(client).await?.into()),
+            PageId::Automation => {
+                let before = if let Some(Self::Automation(before)) = before { Some(&**before) } else { None };
+                Self::Automation(automation::Data::fetch(client, before).await?.into())
+            }
             PageId::Cluster => Self::Cluster(cluster::Data::fetch(client).await?.into()),
         })
     }

@@ -165,6 +165,13 @@ fn plans_regions_and_automation_have_pages_with_their_decisions() {
     let slower = get(&console, "/plans/shop?step.a=2x").text;
     assert!(slower.contains("With your changes") && slower.contains(r#"value="2x" selected"#), "{slower}");
 
+    let trigger = "apiVersion: baton/v1\nkind: Trigger\nmetadata: {name: down}\nspec: {when: {signal: {alertname: down}}, then: {plan: shop, start: run}}\n";
+    cluster.register("trigger", "down", trigger);
+    cluster.baton(&["signal", "send", "down"]).success();
+    cluster.wait_until("the end of the automatic run", || {
+        get(&console, "/automation").text.contains("succeeded: 1")
+    });
+
     assert!(post("/cluster", "region=west&choice=lost&reason=fire").text.contains("enter your name"));
     let lost = post("/cluster", "region=west&choice=lost&reason=fire&operator=ana");
     assert!(lost.location().starts_with("/cluster?at="));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use baton_client::view::{AutomationList, FiringResult, RunView, Verdict};
+use baton_client::view::{AutomationList, FiringResult, RunView};
 use baton_client::{Client, Error, Filter};
 use maud::html;
 
@@ -11,7 +11,7 @@ use super::page_clock::date_time;
 use super::runs::run_link;
 use super::table::Column::{Number, Short, Text};
 use super::table::table;
-use crate::badge::Badge;
+use crate::badge::{Badge, verdict_badge};
 use crate::format::{duration, optional_duration};
 use crate::rendered_page::{Part, RenderedPage};
 
@@ -84,15 +84,4 @@ impl Data {
             }
         })
     }
-}
-
-fn verdict_badge(verdict: Verdict) -> Badge {
-    let (class, glyph) = match verdict {
-        Verdict::Passed => ("done", "done"),
-        Verdict::Failed => ("bad", "failed"),
-        Verdict::Inconclusive => ("you", "doubt"),
-        Verdict::Stopped => ("rest", "skip"),
-        Verdict::Running => ("work", "running"),
-    };
-    Badge::new(class, glyph, verdict.word())
 }

@@ -1,73 +1,51 @@
-//! Triggers and notifications: what they did, and how to turn them off.
+//! Triggers, scheduled drills and notifications: what they did, and how to turn them off.
 
-use std::cmp::Reverse;
-
-use baton_client::view::{Automation, AutomationList, Firing, FiringResult};
+use baton_client::view::{Automation, AutomationList};
 use baton_client::{Client, Error};
 use maud::{Markup, html};
 
+use super::firings::Firings;
 use super::form::{Form, FormOptions, Offer};
 use super::layout::Card;
-use super::page_clock::date_time;
-use super::runs::run_link;
-use super::table::Column::{Short, Text};
-use super::table::table;
-use crate::address;
+use super::page_clock::{date_time, system_time_ms};
 use crate::badge::Badge;
 use crate::rendered_page::{Part, RenderedPage};
 use crate::rights::{ALL_PLANS, Rights};
 
-const MAX_FIRINGS: usize = 50;
-
 #[derive(Debug, Clone)]
 pub(crate) struct Data {
     triggers: AutomationList,
+    drills: AutomationList,
     notifications: AutomationList,
+    firings: Firings,
 }
 
 impl Data {
-    pub(super) async fn fetch(client: &Client) -> Result<Data, Error> {
+    pub(super) async fn fetch(client: &Client, before: Option<&Data>) -> Result<Data, Error> {
         let list = |kind| client.list_automations(kind, None, true);
-        let (triggers, notifications) = tokio::try_join!(list("trigger"), list("notification"))?;
-        Ok(Data { triggers, notifications })
+        let (triggers, drills, notifications) =
+            tokio::try_join!(list("trigger"), list("drill"), list("notification"))?;
+        let mut firings = Firings::newest(&[&triggers, &drills]);
+        firings.fetch_runs(client, before.map(|before| &before.firings)).await?;
+        Ok(Data { triggers, drills, notifications, firings })
     }
 
     pub(super) fn revision(&self) -> u64 {
-        self.triggers.revision.min(self.notifications.revision)
+        self.triggers.revision.min(self.drills.revision).min(self.notifications.revision)
     }
 
     pub(super) fn render(&self, forms: &FormOptions) -> RenderedPage {
-        let triggers = render_list("trigger", &self.triggers.automations, forms);
-        let notifications = render_list("notification", &self.notifications.automations, forms);
+        let card = |id, title, list: &AutomationList| {
+            Card::new(id, title).render(render_list(&list.kind, &list.automations, forms))
+        };
         let parts = vec![
-            self.render_firings(),
             self.render_switch(forms),
-            Card::new("triggers", "Triggers").render(triggers),
-            Card::new("notifications", "Notifications").render(notifications),
+            self.firings.render(system_time_ms(), &forms.rights),
+            card("triggers", "Triggers", &self.triggers),
+            card("scheduled", "Scheduled drills", &self.drills),
+            card("notifications", "Notifications", &self.notifications),
         ];
         RenderedPage::new("Automation", parts)
-    }
-
-    fn render_firings(&self) -> Part {
-        let triggers = self.triggers.automations.iter();
-        let mut firings: Vec<(&str, &Firing)> = triggers
-            .flat_map(|trigger| trigger.firings.iter().map(|firing| (trigger.name.as_str(), firing)))
-            .collect();
-        firings.sort_by_key(|(_, firing)| Reverse(firing.at));
-        let row = |(trigger, firing): &(&str, &Firing)| {
-            [
-                date_time(firing.at),
-                html! { b { (trigger) } },
-                html! { (firing.cause) },
-                html! { (firing_badge(firing)) @if let Some(why) = &firing.reason { br; small { (why) } } },
-                html! { @if let Some(run) = &firing.run { (run_link(run, false)) br; a href={ (address::run(run)) "#course-form" } { "Cancel or undo…" } } },
-            ]
-        };
-        let columns = [Short("Time"), Text("Trigger"), Text("Cause"), Text("Action"), Text("Run")];
-        Card::new("firings", "Automatic actions").first().render(html! {
-            @if firings.is_empty() { p { "No trigger has fired yet." } }
-            @else { (table(columns, firings.iter().take(MAX_FIRINGS).map(row))) }
-        })
     }
 
     fn render_switch(&self, forms: &FormOptions) -> Part {
@@ -85,10 +63,11 @@ impl Data {
                 ),
             ),
         };
+        let summary = html! { (offer.label) "…" };
         let form = Form::new("switch-form", "/automation", vec![offer]);
-        Card::new("switch", "Main switch")
+        Card::new("switch", "Automation").first()
             .note(note)
-            .render(html! { @if forms.rights.has_role("operator", ALL_PLANS) { (form.render(forms)) } })
+            .render(html! { @if forms.rights.has_role("operator", ALL_PLANS) { (form.render_collapsed(forms, summary)) } })
     }
 }
 
@@ -108,8 +87,8 @@ fn render_list(kind: &str, automations: &[Automation], forms: &FormOptions) -> M
         ul class="rows" {
             @for automation in automations {
                 li {
-                    b { (automation.name) }
-                    dl class="pairs" { dt { "When" } dd { (automation.when) } dt { "Then" } dd { (automation.then) } }
+                    b { (automation.name) } @if automation.disabled.is_some() { " " (Badge::new("you", "asks", "disabled")) }
+                    dl class="pairs" { dt { "When" } dd { (automation.when) } dt { (if kind == "drill" { "Plan" } else { "Then" }) } dd { (automation.then) } }
                     p {
                         small {
                             "Registered by " (automation.operator) @if let Some(owner) = &automation.owner { ", owned by " (owner) }
@@ -137,22 +116,20 @@ fn can_change(automation: &Automation, rights: &Rights) -> bool {
             }
 }
 
-fn firing_badge(firing: &Firing) -> Badge {
-    match firing.result() {
-        FiringResult::Started => Badge::new("work", "running", "started a run"),
-        FiringResult::Asked => Badge::new("you", "asks", "asked for approval"),
-        FiringResult::Watched => Badge::new("rest", "skip", "only recorded"),
-        FiringResult::Held => Badge::new("rest", "skip", "held back"),
-        _ => Badge::new("rest", "skip", &firing.result),
-    }
-}
-
 #[cfg(test)]
 impl super::PageData {
     /// The page without any automation, read at this log index.
     pub(crate) fn empty_automation(revision: u64) -> Self {
         let list =
             |kind: &str| AutomationList { kind: kind.into(), automations: Vec::new(), off: None, revision };
-        Self::Automation(Data { triggers: list("trigger"), notifications: list("notification") }.into())
+        Self::Automation(
+            Data {
+                triggers: list("trigger"),
+                drills: list("drill"),
+                firings: Firings::default(),
+                notifications: list("notification"),
+            }
+            .into(),
+        )
     }
 }

@@ -1,0 +1,31 @@
+//! The data that a run has lost by promoting a copy.
+
+use baton_client::view::Promotion;
+use maud::{Markup, html};
+
+use crate::badge::Badge;
+use crate::format::{duration, lag};
+
+/// Both bounds of the loss, each compared with the objective.
+pub(super) fn render(promotion: &Promotion) -> Markup {
+    let Promotion { data, from, to, loss_ms, objective_ms, loss_if_writing_ms } = promotion;
+    html! {
+        p { b { (data) } " moved from " (from) " to " (to) ". Data loss: " (render_loss(*loss_ms, *objective_ms)) }
+        @if loss_if_writing_ms > loss_ms {
+            p { "If " (from) " kept writing until its fence: " (render_loss(*loss_if_writing_ms, *objective_ms)) }
+        } @else if loss_if_writing_ms.is_none() {
+            p { (Badge::new("you", "risk", format!("No fence of {from} was confirmed. If it kept writing, more is lost."))) }
+        }
+    }
+}
+
+pub(super) fn render_loss(loss_ms: Option<u64>, objective_ms: Option<u64>) -> Markup {
+    html! {
+        b { @match loss_ms { None => "unknown", Some(0) => "none", Some(ms) => { "up to " (lag(ms)) } } } " "
+        @match loss_ms.zip(objective_ms) {
+            Some((ms, most_ms)) if ms <= most_ms => (Badge::new("done", "done", format!("objective {} met", duration(most_ms)))),
+            Some((_, most_ms)) => (Badge::new("bad", "risk", format!("objective {} missed", duration(most_ms)))),
+            None => {},
+        }
+    }
+}
