@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::Time;
 
 /// Datasets, sorted by name.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct DatasetList {
     /// The datasets.
     pub datasets: Vec<Dataset>,
@@ -15,7 +15,7 @@ pub struct DatasetList {
 }
 
 /// Data with one home and copies in other regions.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Dataset {
     /// Its name.
     pub name: String,
@@ -40,7 +40,7 @@ pub struct Dataset {
 }
 
 /// One copy of a dataset.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct DataCopy {
     /// Its region.
     pub copy: String,
@@ -73,7 +73,7 @@ pub struct DataCopy {
 }
 
 /// Something wrong with a copy.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct CopyProblem {
     /// What is wrong.
     pub what: String,

@@ -1,9 +1,10 @@
 //! The output of steps.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// A part of an attempt's output, oldest line first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct OutputPiece {
     /// The number of the attempt.
     pub attempt: u32,
@@ -22,7 +23,7 @@ pub struct OutputPiece {
 }
 
 /// One line.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct OutputLine {
     /// The text, without secrets.
     pub text: String,

@@ -19,7 +19,6 @@ macro_rules! named_enums {
         #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[derive(Serialize, Deserialize, JsonSchema)]
         #[serde(rename_all = "snake_case")]
-        #[schemars(inline)]
         #[non_exhaustive]
         #[expect(missing_docs, reason = "with comments, the schema would not be a plain list of names")]
         pub enum $name {
