@@ -166,11 +166,7 @@ pub(crate) async fn load_plan(
 
 /// The plan of a registered version, with all defaults and templates filled in, as a run executes it.
 pub(crate) fn executable_plan(registered: &Registered) -> Result<Plan, Failure> {
-    serde_json::from_str(&registered.checked).map_err(|error| {
-        let name = &registered.summary.plan;
-        Failure::internal(format!("cannot read plan {name} as the coordinator sent it: {error}"))
-            .hint("check whether the coordinator runs another release than this program")
-    })
+    Ok(baton_report::parse_plan(registered)?)
 }
 
 /// An error with all problems of a file.

@@ -1,9 +1,9 @@
 //! The summary at the top of a report, in every format.
 
 use baton_client::view::Forecast;
+use baton_report::DataLoss;
 
 use super::Report;
-use super::data_loss::DataLoss;
 use crate::render::{format_promotion, or_dash, percentiles, span};
 
 /// The names of the facts and their values, in the order people read them.
@@ -50,7 +50,7 @@ fn objective(report: &Report) -> String {
     }
 }
 
-fn data_loss(DataLoss { objective_ms, measured_ms, accepted_by }: &DataLoss) -> String {
+fn data_loss(DataLoss { objective_ms, measured_ms, accepted_by, .. }: &DataLoss) -> String {
     let objective = span(*objective_ms);
     let loss = match *measured_ms {
         None => format!("not measured; the objective is {objective}"),

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::facts::facts;
-use super::{Line, QUESTIONS, Report};
+use super::{Line, QUESTIONS, Report, event_lists, footprints};
 use crate::render::{or_dash, span};
 
 const STYLE: &str = "
@@ -64,7 +64,7 @@ pub(crate) fn page(report: &Report, graph: &str) -> String {
         );
     }
     page += "</table>\n<p>A frame marks the steps on the critical path.\n";
-    let footprints = report.footprints();
+    let footprints = footprints(report);
     if !footprints.is_empty() {
         page += "<h2>Footprint</h2>\n<table>\n<tr><th>step<th>time<th>CPU<th>memory<th>read<th>written<th>waited for\n";
         for (step, cells) in footprints {
@@ -72,7 +72,7 @@ pub(crate) fn page(report: &Report, graph: &str) -> String {
         }
         page += "</table>\n";
     }
-    for (title, events) in report.event_lists() {
+    for (title, events) in event_lists(report) {
         let _ = writeln!(page, "<h2>{title}</h2>\n<ul>");
         page.extend(events.iter().map(|event| format!("<li>{}\n", escape_html(event))));
         page += if events.is_empty() { "<li>None.\n</ul>\n" } else { "</ul>\n" };

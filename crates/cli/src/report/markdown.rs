@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::facts::facts;
-use super::{Line, QUESTIONS, Report};
+use super::{Line, QUESTIONS, Report, event_lists, footprints};
 use crate::render::{or_dash, span};
 
 /// Renders the report.
@@ -21,14 +21,14 @@ pub(crate) fn text(report: &Report) -> String {
         let _ =
             writeln!(page, "| {step} | {status} | {began} | {took} | {estimate} | {attempts} | {region} |");
     }
-    let footprints = report.footprints();
+    let footprints = footprints(report);
     if !footprints.is_empty() {
         page += "\n## Footprint\n\n| step | time | CPU | memory | read | written | waited for |\n|---|---|---|---|---|---|---|\n";
         for (step, cells) in footprints {
             let _ = writeln!(page, "| {} | {} |", escape_markdown(step), cells.join(" | "));
         }
     }
-    for (title, events) in report.event_lists() {
+    for (title, events) in event_lists(report) {
         let _ = write!(page, "\n## {title}\n\n");
         page.extend(events.iter().map(|event| format!("- {}\n", escape_markdown(event))));
         page += if events.is_empty() { "None.\n" } else { "" };

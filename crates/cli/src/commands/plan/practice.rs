@@ -14,7 +14,6 @@ use crate::arguments::connection::Connection;
 use crate::arguments::file_name;
 use crate::commands::dev::spawn_console;
 use crate::commands::run::events::fetch_events;
-use crate::commands::run::report::fetch_report;
 use crate::commands::run::start::{Mode, collect_params, parse_key_value};
 use crate::commands::shutdown_signal;
 use crate::failure::{Exit, Failure, io};
@@ -116,7 +115,7 @@ pub(crate) async fn run(arguments: PracticeArgs) -> Result<Exit, Failure> {
             let _ = writeln!(decisions, "- after {}: {}", span(took_ms), escape_markdown(&event.text));
         }
     }
-    let report = text(&fetch_report(client, &run).await?.1);
+    let report = text(&baton_report::fetch_report(client, &run, false).await?.1);
     cluster.stop().await;
     let world = lock(&world);
     let (result, exit) = match world.harm().join("; ") {

@@ -3,15 +3,13 @@
 use std::sync::Arc;
 
 use baton_client::Client;
-use baton_client::view::RunView;
 use baton_console::{Reporter, graph_of};
+use baton_report::fetch_report;
 use clap::ValueEnum;
 
-use super::events::{fetch_events, fetch_records};
 use crate::arguments::connection::Connection;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Data, Format, Output};
-use crate::plans::plan_file::executable_plan;
 use crate::report::{Report, page, text};
 
 /// Flags of `baton run report`.
@@ -60,31 +58,19 @@ pub(crate) fn reporter(client: &Client) -> Reporter {
     Arc::new(move |run| {
         let client = client.clone();
         Box::pin(async move {
-            let seen = fetch_report(&client, &run).await;
-            seen.map(|(run, report)| page(&report, &graph_of(&run)))
-                .map_err(|failure| failure.message().to_owned())
+            let seen = fetch_report(&client, &run, false).await;
+            seen.map(|(run, report)| page(&report, &graph_of(&run))).map_err(|error| error.to_string())
         })
     })
-}
-
-pub(crate) async fn fetch_report(client: &Client, run: &str) -> Result<(RunView, Report), Failure> {
-    let seen = client.get_run(run, false).await?;
-    let plan = executable_plan(&client.get_plan(&seen.plan, Some(seen.plan_version), false).await?)?;
-    let report = Report::of(&plan, &seen, &fetch_events(client, run, 0, false).await?.events);
-    Ok((seen, report))
 }
 
 pub(crate) async fn run(arguments: ReportArgs) -> Result<Exit, Failure> {
     let ReportArgs { run, document, connection, output } = arguments;
     let client = connection.client()?;
-    let (seen, mut report) = fetch_report(&client, &run).await?;
-    let format = match document {
-        Document::Md => output.format,
-        Document::Html => return output::print_text(&page(&report, &graph_of(&seen))),
-        Document::Json => Format::Json,
-    };
-    if matches!(format, Format::Json | Format::Yaml) {
-        report.timeline = fetch_records(&client, &run).await?;
+    let format = if document == Document::Json { Format::Json } else { output.format };
+    let (seen, report) = fetch_report(&client, &run, matches!(format, Format::Json | Format::Yaml)).await?;
+    if document == Document::Html {
+        return output::print_text(&page(&report, &graph_of(&seen)));
     }
     output::print(&report, Output { format })
 }

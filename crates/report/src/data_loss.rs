@@ -5,16 +5,20 @@ use baton_client::DecisionKind::{self, Approve, Override, Skip};
 use baton_client::view::{Event, RunView};
 use baton_plan::expression::Expression;
 use baton_plan::plan::{Action, Plan, Step};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The data loss of a run whose plan has a recovery point objective.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct DataLoss {
-    pub(crate) objective_ms: u64,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "ReportedLoss")]
+#[non_exhaustive]
+pub struct DataLoss {
+    /// The objective.
+    pub objective_ms: u64,
     /// `None` if the run has not measured it.
-    pub(crate) measured_ms: Option<u64>,
+    pub measured_ms: Option<u64>,
     /// Who let the run continue at a step that compares the loss with the objective.
-    pub(crate) accepted_by: Vec<String>,
+    pub accepted_by: Vec<String>,
 }
 
 impl DataLoss {
@@ -68,12 +72,12 @@ fn output(condition: &Expression) -> Option<(String, String)> {
 }
 
 /// Whether runs of a plan measure their loss.
-pub(crate) fn measures_loss(plan: &Plan) -> bool {
+pub fn measures_loss(plan: &Plan) -> bool {
     !plan.data.0.is_empty() || measure(plan).is_some()
 }
 
 /// The largest loss that a run has measured, milliseconds.
-pub(crate) fn loss_ms(plan: &Plan, run: &RunView) -> Option<u64> {
+pub fn loss_ms(plan: &Plan, run: &RunView) -> Option<u64> {
     if !run.promotions.is_empty() {
         let mut losses = run.promotions.iter().map(|promotion| promotion.loss_ms);
         return losses.try_fold(0, |worst_ms, loss_ms| Some(loss_ms?.max(worst_ms)));
