@@ -5,20 +5,25 @@ use std::num::NonZeroU32;
 use std::sync::LazyLock;
 
 use baton_client::view::{
-    ClusterStatus, DecisionResult, EventList, PlanList, ReadinessList, RegionList, RunList, RunView,
-    ServiceDetails, ServiceList, StartedRun,
+    ClusterStatus, Dataset, DatasetList, DecisionResult, EventList, OutputPiece, PlanList, ReadinessList,
+    RegionList, RunList, RunView, ServiceDetails, ServiceList, StartedRun,
 };
 use baton_client::{DecisionKind, Error, Filter, Search, Start, StartOptions};
 use baton_plan::CheckReport;
 use baton_plan::shell::quoted;
+use baton_report::{Report, fetch_report};
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::check;
 use crate::input::{
-    CheckRequest, DecisionRequest, EventsQuery, NoQuery, ReadQuery, ReadyQuery, RunsQuery, StartRequest,
+    CheckRequest, DecisionRequest, EventsQuery, LogsQuery, NoQuery, PlanQuery, ReadQuery, ReadyQuery,
+    RunsQuery, StartRequest,
 };
 use crate::operation::{BASE_PATH, HandlerResult, Operation, Route};
+use crate::plan_details::PlanDetails;
 use crate::problem::Problem;
 use crate::session::Call;
 
@@ -35,8 +40,12 @@ pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
         route("/runs/{run}", "getRun", "Show a run with its steps", "baton run list").get(get_run),
         route("/runs/{run}/events", "listEvents", "List the events of a run, oldest first", "baton run list")
             .get(list_events),
+        route("/runs/{run}/logs", "getLogs", "Read the output of a step", "baton run show {}").get(get_logs),
+        route("/runs/{run}/report", "getReport", "Show the report of a run", "baton run list")
+            .get(get_report),
         Operation { is_write: true, ..decision.post(decide) },
         route("/plans", "listPlans", "List plans", "baton plan list").get(list_plans),
+        route("/plans/{plan}", "getPlan", "Show a plan with its parameters", "baton plan list").get(get_plan),
         // Escapes make a text larger in JSON.
         Operation { max_body_bytes: 2 * baton_plan::MAX_BYTES, ..check.post(check_plan) },
         route("/ready", "getReadiness", "Check whether plans would work now", "baton plan list")
@@ -44,6 +53,9 @@ pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
         route("/services", "listServices", "List services, and where they are active", "baton service list")
             .get(list_services),
         route("/services/{service}", "getService", "Show a service", "baton service list").get(get_service),
+        route("/datasets", "listDatasets", "List datasets with their copies", "baton data list")
+            .get(list_datasets),
+        route("/datasets/{dataset}", "getDataset", "Show a dataset", "baton data list").get(get_dataset),
         route("/regions", "listRegions", "List regions", "baton region list").get(list_regions),
         route("/cluster", "getCluster", "Show members and agents", "baton cluster status").get(get_cluster),
     ]
@@ -99,6 +111,15 @@ async fn list_events(call: Call, query: EventsQuery) -> HandlerResult<EventList>
     Ok(Response::new(call.client(stale)?.get_events(&call.name, after.into(), limit, stale).await?))
 }
 
+async fn get_logs(call: Call, query: LogsQuery) -> HandlerResult<OutputPiece> {
+    let attempt = query.attempt.map(NonZeroU32::get);
+    Ok(Response::new(call.client(false)?.get_output(&call.name, &query.step, attempt, query.offset).await?))
+}
+
+async fn get_report(call: Call, _: NoQuery) -> HandlerResult<Report> {
+    Ok(Response::new(fetch_report(call.client(false)?, &call.name, true).await?.1))
+}
+
 async fn decide(call: Call, request: DecisionRequest) -> HandlerResult<DecisionResult> {
     request.check_fields()?;
     let DecisionRequest { decision, step, question, reason, operator, roles } = request;
@@ -123,6 +144,11 @@ async fn list_plans(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult
     Ok(Response::new(call.client(stale)?.list_plans(stale).await?))
 }
 
+async fn get_plan(call: Call, PlanQuery { plan_version, stale }: PlanQuery) -> HandlerResult<PlanDetails> {
+    let plan = call.client(stale)?.get_plan(&call.name, plan_version.map(NonZeroU32::get), stale).await?;
+    Ok(Response::new(PlanDetails::new(plan)?))
+}
+
 async fn check_plan(call: Call, request: CheckRequest) -> HandlerResult<CheckReport> {
     let client = call.client(false)?;
     let source = match request.source {
@@ -143,6 +169,28 @@ async fn list_services(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerRes
 
 async fn get_service(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<ServiceDetails> {
     Ok(Response::new(call.client(stale)?.get_service(&call.name, stale).await?))
+}
+
+async fn list_datasets(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<DatasetList> {
+    Ok(Response::new(call.client(stale)?.list_datasets(None, stale).await?))
+}
+
+/// One dataset.
+#[derive(Serialize, JsonSchema)]
+struct DatasetDetails {
+    #[serde(flatten)]
+    dataset: Dataset,
+    /// The log index of this state.
+    revision: u64,
+}
+
+async fn get_dataset(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<DatasetDetails> {
+    let mut list = call.client(stale)?.list_datasets(Some(&call.name), stale).await?;
+    let missing = || Error::NotFound(format!("there is no dataset `{}`", call.name));
+    Ok(Response::new(DatasetDetails {
+        dataset: list.datasets.pop().ok_or_else(missing)?,
+        revision: list.revision,
+    }))
 }
 
 async fn list_regions(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<RegionList> {

@@ -73,6 +73,30 @@ pub(crate) struct EventsQuery {
     pub(crate) stale: bool,
 }
 
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LogsQuery {
+    /// The name of the step.
+    pub(crate) step: String,
+    /// The number of the attempt; the newest if it is left out.
+    #[schemars(range(max = u32::MAX))]
+    pub(crate) attempt: Option<NonZeroU32>,
+    /// `next` of the previous response: the next page. Send its `attempt` too.
+    #[serde(default)]
+    #[schemars(range(max = u64::MAX))]
+    pub(crate) offset: u64,
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct PlanQuery {
+    /// The version; the newest if it is left out.
+    #[schemars(range(max = u32::MAX))]
+    pub(crate) plan_version: Option<NonZeroU32>,
+    /// Answer from what one coordinator knows, even if there is no leader.
+    pub(crate) stale: bool,
+}
+
 /// The run to start.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -10,6 +10,7 @@
 //! | How large and how slow may a body be? | `guard`; the size limit is a field of `operation::Operation` |
 //! | In whose name is a request sent, and when is it redirected? | `session`; the coordinator or the console creates it |
 //! | Which status and which command does an error get? | `problem` |
+//! | How are a plan's parameters described? | `plan_details` |
 //! | How is a plan checked? | `check` |
 //! | Where does `openapi.json` come from? | `openapi`, from the same types that the handlers use |
 
@@ -19,6 +20,7 @@ mod guard;
 mod input;
 mod openapi;
 mod operation;
+mod plan_details;
 mod problem;
 mod session;
 

@@ -16,7 +16,7 @@ const ERROR_RESPONSES: [(&str, &str); 10] = [
     ("400", "The query, the body or a header is malformed."),
     ("401", "The key of the console is missing or wrong."),
     ("403", "The caller lacks a certificate or a role, or is a page of another site."),
-    ("404", "The run, the step, the plan or the service does not exist."),
+    ("404", "The run, the step, the plan, the dataset or the service does not exist."),
     ("409", "The present state does not allow it."),
     (
         "422",
@@ -41,6 +41,7 @@ pub(crate) fn render(operations: &[Operation]) -> String {
     }
     let mut schemas = outputs.take_definitions(true);
     schemas.extend(inputs.take_definitions(true));
+    schemas.values_mut().for_each(merge_constants);
     let document = json!({
         "openapi": "3.1.0",
         "info": {"title": "Baton", "version": env!("CARGO_PKG_VERSION"), "description": DESCRIPTION},
@@ -49,6 +50,18 @@ pub(crate) fn render(operations: &[Operation]) -> String {
     });
     // The descriptions are the comments of Rust types.
     format!("{document:#}\n").replace("`None`", "`null`")
+}
+
+/// Turns a `oneOf` of constants into an `enum`, because client generators make a type only of that.
+fn merge_constants(schema: &mut Value) {
+    let Some(variants) = schema.get("oneOf").and_then(Value::as_array) else { return };
+    let names: Option<Vec<_>> = variants.iter().map(|variant| variant["const"].as_str()).collect();
+    let Some(names) = names else { return };
+    let text = |schema: &Value| schema["description"].as_str().unwrap_or_default().to_owned();
+    let meanings: Vec<_> =
+        names.iter().zip(variants).map(|(name, variant)| format!("- `{name}`: {}", text(variant))).collect();
+    let description = format!("{}\n\n{}", text(schema), meanings.join("\n"));
+    *schema = json!({"type": "string", "enum": names, "description": description});
 }
 
 fn describe(operation: &Operation, inputs: &mut SchemaGenerator, outputs: &mut SchemaGenerator) -> Value {
@@ -94,12 +107,13 @@ fn query_parameters(query: &Schema) -> impl Iterator<Item = Value> {
         let mut schema = schema.as_object().cloned().unwrap_or_default();
         let description = schema.remove("description");
         schema.retain(|_, value| !value.is_null());
-        if let Some(Value::Array(values)) = schema.get_mut("enum") {
-            values.retain(|value| !value.is_null());
+        if let Some(Value::Object(first)) = schema.remove("anyOf").map(|mut kinds| kinds[0].take()) {
+            schema.extend(first);
         }
         if let Some(kind) = schema.get("type").and_then(|kinds| kinds.get(0)).cloned() {
             schema.insert("type".into(), kind);
         }
-        json!({"name": name, "in": "query", "description": description, "schema": schema})
+        let is_required = query.get("required").and_then(Value::as_array).is_some_and(|names| names.contains(&json!(name)));
+        json!({"name": name, "in": "query", "required": is_required, "description": description, "schema": schema})
     })
 }

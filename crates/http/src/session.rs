@@ -23,7 +23,7 @@ pub struct Session {
 /// A request on its way to a handler.
 pub(crate) struct Call {
     pub(crate) session: Session,
-    /// The run, the plan or the service in the path, decoded. Empty if the path has none.
+    /// The name in the path, decoded. Empty if the path has none.
     pub(crate) name: String,
     pub(crate) head: Parts,
     /// The key of a write without `Idempotency-Key`.

@@ -57,6 +57,7 @@ async fn malformed_requests_are_refused_with_the_cause() {
         ("POST /api/v1/runs", r#"{"plan": "shop", "operator": " "}"#, 400, "`operator`"),
         ("POST /api/v1/runs", r#"{"plan": "shop", "operator": "a\u202eb"}"#, 400, "`operator`"),
         ("POST /api/v1/runs", r#"{"plan": "shop", "roles": ["d\u200bba"]}"#, 400, "`roles`"),
+        ("GET /api/v1/runs/a/logs", "", 400, "missing field `step`"),
         ("GET /api/v1/runs?limit=0", "", 400, "limit"),
         ("GET /api/v1/runs?plan=a&plan=b", "", 400, "`plan`"),
         (DECIDE, r#"{"decision": "approve"}"#, 422, "needs the field `step`"),
@@ -155,11 +156,15 @@ async fn the_document_defines_every_type_that_it_names() {
 async fn the_document_lists_the_values_of_statuses() {
     let (_, document) = send("GET /api/v1/openapi.json", &[], "").await;
     let field = |name: &str, field: &str| &document["components"]["schemas"][name]["properties"][field];
-    assert_eq!(field("Member", "role")["enum"], json!(["leader", "follower", "learner"]));
-    assert_eq!(field("AttemptView", "outcome")["enum"], json!(["succeeded", "failed", "unknown", null]));
+    let values = |field: &Value| &document.pointer(&field["$ref"].as_str().unwrap()[1..]).unwrap()["enum"];
+    assert_eq!(*values(field("Member", "role")), json!(["leader", "follower", "learner"]));
+    let outcome = &field("AttemptView", "outcome")["anyOf"];
+    assert_eq!(*values(&outcome[0]), json!(["succeeded", "failed", "unknown"]));
+    assert_eq!(outcome[1]["type"], "null");
     assert_eq!(field("StartRequest", "mode")["default"], "ungraceful");
-    for name in ["RunView", "RunSummary", "DecisionResult", "StepView", "Agent", "Region"] {
-        let values = field(name, "status")["enum"].as_array().expect(name);
-        assert!(!values.contains(&json!("other")), "{name}");
+    assert_eq!(values(field("DecisionRequest", "decision"))[0], "pause");
+    for name in ["RunView", "RunSummary", "DecisionResult", "StepView", "Agent", "Region", "Report"] {
+        assert!(!values(field(name, "status")).as_array().expect(name).contains(&json!("other")), "{name}");
     }
+    assert!(!document.to_string().contains("oneOf"), "client generators make no enum of it");
 }

@@ -135,9 +135,10 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
     if !are_installed(&["curl"]) {
         return;
     }
-    let mut cluster = Cluster::start(&[], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
     let console = Curl::plain(&cluster.enable_console(1));
-    cluster.plan("shop", APPROVAL_SPEC);
+    let greeting = "    - {name: greet, needs: [ok], region: west, idempotent: true, command: echo hello}\n";
+    cluster.plan("shop", &format!("{APPROVAL_SPEC}{greeting}"));
     let leader = Curl::plain(cluster.address(cluster.leader()));
     let follower = Curl::plain(cluster.address(follower(&cluster)));
     let start = json!({"plan": "shop", "operator": "ana"});
@@ -172,6 +173,9 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
         ("/runs?status=failed&plan=shop", "run list --status failed --plan shop"),
         ("/runs/shop-1", "run show shop-1"),
         ("/runs/shop-1/events?after=1&limit=2", "run events shop-1 --after 1 --limit 2"),
+        ("/runs/shop-1/logs?step=greet", "run logs shop-1 greet"),
+        ("/runs/shop-1/report", "run report shop-1"),
+        ("/datasets", "data list"),
         ("/plans", "plan list"),
         ("/ready", "ready"),
         ("/regions", "region list"),
@@ -192,6 +196,11 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
     assert_eq!(follower.get("/cluster").expect(200)["members"].as_array().map(Vec::len), Some(3));
     assert_eq!(console.get("/openapi.json").expect(200), leader.get("/openapi.json").expect(200));
 
+    let param = &follower.get("/plans/shop").expect(200)["params"][0];
+    assert_eq!([&param["name"], &param["type"], &param["default"]], ["to", "region", "west"]);
+    for path in ["/plans/shop?plan_version=2", "/datasets/orders", "/runs/shop-1/logs?step=gret"] {
+        follower.get(path).expect(404);
+    }
     let missing = follower.get("/runs/shop-9").expect(404);
     assert_eq!((&missing["code"], &missing["command"]), (&json!("not_found"), &json!("baton run list")));
     let unknown = leader.post("/runs", &json!({"plan": "shop", "params": {"too": "west"}})).expect(422);
