@@ -39,7 +39,7 @@ pub(crate) fn step_badge(step: &StepView) -> Badge {
         StepStatus::AwaitingApproval => Badge::new("you", "asks", "needs an answer"),
         StepStatus::UndoFailed => Badge::new("you", "doubt", "undo failed"),
         StepStatus::Running => Badge::new("work", "running", "running"),
-        StepStatus::Probing => Badge::new("work", "probing", "probing"),
+        StepStatus::Probing => Badge::new("work", "probing", "being checked"),
         StepStatus::Undoing => Badge::new("work", "running", "being undone"),
         StepStatus::Undone => Badge::new("rest", "skip", "undone"),
         StepStatus::Skipped => Badge::new("rest", "skip", "skipped"),

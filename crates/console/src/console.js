@@ -16,8 +16,9 @@ const twoDigits = (number) => String(number).padStart(2, "0");
 /** @type {(ms: number) => string} */
 function formatDuration(ms) {
   const seconds = Math.max(0, Math.floor(ms / 1000));
-  const [hours, minutes] = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60];
-  return `${hours ? `${hours}:${twoDigits(minutes)}` : minutes}:${twoDigits(seconds % 60)}`;
+  if (seconds < 60) return `${seconds}s`;
+  const [count, unit, smaller] = seconds < 3600 ? [seconds, "m", "s"] : [Math.floor(seconds / 60), "h", "m"];
+  return `${Math.floor(count / 60)}${unit}${count % 60 ? twoDigits(count % 60) + smaller : ""}`;
 }
 
 /** Advances the clocks, the bars of running steps, and the line that marks the present. */
@@ -135,7 +136,10 @@ function applyPatch({ title, put, first }) {
     const next = replace(old, markup);
     if (old.tagName === "LI" && status(old) !== status(next)) next.classList.add("changed");
   }
-  for (const [id, markup] of first) byId(id).insertAdjacentHTML("afterbegin", markup);
+  for (const [id, markup] of first) {
+    const rows = [...document.createRange().createContextualFragment(markup).children];
+    byId(id).prepend(...rows.map((row) => (byId(row.id) ? replace(byId(row.id), row.outerHTML) : row)));
+  }
   // Every change of a step adds an event.
   if (isStepOpened() && [...put, ...first].some(([id]) => id.startsWith("events"))) loadStep();
   adapt();
@@ -195,8 +199,10 @@ document.addEventListener("change", ({ target }) => {
   if (target.form?.id === "what-if") loadForecast();
 });
 document.addEventListener("submit", ({ target }) => {
+  if (target.matches(".check")) target.querySelector("span").textContent = "Checking…";
   if (target.elements.operator) sessionStorage.setItem("operator", target.elements.operator.value);
 });
+addEventListener("pageshow", () => all(".check span").forEach((status) => (status.textContent = "")));
 
 /**
  * Moves the focus to the next or the previous of some elements.

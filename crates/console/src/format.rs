@@ -1,10 +1,15 @@
 //! Numbers and lists as text.
 
-/// A duration as a clock shows it: `6:42`, `1:05:00`.
+/// A duration with its units, so that nobody takes it for a time of day: `350ms`, `4.2s`, `6m42s`, `15m`, `1h05m`.
 pub(crate) fn duration(ms: u64) -> String {
     let seconds = ms / 1000;
-    let (hours, minutes, seconds) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
-    if hours > 0 { format!("{hours}:{minutes:02}:{seconds:02}") } else { format!("{minutes}:{seconds:02}") }
+    let (whole, unit, rest, smaller) = match ms {
+        1..1000 => return format!("{ms}ms"),
+        _ if seconds < 60 => return format!("{}s", (ms / 100) as f64 / 10.0),
+        _ if seconds < 3600 => (seconds / 60, 'm', seconds % 60, 's'),
+        _ => (seconds / 3600, 'h', seconds / 60 % 60, 'm'),
+    };
+    if rest == 0 { format!("{whole}{unit}") } else { format!("{whole}{unit}{rest:02}{smaller}") }
 }
 
 /// Like [`duration`], with a dash for a missing value.
@@ -12,10 +17,15 @@ pub(crate) fn optional_duration(ms: Option<u64>) -> String {
     ms.map_or("–".to_owned(), duration)
 }
 
-/// How far a copy of data is behind. Below a minute, it is rounded up to tenths of a second, so a loss never looks like none.
+/// How far a copy of data is behind. It is rounded up, so a loss never looks smaller than it is.
 pub(crate) fn lag(ms: u64) -> String {
-    let tenths = ms.div_ceil(100);
-    if ms < 60_000 { format!("{}.{}\u{a0}s", tenths / 10, tenths % 10) } else { duration(ms) }
+    let unit_ms = match ms {
+        0..1000 => 1,
+        1000..60_000 => 100,
+        60_000..3_600_000 => 1000,
+        _ => 60_000,
+    };
+    duration(ms.div_ceil(unit_ms).saturating_mul(unit_ms))
 }
 
 /// What the promotion of a copy would lose.
@@ -76,14 +86,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_duration_looks_like_a_clock() {
-        assert_eq!([0, 59_999, 402_000, 3_900_000].map(duration), ["0:00", "0:59", "6:42", "1:05:00"]);
+    fn a_duration_has_units() {
+        assert_eq!(
+            [0, 35, 5000, 59_999, 402_000, 900_000, 3_900_000].map(duration),
+            ["0s", "35ms", "5s", "59.9s", "6m42s", "15m", "1h05m"]
+        );
     }
 
     #[test]
     fn a_small_loss_does_not_look_like_none() {
-        let losses = [None, Some(0), Some(1), Some(400), Some(94_000)].map(data_loss);
-        assert_eq!(losses, ["unknown", "nothing", "0.1\u{a0}s", "0.4\u{a0}s", "1:34"]);
+        let losses = [None, Some(0), Some(1), Some(400), Some(5001), Some(93_001)].map(data_loss);
+        assert_eq!(losses, ["unknown", "nothing", "1ms", "400ms", "5.1s", "1m34s"]);
     }
 
     #[test]

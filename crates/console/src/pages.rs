@@ -16,7 +16,7 @@ pub(crate) mod plan_forecast;
 mod plans;
 mod promotion;
 mod question;
-mod readiness;
+pub(crate) mod readiness;
 pub(crate) mod run;
 pub(crate) mod runs;
 mod scale;

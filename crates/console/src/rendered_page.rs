@@ -20,7 +20,7 @@ pub(crate) struct Part {
     element: String,
     /// The id and the markup of each row.
     rows: Vec<(String, String)>,
-    /// Rows are only ever added at the top. Their parent has the id of the part, followed by `-list`.
+    /// New and changed rows move to the top. Their parent has the id of the part, followed by `-list`.
     is_newest_first: bool,
 }
 
@@ -46,10 +46,9 @@ impl Part {
     }
 
     fn diff(&self, old: &Part, patch: &mut Patch) {
-        let has_same_rows = || self.rows.iter().map(|(id, _)| id).eq(old.rows.iter().map(|(id, _)| id));
-        let added = match old.rows.first() {
-            Some((first, _)) if self.is_newest_first => self.rows.iter().position(|(id, _)| id == first),
-            _ => has_same_rows().then_some(0),
+        let added = match self.is_newest_first {
+            true => self.rows.iter().position(|row| old.rows.contains(row)),
+            false => self.rows.iter().map(|(id, _)| id).eq(old.rows.iter().map(|(id, _)| id)).then_some(0),
         };
         let Some(added) = added.filter(|_| self.element == old.element) else {
             patch.replace.push(json!([self.id, self.markup().0]));
@@ -59,7 +58,8 @@ impl Part {
             let rows: String = self.rows[..added].iter().map(|(_, row)| row.as_str()).collect();
             patch.prepend.push(json!([format!("{}-list", self.id), rows]));
         }
-        let changed = self.rows[added..].iter().zip(&old.rows).filter(|(new, old)| new.1 != old.1);
+        let kept = old.rows.iter().filter(|(id, _)| self.rows[..added].iter().all(|(moved, _)| moved != id));
+        let changed = self.rows[added..].iter().zip(kept).filter(|(new, old)| new.1 != old.1);
         patch.replace.extend(changed.map(|((id, row), _)| json!([id, row])));
     }
 }
@@ -135,6 +135,8 @@ mod tests {
         assert_eq!(old.diff(Some(&old)), None);
         let changed = page(&[("a", "<li>1"), ("b", "<li>3")], false);
         assert_eq!(patch(&changed, &old)["put"], json!([["b", "<li>3"]]));
+        let moved = patch(&page(&[("b", "<li>3"), ("a", "<li>1")], true), &old);
+        assert_eq!((&moved["first"], &moved["put"]), (&json!([["list-list", "<li>3"]]), &json!([])));
         let longer = patch(&page(&[("c", "<li>0"), ("a", "<li>1"), ("b", "<li>3")], true), &old);
         assert_eq!(
             (&longer["first"], &longer["put"]),

@@ -34,6 +34,7 @@ pub(crate) fn router(app: Arc<App>) -> Router {
         .route("/drills", page_route(PageId::Drills))
         .route("/automation", page_route(PageId::Automation).post(forms::change_automation))
         .route("/cluster", page_route(PageId::Cluster).post(forms::change_region))
+        .route("/ready", get(check_readiness))
         .route("/search", get(search))
         .route("/live", get(live::home))
         .route("/live/{section}", get(live::section))
@@ -57,6 +58,8 @@ struct PageQuery {
     alone: Option<String>,
     /// The run whose parameters fill the form that starts a plan.
     from: Option<String>,
+    /// The plan whose readiness is checked.
+    plan: Option<String>,
     /// The text to find in the names of steps.
     find: String,
 }
@@ -155,6 +158,14 @@ async fn report(State(app): AppState, Path(id): Path<String>) -> Response {
     match (app.console.reporter)(id).await {
         Ok(report) => ([content_type, disposition], replace_controls(report)).into_response(),
         Err(why) => error_page(&Error::NotFound(why)),
+    }
+}
+
+async fn check_readiness(State(app): AppState, Query(query): Query<PageQuery>) -> Response {
+    let plan = query.plan.as_deref();
+    match app.console.client.get_readiness(plan, Default::default(), None, false).await {
+        Ok(list) => Html(pages::readiness::render_check(plan, &list).0).into_response(),
+        Err(error) => error_page(&error),
     }
 }
 

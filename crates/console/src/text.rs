@@ -1,6 +1,17 @@
 //! Text from plans, steps and people in markup.
 
 use baton_client::is_terminal_control;
+use maud::{Markup, html};
+
+/// Renders a message. Names and commands in backticks become code.
+pub(crate) fn prose(text: &str) -> Markup {
+    let last = text.matches('`').count();
+    html! {
+        @for (at, piece) in text.split('`').enumerate() {
+            @if at % 2 == 0 { (piece) } @else if at == last { "`" (piece) } @else { code { (piece) } }
+        }
+    }
+}
 
 /// Replaces the characters that would hide or reorder the text of a page. Attributes keep them, because forms must send
 /// names and values back unchanged. `maud` escapes `<` and `>`, so they only delimit tags.
@@ -21,4 +32,12 @@ pub(crate) fn replace_controls(markup: String) -> String {
 /// The output of a step without the escape sequences for a terminal.
 pub(crate) fn strip_colours(output: &str) -> String {
     anstream::adapter::strip_str(output).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_pairs_of_backticks_become_code() {
+        assert_eq!(super::prose("run `a <b>`, not `c").0, "run <code>a &lt;b&gt;</code>, not `c");
+    }
 }

@@ -34,6 +34,10 @@ fn two_people_approve_in_a_role_and_the_page_updates() {
         browser.wait_for_text(&format!("{person} (lead) approved ok"));
     }
     browser.wait_until("document.querySelector('h1 + .state').textContent === 'succeeded'");
+    browser.click("#es-a summary", "events");
+    browser.wait_until(
+        "document.querySelectorAll('#es-a').length === 1 && document.querySelector('#es-a details').open",
+    );
     cluster.wait_for_run(&run, "succeeded");
     browser.assert_no_errors();
 }
@@ -189,9 +193,18 @@ fn every_page_is_readable_with_long_names_on_all_screens_and_on_paper() {
     browser.wait_for_text("2 open questions");
 
     let (run_page, plan_page) = (format!("/runs/{run}"), format!("/plans/{long}?from={run}"));
-    for path in
-        ["/", &run_page, "/runs", "/plans", &plan_page, "/drills", "/automation", "/cluster", "/search?q=e"]
-    {
+    for path in [
+        "/",
+        &run_page,
+        "/runs",
+        "/plans",
+        &plan_page,
+        "/drills",
+        "/automation",
+        "/cluster",
+        "/ready",
+        "/search?q=e",
+    ] {
         browser.navigate(&format!("http://{console}{path}"));
         browser.wait_until(
             "!document.body.dataset.live || document.getElementById('connection').textContent === 'live'",

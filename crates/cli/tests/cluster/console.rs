@@ -156,6 +156,9 @@ fn plans_regions_and_automation_have_pages_with_their_decisions() {
     let page = get(&console, "/plans/shop").text;
     assert!(page.contains("${params.to}") && page.contains(r#"name="param.to" value="west""#), "{page}");
 
+    assert!(page.contains(r#"action="/ready""#), "{page}");
+    cluster.wait_until("the check", || get(&console, "/ready?plan=shop").text.contains("1 of 1 ready"));
+    assert_eq!(get(&console, "/ready?plan=shoop").status, 404);
     let started = post("/plans/shop", "choice=drill&param.to=west&operator=ana");
     assert_eq!(started.location(), "/runs/shop-1");
     cluster.wait_for_run("shop-1", "succeeded");
@@ -277,4 +280,6 @@ fn a_gate_asks_with_its_description_and_its_values() {
             request(&console, "GET", &path, "", "").is_some_and(|page| page.text.contains(text))
         });
     }
+    cluster.baton(&["run", "override", &run, "loss", "--reason", "accepted"]).success();
+    cluster.wait_until("the loss", || get(&console, &format!("/runs/{run}")).text.contains("up to 2m40s"));
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use baton_client::view::Event;
+use baton_client::view::{Event, RunView};
 use baton_client::{Client, Error, WatchEvent};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -81,7 +81,8 @@ async fn follow_changes(client: &Client, id: &str, feed: &Feed) {
                     tracing::debug!(run = id, %error, "cannot read events; the next change tries again");
                 }
                 let has_ended = run.has_ended();
-                let data = run::Data::new(run, &events);
+                let mut data = run::Data::new(run, &events);
+                data.measured_loss_ms = fetch_measured_loss(client, &data.run).await;
                 feed.publish(PageData::Run(match published_run(feed) {
                     _ if has_ended => data,
                     Some(before) => data.keep_forecast_of(&before),
@@ -110,6 +111,15 @@ async fn follow_changes(client: &Client, id: &str, feed: &Feed) {
             }
         }
     }
+}
+
+/// Without a dataset, only the plan says which output is the loss.
+async fn fetch_measured_loss(client: &Client, run: &RunView) -> Option<u64> {
+    if !run.promotions.is_empty() || run.objectives.rpo_ms.is_none() || !run.has_ended() {
+        return None;
+    }
+    let plan = client.get_plan(&run.plan, Some(run.plan_version), true).await.ok()?;
+    baton_report::loss_ms(&baton_report::parse_plan(&plan).ok()?, run)
 }
 
 /// Publishes what any coordinator knows of a run, while the watch has no answer from a leader.

@@ -17,6 +17,7 @@ use super::table::table;
 use crate::badge::{Badge, agent_badge, glyph, region_badge};
 use crate::rendered_page::{Part, RenderedPage};
 use crate::rights::ALL_PLANS;
+use crate::text::prose;
 
 /// A dead leader is replaced within this time.
 const ELECTION_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -86,7 +87,7 @@ fn render_members(status: &ClusterStatus) -> Part {
         [
             html! { b { (member.id) } },
             html! { (member.region) },
-            html! { (badge) @if let Some(why) = &member.cannot_write { br; small { (why) } } },
+            html! { (badge) @if let Some(why) = &member.cannot_write { br; small { (prose(why)) } } },
             html! { (member.address) @if let Some(console) = &member.console { " (" a href={ "http://" (console) "/" } { "console" } ")" } },
             html! { @match newest.zip(member.applied) { Some((newest, applied)) => (newest.saturating_sub(applied)), None => "–" } },
         ]
@@ -95,7 +96,7 @@ fn render_members(status: &ClusterStatus) -> Part {
         [Short("Coordinator"), Text("Region"), Text("Status"), Text("Address"), Number("Log entries behind")];
     let note = html! { @if let Some(region) = &status.preferred_region { small { "Preferred region of the leader: " (region) } } };
     Card::new("members", "Coordinators").first().note(note).render(html! {
-        ul class="risks" { @for warning in &status.warnings { li class="bad" { (glyph("risk")) p { (warning) } } } }
+        ul class="risks" { @for warning in &status.warnings { li class="bad" { (glyph("risk")) p { (prose(warning)) } } } }
         (table(columns, status.members.iter().map(row)))
     })
 }
@@ -110,7 +111,7 @@ fn render_agents(agents: &[Agent]) -> Part {
             html! { @for (name, value) in &agent.labels { small { (name) "=" (value) " " } } },
         ]
     };
-    let columns = [Text("Agent"), Text("Region"), Short("Status"), Number("Slots in use"), Text("Labels")];
+    let columns = [Text("Agent"), Text("Region"), Short("Status"), Number("Running steps"), Text("Labels")];
     Card::new("agents", "Agents").note(html! { small { (agents.len()) } }).render(html! {
         @if agents.is_empty() { p { "No agent has joined. Start one with " code { "baton agent" } "." } }
         @else { (table(columns, agents.iter().map(row))) }
@@ -128,7 +129,7 @@ fn render_regions(regions: &[Region], forms: &FormOptions, is_stale: bool) -> Pa
             None => Offer::new(
                 "lost",
                 "Declare the region lost",
-                "Do this only if you are sure that nothing in the region can act any more. Runs continue without it, and steps \
+                "Do this only if you are sure that all machines in the region are off or cut off. Runs continue without it, and steps \
                  move to other regions where the plan allows it.",
             ),
         };

@@ -10,8 +10,12 @@ use super::table::table;
 use crate::badge::Badge;
 use crate::format::{data_loss, lag};
 use crate::rendered_page::Part;
+use crate::text::prose;
 
 pub(super) fn render(datasets: &[Dataset]) -> Part {
+    if datasets.is_empty() {
+        return Part::new("data", html! { div id="data" hidden {} });
+    }
     let columns = [
         Text("Dataset"),
         Text("Copy"),
@@ -28,7 +32,7 @@ pub(super) fn render(datasets: &[Dataset]) -> Part {
         (table(columns, rows))
         @if !problems.is_empty() {
             h3 { "Problems" }
-            ul class="risks" { @for problem in &problems { (render_risk("bad", html! { (problem.what) }, html! { code { (problem.next) } })) } }
+            ul class="risks" { @for problem in &problems { (render_risk("bad", html! { (prose(&problem.what)) }, html! { code { (problem.next) } })) } }
         }
     })
 }

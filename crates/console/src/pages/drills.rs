@@ -14,6 +14,7 @@ use super::table::table;
 use crate::badge::{Badge, verdict_badge};
 use crate::format::{duration, optional_duration};
 use crate::rendered_page::{Part, RenderedPage};
+use crate::text::prose;
 
 /// The page looks for drills among this many of the newest runs.
 const MAX_SCANNED_RUNS: u32 = 300;
@@ -53,7 +54,7 @@ impl Data {
             let (verdict, why) = run.drill_verdict(duration);
             [
                 run_link(&run.run, false),
-                html! { (verdict_badge(verdict)) @if !why.is_empty() { br; small { (why) } } },
+                html! { (verdict_badge(verdict)) @if !why.is_empty() { br; small { (prose(&why)) } } },
                 date_time(run.started_at),
                 html! { (duration(run.recovery.elapsed_ms)) },
                 html! { (optional_duration(run.objectives.rto_ms)) },
@@ -77,7 +78,7 @@ impl Data {
                         dl class="pairs" { dt { "When" } dd { (drill.when) } dt { "Plan" } dd { (drill.then) } }
                         @if let Some(disabled) = &drill.disabled { p { small { "Disabled by " (disabled.operator) } } }
                         @if let Some(held) = drill.firings.first().filter(|firing| firing.result() == FiringResult::Held) {
-                            p { (Badge::new("you", "skip", "skipped last time")) " " small { (held.reason.as_deref().unwrap_or_default()) } }
+                            p { (Badge::new("you", "skip", "skipped last time")) " " small { (prose(held.reason.as_deref().unwrap_or_default())) } }
                         }
                     }
                 }

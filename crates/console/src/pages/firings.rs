@@ -16,9 +16,10 @@ use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::address;
 use crate::badge::{Badge, run_badge, status_badge, verdict_badge};
-use crate::format::{duration, sentence, shorten};
+use crate::format::{duration, shorten};
 use crate::rendered_page::Part;
 use crate::rights::Rights;
+use crate::text::prose;
 
 const MAX_RUNS: usize = 50;
 /// Limited separately, so that an alert that flaps does not displace the runs.
@@ -145,10 +146,10 @@ impl Row {
                     " " (Badge::new("bad", "risk", format!("objective {} missed", duration(ms))))
                 }
             }
-            @if !why.is_empty() { p { small { (shorten(&why, MAX_REASON_CHARS)) } } }
+            @if !why.is_empty() { p { small { (prose(&shorten(&why, MAX_REASON_CHARS))) } } }
             @if let Some(run) = &self.run {
                 @for moved in &run.promotions { (promotion::render(moved)) }
-                @for alarm in &run.alarms { p { strong { (sentence(alarm)) } } }
+                @for alarm in &run.alarms { p { strong { (prose(alarm)) } } }
             }
         };
         let run = html! {
@@ -159,7 +160,7 @@ impl Row {
                 }
             } @else if let Some(id) = &self.firing.run { (id) " " small { "deleted" } }
         };
-        let cause = html! { b { (self.name) } " " small class="tag" { (self.kind) } p { small { (shorten(&self.firing.cause, MAX_REASON_CHARS)) } } };
+        let cause = html! { b { (self.name) } " " small class="tag" { (self.kind) } p { small { (prose(&shorten(&self.firing.cause, MAX_REASON_CHARS))) } } };
         [date_time(self.firing.at), cause, result, run]
     }
 }

@@ -8,6 +8,7 @@ use maud::{Markup, html};
 
 use crate::decision;
 use crate::rights::Rights;
+use crate::text::prose;
 
 /// The most values that are suggested for a parameter.
 const MAX_SUGGESTIONS: usize = 100;
@@ -55,15 +56,15 @@ impl Notice {
     fn render(&self, more: Markup) -> Markup {
         html! {
             @match self {
-                Notice::Refusal(why) => p class="alert" id="notice" role="alert" tabindex="-1" autofocus { b { "The request failed: " } (why) (more) },
+                Notice::Refusal(why) => p class="alert" id="notice" role="alert" tabindex="-1" autofocus { b { "The request failed: " } (prose(why)) (more) },
                 Notice::Hint(text) => p class="hint" id="notice" tabindex="-1" autofocus { (text) },
                 Notice::Warning(text, number) => div class="alert" id="notice" role="alert" tabindex="-1" autofocus {
-                    p { b { "Nothing has been done yet: " } (text) "." }
+                    p { b { "Nothing has been done yet: " } (prose(text)) "." }
                     label { input type="checkbox" name="question" value=(number); " I have looked at that run, and want to continue" }
                 },
                 Notice::Dangers(dangers) => div class="alert" id="notice" role="alert" tabindex="-1" autofocus {
                     @for Danger { region, text } in dangers {
-                        p { b { "Nothing has been done yet: " } (text) "." }
+                        p { b { "Nothing has been done yet: " } (prose(text)) "." }
                         div class="fields" {
                             label { "Type " (region) " to continue" input type="text" name={ "confirm." (region) } autocomplete="off"; }
                         }

@@ -10,4 +10,4 @@ pub(super) use fold::{FoldInput, fold};
 pub(super) use node::{Node, Progress};
 pub(super) use picture::render_card;
 pub(crate) use picture::render_file;
-pub(super) use run::{group_progress, run_nodes};
+pub(super) use run::{group_progress, run_nodes, shown_steps};

@@ -31,6 +31,7 @@ use crate::forecast::RunForecast;
 use crate::format::{self, duration, optional_duration};
 use crate::questions::{MAX_QUESTIONS, Question, open_questions};
 use crate::rendered_page::{Part, RenderedPage};
+use crate::text::prose;
 
 /// This many active runs are read in full, for their questions and their time left.
 const MAX_DETAILED_RUNS: usize = 20;
@@ -207,7 +208,7 @@ fn render_question(question: &Question<'_>, clock: PageClock, forms: &FormOption
                     // The titles of other questions name their step.
                     @if let Some(step) = question.step.filter(|step| step.status() == StepStatus::AwaitingApproval) { ", step " (step.step) }
                 }
-                p { (question.step.map(question::step_details).unwrap_or_default()) }
+                p { (prose(&question.step.map(question::step_details).unwrap_or_default())) }
             }
             p class="links" {
                 @for offer in &offers { a href=(form) { (offer.label) "…" } }
@@ -221,7 +222,7 @@ fn render_question(question: &Question<'_>, clock: PageClock, forms: &FormOption
 fn render_blocked(run: &RunSummary) -> Markup {
     html! {
         article class="question brief" {
-            div { h2 { (glyph("asks")) span { (run.run) " needs a decision" } } p { (run.reason.as_deref().unwrap_or_default()) } }
+            div { h2 { (glyph("asks")) span { (run.run) " needs a decision" } } p { (prose(run.reason.as_deref().unwrap_or_default())) } }
             p class="links" { a href=(address::run(&run.run)) { "Open the run" } }
         }
     }
@@ -282,7 +283,7 @@ fn render_regions(list: &RegionList, clock: PageClock) -> Part {
             status,
             html! { (members.join(", ")) @if region.leads { " (has the leader)" } },
             html! { (region.agents_live) " of " (region.agents_live + region.agents_silent) },
-            html! { (region.running) " of " (region.slots) },
+            html! { (region.running) @if region.running <= region.slots && region.slots > 0 { " of " (region.slots) } },
         ]
     };
     let columns = [
@@ -290,14 +291,14 @@ fn render_regions(list: &RegionList, clock: PageClock) -> Part {
         Text("Status"),
         Short("Coordinator IDs"),
         Number("Live agents"),
-        Number("Slots in use"),
+        Number("Running steps"),
     ];
     Card::new("regions", "Regions").render(table(columns, list.regions.iter().map(row)))
 }
 
 fn render_risks(health: &Health, readiness: &ReadinessList) -> Part {
     let warnings =
-        health.status.warnings.iter().map(|warning| render_risk("bad", html! { (warning) }, html! {}));
+        health.status.warnings.iter().map(|warning| render_risk("bad", html! { (prose(warning)) }, html! {}));
     let risks: Vec<_> = warnings
         .chain(readiness_risks(readiness))
         .chain(backup_risk(&health.plans))
@@ -315,8 +316,8 @@ fn readiness_risks(list: &ReadinessList) -> impl Iterator<Item = Markup> {
         let problem = plan.problems.first()?;
         let (class, verdict) =
             if plan.ready.is_some() { ("bad", "is not ready") } else { ("you", "cannot be checked") };
-        let headline = html! { (plan.plan) " " (verdict) ": " (problem.summary()) };
-        Some(render_risk(class, headline, html! { "Run " code { (problem.next) } }))
+        let headline = html! { (plan.plan) " " (verdict) ": " (prose(&problem.summary())) };
+        Some(render_risk(class, headline, html! { "Next: " code { (problem.next) } }))
     });
     risks.take(MAX_PLAN_RISKS)
 }
@@ -340,8 +341,8 @@ fn plan_risks(list: &PlanList) -> impl Iterator<Item = Markup> {
         let record = TrackRecord::of(plan);
         let problem = match record {
             TrackRecord::NeverSucceeded => html! { " has never succeeded, not even as a drill" },
-            TrackRecord::Unproven => html! { " is not proven in its version " (plan.plan_version) },
-TrackRecord::TooSlow(last) => {
+            TrackRecord::Unproven => html! { " has not succeeded since it was changed. It is at version " (plan.plan_version) },
+            TrackRecord::TooSlow(last) => {
                 html! { " took " (duration(last.recovery_ms)) " last time, but its objective is " (optional_duration(plan.objective_ms)) }
             }
             TrackRecord::LongAgo(last) => html! { " last succeeded on " (date_time(Some(last.ended_at))) },

@@ -8,7 +8,7 @@ use super::svg::sprite;
 use crate::badge::glyph;
 use crate::format;
 use crate::rendered_page::Part;
-use crate::text::replace_controls;
+use crate::text::{prose, replace_controls};
 
 /// The navigation bar.
 const SECTIONS: [(&str, &str); 6] = [
@@ -81,9 +81,7 @@ pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
 
 /// A page that only says why the requested one cannot be shown.
 pub(crate) fn render_error(why: &str, notice: &Markup) -> Markup {
-    let why = format::sentence(why);
-    // Messages put names and commands in backticks.
-    let text = html! { @for (index, piece) in why.split('`').enumerate() { @if index % 2 == 1 { code { (piece) } } @else { (piece) } } };
+    let text = prose(&format::sentence(why));
     let body = html! { (notice) section class="lead" { h1 { "This page cannot be shown" } p { (text) } } };
     render(&Head { title: "Error · Baton", ..Head::default() }, &body)
 }

@@ -14,20 +14,20 @@ impl PageClock {
     /// A clock that counts up.
     pub(crate) fn since(self, from: Time) -> Markup {
         let passed = self.0.map(|now_ms| u64::try_from(now_ms - from.as_ms()).unwrap_or(0));
-        html! { span data-from=(from.as_ms()) { @if let Some(ms) = passed { (duration(ms)) } } }
+        html! { span data-from=(from.as_ms()) { @if let Some(ms) = passed { (duration(ms - ms % 1000)) } } }
     }
 
     /// A clock that counts down.
     pub(crate) fn until(self, then_ms: i64) -> Markup {
         let left = self.0.map(|now_ms| u64::try_from(then_ms - now_ms).unwrap_or(0));
-        html! { span data-until=(then_ms) { @if let Some(ms) = left { (duration(ms)) } } }
+        html! { span data-until=(then_ms) { @if let Some(ms) = left { (duration(ms - ms % 1000)) } } }
     }
 
     /// The time that a run has left. It stands still while the run waits for a person.
     pub(crate) fn time_left(self, forecast: &RunForecast) -> Markup {
         html! {
             @match forecast.left_ms.zip(forecast.end_ms()) {
-                Some((left_ms, _)) if forecast.is_waiting => { "≈\u{a0}" (duration(left_ms)) }
+                Some((left_ms, _)) if forecast.is_waiting => { "≈\u{a0}" (duration(left_ms.next_multiple_of(1000))) }
                 Some((_, end_ms)) => { "≈\u{a0}" (self.until(end_ms)) }
                 None => "–",
             }

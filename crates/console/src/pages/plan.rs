@@ -1,11 +1,13 @@
 //! One plan: its readiness, its graph, its forecast, its runs, and the form that starts it.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use baton_client::view::{
     Outline, OutlinedParam, OutlinedStep, PlanReadiness, PlanSummary, RunSummary, RunView,
 };
 use baton_client::{Client, Error, Filter};
+use baton_plan::plan::Action;
 use futures::future::join_all;
 use maud::{Markup, html};
 
@@ -32,6 +34,7 @@ const MAX_RUNS: u32 = 30;
 const MAX_SOURCE_BYTES: usize = 64 << 10;
 /// The tooltip of a box with several steps names at most this many.
 const MAX_NAMED_STEPS: usize = 3;
+const SOURCE_ADDRESS: &str = "#source-text";
 const START_FORM: &str = "start-form";
 
 /// A way to start a plan.
@@ -107,6 +110,8 @@ pub(crate) struct Data {
 struct PlanFile {
     source: String,
     outline: Outline,
+    /// The child plan of each step that has one.
+    children: HashMap<String, String>,
 }
 
 impl Data {
@@ -122,7 +127,15 @@ impl Data {
             None => {
                 let plan = client.get_plan(name, None, true).await?;
                 let outline = plan.outline().unwrap_or_default();
-                (plan.summary, Arc::new(PlanFile { source: plan.source, outline }))
+                let steps = baton_report::parse_plan(&plan).into_iter().flat_map(|plan| plan.steps);
+                let children = steps.filter_map(|step| match step.work.action {
+                    Action::Child(child) => Some((step.name, child.plan)),
+                    _ => None,
+                });
+                (
+                    plan.summary,
+                    Arc::new(PlanFile { source: plan.source, outline, children: children.collect() }),
+                )
             }
         };
         let runs = match client.list_runs(&filter, true).await {
@@ -189,11 +202,10 @@ impl Data {
         let input = |critical: &bool| FoldInput { class: "rest", is_active: false, critical: *critical };
         let inputs: Vec<_> = on_path.iter().map(input).collect();
         let nodes = graph::fold(&inputs, &needs, |at, members| Node {
-            address: "#source-text".to_owned(),
             glyph: "wait",
             critical: members.iter().any(|step| on_path[*step]),
             ..match members {
-                [step] => step_node(&steps[*step]),
+                [step] => step_node(&steps[*step], self.file.children.get(&steps[*step].name)),
                 _ => group_node(at, members.iter().map(|step| steps[*step].name.as_str()).collect()),
             }
         });
@@ -236,7 +248,7 @@ impl Data {
     }
 }
 
-fn step_node(step: &OutlinedStep) -> Node {
+fn step_node(step: &OutlinedStep, child: Option<&String>) -> Node {
     let estimate = step.estimate_ms.map(duration).unwrap_or_default();
     // A box is too narrow for `${params.to}`.
     let region = step.region.as_deref().unwrap_or_default().replace("${params.", "${");
@@ -244,14 +256,22 @@ fn step_node(step: &OutlinedStep) -> Node {
         id: format!("n-{}", step.name),
         name: step.name.clone(),
         class: if step.optional { "rest omit" } else { "rest" }.to_owned(),
-        caption: format::join_with_dots(&[&estimate, &region]),
+        address: child.map_or(SOURCE_ADDRESS.to_owned(), |child| address::plan(child)),
+        caption: child.map_or(format::join_with_dots(&[&estimate, &region]), |child| format!("plan {child}")),
         ..Node::default()
     }
 }
 
 fn group_node(at: usize, names: Vec<&str>) -> Node {
     let (name, caption) = (format::count(names.len(), "step"), format::names(&names, MAX_NAMED_STEPS));
-    Node { id: format!("n--{at}"), name, class: "rest".to_owned(), caption, ..Node::default() }
+    Node {
+        id: format!("n--{at}"),
+        name,
+        address: SOURCE_ADDRESS.to_owned(),
+        class: "rest".to_owned(),
+        caption,
+        ..Node::default()
+    }
 }
 
 /// The lines of a text that fit into `max_bytes`. If not even the first one fits, its beginning.
@@ -282,7 +302,7 @@ mod tests {
         let steps = u32::try_from(steps).unwrap();
         let plan = PlanSummary { plan: "shop".into(), plan_version: 1, steps, ..Default::default() };
         let source = outline.steps.iter().map(|step| format!("    - {{name: {}, command: x}}\n", step.name));
-        let file = Arc::new(PlanFile { source: source.collect(), outline });
+        let file = Arc::new(PlanFile { source: source.collect(), outline, children: HashMap::new() });
         Data { plan, file, params: Vec::new(), runs: Vec::new(), readiness: None }
     }
 
@@ -333,7 +353,7 @@ mod tests {
         let unready = Data { readiness, ..data(1, |_| Vec::new()) };
         let shown = unready.render(&FormOptions::default()).markup().0;
         for text in
-            [">east<", ">no</span>", "orders: 1:34", "fence: psql is missing", "<code>fix promote</code>"]
+            [">east<", ">no</span>", "orders: 1m34s", "fence: psql is missing", "<code>fix promote</code>"]
         {
             assert!(shown.contains(text), "{text}: {shown}");
         }

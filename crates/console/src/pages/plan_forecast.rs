@@ -6,6 +6,7 @@ use super::layout::Card;
 use crate::address;
 use crate::forecaster::{Forecaster, PlanForecast};
 use crate::format::{duration, duration_range};
+use crate::text::prose;
 
 const MAX_STEPS: usize = 8;
 const ASSUMPTIONS: [(&str, &str); 5] = [
@@ -64,7 +65,7 @@ fn render_result(label: &str, result: &Result<PlanForecast, String>) -> Markup {
                 b { (label) (duration_range(forecast.p50_ms, forecast.p90_ms)) "." }
                 @if let Some(percent) = forecast.met { " " (percent) "\u{a0}% of runs meet the objective." }
             },
-            Err(why) => p { (label) (why) },
+            Err(why) => p { (label) (prose(why)) },
         }
     }
 }

@@ -44,8 +44,8 @@ impl Data {
             @else { (table(columns, plans.iter().map(|plan| row(plan)))) }
         };
         let card = Card::new("plans", "Plans").first().note(html! { small { "Worst record first" } });
-        let data = (!self.datasets.is_empty()).then(|| data::render(&self.datasets));
-        RenderedPage::new("Plans", [card.render(content)].into_iter().chain(data).collect())
+
+        RenderedPage::new("Plans", vec![card.render(content), data::render(&self.datasets)])
     }
 }
 

@@ -10,6 +10,7 @@ use crate::badge::glyph;
 use crate::decision::label;
 use crate::format;
 use crate::questions::{MAX_QUESTIONS, Question};
+use crate::text::prose;
 
 /// The reason of a failed fan-out names every failed item. The details of the step have all of it.
 const MAX_FAILURE_CHARS: usize = 240;
@@ -22,9 +23,9 @@ pub(super) fn heading(question: &Question<'_>, clock: PageClock) -> Markup {
     let answer_by_ms = question.answer_by_ms.filter(|_| !question.is_late);
     let timeout_ms = question.timeout_ms.filter(|timeout_ms| answer_by_ms.is_none_or(|ms| *timeout_ms <= ms));
     html! {
-        h2 { (glyph(if is_trouble { "doubt" } else { "asks" })) span { (question.title()) } }
+        h2 { (glyph(if is_trouble { "doubt" } else { "asks" })) span { (prose(&question.title())) } }
         span class="deadline" {
-            @if question.is_late { "Answer now: the run is too late for its objective. " }
+            @if question.is_late { "Answer now: the run will miss its objective. " }
             @if let Some(ms) = timeout_ms {
                 "Answer within " (clock.until(ms)) ". The question times out at " (at(ms)) "."
             } @else if let Some(ms) = answer_by_ms {
@@ -39,7 +40,7 @@ pub(super) fn step_offers(step: &StepView) -> Vec<Offer> {
     let offer = |choice: &Choice| {
         let decision = choice.decision?;
         let effect = html! {
-            (format::sentence(choice.effect()))
+            (prose(&format::sentence(choice.effect())))
             @if decision == ResolveRetry && !step.idempotent { " " b { "This step must not happen twice, so check first." } }
         };
         let is_preselected = step.status() == StepStatus::InDoubt && decision == Retry;

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::Client;
-use baton_client::view::{PlanReadiness, ReadinessList, RegionList, Service};
+use baton_client::view::{PlanReadiness, ReadinessList, ReadinessProblem, RegionList, Service};
 use maud::{Markup, html};
 
-use super::layout::{Card, render_risk};
+use super::layout::{self, Card, Head, render_risk};
 use super::page_clock::date_time;
 use super::table::Column::{Number, Short, Text};
 use super::table::table;
@@ -14,6 +14,7 @@ use crate::address;
 use crate::badge::Badge;
 use crate::format::{data_loss, optional_duration};
 use crate::rendered_page::Part;
+use crate::text::prose;
 
 /// How many plans are listed for each region. The worst come first.
 const MAX_PLANS: usize = 5;
@@ -40,35 +41,77 @@ pub(super) fn render_by_region(
         return Part::new("if-lost", html! { div id="if-lost" {} });
     }
     let rows = names.into_iter().flat_map(|region| region_rows(region, &plans));
-    let columns = [Text("Outage"), Text("Plan"), Short("Ready"), Number("Recovery time"), Text("Would lose")];
-    let note = html! { small { "Run " code { "baton ready" } " to check now" } };
-    Card::new("if-lost", "Readiness").note(note).render(table(columns, rows))
+    let columns = [Text("Outage"), Text("Plan"), Short("Ready"), Number("Would take"), Text("Would lose")];
+    Card::new("if-lost", "Readiness").note(check_button(None)).render(table(columns, rows))
+}
+
+/// Opens the page of [`render_check`], for one plan or for all.
+pub(super) fn check_button(plan: Option<&str>) -> Markup {
+    html! {
+        form class="check" action="/ready" {
+            span role="status" {}
+            button class="button" name=[plan.map(|_| "plan")] value=[plan] { "Check now" }
+        }
+    }
 }
 
 /// The card on the page of a plan.
 pub(super) fn render_for_plan(name: &str, readiness: Option<&PlanReadiness>) -> Part {
-    let note = html! { small { "Run " code { "baton ready " (name) } " to check now" } };
-    let card = Card::new("readiness", "Readiness").note(note);
-    let Some(plan) = readiness else {
-        return card.render(html! { p { "No result is recorded for this plan." } });
+    let content = readiness.map_or(html! { p { "No result is recorded for this plan." } }, render_details);
+    Card::new("readiness", "Readiness").note(check_button(Some(name))).render(content)
+}
+
+/// The page with the result of a check that the visitor has asked for.
+pub(crate) fn render_check(name: Option<&str>, list: &ReadinessList) -> Markup {
+    let is_shown = |plan: &PlanReadiness| {
+        list.services.iter().any(|one| one.recovery.plan == plan.plan && one.recovery.if_lost == plan.if_lost)
     };
+    let plans = list.plans.iter().filter(|plan| !is_shown(plan)).map(|plan| (None, plan));
+    let mut results: Vec<_> =
+        list.services.iter().map(|one| (Some(&one.service), &one.recovery)).chain(plans).collect();
+    results.sort_by_key(|(_, plan)| (plan.ready != Some(false), plan.ready));
+    let ready = results.iter().filter(|(_, plan)| plan.ready == Some(true)).count();
+    let body = html! {
+        section class="lead" {
+            h1 { @if results.is_empty() { "Nothing to check" } @else { (ready) " of " (results.len()) " ready" } }
+            (check_button(name))
+            @if name.is_none() { p { (prose("The check covers all services, and the plans with `objectives.rto` or `spec.ready`.")) } }
+        }
+        @for (service, plan) in results {
+            section class="card" {
+                header { h2 {
+                    @if let Some(service) = service { "Service " (service) ": " }
+                    @if plan.plan.is_empty() { "no plan" } @else { a href=(address::plan(&plan.plan)) { (plan.plan) } }
+                } }
+                (render_details(plan))
+            }
+        }
+        @if !list.warnings.is_empty() { section class="card" { header { h2 { "Cluster" } } (render_problems("you", &list.warnings)) } }
+    };
+    layout::render(&Head { title: "Readiness · Baton", ..Head::default() }, &body)
+}
+
+fn render_details(plan: &PlanReadiness) -> Markup {
     let columns =
-        [Text("If lost"), Short("Ready"), Number("Recovery time"), Text("Would lose"), Short("Checked")];
+        [Short("If lost"), Short("Ready"), Number("Would take"), Text("Would lose"), Short("Checked")];
     let [_, _, verdict, recovery_time, loss] = plan_row(plan);
     let region = html! { (plan.if_lost.as_deref().unwrap_or("–")) };
     let row = [region, verdict, recovery_time, loss, date_time(plan.checked_at)];
-    let class = if plan.ready.is_some() { "bad" } else { "you" };
-    let problems = plan.problems.iter().map(|problem| {
-        render_risk(class, html! { (problem.summary()) }, html! { "Run " code { (problem.next) } })
-    });
-    card.render(html! {
-        (table(columns, std::iter::once(row)))
-        @if !plan.problems.is_empty() { ul class="risks" { @for problem in problems { (problem) } } }
-        @for wait in &plan.waits { p { "Waits for people: " (wait.summary()) } }
-        @for (how, steps) in [("depth", &plan.checked_in_depth), ("part", &plan.checked_in_part)] {
-            @if !steps.is_empty() { p { small { "Checked in " (how) ": " (steps.join(", ")) } } }
+    html! {
+        div class="verdict" { (table(columns, std::iter::once(row))) }
+        (render_problems(if plan.ready.is_some() { "bad" } else { "you" }, &plan.problems))
+        (render_problems("you", &plan.warnings))
+        @for wait in &plan.waits { p { "Waits for people: " (prose(&wait.summary())) } }
+        @for (how, steps) in [("against their targets", &plan.checked_in_depth), ("only in part", &plan.checked_in_part)] {
+            @if !steps.is_empty() { p { small { "Checked " (how) ": " (steps.join(", ")) } } }
         }
-    })
+    }
+}
+
+fn render_problems(class: &str, problems: &[ReadinessProblem]) -> Markup {
+    html! {
+        ul class="risks" { @for problem in problems { (render_risk(class, prose(&problem.summary()), html! { "Next: " code { (problem.next) } })) } }
+    }
 }
 
 fn region_rows(region: &str, plans: &[&PlanReadiness]) -> Vec<[Markup; 5]> {
@@ -77,7 +120,7 @@ fn region_rows(region: &str, plans: &[&PlanReadiness]) -> Vec<[Markup; 5]> {
     let remark = |text: String| [html! {}, html! { small { (text) } }, html! {}, html! {}, html! {}];
     let mut rows: Vec<_> = plans.iter().copied().take(MAX_PLANS).map(plan_row).collect();
     match plans.len() {
-        0 => rows.push(remark("No plan is checked for this outage".into())),
+        0 => rows.push(remark("No plan is known to cover this outage".into())),
         1..=MAX_PLANS => {}
         count => rows.push(remark(format!("and {} more", count - MAX_PLANS))),
     }

@@ -19,17 +19,17 @@ use super::form::FormOptions;
 use super::graph;
 use super::layout::stale_warning;
 use super::page_clock::{PageClock, date_time};
+use super::promotion;
 use super::runs::start_again_link;
 use crate::address;
-use crate::badge::run_badge;
+use crate::badge::{run_badge, verdict_badge};
 use crate::forecast::RunForecast;
 use crate::format;
 use crate::questions::open_questions;
 use crate::rendered_page::{Part, RenderedPage};
+use crate::text::prose;
 use context::Context;
 
-/// The page shows this many events. `baton run events` lists the older ones.
-const MAX_EVENTS: usize = 150;
 /// A longer reason is collapsed.
 const MAX_REASON_CHARS: usize = 160;
 
@@ -39,19 +39,18 @@ pub(crate) struct Data {
     forecast: RunForecast,
     /// When the forecast arrived. Its `now_ms` sets the clocks on the page.
     forecast_at: Instant,
-    /// The newest events, oldest first.
-    events: Arc<[Event]>,
-    has_older_events: bool,
+    events: Arc<events::EventGroups>,
+    /// The loss of data that a step has measured, in a run that has promoted no copy of a dataset.
+    pub(crate) measured_loss_ms: Option<u64>,
     /// The cluster has no leader, and this is the last known state.
     pub(crate) is_stale: bool,
 }
 
 impl Data {
     pub(crate) fn new(run: Arc<RunView>, events: &[Event]) -> Data {
-        let older = events.len().saturating_sub(MAX_EVENTS);
         let (forecast, forecast_at) = (RunForecast::of(&run), Instant::now());
-        let (events, has_older_events) = (events[older..].into(), older > 0);
-        Data { run, forecast, forecast_at, events, has_older_events, is_stale: false }
+        let events = events::EventGroups::new(events).into();
+        Data { run, forecast, forecast_at, events, measured_loss_ms: None, is_stale: false }
     }
 
     pub(super) fn into_stale(self) -> Data {
@@ -94,14 +93,26 @@ impl Data {
             stale_warning(self.is_stale.then_some(self.forecast.now_ms)),
             Part::new("head", render_head(run, forms)),
             Part::new("clock", clock::render(&context)),
+            Part::new("loss", self.render_loss()),
             questions::render(&context),
             render_graph(run),
             timeline::render(&context),
-            events::render(&run.run, &self.events, self.has_older_events),
+            self.events.render(&run.run),
             Part::new("step", step.unwrap_or_default()),
             Part::new("course", decisions::render_for_run(&context)),
         ];
         RenderedPage { arrange, ..RenderedPage::new(&title, parts) }
+    }
+
+    fn render_loss(&self) -> Markup {
+        html! {
+            section class="card" id="loss" aria-label="Data loss" {
+                @for moved in &self.run.promotions { div { (promotion::render(moved)) } }
+                @if self.measured_loss_ms.is_some() {
+                    p { "Data loss, as the plan measured it: " (promotion::render_loss(self.measured_loss_ms, self.run.objectives.rpo_ms)) }
+                }
+            }
+        }
     }
 
     pub(super) fn render_step(&self, name: &str, clock: PageClock, forms: &FormOptions) -> Option<Markup> {
@@ -114,11 +125,11 @@ impl Data {
 }
 
 fn arrange(parts: &[Markup]) -> Markup {
-    let [stale, head, clock, questions, graph, timeline, events, step, course] = parts else {
+    let [stale, head, clock, loss, questions, graph, timeline, events, step, course] = parts else {
         return html! {};
     };
     html! {
-        (stale) div class="run" { (head) (clock) } (questions) (graph)
+        (stale) div class="run" { (head) (clock) } (questions) (loss) (graph)
         div class="two" {
             div class="stack" { (timeline) (events) }
             div class="stack side" { (course) (step) }
@@ -148,24 +159,18 @@ fn render_head(run: &RunView, forms: &FormOptions) -> Markup {
                 "Plan " a href=(address::plan(&run.plan)) { (run.plan) } ", version " (run.plan_version) ", " (run.mode) ". "
                 "Started " (date_time(run.started_at)) " by " bdi { (run.operator) } ". " (done) " of " (format::count(steps.len(), "step")) " done."
                 @if !failed.is_empty() { " Optional steps that failed: " (format::names(&failed, 3)) "." }
-                @else if run.exceptions > 0 { " " (format::count(run.exceptions as usize, "exception")) "." }
+                @else if run.exceptions > 0 { " " (format::count(run.exceptions as usize, "optional step")) " failed." }
             }
-            @for moved in &run.promotions {
-                p {
-                    (moved.data) " moved from " (moved.from) " to " (moved.to) ". Loss: " (format::data_loss(moved.loss_ms)) "."
-                    @match moved.loss_if_writing_ms {
-                        Some(ms) if Some(ms) > moved.loss_ms => { " If " (moved.from) " kept writing until its fence: " (format::data_loss(Some(ms))) "." }
-                        None if moved.loss_ms.is_some() => { " It is larger if " (moved.from) " kept writing, because no fence was confirmed." }
-                        _ => {}
-                    }
-                }
+            @if run.drill && run.has_ended() {
+                @let (verdict, why) = run.drill_verdict(format::duration);
+                p { "Verdict: " (verdict_badge(verdict)) @if !why.is_empty() { ", " (prose(&why)) } }
             }
             @match &run.reason {
-                Some(reason) if reason.chars().count() > MAX_REASON_CHARS => details id="reason" { summary { "Reason for the status" } p { (reason) } },
-                Some(reason) => p { "Reason: " (reason) },
+                Some(reason) if reason.chars().count() > MAX_REASON_CHARS => details id="reason" { summary { "Reason for the status" } p { (prose(reason)) } },
+                Some(reason) => p { "Reason: " (prose(reason)) },
                 None => {},
             }
-            @for alarm in &run.alarms { p { strong { (alarm) } } }
+            @for alarm in &run.alarms { p { strong { (prose(alarm)) } } }
             @if !run.params.is_empty() { p { "Parameters: " @for (name, value) in &run.params { code { (name) "=" (value) } " " } } }
             @if run.has_ended() {
                 p class="links" {
@@ -179,7 +184,7 @@ fn render_head(run: &RunView, forms: &FormOptions) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use baton_client::view::{DurationRange, StepView};
+    use baton_client::view::{DurationRange, Promotion, StepView};
 
     use super::*;
     use crate::samples::{approval, failed, run, step};
@@ -204,7 +209,7 @@ mod tests {
         run.remaining = Some(DurationRange { p50_ms: 420_000, p90_ms: 480_000 });
         let page = page(run);
         let above_graph = page.split("id=\"graph\"").next().unwrap();
-        assert!(above_graph.contains("7:00") && !above_graph.contains("10:00"), "{above_graph}");
+        assert!(above_graph.contains("7m") && !above_graph.contains("10m"), "{above_graph}");
         assert_eq!(above_graph.matches("<time").count(), 2, "the start and the expected end: {above_graph}");
     }
 
@@ -218,5 +223,25 @@ mod tests {
             let text: String = markup.split(['<', '>']).step_by(2).collect();
             assert!(text.contains("a\u{fffd}\u{fffd}b") && !text.contains(['\u{202e}', '\u{1}']), "{text}");
         }
+    }
+
+    #[test]
+    fn both_bounds_of_a_loss_are_above_the_graph() {
+        let top = |loss_if_writing_ms| {
+            let (data, from, to) = ("orders".into(), "east".into(), "west".into());
+            let moved = Promotion {
+                data,
+                from,
+                to,
+                loss_ms: Some(2500),
+                objective_ms: Some(5000),
+                loss_if_writing_ms,
+            };
+            let page = page(RunView { promotions: vec![moved], ..run(Vec::new()) });
+            page.split("id=\"graph\"").next().unwrap().split(['<', '>']).step_by(2).collect::<String>()
+        };
+        assert!(top(Some(41_500)).contains("Data loss: up to 2.5s objective 5s met"));
+        assert!(top(Some(41_500)).contains("until its fence: up to 41.5s objective 5s missed"));
+        assert!(top(None).contains("No fence of east") && !top(Some(2500)).contains("fence"));
     }
 }

@@ -16,6 +16,7 @@ use crate::address::{self, encode};
 use crate::badge::summary_badge;
 use crate::format::{optional_duration, shorten};
 use crate::rendered_page::{Part, RenderedPage};
+use crate::text::prose;
 
 const RUNS_PER_PAGE: usize = 50;
 /// The cluster cannot filter by text or by drills, so the console reads up to this many runs for one page.
@@ -191,7 +192,7 @@ fn select(label: &str, name: &str, options: &[(&str, &str)], selected: &str) -> 
 fn row(run: &RunSummary, clock: PageClock, forms: &FormOptions) -> [Markup; 6] {
     [
         run_link(&run.run, run.drill),
-        html! { (summary_badge(run)) @if let Some(reason) = &run.reason { br; small { (shorten(reason, MAX_REASON_CHARS)) } } },
+        html! { (summary_badge(run)) @if let Some(reason) = &run.reason { br; small { (prose(&shorten(reason, MAX_REASON_CHARS))) } } },
         date_time(run.started_at),
         html! { @match (run.started_at, run.ended_at) { (Some(from), None) => (clock.since(from)), _ => (optional_duration(duration_ms(run))) } },
         html! { (run.steps_done) " of " (run.steps) },

@@ -9,12 +9,13 @@ use baton_client::{Client, Error};
 use maud::{Markup, html};
 
 use super::layout::Card;
-use super::readiness::plan_row;
+use super::readiness::{check_button, plan_row};
 use super::table::Column::{Number, Short, Text};
 use super::table::table;
 use crate::badge::{Badge, region_badge};
 use crate::format::{self, duration};
 use crate::rendered_page::Part;
+use crate::text::prose;
 
 /// Services beyond this many rows are folded, so that the active runs stay near the top.
 const MAX_OPEN_ROWS: usize = 6;
@@ -76,7 +77,7 @@ pub(super) fn render(services: Option<&[Service]>, regions: &RegionList) -> Part
         rows <= MAX_OPEN_ROWS
     });
     let (open, folded) = services.split_at(fits.count().max(1));
-    let note = render_counts(services.iter().map(Condition::of));
+    let note = html! { (render_counts(services.iter().map(Condition::of))) (check_button(None)) };
     Card::new("services", "Services").note(note).render(html! {
         (render_regions(services, regions))
         (render_table(open))
@@ -141,7 +142,7 @@ fn render_table(services: &[Service]) -> Markup {
         Text("Active in"),
         Text("Plan if lost"),
         Short("Ready"),
-        Number("Recovery time"),
+        Number("Would take"),
         Text("Would lose"),
         Text("Problems"),
     ];
@@ -186,14 +187,14 @@ fn region_row(service: &Service, region: &String, state: ServiceState) -> [Marku
     };
     let is_told = |text: &str| service.problems.iter().any(|problem| problem.what.contains(text));
     let remarks = html! {
-        @if let Some(reason) = service.reasons.get(region).filter(|reason| !is_told(reason)) { p { (region) ": " (reason) } }
+        @if let Some(reason) = service.reasons.get(region).filter(|reason| !is_told(reason)) { p { (region) ": " (prose(reason)) } }
         @if let Some(problem) = obstacle.filter(|problem| !is_told(&problem.what)) { (render_problem(problem, "")) }
     };
     [html! {}, html! { (badge) }, plan, ready, time, loss, remarks]
 }
 
 fn render_problem(problem: &ReadinessProblem, class: &str) -> Markup {
-    html! { p class=(class) { (problem.summary()) br; code { (problem.next) } } }
+    html! { p class=(class) { (prose(&problem.summary())) br; code { (problem.next) } } }
 }
 
 /// The service and the word, `active` or `standby`, of a default such as `${services.shop.active}`.

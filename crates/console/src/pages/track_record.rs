@@ -40,7 +40,7 @@ impl TrackRecord {
     pub(super) fn badge(self) -> Badge {
         match self {
             TrackRecord::NeverSucceeded => Badge::new("bad", "risk", "never succeeded"),
-            TrackRecord::Unproven => Badge::new("you", "risk", "version not proven"),
+            TrackRecord::Unproven => Badge::new("you", "risk", "untested since its change"),
             TrackRecord::TooSlow(_) => Badge::new("you", "risk", "too slow last time"),
             TrackRecord::LongAgo(_) => Badge::new("you", "risk", "succeeded long ago"),
             TrackRecord::Recent => Badge::new("done", "done", "succeeded recently"),

@@ -1,8 +1,8 @@
 //! The boxes of a run. A step that needs attention has its own.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
-use baton_client::view::{RunView, StepStatus, StepView};
+use baton_client::view::{RunView, StepKind, StepStatus, StepView};
 
 use super::fold::{FoldInput, fold};
 use super::node::{CAPTION_CHARS, Node, Progress};
@@ -11,17 +11,43 @@ use crate::badge::step_badge;
 use crate::format::{self, duration, join_with_dots};
 use crate::questions::needs_attention;
 
+/// The steps of the plan and of its child plans, and those in a fan-out that need attention.
+pub(crate) fn shown_steps(run: &RunView) -> Vec<&StepView> {
+    let (mut steps, mut opened) = (Vec::new(), HashSet::new());
+    // A group comes before its members.
+    for step in &run.steps {
+        if step.parent.as_ref().is_none_or(|parent| opened.contains(parent)) || needs_attention(step) {
+            opened.extend((step.kind() == StepKind::Plan).then_some(&step.step));
+            steps.push(step);
+        }
+    }
+    steps
+}
+
+/// The positions of the steps that each one follows. A member begins where its group does, and the box of a child plan
+/// follows its last steps.
+fn connect(steps: &[&StepView]) -> Vec<Vec<usize>> {
+    let index: HashMap<_, _> = steps.iter().enumerate().map(|(at, step)| (&step.step, at)).collect();
+    let group = |at: usize| index.get(steps[at].parent.as_ref()?).copied();
+    let mut needs: Vec<Vec<usize>> = Vec::new();
+    for (at, step) in steps.iter().enumerate() {
+        let own: Vec<_> = step.needs.iter().filter_map(|need| index.get(need).copied()).collect();
+        let inherited = group(at).filter(|_| own.is_empty()).and_then(|group| needs.get(group)).cloned();
+        needs.push(inherited.unwrap_or(own));
+    }
+    let needed: HashSet<_> = needs.iter().flatten().copied().collect();
+    for last in (0..steps.len()).filter(|at| !needed.contains(at)) {
+        if let Some(child) = group(last).filter(|group| steps[*group].kind() == StepKind::Plan) {
+            needs[child].retain(|need| group(*need) == Some(child));
+            needs[child].push(last);
+        }
+    }
+    needs
+}
+
 pub(crate) fn run_nodes(run: &RunView) -> Vec<Node> {
-    let steps: Vec<_> =
-        run.steps.iter().filter(|step| step.parent.is_none() || needs_attention(step)).collect();
-    let index: HashMap<_, _> = steps.iter().enumerate().map(|(at, step)| (step.step.as_str(), at)).collect();
-    let progress = group_progress(run);
-    let needs_of = |step: &&StepView| {
-        // A member is shown next to its group.
-        let group = step.parent.as_deref().and_then(|parent| index.get(parent)).map(|at| steps[*at]);
-        group.unwrap_or(step).needs.iter().filter_map(|need| index.get(need.as_str()).copied()).collect()
-    };
-    let needs: Vec<Vec<usize>> = steps.iter().map(needs_of).collect();
+    let steps = shown_steps(run);
+    let (needs, progress) = (connect(&steps), group_progress(run));
     let input = |step: &&StepView| FoldInput {
         class: step_badge(step).class,
         is_active: needs_attention(step)
@@ -80,7 +106,7 @@ fn step_node(run: &RunView, step: &StepView, progress: Option<Progress>) -> Node
 
 /// The status, followed by the duration and the region as far as they fit.
 fn caption(step: &StepView, status: String) -> String {
-    let took = (step.has_ended() && step.elapsed_ms >= 1000).then(|| duration(step.elapsed_ms));
+    let took = (step.has_ended() && step.elapsed_ms > 0).then(|| duration(step.elapsed_ms));
     let (timed, region) =
         (format!("{status} {}", took.unwrap_or_default()), step.region.as_deref().unwrap_or_default());
     let captions =
@@ -124,5 +150,20 @@ mod tests {
         let names: Vec<_> = nodes.iter().map(|node| (node.name.as_str(), node.needs.clone())).collect();
         assert_eq!(names, [("first", vec![]), ("all", vec![0]), ("all[b]", vec![0])]);
         assert_eq!(nodes[1].progress.map(|progress| (progress.done, progress.total)), Some((1, 2)));
+    }
+
+    #[test]
+    fn the_steps_of_a_child_plan_are_shown_in_its_place() {
+        let inner = |name, needs| StepView { parent: Some("db".into()), ..step(name, needs, 0) };
+        let child = StepView { kind: "plan".into(), ..step("db", &["first"], 0) };
+        let steps = vec![
+            step("first", &[], 0),
+            child,
+            step("last", &["db"], 0),
+            inner("db/a", &[]),
+            inner("db/b", &["db/a"]),
+        ];
+        let needs: Vec<_> = run_nodes(&run(steps)).into_iter().map(|node| node.needs).collect();
+        assert_eq!(needs, [vec![], vec![4], vec![1], vec![0], vec![3]]);
     }
 }

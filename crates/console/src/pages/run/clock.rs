@@ -18,7 +18,7 @@ pub(super) fn render(context: &Context<'_>) -> Markup {
         div class="clock" id="clock" {
             dl {
                 @if is_over {
-                    div class="main" { dt { (if run.recovery.over { "Recovery time" } else { "Duration, without recovery" }) } dd { (duration(run.recovery.elapsed_ms)) } }
+                    div class="main" { dt { (if run.recovery.over { "Recovery time" } else { "Ended without a recovery" }) } dd { (duration(run.recovery.elapsed_ms)) } }
                     @if let Some(initial) = run.forecast { div { dt { "Forecast at the start" } dd { (duration(initial.p50_ms)) } } }
                 } @else {
                     @if forecast.left_ms.is_some() {
@@ -37,7 +37,7 @@ pub(super) fn render(context: &Context<'_>) -> Markup {
                         dt {
                             @if !is_over { "Objective, until " (at(forecast.objective_ends_ms)) }
                             @else if run.recovery.over && run.recovery.elapsed_ms <= objective_ms { "Objective, met" }
-                            @else { "Objective, not met" }
+                            @else { "Objective, missed" }
                             @if let Some(status) = forecast.objective.filter(|_| !is_over) { " " (objective_badge(status)) }
                         }
                         dd { (duration(objective_ms)) }

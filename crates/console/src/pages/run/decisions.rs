@@ -94,7 +94,7 @@ fn run_offers(run: &RunView) -> Vec<Offer> {
 /// The answers to the question of a paused run.
 pub(super) fn paused_offers(run: &RunView) -> Vec<Offer> {
     let [cancel, cancel_and_undo] = cancel_offers(run);
-    vec![Offer::decision(Resume, "All steps that are ready start."), cancel, cancel_and_undo]
+    vec![Offer::decision(Resume, "The run continues with its next steps."), cancel, cancel_and_undo]
 }
 
 fn cancel_offers(run: &RunView) -> [Offer; 2] {

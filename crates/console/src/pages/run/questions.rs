@@ -9,7 +9,7 @@ use crate::pages::form::Form;
 use crate::pages::question;
 use crate::questions::{MAX_QUESTIONS, Question};
 use crate::rendered_page::{Part, rows_slot};
-use crate::text::strip_colours;
+use crate::text::{prose, strip_colours};
 use crate::{address, format};
 
 /// With more questions than this, only the most urgent one is expanded.
@@ -61,10 +61,10 @@ fn render_facts(run: &RunView, step: &StepView) -> Markup {
     html! {
         dl class="pairs" {
             dt { "Step" } dd { a href=(address::step(&run.run, &step.step)) { (step.step) } }
-            @if !known.is_empty() { dt { "Status" } dd { (known) } }
+            @if !known.is_empty() { dt { "Details" } dd { (prose(&known)) } }
             @if let Some(line) = last_output_line(step) { dt { "Last output" } dd { code { (strip_colours(line)) } } }
             @if let Some(approval) = &step.approval { dt { "Requires" } dd { (render_requirements(run, approval)) } }
-            @for choice in question::command_line_choices(step) { dt { "Command" } dd { code { (choice.command) } br; (format::sentence(&choice.what)) } }
+            @for choice in question::command_line_choices(step) { dt { "Command" } dd { code { (choice.command) } br; (prose(&format::sentence(&choice.what))) } }
         }
     }
 }

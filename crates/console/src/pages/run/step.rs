@@ -11,7 +11,7 @@ use crate::format::{duration, duration_range};
 use crate::pages::page_clock::PageClock;
 use crate::pages::runs::run_link;
 use crate::questions::needs_attention;
-use crate::text::strip_colours;
+use crate::text::{prose, strip_colours};
 
 const MAX_MEMBERS: usize = 100;
 const MAX_LINKS: usize = 5;
@@ -46,7 +46,7 @@ pub(super) fn render(context: &Context<'_>, step: &StepView) -> Markup {
             }
             dl class="pairs" {
                 @if let Some(parent) = &step.parent { dt { "Part of" } dd { (links(run, &[parent])) } }
-                @if let Some(reason) = &step.reason { dt { "Reason" } dd { (reason) } }
+                @if let Some(reason) = &step.reason { dt { "Reason" } dd { (prose(reason)) } }
                 @if let Some(region) = &step.region { dt { "Region" } dd { (region) } }
                 dt { "Critical path" } dd { (if step.critical { "yes" } else { "no" }) }
                 dt { "Safe to repeat" } dd { @if step.idempotent { "yes" } @else { b { "no, it must not happen twice" } } }
@@ -103,7 +103,7 @@ fn render_attempts(attempts: &[AttemptView], clock: PageClock) -> Markup {
                 li {
                     b { (if attempt.direction() == Direction::Undo { "Undo attempt " } else { "Attempt " }) (attempt.attempt) } " " (attempt_badge(attempt)) " "
                     @match attempt.started_at { Some(from) if attempt.ended_at.is_none() => { "for " (clock.since(from)) }, _ => { "after " (duration(attempt.elapsed_ms)) } }
-                    @if let Some(reason) = &attempt.reason { p { (reason) } }
+                    @if let Some(reason) = &attempt.reason { p { (prose(reason)) } }
                     p { small { @if let Some(agent) = &attempt.agent { "Agent " (agent) ", " } "fencing token " (attempt.token) } }
                 }
             }

@@ -10,7 +10,7 @@ use crate::address;
 use crate::badge::{glyph, step_badge};
 use crate::forecast::{Span, StepSpans, forecast_steps, offset_ms, usual_ms, wall_ms};
 use crate::format::{self, duration};
-use crate::pages::graph::{Progress, group_progress};
+use crate::pages::graph::{Progress, group_progress, shown_steps};
 use crate::pages::layout::Card;
 use crate::pages::scale::Scale;
 use crate::questions::needs_attention;
@@ -62,12 +62,11 @@ pub(super) fn render(context: &Context<'_>) -> Part {
     Card::new("timeline", "Timeline").note(legend).render(content).with_rows(rows)
 }
 
-/// The steps of the timeline, and how many are left out. A member that needs attention follows its group.
+/// The steps of the timeline, and how many are left out. Members follow their group.
 pub(super) fn listed_steps(run: &RunView) -> (Vec<&StepView>, usize) {
     let index: HashMap<_, _> =
         run.steps.iter().enumerate().map(|(at, step)| (step.step.as_str(), at)).collect();
-    let mut steps: Vec<_> =
-        run.steps.iter().filter(|step| step.parent.is_none() || needs_attention(step)).collect();
+    let mut steps = shown_steps(run);
     let omitted = steps.len().saturating_sub(MAX_STEPS);
     steps.sort_by_key(|step| {
         let is_running =
@@ -103,7 +102,7 @@ fn render_line(context: &Context<'_>, step: &StepView, progress: Option<&Progres
     let delay_ms = usual_ms(step).and_then(|usual_ms| step.elapsed_ms.checked_sub(usual_ms));
     html! {
         li id={ "s-" (step.step) } {
-            a class={ "line " (badge.class) @if step.critical { " path" } } href=(address::step(&context.run.run, &step.step)) {
+            a class={ "line " (badge.class) @if step.critical { " path" } @if step.parent.is_some() { " member" } } href=(address::step(&context.run.run, &step.step)) {
                 (glyph(badge.glyph))
                 span class="name" { (step.step) }
                 span class="region" { (step.region.as_deref().unwrap_or("")) }
