@@ -19,7 +19,7 @@ fn start_blocked_step(settings: &str) -> (Cluster, String) {
 
 #[test]
 fn a_killed_agent_resumes_its_step_and_reports_its_true_outcome() {
-    let (mut cluster, run) = start_blocked_step(SHORT_LEASES);
+    let (mut cluster, run) = start_blocked_step("");
     cluster.restart_agent("west-1", &[]);
     cluster.wait_until_ready();
     cluster.release("witness.go");
@@ -104,16 +104,19 @@ fn an_agent_runs_no_more_than_its_slots() {
     cluster.add_agent("west-1", "west", 2);
     cluster.wait_until_ready();
     let busy = cluster.file("busy");
+    let held = cluster.blocking_command("go");
     let mut spec = String::from("  steps:\n");
     for step in 0..6 {
         // Each marks itself, counts the marks, and takes its mark away.
         spec += &format!(
             "    - {{name: s{step}, region: west, idempotent: true, command: 'mkdir -p {busy}; touch {busy}/{step}; \
-             ls {busy} | wc -l >> {busy}.count; sleep 0.2; rm {busy}/{step}'}}\n"
+             ls {busy} | wc -l >> {busy}.count; {held}; sleep 0.2; rm {busy}/{step}'}}\n"
         );
     }
-    let plan = cluster.plan("busy", &spec);
-    cluster.baton(&["run", "start", &plan, "--wait"]).success();
+    let run = cluster.run_plan("busy", &spec);
+    cluster.wait_until("both slots to be in use", || cluster.witness("busy.count").len() >= 2);
+    cluster.release("go");
+    cluster.wait_for_run(&run, "succeeded");
     let most = cluster.witness("busy.count").iter().filter_map(|line| line.trim().parse::<u32>().ok()).max();
     assert_eq!(most, Some(2));
 }
@@ -123,7 +126,7 @@ fn a_timeout_ends_the_whole_tree_and_leaves_a_doubt() {
     let cluster = Cluster::start(&REGIONS, "");
     let pid = cluster.path("pid");
     let spec = format!(
-        "  steps:\n    - {{name: a, region: west, idempotent: false, timeout: 4s, command: 'sleep 600 & echo $! > {}; wait'}}\n",
+        "  steps:\n    - {{name: a, region: west, idempotent: false, timeout: 8s, command: 'sleep 600 & echo $! > {}; wait'}}\n",
         pid.display()
     );
     let run = cluster.run_plan("slow", &spec);

@@ -92,6 +92,7 @@ fn a_member_that_fell_behind_is_caught_up_by_a_snapshot() {
     let behind = (1..=3).find(|id| *id != leader).expect("a follower");
     cluster.kill_server(behind);
     let runs: Vec<_> = (0..60).map(|_| cluster.run(&plan)).collect();
+    cluster.wait_for_run(&runs[59], "succeeded");
     cluster.start_server(behind);
     cluster.wait_until("the member to catch up", || {
         let status = cluster.baton(&["cluster", "status", "-o", "json"]).json();

@@ -34,7 +34,7 @@ fn is_drained(cluster: &Cluster, agent: &str) -> bool {
 
 #[test]
 fn a_drained_agent_ends_its_step_and_gets_no_other_until_it_is_started_again() {
-    let mut cluster = Cluster::start(&AGENTS, SHORT_LEASES);
+    let mut cluster = Cluster::start(&AGENTS, "");
     let (run, first) = start_two_steps(&cluster);
     cluster.baton(&["agent", "drain", &first, "--reason", "a new kernel"]).success();
     cluster.baton(&["agent", "drain", &first, "--wait", "--wait-timeout", "100ms"]).with_code(10);
@@ -50,7 +50,7 @@ fn a_drained_agent_ends_its_step_and_gets_no_other_until_it_is_started_again() {
 /// As a container does it: what the agent leaves running would end with it.
 #[test]
 fn an_agent_that_is_asked_to_end_waits_for_its_steps() {
-    let mut cluster = Cluster::start(&AGENTS, SHORT_LEASES);
+    let mut cluster = Cluster::start(&AGENTS, "");
     for (name, _) in AGENTS {
         cluster.restart_agent(name, &["--drain", "10m"]);
     }

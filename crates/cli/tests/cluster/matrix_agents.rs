@@ -9,9 +9,10 @@ use crate::support::{Cluster, SHORT_LEASES, WEST, kill_agent_processes};
 /// A run whose steps were granted to an agent that is frozen, so none of them has begun.
 fn grant_to_frozen_agent(settings: &str) -> (Cluster, String) {
     let cluster = Cluster::start(&WEST, settings);
-    cluster.signal_agent("west-1", Signal::STOP);
+    let plan = cluster.register_classes();
     cluster.release("go");
-    let run = cluster.start_classes();
+    cluster.signal_agent("west-1", Signal::STOP);
+    let run = cluster.run(&plan);
     cluster.wait_for_classes(&run, ["running"; 4]);
     (cluster, run)
 }

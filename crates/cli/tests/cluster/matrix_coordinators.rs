@@ -40,7 +40,11 @@ fn m02_to_m07_leaders_that_die_at_any_point_of_any_class_repeat_nothing() {
     for link in 0..18 {
         let (class, region) = (&classes[link % 3], ["west", "east", "north"][link / 2 % 3]);
         let needs = if link == 0 { String::new() } else { format!("s{}", link - 1) };
-        let command = cluster.mark("seen");
+        let mut command = cluster.mark("seen");
+        if link % 4 == 0 && link > 0 {
+            // The chain must not end before the last kill.
+            command += &format!("; {}", cluster.blocking_command(&format!("killed-{}", link - 3)));
+        }
         spec += &format!(
             "    - {{name: s{link}, needs: [{needs}], region: {region}, {class}, command: '{command}'}}\n"
         );
@@ -53,6 +57,7 @@ fn m02_to_m07_leaders_that_die_at_any_point_of_any_class_repeat_nothing() {
         cluster.kill_server(leader);
         cluster.leader_other_than(leader);
         cluster.start_server(leader);
+        cluster.release(&format!("killed-{link}"));
     }
     let shown = cluster.wait_for_run(&run, "succeeded");
     let expected: Vec<_> = (0..18).map(|link| format!("do s{link}")).collect();
@@ -189,9 +194,10 @@ fn c02_a_coordinator_that_led_and_was_set_back_does_not_lead_again() {
     let plan = cluster.plan("kept", "  steps:\n    - {name: a, noop: {}}\n");
     let back = cluster.leader() % 3 + 1;
     let old = copy_data(&mut cluster, back);
-    while cluster.leader() != back {
-        cluster.replace_leader();
-    }
+    cluster.wait_until("it to lead", || {
+        cluster.baton(&["cluster", "transfer-leader", "--to", &back.to_string()]);
+        cluster.leader() == back
+    });
     cluster.run_to_end(&plan, 0);
     assert_old_data_refused(&mut cluster, back, &old);
     cluster.run_to_end(&plan, 0);

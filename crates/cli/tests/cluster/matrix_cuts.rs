@@ -3,7 +3,7 @@
 
 use crate::support::marks::{attempts, step, text};
 use crate::support::relay::{Direction, Relay};
-use crate::support::{Cluster, STABLE_LEADER};
+use crate::support::{Cluster, SHORT_LEASES, STABLE_LEADER};
 
 /// Starts a cluster whose only agent reaches the leader through a relay.
 fn start_with_relay(settings: &str) -> (Cluster, Relay) {
@@ -24,7 +24,7 @@ fn cut(cluster: &mut Cluster, relay: &Relay, ways: &[Direction]) {
 /// Cuts one direction. The lease expires, because a renewal needs a round trip, and each class of step is handled by
 /// its rule. The agent's reports arrive once the relay is healed.
 fn run_with_one_way_cut(way: Direction) {
-    let (mut cluster, relay) = start_with_relay("lease_ms = 1500\nrenew_ms = 300\n");
+    let (mut cluster, relay) = start_with_relay(SHORT_LEASES);
     let run = cluster.start_classes_and_wait();
     cut(&mut cluster, &relay, &[way]);
     // Granted while the agent still counts as live, and never begun there.
@@ -57,7 +57,7 @@ fn p02_an_agent_that_cannot_reach_the_leader_begins_nothing_and_reports_late() {
 
 #[test]
 fn p03_what_ended_while_the_wire_was_cut_is_reported_when_it_heals() {
-    let (mut cluster, relay) = start_with_relay("lease_ms = 30000\nrenew_ms = 300\n");
+    let (mut cluster, relay) = start_with_relay("");
     let run = cluster.start_classes_and_wait();
     cut(&mut cluster, &relay, &[Direction::Up, Direction::Down]);
     cluster.release("go");

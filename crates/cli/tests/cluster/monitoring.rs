@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 
-use crate::support::{Cluster, SLOW_ELECTIONS};
+use crate::support::{Cluster, SHORT_LEASES, SLOW_ELECTIONS};
 
 /// The status and the text of an answer; none while nobody listens.
 fn http_get(address: &str, path: &str) -> Option<(u16, String)> {
@@ -119,7 +119,7 @@ fn every_alert_has_a_test_and_a_runbook_entry_and_names_its_address() {
 
 #[test]
 fn a_coordinator_without_a_majority_lives_and_is_not_ready() {
-    let mut cluster = Cluster::start(&[("e1", "east")], "");
+    let mut cluster = Cluster::start(&[("e1", "east")], SHORT_LEASES);
     let (server, agent) = (cluster.observe_server(1), cluster.observe_agent("e1"));
     let is_ready = |address: &str| http_get(address, "/readyz").is_some_and(|(status, _)| status == 200);
     cluster.wait_until("both ready", || is_ready(&server) && is_ready(&agent));

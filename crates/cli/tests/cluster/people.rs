@@ -57,7 +57,10 @@ fn an_unanswered_approval_follows_on_timeout_across_takeovers() {
         "    - {name: after, needs: ['no', 'yes', work, gate], noop: {}}\n",
     );
     let run = cluster.run_plan("silence", spec);
-    cluster.wait_for_step(&run, "gate", "awaiting_approval");
+    // The question stays in the timeline, while the step's status lasts only until the timeout.
+    cluster.wait_until("four questions", || {
+        cluster.event_kinds(&run).iter().filter(|kind| *kind == "people_asked").count() == 4
+    });
     cluster.replace_leader();
     cluster.baton(&["run", "wait", &run, "--stay"]).success();
     let shown = cluster.show(&run);

@@ -1,7 +1,7 @@
 //! A whole region falls silent, its coordinator and its agents included.
 
 use crate::support::marks::text;
-use crate::support::{Cluster, REGIONS};
+use crate::support::{Cluster, REGIONS, SHORT_LEASES};
 
 /// Everything in east dies at once.
 fn lose_east(cluster: &mut Cluster) {
@@ -41,7 +41,7 @@ fn plan(cluster: &Cluster) -> String {
 
 #[test]
 fn a_silent_region_is_isolated_and_the_run_continues_without_a_person() {
-    let mut cluster = Cluster::start(&REGIONS, "");
+    let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
     let run = cluster.run_with(&plan(&cluster), &["--mode", "graceful"]);
     cluster.wait_for_witness("stopping");
     lose_east(&mut cluster);
@@ -70,7 +70,7 @@ fn an_escalation_warns_that_it_isolates_a_region_that_answers() {
 
 #[test]
 fn a_run_that_waits_for_a_region_asks_for_a_person() {
-    let mut cluster = Cluster::start(&REGIONS, "");
+    let mut cluster = Cluster::start(&REGIONS, SHORT_LEASES);
     let spec = "  regionLoss: {after: 1s}\n  steps: [{name: fence, region: east, idempotent: true, command: \"true\"}]\n";
     let plan = cluster.plan("fence", spec);
     lose_east(&mut cluster);

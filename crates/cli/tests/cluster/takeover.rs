@@ -6,16 +6,19 @@ use rustix::process::Signal;
 use crate::support::marks::{assert_contains, attempts, once, text};
 use crate::support::{Cluster, REGIONS, SHORT_LEASES, STABLE_LEADER};
 
-/// Starts four chains of five steps that are not idempotent; each appends a line to a file of its chain.
+/// Starts four chains of five steps that are not idempotent; each appends a line to a file of its chain. No chain
+/// ends before the test releases `go`.
 fn start_chains(cluster: &Cluster) -> String {
     let mut spec = String::from("  onFailure: stop\n  steps:\n");
     for chain in 0..4 {
         let witness = cluster.file(&format!("chain-{chain}"));
         let command = format!("echo \"$BATON_STEP $BATON_TOKEN\" >> {witness}; sleep 0.2");
+        let held = format!("{command}; {}", cluster.blocking_command("go"));
         for link in 0..5 {
             let needs = if link == 0 { String::new() } else { format!("c{chain}-{}", link - 1) };
             let region = ["east", "west", "north"][(chain + link) % 3];
-            spec += &once(&format!("c{chain}-{link}"), &needs, region, &command);
+            spec +=
+                &once(&format!("c{chain}-{link}"), &needs, region, if link == 3 { &held } else { &command });
         }
     }
     cluster.run_plan("chains", &spec)
@@ -40,6 +43,7 @@ fn leaders_killed_in_the_middle_of_chains_repeat_nothing() {
         cluster.wait_for_witness(&format!("chain-{chain}"));
         cluster.replace_leader();
     }
+    cluster.release("go");
     let shown = cluster.wait_for_run(&run, "succeeded");
     assert_once_and_in_order(&cluster);
     assert!(shown["takeovers"].as_u64().is_some_and(|takeovers| takeovers >= 1), "{shown}");
@@ -68,6 +72,7 @@ fn a_frozen_leader_wakes_up_and_changes_nothing() {
     cluster.wait_for_witness("chain-0");
     let leader = cluster.leader();
     cluster.signal_server(leader, Signal::STOP);
+    cluster.release("go");
     let others: Vec<_> =
         (1..=3).filter(|id| *id != leader).map(|id| cluster.address(id).to_owned()).collect();
     cluster.wait_until("the run to end without the frozen leader", || {
@@ -90,6 +95,7 @@ fn a_leader_that_is_shut_down_hands_over() {
     cluster.wait_for_witness("chain-0");
     let leader = cluster.leader();
     cluster.stop_server(leader);
+    cluster.release("go");
     cluster.wait_for_run(&run, "succeeded");
     assert_once_and_in_order(&cluster);
     assert!(cluster.log(&format!("server-{leader}")).contains("handing over"), "it did not hand over");

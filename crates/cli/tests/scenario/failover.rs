@@ -16,7 +16,7 @@ fn the_leader_dies_before_promotion_dns_and_backup() {
     lab.lose_database("east", "2.6");
     let balancer = lab.wait_for_process(&format!("haproxy -db -f {}/west", lab.folder()));
     let (balancer, checkpointer) = (Frozen::freeze(balancer), lab.database_process("west", "checkpointer"));
-    let run = lab.start_failover(&[]);
+    let run = lab.start_failover_with("rpo: 1m", "rpo: 2s");
     lab.cluster.wait_for_step(&run, "rpo-gate", "awaiting_approval");
     let refused = lab.rpo_seconds(&run);
     assert!(refused > 2.0, "{refused}");

@@ -85,7 +85,7 @@ fn nothing_lost_is_believed_where_it_is_proven() {
     lab.wait_for_orders(20);
     lab.cluster.wait_until("a beat that has just come", || lab.sql("west", beat) == "t");
     lab.lose_database("east", "0.1");
-    let run = lab.start_failover_with("rpo: 2s", "rpo: 0s");
+    let run = lab.start_failover_with("rpo: 1m", "rpo: 0s");
     // The new primary would wait for a standby that is gone.
     lab.cluster.wait_for_step(&run, "alone", "awaiting_approval");
     lab.cluster.baton(&["run", "approve", &run, "alone"]).success();
@@ -106,7 +106,7 @@ fn nothing_lost_is_not_believed_without_proof() {
     lab.cluster.wait_until("commits to wait no longer", || sync() == "f");
     lab.wait_for_orders(20);
     lab.lose_database("east", "0.5");
-    let run = lab.start_failover_with("rpo: 2s", "rpo: 0s");
+    let run = lab.start_failover_with("rpo: 1m", "rpo: 0s");
     lab.cluster.wait_for_step(&run, "rpo-gate", "awaiting_approval");
     assert_eq!(lab.cluster.step(&run, "rpo")["outputs"]["proof"], "measured");
     assert_eq!(lab.sql("west", "SELECT pg_is_in_recovery()"), "t");

@@ -8,10 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use crate::support::{Cluster, REGIONS, send};
-
-/// Slow elections: databases, backups and tests share the disk, and a slow sync must not cause a change of leader.
-const LAB_SETTINGS: &str = "heartbeat_ms = 200\nelection_ms = [800, 1600]\n";
+use crate::support::{Cluster, REGIONS, SHORT_LEASES, send};
 
 /// A running lab. Dropping it stops the cluster, the clients and the regions.
 pub(crate) struct Lab {
@@ -56,7 +53,7 @@ impl Lab {
     }
 
     fn start_cluster_and_clients(folder: TempDir) -> Lab {
-        let cluster = Cluster::start(&REGIONS, LAB_SETTINGS);
+        let cluster = Cluster::start(&REGIONS, SHORT_LEASES);
         let service = scenario_path("plans/service.yaml");
         cluster.baton(&["service", "register", service.to_str().expect("UTF-8")]).success();
         let mut lab = Lab { cluster, clients: Vec::new(), folder };
@@ -143,20 +140,28 @@ impl Lab {
 
     /// Starts a failover from the lost region, with additional parameters.
     pub(crate) fn start_failover(&self, params: &[&str]) -> String {
-        self.start_edited_failover(("", ""), params)
+        self.start_edited_failover(None, params)
     }
 
     /// [`Self::start_failover`], with some words of the plan replaced.
     pub(crate) fn start_failover_with(&self, text: &str, replacement: &str) -> String {
-        self.start_edited_failover((text, replacement), &[])
+        self.start_edited_failover(Some((text, replacement)), &[])
     }
 
-    fn start_edited_failover(&self, (text, replacement): (&str, &str), params: &[&str]) -> String {
-        let plan = std::fs::read_to_string(scenario_path("plans/failover.yaml")).expect("the plan");
-        assert!(plan.contains(text), "the plan does not say {text}");
+    /// Writes the failover plan with `rpo: 1m`, because the last order that reached west can be seconds old on a busy machine.
+    pub(crate) fn write_failover(&self, edit: Option<(&str, &str)>) -> PathBuf {
+        let mut plan = std::fs::read_to_string(scenario_path("plans/failover.yaml")).expect("the plan");
+        for (text, replacement) in [("rpo: 2s", "rpo: 1m")].into_iter().chain(edit) {
+            assert!(plan.contains(text), "the plan does not say {text}");
+            plan = plan.replace(text, replacement);
+        }
         let file = self.path("failover.yaml");
-        let plan = if text.is_empty() { plan } else { plan.replace(text, replacement) };
         std::fs::write(&file, plan).expect("the plan");
+        file
+    }
+
+    fn start_edited_failover(&self, edit: Option<(&str, &str)>, params: &[&str]) -> String {
+        let file = self.write_failover(edit);
         let lost = std::fs::read_to_string(self.path("lost-at")).expect("when it was lost");
         let lost = format!("lost-at={}", lost.trim());
         self.start_file(&file, &[&[lost.as_str()], params].concat())

@@ -1,18 +1,14 @@
 //! A whole region is lost, its coordinator and its agent included, and nobody does anything.
 
-use std::process::{Command, Stdio};
+use rustix::process::Signal;
 
-use crate::lab::{Lab, scenario_path};
+use crate::lab::Lab;
 
 /// Registers the plan and the trigger, and tells the power switch what runs in east.
 fn prepare(lab: &Lab) {
     let machines = ["1", "east-1"].map(|name| lab.cluster.data_dir(name).display().to_string()).join("\n");
     std::fs::write(lab.path("east/machines"), machines + "\n").expect("the machines");
-    // On a busy machine the last order that reached west can be seconds old. Whether people are asked then is tested elsewhere.
-    let plan = std::fs::read_to_string(scenario_path("plans/failover.yaml")).expect("the plan");
-    assert!(plan.contains("rpo: 2s"));
-    let file = lab.path("failover.yaml");
-    std::fs::write(&file, plan.replace("rpo: 2s", "rpo: 1m")).expect("the plan");
+    let file = lab.write_failover(None);
     lab.cluster.baton(&["plan", "register", file.to_str().expect("UTF-8")]).success();
     let trigger = lab.path("trigger.yaml");
     std::fs::write(&trigger, lab.run_lab("trigger", &["east"])).expect("the trigger");
@@ -41,10 +37,8 @@ fn a_region_that_is_cut_off_and_lives_is_turned_off_before_another_is_promoted()
     let Some(lab) = Lab::set_up() else { return };
     prepare(&lab);
     // Its coordinator and its agent stand still. Its database goes on, and takes orders.
-    let [server, agent] = ["1", "east-1"].map(|name| lab.cluster.data_dir(name).display().to_string());
-    let mut freeze = Command::new("pkill");
-    freeze.args(["-STOP", "-f", "--", &format!("--data-dir ({server}|{agent})( |$)")]).stdin(Stdio::null());
-    assert!(freeze.status().expect("pkill runs").success());
+    lab.cluster.signal_server(1, Signal::STOP);
+    lab.cluster.signal_agent("east-1", Signal::STOP);
     let run = "shop-failover-1";
     lab.cluster.wait_until("the failover to begin", || lab.cluster.try_show(run).is_some());
     lab.assert_failed_over(run);

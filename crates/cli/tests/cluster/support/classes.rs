@@ -10,8 +10,8 @@ use super::marks::{attempts, statuses, step};
 const CLASSES: [&str; 4] = ["i", "p", "q", "n"];
 
 impl Cluster {
-    /// Starts a run of all classes. Each step blocks until the test releases `go`. All but `q` take effect before that.
-    pub(crate) fn start_classes(&self) -> String {
+    /// Registers the plan. Each step blocks until the test releases `go`. All but `q` take effect before that.
+    pub(crate) fn register_classes(&self) -> String {
         let held = self.blocking_command("go");
         let acts_first = |witness: &str| format!("command: '{}; {held}'", self.mark(witness));
         let probe = |witness: &str| format!("probe: {{command: 'test -s {}'}}", self.path(witness).display());
@@ -22,13 +22,12 @@ impl Cluster {
             step("n", &format!("idempotent: false, {}", acts_first("n"))),
             step("tell", &format!("needs: [i, p, q, n], idempotent: true, command: '{}'", self.mark("tell"))),
         ];
-        let plan = self.plan("classes", &format!("  steps:\n{}", steps.concat()));
-        self.run(&plan)
+        self.plan("classes", &format!("  steps:\n{}", steps.concat()))
     }
 
     /// Starts a run of all classes, and waits until each step is running.
     pub(crate) fn start_classes_and_wait(&self) -> String {
-        let run = self.start_classes();
+        let run = self.run(&self.register_classes());
         self.wait_until("every class to be under way", || {
             let seen = ["i", "p", "n"].iter().all(|class| !self.witness(class).is_empty());
             seen && self.step(&run, "q")["attempts"][0]["begun"] == true

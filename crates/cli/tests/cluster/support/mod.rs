@@ -24,13 +24,21 @@ pub(crate) use faults::{copy_folder, kill_agent_processes, send};
 /// How long a test waits for a condition. It allows for a busy machine.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
+/// The longest pause between two checks of a condition. Most checks start a process, and would otherwise fill a core.
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(400);
+
+/// The times of a cluster whose test sets no others. A short stall changes no leader and ends no lease. A killed
+/// leader is still replaced at once, because its connections close.
+const DEFAULT_SETTINGS: &str =
+    "heartbeat_ms = 375\nelection_ms = [750, 1250]\nlease_ms = 30000\nrenew_ms = 600\n";
+
 /// Slow elections, so that the load of a browser on a small machine does not cause a change of leader.
 pub(crate) const SLOW_ELECTIONS: &str = "heartbeat_ms = 375\nelection_ms = [750, 1250]\n";
 
-/// Leases short enough for a test to wait for their end.
-pub(crate) const SHORT_LEASES: &str = "lease_ms = 1500\nrenew_ms = 300\n";
+/// For a test that waits for the end of a lease. Shorter ones would also end for healthy agents on a busy machine.
+pub(crate) const SHORT_LEASES: &str = "lease_ms = 5000\n";
 /// Elections so slow that the leader stays the same. An agent would follow another leader past a relay.
-pub(crate) const STABLE_LEADER: &str = "heartbeat_ms = 200\nelection_ms = [3000, 6000]\n";
+pub(crate) const STABLE_LEADER: &str = "election_ms = [3000, 6000]\n";
 
 /// One agent in each region.
 pub(crate) const REGIONS: [(&str, &str); 3] = [("east-1", "east"), ("west-1", "west"), ("north-1", "north")];
@@ -119,7 +127,8 @@ impl Cluster {
             agents: BTreeMap::new(),
             certs: String::new(),
         };
-        cluster.write("settings.toml", settings);
+        let tables = [DEFAULT_SETTINGS, settings].map(|text| text.parse::<toml::Table>().expect("TOML"));
+        cluster.write("settings.toml", &toml::Table::from_iter(tables.into_iter().flatten()).to_string());
         for (id, region) in (1..).zip(["east", "west", "north"]) {
             cluster.add_server(id, region, ["--peers", &cluster.peers()]);
         }
@@ -360,21 +369,22 @@ impl Cluster {
     /// not fail the test. On timeout, panics with the run's state, events and logs.
     #[track_caller]
     fn wait_for_run_state(&self, run: &str, what: &str, find: impl Fn(&Value) -> Option<Value>) -> Value {
-        let mut before = marks::statuses(&self.show(run));
+        let mut before = None;
         loop {
             let mut now = Vec::new();
             let found = self.poll(|| {
                 let shown = self.show(run);
                 now = marks::statuses(&shown);
+                before.get_or_insert_with(|| now.clone());
                 find(&shown)
             });
             if let Some(found) = found {
                 return found;
             }
-            if now == before {
+            if before.as_ref() == Some(&now) {
                 break;
             }
-            before = now;
+            before = Some(now);
         }
         let told = [&["run", "show", run][..], &["run", "events", run], &["run", "logs", run]];
         let told: Vec<_> = told.iter().map(|arguments| self.baton(arguments).stdout).collect();
@@ -408,6 +418,7 @@ impl Cluster {
     /// Polls for a value; `None` after the timeout.
     pub(crate) fn poll<T>(&self, mut find: impl FnMut() -> Option<T>) -> Option<T> {
         let deadline = Instant::now() + WAIT_TIMEOUT;
+        let mut pause = Duration::from_millis(20);
         loop {
             if let Some(found) = find() {
                 return Some(found);
@@ -415,7 +426,8 @@ impl Cluster {
             if Instant::now() > deadline {
                 return None;
             }
-            std::thread::park_timeout(Duration::from_millis(20));
+            std::thread::park_timeout(pause);
+            pause = MAX_POLL_INTERVAL.min(pause * 2);
         }
     }
 }
