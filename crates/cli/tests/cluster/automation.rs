@@ -179,8 +179,7 @@ fn a_signal_is_accepted_with_extra_data_and_in_every_format() {
 
 #[test]
 fn a_lost_region_starts_the_recovery_though_the_leader_was_in_it() {
-    // Each new leader gives the lost agent a new lease, so a series of elections would delay the trigger.
-    let mut cluster = Cluster::start(&REGIONS, crate::support::SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&REGIONS, crate::support::SHORT_LEASES);
     register_shop(&cluster);
     let spec = "{when: {region: east, silent: 1s}, then: {plan: shop, params: {from: east}, start: run}}";
     register(&cluster, "trigger", "east-lost", spec);
