@@ -86,7 +86,7 @@ fn what_was_done_after_the_backup_is_not_done_again() {
 }
 
 /// Restores the backup into this folder, starts coordinator 1 on it, and returns the epoch.
-fn restore_and_start(cluster: &mut Cluster, backup: &str, folder: &str) -> u64 {
+pub(crate) fn restore_and_start(cluster: &mut Cluster, backup: &str, folder: &str) -> u64 {
     let (data, address) = (cluster.file(folder), cluster.address(1).to_owned());
     let target = ["--data-dir", &data, "--id", "1", "--region", "east", "--address", &address];
     let made = cluster.json(&[&["cluster", "restore", backup][..], &target].concat());

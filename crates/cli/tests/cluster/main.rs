@@ -50,3 +50,4 @@ mod takeover;
 mod told;
 mod under_fire;
 mod undo;
+mod upgrade;

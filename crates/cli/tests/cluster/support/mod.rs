@@ -21,6 +21,9 @@ use tempfile::TempDir;
 
 pub(crate) use faults::{copy_folder, kill_agent_processes, send};
 
+/// The program under test.
+pub(crate) const BATON: &str = env!("CARGO_BIN_EXE_baton");
+
 /// How long a test waits for a condition. It allows for a busy machine.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -112,11 +115,18 @@ pub(crate) struct Cluster {
     agents: BTreeMap<String, Process>,
     /// The folder with the certificate that commands use; empty for none.
     certs: String,
+    /// The program of the processes and commands that start next.
+    program: String,
 }
 
 impl Cluster {
     /// Three coordinators, and these agents (name, region). `settings` is the coordinators' TOML.
     pub(crate) fn start(agents: &[(&str, &str)], settings: &str) -> Cluster {
+        Cluster::start_with_program(BATON, agents, settings)
+    }
+
+    /// [`Cluster::start`] with another build of `baton`.
+    pub(crate) fn start_with_program(program: &str, agents: &[(&str, &str)], settings: &str) -> Cluster {
         let folder = tempfile::Builder::new().prefix("baton-test-").tempdir().expect("a folder");
         let host = unique_loopback_host();
         let mut cluster = Cluster {
@@ -126,6 +136,7 @@ impl Cluster {
             servers: BTreeMap::new(),
             agents: BTreeMap::new(),
             certs: String::new(),
+            program: program.into(),
         };
         let tables = [DEFAULT_SETTINGS, settings].map(|text| text.parse::<toml::Table>().expect("TOML"));
         cluster.write("settings.toml", &toml::Table::from_iter(tables.into_iter().flatten()).to_string());
@@ -137,6 +148,11 @@ impl Cluster {
         }
         cluster.wait_until_ready();
         cluster
+    }
+
+    /// Sets the program of the processes and commands that start from now on.
+    pub(crate) fn use_program(&mut self, program: &str) {
+        self.program = program.into();
     }
 
     /// The coordinators as `--peers` takes them.
@@ -241,7 +257,7 @@ impl Cluster {
     }
 
     fn spawn(&self, title: &str, arguments: &[String]) -> Child {
-        self.spawn_with(Command::new(env!("CARGO_BIN_EXE_baton")), title, arguments)
+        self.spawn_with(Command::new(&self.program), title, arguments)
     }
 
     fn spawn_with(&self, mut command: Command, title: &str, arguments: &[String]) -> Child {
@@ -259,7 +275,7 @@ impl Cluster {
 
     /// Starts a coordinator through a wrapper program that executes it.
     pub(crate) fn start_server_via(&mut self, id: u64, mut program: Command) {
-        program.arg(env!("CARGO_BIN_EXE_baton"));
+        program.arg(&self.program);
         let child = self.spawn_with(program, &format!("server-{id}"), &self.servers[&id].arguments);
         self.server(id).child = Some(child);
     }
@@ -284,7 +300,11 @@ impl Cluster {
     /// Runs a `baton` command against these coordinators.
     pub(crate) fn baton_at(&self, servers: &str, arguments: &[&str]) -> CommandOutput {
         let certs = ("BATON_CERTS", self.certs.as_str());
-        run_baton(arguments, &[("BATON_SERVERS", servers), ("BATON_OPERATOR", "test"), certs])
+        run_program(
+            &self.program,
+            arguments,
+            &[("BATON_SERVERS", servers), ("BATON_OPERATOR", "test"), certs],
+        )
     }
 
     /// Waits for a leader and returns its id.
@@ -456,7 +476,11 @@ fn tail(text: &str) -> String {
 
 /// Runs a `baton` command.
 pub(crate) fn run_baton(arguments: &[&str], environment: &[(&str, &str)]) -> CommandOutput {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_baton"));
+    run_program(BATON, arguments, environment)
+}
+
+fn run_program(program: &str, arguments: &[&str], environment: &[(&str, &str)]) -> CommandOutput {
+    let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null()).envs(environment.iter().copied());
     let output = command.output().expect("baton runs");
     CommandOutput {
