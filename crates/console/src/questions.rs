@@ -26,7 +26,13 @@ pub(crate) struct Question<'a> {
 
 impl Question<'_> {
     pub(crate) fn title(&self) -> String {
-        let Some(step) = self.step else { return "The run is paused".to_owned() };
+        let Some(step) = self.step else {
+            return if has_begun(self.run) {
+                "The run is paused".to_owned()
+            } else {
+                format!("Start {}?", self.run.plan)
+            };
+        };
         match (&step.approval, step.status()) {
             (Some(approval), StepStatus::AwaitingApproval) => approval.message.clone(),
             (None, StepStatus::AwaitingApproval) => format!("{} needs a decision", step.step),
@@ -49,6 +55,11 @@ impl Question<'_> {
         let deadline_ms = self.timeout_ms.into_iter().chain(self.answer_by_ms).min().unwrap_or(i64::MAX);
         (!self.is_late, deadline_ms, self.step.map(|step| (!step.critical, step.approval.is_some())))
     }
+}
+
+/// A trigger that asks first pauses its run before any step.
+pub(crate) fn has_begun(run: &RunView) -> bool {
+    run.steps.iter().any(|step| step.started_at.is_some() || step.has_ended())
 }
 
 /// The open questions of a run, the most urgent first.
@@ -130,6 +141,7 @@ mod tests {
     #[test]
     fn a_pause_without_a_failure_is_a_question_of_its_own() {
         assert_eq!(titles(&paused(vec![approval("ok", None)])), ["The run is paused", "ok?"]);
+        assert_eq!(titles(&paused(vec![step("a", &[], 0)])), ["Start shop?"]);
     }
 
     #[test]

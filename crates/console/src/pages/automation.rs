@@ -84,7 +84,7 @@ fn render_list(kind: &str, automations: &[Automation], forms: &FormOptions) -> M
     };
     html! {
         @if automations.is_empty() { p { "There are no " (kind) "s. Add one with " code { "baton " (kind) " register FILE" } "." } }
-        ul class="rows" {
+        ul class="rows tiles" {
             @for automation in automations {
                 li {
                     b { (automation.name) } @if automation.disabled.is_some() { " " (Badge::new("you", "asks", "disabled")) }

@@ -12,7 +12,7 @@ use super::form::{Form, FormOptions, Offer};
 use super::layout::{Card, stale_warning};
 use super::page_clock::{date_time, system_time_ms};
 use super::runs::run_link;
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::badge::{Badge, agent_badge, glyph, region_badge};
 use crate::rendered_page::{Part, RenderedPage};
@@ -93,7 +93,7 @@ fn render_members(status: &ClusterStatus) -> Part {
         ]
     };
     let columns =
-        [Short("Coordinator"), Text("Region"), Text("Status"), Text("Address"), Number("Log entries behind")];
+        [Short("Coordinator"), Text("Region"), Text("Status"), Text("Address"), Short("Log entries behind")];
     let note = html! { @if let Some(region) = &status.preferred_region { small { "Preferred region of the leader: " (region) } } };
     Card::new("members", "Coordinators").first().note(note).render(html! {
         ul class="risks" { @for warning in &status.warnings { li class="bad" { (glyph("risk")) p { (prose(warning)) } } } }
@@ -107,11 +107,11 @@ fn render_agents(agents: &[Agent]) -> Part {
             html! { b { (agent.name) } },
             html! { (agent.region) },
             html! { (agent_badge(agent)) },
-            html! { (agent.running) " of " (agent.slots) },
+            html! { (agent.running) " " small { "(at most " (agent.slots) ")" } },
             html! { @for (name, value) in &agent.labels { small { (name) "=" (value) " " } } },
         ]
     };
-    let columns = [Text("Agent"), Text("Region"), Short("Status"), Number("Running steps"), Text("Labels")];
+    let columns = [Text("Agent"), Text("Region"), Short("Status"), Short("Running steps"), Text("Labels")];
     Card::new("agents", "Agents").note(html! { small { (agents.len()) } }).render(html! {
         @if agents.is_empty() { p { "No agent has joined. Start one with " code { "baton agent" } "." } }
         @else { (table(columns, agents.iter().map(row))) }
@@ -129,7 +129,7 @@ fn render_regions(regions: &[Region], forms: &FormOptions, is_stale: bool) -> Pa
             None => Offer::new(
                 "lost",
                 "Declare the region lost",
-                "Do this only if you are sure that all machines in the region are off or cut off. Runs continue without it, and steps \
+                "Do this only if you are sure that nothing in the region can still run steps or take writes. Runs continue without it, and steps \
                  move to other regions where the plan allows it.",
             ),
         };
@@ -139,7 +139,7 @@ fn render_regions(regions: &[Region], forms: &FormOptions, is_stale: bool) -> Pa
             .render_collapsed(forms, summary)
     };
     Card::new("regions", "Regions").render(html! {
-        ul class="rows" {
+        ul class="rows tiles" {
             @for region in regions {
                 li {
                     b { (region.region) } " " (region_badge(region))

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::layout::{Card, render_risk};
 use super::page_clock::date_time;
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::badge::Badge;
 use crate::format::{data_loss, lag};
@@ -19,17 +19,22 @@ pub(super) fn render(datasets: &[Dataset]) -> Part {
     let columns = [
         Text("Dataset"),
         Text("Copy"),
-        Number("Behind"),
-        Number("Worst in 24\u{a0}h"),
-        Number("Objective"),
-        Number("Would lose"),
+        Short("Behind"),
+        Short("Worst in 24\u{a0}h"),
+        Short("Objective"),
+        Short("Would lose"),
         Short("Measured"),
     ];
     let rows = datasets.iter().flat_map(|dataset| dataset.copies.iter().map(move |copy| row(dataset, copy)));
     let copies = datasets.iter().flat_map(|dataset| &dataset.copies);
     let problems: Vec<_> = copies.flat_map(|copy| &copy.problems).collect();
     Card::new("data", "Data").render(html! {
-        (table(columns, rows))
+        @if datasets.iter().any(|dataset| !dataset.copies.is_empty()) { (table(columns, rows)) }
+        ul class="risks" {
+            @for dataset in datasets.iter().filter(|dataset| dataset.copies.is_empty()) {
+                (render_risk("bad", html! { (dataset.name) " has no copy outside of " (dataset.home) }, html! { "Add one to its file, and run " code { "baton data register FILE" } "." }))
+            }
+        }
         @if !problems.is_empty() {
             h3 { "Problems" }
             ul class="risks" { @for problem in &problems { (render_risk("bad", html! { (prose(&problem.what)) }, html! { code { (problem.next) } })) } }

@@ -9,7 +9,7 @@ use maud::html;
 use super::layout::Card;
 use super::page_clock::date_time;
 use super::runs::run_link;
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::badge::{Badge, verdict_badge};
 use crate::format::{duration, optional_duration};
@@ -61,7 +61,7 @@ impl Data {
             ]
         };
         let columns =
-            [Text("Drill"), Text("Verdict"), Short("Started"), Number("Recovery time"), Number("Objective")];
+            [Text("Drill"), Text("Verdict"), Short("Started"), Short("Recovery time"), Short("Objective")];
         Card::new("drills", "Drills").first().note(html! { a href="/runs?kind=drill" { "All drills" } }).render(html! {
             @if self.drills.is_empty() { p { "There are no recent drills. Start one with " code { "baton drill run PLAN" } "." } }
             @else { (table(columns, self.drills.iter().map(row))) }
@@ -71,7 +71,7 @@ impl Data {
     fn render_scheduled(&self) -> Part {
         Card::new("scheduled", "Scheduled drills").render(html! {
             @if self.scheduled.automations.is_empty() { p { "No drill is scheduled. Schedule one with " code { "baton drill register FILE" } "." } }
-            ul class="rows" {
+            ul class="rows tiles" {
                 @for drill in &self.scheduled.automations {
                     li {
                         b { (drill.name) }

@@ -47,7 +47,8 @@ pub(crate) enum Notice {
 
 impl From<Error> for Notice {
     fn from(error: Error) -> Notice {
-        Notice::Refusal(error.to_string())
+        // The cluster's messages name the flags of commands.
+        Notice::Refusal(error.to_string().replace("`--reason`", "the field “Reason”"))
     }
 }
 

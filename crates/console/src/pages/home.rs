@@ -20,9 +20,10 @@ use super::outlook::Outlook;
 use super::page_clock::{PageClock, date_time, system_time_ms, time};
 use super::question;
 use super::readiness;
+use super::run::paused_offers;
 use super::runs::{RunPage, RunQuery, duration_ms, run_link};
 use super::services;
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use super::track_record::TrackRecord;
 use crate::address;
@@ -196,19 +197,22 @@ fn render_leader(status: &ClusterStatus) -> Markup {
 /// A question with links to its form on the page of the run.
 fn render_question(question: &Question<'_>, clock: PageClock, forms: &FormOptions) -> Markup {
     let run = question.run;
-    let offers =
-        forms.allowed(question.step.map(question::step_offers).unwrap_or_default(), run, question.step);
+    let offers = forms.allowed(
+        question.step.map_or_else(|| paused_offers(run), question::step_offers),
+        run,
+        question.step,
+    );
     let form = format!("{}#{}", address::run(&run.run), question.form_id());
     html! {
         article class="question brief" {
             div {
                 (question::heading(question, clock))
                 p {
-                    "Run " (run_link(&run.run, run.drill))
+                    "In run " (run_link(&run.run, run.drill))
                     // The titles of other questions name their step.
                     @if let Some(step) = question.step.filter(|step| step.status() == StepStatus::AwaitingApproval) { ", step " (step.step) }
                 }
-                p { (prose(&question.step.map(question::step_details).unwrap_or_default())) }
+                p { (prose(&question.step.map(question::step_details).or_else(|| run.reason.clone()).unwrap_or_default())) }
             }
             p class="links" {
                 @for offer in &offers { a href=(form) { (offer.label) "…" } }
@@ -232,9 +236,9 @@ fn render_active(runs: &Runs, clock: PageClock) -> Part {
     let columns = [
         Text("Run"),
         Short("Status"),
-        Number("Steps done"),
-        Number("Elapsed"),
-        Number("Time left"),
+        Short("Steps done"),
+        Short("Elapsed"),
+        Short("Time left"),
         Short("Expected end"),
         Text("Objective"),
     ];
@@ -245,7 +249,7 @@ fn render_active(runs: &Runs, clock: PageClock) -> Part {
             html! { (run.map_or_else(|| summary_badge(summary), run_badge)) },
             html! { (summary.steps_done) " of " (summary.steps) },
             html! { @if let Some(from) = summary.started_at { (clock.since(from)) } },
-            forecast.map_or(html! { "–" }, |forecast| html! { (clock.time_left(forecast)) @if forecast.assumes_answer { br; small { "if answered now" } } }),
+            forecast.map_or(html! { "–" }, |forecast| html! { (clock.time_left(forecast)) @if forecast.assumes_answer { " " small { "if answered now" } } }),
             time(forecast.and_then(RunForecast::end_ms).map(Time::from_ms)),
             html! {
                 (optional_duration(run.and_then(|run| run.objectives.rto_ms)))
@@ -266,7 +270,7 @@ fn render_ended(runs: &[RunSummary]) -> Part {
     };
     Card::new("ended", "Recent runs").note(html! { a href="/runs" { "All runs" } }).render(html! {
         @if runs.is_empty() { p { "No run has ended recently." } }
-        @else { (table([Text("Run"), Short("Outcome"), Short("Ended"), Number("Duration")], runs.iter().map(row))) }
+        @else { (table([Text("Run"), Short("Outcome"), Short("Ended"), Short("Duration")], runs.iter().map(row))) }
     })
 }
 
@@ -283,15 +287,15 @@ fn render_regions(list: &RegionList, clock: PageClock) -> Part {
             status,
             html! { (members.join(", ")) @if region.leads { " (has the leader)" } },
             html! { (region.agents_live) " of " (region.agents_live + region.agents_silent) },
-            html! { (region.running) @if region.running <= region.slots && region.slots > 0 { " of " (region.slots) } },
+            html! { (region.running) },
         ]
     };
     let columns = [
         Text("Region"),
         Text("Status"),
         Short("Coordinator IDs"),
-        Number("Live agents"),
-        Number("Running steps"),
+        Short("Live agents"),
+        Short("Running steps"),
     ];
     Card::new("regions", "Regions").render(table(columns, list.regions.iter().map(row)))
 }

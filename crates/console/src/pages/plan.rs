@@ -20,7 +20,7 @@ use super::readiness;
 use super::runs::{RunQuery, duration_ms, run_link};
 use super::scale::Scale;
 use super::services::resolve_default;
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use super::track_record::TrackRecord;
 use crate::address;
@@ -227,7 +227,7 @@ impl Data {
             let took = html! { (bar) (optional_duration(duration_ms(run))) };
             [run_link(&run.run, run.drill), html! { (summary_badge(run)) }, date_time(run.started_at), took]
         };
-        let columns = [Text("Run"), Short("Status"), Short("Started"), Number("Duration")];
+        let columns = [Text("Run"), Short("Status"), Short("Started"), Short("Duration")];
         let all = RunQuery { plan: self.plan.plan.clone(), ..RunQuery::default() }.address();
         Card::new("history", "Recent runs").note(html! { a href=(all) { "All runs of this plan" } }).render(html! {
             @if self.runs.is_empty() { p { "This plan has no runs." } } @else { (table(columns, self.runs.iter().map(row))) }

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::data;
 use super::layout::Card;
 use super::page_clock::date_time;
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use super::track_record::{TrackRecord, last_success};
 use crate::address;
@@ -35,9 +35,9 @@ impl Data {
             Short("Track record"),
             Short("Last real success"),
             Short("Last drill success"),
-            Number("Last duration"),
-            Number("Objective"),
-            Number("Steps"),
+            Short("Last duration"),
+            Short("Objective"),
+            Short("Steps"),
         ];
         let content = html! {
             @if plans.is_empty() { p { "There are no plans yet. Add one with " code { "baton plan register FILE" } "." } }

@@ -21,7 +21,7 @@ pub(super) fn render(promotion: &Promotion) -> Markup {
 
 pub(super) fn render_loss(loss_ms: Option<u64>, objective_ms: Option<u64>) -> Markup {
     html! {
-        b { @match loss_ms { None => "unknown", Some(0) => "none", Some(ms) => { "up to " (lag(ms)) } } } " "
+        b class="amount" { @match loss_ms { None => "unknown", Some(0) => "none", Some(ms) => { "up to " (lag(ms)) } } } " "
         @match loss_ms.zip(objective_ms) {
             Some((ms, most_ms)) if ms <= most_ms => (Badge::new("done", "done", format!("objective {} met", duration(most_ms)))),
             Some((_, most_ms)) => (Badge::new("bad", "risk", format!("objective {} missed", duration(most_ms)))),

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 
 use super::layout::{self, Card, Head, render_risk};
 use super::page_clock::date_time;
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::address;
 use crate::badge::Badge;
@@ -41,7 +41,7 @@ pub(super) fn render_by_region(
         return Part::new("if-lost", html! { div id="if-lost" {} });
     }
     let rows = names.into_iter().flat_map(|region| region_rows(region, &plans));
-    let columns = [Text("Outage"), Text("Plan"), Short("Ready"), Number("Would take"), Text("Would lose")];
+    let columns = [Text("Outage"), Text("Plan"), Short("Ready"), Short("Would take"), Text("Would lose")];
     Card::new("if-lost", "Readiness").note(check_button(None)).render(table(columns, rows))
 }
 
@@ -93,7 +93,7 @@ pub(crate) fn render_check(name: Option<&str>, list: &ReadinessList) -> Markup {
 
 fn render_details(plan: &PlanReadiness) -> Markup {
     let columns =
-        [Short("If lost"), Short("Ready"), Number("Would take"), Text("Would lose"), Short("Checked")];
+        [Short("If lost"), Short("Ready"), Short("Would take"), Text("Would lose"), Short("Checked")];
     let [_, _, verdict, recovery_time, loss] = plan_row(plan);
     let region = html! { (plan.if_lost.as_deref().unwrap_or("–")) };
     let row = [region, verdict, recovery_time, loss, date_time(plan.checked_at)];

@@ -29,6 +29,7 @@ use crate::questions::open_questions;
 use crate::rendered_page::{Part, RenderedPage};
 use crate::text::prose;
 use context::Context;
+pub(super) use decisions::paused_offers;
 
 /// A longer reason is collapsed.
 const MAX_REASON_CHARS: usize = 160;
@@ -171,7 +172,7 @@ fn render_head(run: &RunView, forms: &FormOptions) -> Markup {
                 None => {},
             }
             @for alarm in &run.alarms { p { strong { (prose(alarm)) } } }
-            @if !run.params.is_empty() { p { "Parameters: " @for (name, value) in &run.params { code { (name) "=" (value) } " " } } }
+            @if !run.params.is_empty() { p class="params-used" { "Parameters: " @for (name, value) in &run.params { code { (name) "=" (value) } " " } } }
             @if run.has_ended() {
                 p class="links" {
                     a href={ (address::run(&run.run)) "/report.html" } download { "Download the report" }

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use super::form::FormOptions;
 use super::layout::Card;
 use super::page_clock::{PageClock, date_time};
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::address::{self, encode};
 use crate::badge::summary_badge;
@@ -162,8 +162,8 @@ impl Data {
             Text("Run"),
             Text("Status"),
             Short("Started"),
-            Number("Duration"),
-            Number("Steps done"),
+            Short("Duration"),
+            Short("Steps done"),
             Short("Actions"),
         ];
         Card::new("runs", "History").note(html! { small { "Newest first" } }).render(html! {

@@ -1,5 +1,7 @@
 //! Converts times to positions in a picture. Pure.
 
+use crate::format::duration;
+
 /// The time axis of a picture.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Scale {
@@ -57,19 +59,10 @@ impl Scale {
         self.position(ms.max(self.total_ms / 300))
     }
 
-    /// The ticks with their labels: `0`, `2 min`, `4`.
+    /// The ticks with their labels.
     pub(super) fn ticks(self) -> impl Iterator<Item = (u64, String)> {
-        let (unit_ms, unit) = match self.tick_ms {
-            tick if tick % 86_400_000 == 0 => (86_400_000, "days"),
-            tick if tick % 3_600_000 == 0 => (3_600_000, "h"),
-            tick if tick % 60_000 == 0 => (60_000, "min"),
-            _ => (1000, "s"),
-        };
-        (0..self.total_ms.div_ceil(self.tick_ms)).map(move |at| {
-            let ms = at * self.tick_ms;
-            let name = if at == 1 { format!("{} {unit}", ms / unit_ms) } else { (ms / unit_ms).to_string() };
-            (ms, name)
-        })
+        (0..self.total_ms.div_ceil(self.tick_ms))
+            .map(move |at| (at * self.tick_ms, duration(at * self.tick_ms)))
     }
 }
 
@@ -82,7 +75,7 @@ mod tests {
         let scale = Scale::with_room_for(400_000);
         assert_eq!(scale, Scale { total_ms: 480_000, tick_ms: 60_000 });
         let names: Vec<_> = scale.ticks().map(|(_, name)| name).collect();
-        assert_eq!(names, ["0", "1 min", "2", "3", "4", "5", "6", "7"]);
+        assert_eq!(names, ["0s", "1m", "2m", "3m", "4m", "5m", "6m", "7m"]);
         assert_eq!((scale.position(120_000), scale.length(0)), ("25%".to_owned(), "0.3%".to_owned()));
     }
 

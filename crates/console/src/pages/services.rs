@@ -10,7 +10,7 @@ use maud::{Markup, html};
 
 use super::layout::Card;
 use super::readiness::{check_button, plan_row};
-use super::table::Column::{Number, Short, Text};
+use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::badge::{Badge, region_badge};
 use crate::format::{self, duration};
@@ -142,7 +142,7 @@ fn render_table(services: &[Service]) -> Markup {
         Text("Active in"),
         Text("Plan if lost"),
         Short("Ready"),
-        Number("Would take"),
+        Short("Would take"),
         Text("Would lose"),
         Text("Problems"),
     ];

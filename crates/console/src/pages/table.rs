@@ -9,7 +9,6 @@ pub(super) enum Column {
     Text(&'static str),
     /// Values that stay on one line.
     Short(&'static str),
-    Number(&'static str),
 }
 
 impl Column {
@@ -17,7 +16,6 @@ impl Column {
         match self {
             Column::Text(heading) => (heading, "text"),
             Column::Short(heading) => (heading, "short"),
-            Column::Number(heading) => (heading, "num"),
         }
     }
 }
@@ -33,7 +31,7 @@ fn render(columns: &[(&str, &str)], cells: &[Markup]) -> Markup {
             thead { tr { @for (heading, class) in columns { th class=(class) { (heading) } } } }
             tbody {
                 @for row in cells.chunks(columns.len()) {
-                    tr { @for ((heading, class), cell) in columns.iter().zip(row) { td class=(class) data-label=(heading) { (cell) } } }
+                    tr { @for ((heading, class), cell) in columns.iter().zip(row) { td class={ (class) @if cell.0 == "–" { " blank" } } data-label=(heading) { (cell) } } }
                 }
             }
         }

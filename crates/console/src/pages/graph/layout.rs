@@ -40,6 +40,13 @@ pub(super) fn lay_out(needs: &[Vec<usize>], critical: &[bool]) -> Layout {
         for from in needs {
             let is_far = columns[*from] + 1 < columns[to];
             let row = is_far.then(|| {
+                let direct = columns[*from] + 1..columns[to];
+                if critical[*from]
+                    && critical[to]
+                    && direct.clone().all(|column| grid.first_free_row(column, 0) == 0)
+                {
+                    return grid.occupy(direct, 0);
+                }
                 let between = columns[*from] + 1..last[*from];
                 *edge_rows[*from].get_or_insert_with(|| grid.occupy(between, rows[*from].max(rows[to])))
             });

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use crate::format::shorten;
 
 /// Boxes grow with the longest name in the graph, between these numbers of characters per line.
-const MIN_LINE_CHARS: usize = 14;
+const MIN_LINE_CHARS: usize = 15;
 const MAX_LINE_CHARS: usize = 24;
 const MAX_LINES: usize = 4;
 const LINE_HEIGHT: usize = 16;

@@ -23,7 +23,7 @@ pub(super) fn render(context: &Context<'_>) -> Markup {
                 } @else {
                     @if forecast.left_ms.is_some() {
                         div class="main" {
-                            dt { "Time left" @if forecast.assumes_answer { " if you answer now" } @else if forecast.is_waiting { " with the usual wait for answers" } ", until " (at(forecast.end_ms())) }
+                            dt { (if forecast.assumes_answer { "Would take, if you answer now" } else if forecast.is_waiting { "Would take, with the usual wait for answers" } else { "Time left" }) br; "Ends around " (at(forecast.end_ms())) }
                             dd { (clock.time_left(forecast)) }
                         }
                     }

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 
 use super::context::Context;
 use crate::pages::form::{Form, Offer};
+use crate::questions::has_begun;
 use crate::{address, format};
 
 /// The summary of an undo names at most this many steps in one sentence.
@@ -92,7 +93,11 @@ fn run_offers(run: &RunView) -> Vec<Offer> {
 }
 
 /// The answers to the question of a paused run.
-pub(super) fn paused_offers(run: &RunView) -> Vec<Offer> {
+pub(in crate::pages) fn paused_offers(run: &RunView) -> Vec<Offer> {
+    if !has_begun(run) {
+        let start = Offer { label: "Start the run", ..Offer::decision(Resume, "Its first steps begin now.") };
+        return vec![start, Offer::decision(Cancel, "It ends before its first step.")];
+    }
     let [cancel, cancel_and_undo] = cancel_offers(run);
     vec![Offer::decision(Resume, "The run continues with its next steps."), cancel, cancel_and_undo]
 }

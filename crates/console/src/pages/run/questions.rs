@@ -47,7 +47,7 @@ fn render_question(context: &Context<'_>, question: &Question<'_>, id: &str, is_
             div class="body" {
                 @match step {
                     Some(step) => (render_facts(run, step)),
-                    None => p { "No new step starts until you decide." },
+                    None => p { @if let Some(reason) = &run.reason { (prose(reason)) br; } "No step starts until you decide." },
                 }
                 @if !form.offers.is_empty() { (form.render(context.forms)) }
                 @else if has_answers { p { "Your roles do not allow an answer. " code { "baton access list" } " shows them." } }
