@@ -103,8 +103,8 @@ impl State {
             |plan: &String| self.plans.get(plan).is_some_and(|history| history.deleted_ms.is_some());
         let Some(plan) = self.plans_needed_by(run).into_iter().find(is_deleted) else { return Ok(()) };
         Err(Rejection::Refused(format!(
-            "run `{}` cannot {action}, because plan `{plan}` was deleted; register it again first: \
-             `baton plan get {plan}@{} | baton plan register -`",
+            "run `{}` cannot {action}, because plan `{plan}` was deleted; register it again first, with the file that \
+             `baton plan get {plan}@{}` prints",
             run.id,
             self.plans[&plan].versions.len()
         )))
