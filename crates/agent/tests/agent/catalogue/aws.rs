@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use super::rights::Verdict;
 use super::{REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
@@ -10,7 +11,7 @@ use crate::targets::aws;
 #[tokio::test(flavor = "multi_thread")]
 async fn clusters_of_rds_are_failed_over_and_promoted() {
     let bench = Bench::start().await;
-    let Some(aws) = aws::start().await else { return };
+    let Some(aws) = aws::start(&bench).await else { return };
     let new = "--engine aurora-postgresql --master-username shop --master-user-password made-up-word";
     let source = aws.run(
         &bench,
@@ -33,6 +34,8 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
         .with_stub("aws", &aws.command)
         .assert_outcomes(&REQUESTED_ONCE)
         .await;
+    // moto has no policy simulator.
+    bench.step("aws-rds-promote", &place).with_stub("aws", &aws.command).assert_ready(Verdict::InPart).await;
     let asked = bench.lines("asked");
     for request in ["failover-db-cluster", "promote-read-replica-db-cluster"] {
         assert_eq!(asked.iter().filter(|line| line.contains(request)).count(), 1, "{asked:?}");
@@ -73,7 +76,7 @@ async fn an_instance_that_aws_has_just_failed_over_is_left_where_it_is() {
 #[tokio::test(flavor = "multi_thread")]
 async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
     let bench = Bench::start().await;
-    let Some(aws) = aws::start().await else { return };
+    let Some(aws) = aws::start(&bench).await else { return };
     let zone = aws.run(
         &bench,
         "route53 create-hosted-zone --name example.com --caller-reference one --query HostedZone.Id --output text",

@@ -31,16 +31,26 @@ impl Pair {
         let folder = tempfile::tempdir().unwrap();
         chown(folder.path(), Some(user.0), Some(user.1)).unwrap();
         let pair = Pair { folder, user, ports: [free_port(), free_port()] };
-        pair.run("initdb", &["--no-sync", "-k", "-U", "postgres", "-A", "trust", "-D", &pair.data(0)]);
+        pair.run(
+            "initdb",
+            &["--no-sync", "--wal-segsize=1", "-k", "-U", "postgres", "-A", "trust", "-D", &pair.data(0)],
+        );
         pair.configure(0);
         for name in ["repo", "log", "lock", "spool"] {
             pair.make(name);
         }
         pair.control("start", 0);
+        // A third of the files is quicker to back up and to restore.
+        pair.sql(0, "UPDATE pg_database SET datistemplate = false");
+        pair.sql(0, "DROP DATABASE template0");
+        pair.sql(0, "DROP DATABASE template1");
         pair.backrest(0, &["stanza-create"]);
         pair.sql(0, "SELECT pg_create_physical_replication_slot('b')");
         let (standby, source) = (pair.data(1), pair.source(0));
-        pair.run("pg_basebackup", &["-D", &standby, "-R", "-S", "b", "-d", &source, "--no-sync"]);
+        pair.run(
+            "pg_basebackup",
+            &["-D", &standby, "-R", "-S", "b", "-d", &source, "--no-sync", "-c", "fast"],
+        );
         pair.configure(1);
         Some(pair)
     }
@@ -69,14 +79,14 @@ impl Pair {
             (self.ports[which], ["region-a", "region-b"][which], self.folder.path().display());
         let settings = format!(
             "listen_addresses = '127.0.0.1'\nport = {port}\nunix_socket_directories = '{folder}'\ncluster_name = '{name}'\n\
-             wal_log_hints = on\narchive_mode = on\nfsync = off\nhot_standby = on\n\
+             wal_log_hints = on\narchive_mode = on\nfsync = off\nhot_standby = on\nwal_retrieve_retry_interval = 500ms\n\
              archive_command = 'pgbackrest --config={} --stanza=shop archive-push %p'\n",
             self.path(&format!("{name}.conf"))
         );
         self.write(&Path::new(&self.data(which)).join("postgresql.conf"), &settings);
         let backrest = format!(
             "[global]\nrepo1-path={folder}/repo\nrepo1-retention-full=2\nlog-path={folder}/log\nlock-path={folder}/lock\n\
-             spool-path={folder}/spool\nstart-fast=y\nlog-level-console=warn\n\
+             spool-path={folder}/spool\nstart-fast=y\ncompress-type=none\nrepo1-bundle=y\nlog-level-console=warn\n\
              [shop]\npg1-path={}\npg1-port={port}\npg1-socket-path={folder}\n",
             self.data(which)
         );
@@ -262,7 +272,7 @@ async fn a_conflict_stops_replication_until_it_is_solved() {
     pair.run("pg_ctl", &["restart", "-w", "-D", &a, "-l", &log, "-o", "-c wal_level=logical"]);
     let copy = pair.source(0).replace("dbname=postgres", "dbname=copy");
     let in_copy = |sql: &str| pair.run("psql", &["-X", "-At", "-d", &copy, "-c", sql]).trim().to_owned();
-    pair.sql(0, "CREATE DATABASE copy");
+    pair.sql(0, "CREATE DATABASE copy TEMPLATE postgres");
     pair.sql(0, "CREATE TABLE orders (id int PRIMARY KEY)");
     in_copy("CREATE TABLE orders (id int PRIMARY KEY)");
     pair.sql(0, "CREATE PUBLICATION shop FOR TABLE orders");

@@ -61,9 +61,12 @@ async fn a_master_moves_without_losing_a_write() {
         fs::write(&file, settings).unwrap();
         servers.push(Server::start(Command::new(&redis).arg(file).args(more)));
     };
-    let password = "save \"\"\nrequirepass hush\nmasterauth hush\n";
+    let password = "save \"\"\nrequirepass hush\nmasterauth hush\nrepl-diskless-sync-delay 0\n";
     start(old, password, &[]);
     start(new, &format!("{password}replicaof 127.0.0.1 {old}\n"), &[]);
+    // A Sentinel looks for replicas at its start, and then only every ten seconds.
+    wait_until("the master", || send_command(old, "SET first 1").is_some()).await;
+    wait_until("the replica", || send_command(new, "EXISTS first").as_deref() == Some(":1")).await;
     for port in sentinels {
         let watch = format!("sentinel monitor shop 127.0.0.1 {old} 2\nsentinel auth-pass shop hush\n");
         start(port, &watch, &["--sentinel"]);

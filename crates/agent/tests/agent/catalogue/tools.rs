@@ -91,7 +91,8 @@ async fn a_saved_terraform_plan_is_applied_once() {
 fn write_ansible_files(bench: &Bench) {
     write_with_mode(&bench.path("ssh"), "#!/bin/sh\nexit 255\n", 0o755);
     let (folder, ssh) = (bench.path_text(""), bench.path_text("ssh"));
-    let near = "near ansible_connection=local\n";
+    let near =
+        "near ansible_connection=local ansible_pipelining=true ansible_python_interpreter=/usr/bin/python3\n";
     bench.write("near", near);
     bench.write("both", &format!("{near}far ansible_connection=ssh ansible_ssh_executable={ssh}\n"));
     let play = |tasks: &str| {

@@ -26,9 +26,9 @@ fn kind(token: u64) -> StepKind {
 fn step(bench: &Bench, token: u64) -> Assignment {
     let (between, end) = match kind(token) {
         StepKind::Succeeds => ("", ""),
-        StepKind::SucceedsWhenReleased => ("until [ -e $D/go ]; do sleep 0.01; done;", ""),
+        StepKind::SucceedsWhenReleased => ("until [ -e $D/go ]; do sleep 0.1; done;", ""),
         StepKind::Fails => ("", "; exit 5"),
-        StepKind::IsStopped => ("until [ -e $D/never ]; do sleep 0.01; done;", ""),
+        StepKind::IsStopped => ("until [ -e $D/never ]; do sleep 5; done;", ""),
     };
     let text = format!("echo $BATON_TOKEN >> $D/begun; {between} echo $BATON_TOKEN >> $D/ended{end}");
     bench.script(token, &text)

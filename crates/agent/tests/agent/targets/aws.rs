@@ -12,22 +12,22 @@ pub(crate) struct Aws {
 }
 
 /// `None` where moto or the `aws` command is not installed.
-pub(crate) async fn start() -> Option<Aws> {
-    let [moto, aws] = [("moto[server]", "moto_server"), ("awscli", "aws")].map(|(package, name)| {
-        let folders = std::env::var("PATH").unwrap();
-        let paths: Vec<_> = folders.split(':').map(|folder| format!("{folder}/{name}")).collect();
-        find_program(package, &paths.iter().map(String::as_str).collect::<Vec<_>>())
-    });
-    let (moto, aws, port) = (moto?, aws?, free_port());
-    let server = Server::start(Command::new(moto).args(["-H", "127.0.0.1", "-p", &port.to_string()]));
-    wait_for("moto answers", || std::net::TcpStream::connect(("127.0.0.1", port)).ok()).await;
-    // For some services and regions `aws` leaves the address in its environment alone.
-    let command = format!(
-        "export AWS_ACCESS_KEY_ID=nobody AWS_SECRET_ACCESS_KEY=nothing AWS_EC2_METADATA_DISABLED=true AWS_DEFAULT_REGION=eu-west-1\n\
-         export AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null\n\
-         exec {} --endpoint-url http://127.0.0.1:{port} \"$@\"",
-        aws.display()
+pub(crate) async fn start(bench: &Bench) -> Option<Aws> {
+    find_program("curl", &["/usr/bin/curl"])?;
+    let find =
+        "from importlib.util import find_spec; assert all(map(find_spec, ['awscli', 'moto', 'flask']))";
+    if !Command::new("python3").args(["-c", find]).output().is_ok_and(|ended| ended.status.success()) {
+        eprintln!("skipped: the Python packages awscli and moto[server] are not installed");
+        return None;
+    }
+    let [port, moto] = [(); 2].map(|()| free_port().to_string());
+    let server = Server::start(
+        Command::new("python3")
+            .args(["-c", include_str!("aws.py"), &port, &moto])
+            .current_dir(bench.path("")),
     );
+    wait_for("moto answers", || std::net::TcpStream::connect(format!("127.0.0.1:{port}")).ok()).await;
+    let command = format!(r#"printf '%s\0' "$@" | curl -fsS -H Expect: --data-binary @- 127.0.0.1:{port}"#);
     Some(Aws { _server: server, command })
 }
 
