@@ -139,7 +139,7 @@ fn a_yes_is_withdrawn_while_nothing_confirms_it() {
     cluster.plan("shop", &format!("  ready: {{every: 1s}}\n  steps: [{step}]\n"));
     wait_for_problem(&cluster, Some("go.sh does not exist"));
     let started = cluster.baton(&["run", "start", "shop", "--wait"]);
-    assert!(started.stderr.contains("the last check found: a: the script"), "{}", started.stderr);
+    assert!(started.stderr.contains("the plan may not work: a: the script"), "{}", started.stderr);
     fs::write(&script, "").unwrap();
     let recorded = || cluster.json(&["ready", "--stale"])["plans"][0].clone();
     cluster.wait_until("a yes", || recorded()["ready"] == true);

@@ -140,7 +140,7 @@ async fn print_known_problems(client: &Client, start: &Start, format: Format) ->
     let lost = plan.if_lost.as_ref().map(|region| format!(" with {region} lost")).unwrap_or_default();
     for problem in &plan.problems {
         stderr::notice(
-            &format!("warning: the last check{lost} found: {}", printable(&problem.summary())),
+            &format!("warning: the plan may not work{lost}: {}", printable(&problem.summary())),
             format,
         );
     }
