@@ -350,5 +350,11 @@ fn a_certificate_and_a_verified_audit_are_printed_as_json() {
     let certs = format!("{}/certs", folder.path().display());
     assert_eq!(code(&run(&["cert", "init", "--dir", &certs, "--peers", "1=127.0.0.1:7001"])), 0);
     assert_eq!(json(&["cert", "show", &format!("{certs}/admin")])["name"], "person/admin");
-    assert_eq!(json(&["audit", "verify", "-"])["records"], 0);
+    // The first record of a later export has no predecessor with which its digest could be checked.
+    let record = serde_json::json!({"sequence": 2, "at": "2027-01-01T00:00:00Z", "who": "ana", "roles": [],
+        "what": "start run", "about": "shop-1", "reason": "", "digest": "0"});
+    let export = format!("{}/audit.jsonl", folder.path().display());
+    std::fs::write(&export, record.to_string()).expect("a file");
+    assert_eq!(json(&["audit", "verify", &export])["records"], 1);
+    assert_eq!(code(&run(&["audit", "verify", "-"])), 1, "an empty export proves nothing");
 }
