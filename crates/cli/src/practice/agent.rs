@@ -11,13 +11,14 @@ use baton_agent::ledger::{AttemptFiles, Event};
 use baton_agent::{Config, Notifier, Piece, Platform, Recovered, Tcp};
 use baton_client::{Client, new_request_id};
 use tokio::sync::oneshot;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::script::Values;
 use super::world::{World, cut_short};
 use crate::commands::run::events::fetch_events;
 use crate::local::Cluster;
 
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const SLOTS: u32 = 32;
 /// The answer to the probe of a dataset.
 const COPY_WITHOUT_LAG: [(&str, &str); 5] =
@@ -27,19 +28,13 @@ pub(crate) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Starts an agent that lives as long as this process.
+/// Starts an agent that works whenever no step has isolated its region.
 pub(crate) fn spawn(
     cluster: &Cluster,
     name: String,
     (region, labels): (String, Values),
     world: Arc<Mutex<World>>,
 ) {
-    let recovered = Recovered {
-        incarnation: new_request_id(),
-        facts: Default::default(),
-        place: name.clone(),
-        boot: name.clone(),
-    };
     let config = Config {
         name,
         region,
@@ -53,18 +48,40 @@ pub(crate) fn spawn(
         observe: None,
         certs: None,
     };
-    let client = cluster.client().clone();
-    let platform = move |notifier| -> Arc<dyn Platform> {
-        Arc::new(PracticePlatform {
-            notifier,
-            client,
-            world,
-            began: Instant::now(),
-            logs: Arc::default(),
-            stops: Arc::default(),
-        })
-    };
-    tokio::spawn(baton_agent::run_on(config, recovered, platform, Arc::new(Tcp), std::future::pending()));
+    let (client, logs) = (cluster.client().clone(), Arc::default());
+    tokio::spawn(async move {
+        loop {
+            let (place, stops) = (config.name.clone(), Arc::default());
+            let recovered = Recovered {
+                incarnation: new_request_id(),
+                facts: Default::default(),
+                place,
+                boot: new_request_id(),
+            };
+            let platform = |notifier| -> Arc<dyn Platform> {
+                let (world, logs, stops) = (Arc::clone(&world), Arc::clone(&logs), Arc::clone(&stops));
+                Arc::new(PracticePlatform {
+                    notifier,
+                    client: client.clone(),
+                    world,
+                    began: Instant::now(),
+                    logs,
+                    stops,
+                })
+            };
+            tokio::select! {
+                _ = baton_agent::run_on(config.clone(), recovered, platform, Arc::new(Tcp), std::future::pending()) => return,
+                () = wait_for_isolation(&world, &config.region, true) => lock(&stops).clear(),
+            }
+            wait_for_isolation(&world, &config.region, false).await;
+        }
+    });
+}
+
+async fn wait_for_isolation(world: &Mutex<World>, region: &str, is_isolated: bool) {
+    while lock(world).isolated.contains(region) != is_isolated {
+        sleep(POLL_INTERVAL).await;
+    }
 }
 
 #[derive(Clone)]
@@ -141,7 +158,7 @@ impl Platform for PracticePlatform {
         u64::try_from(self.began.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    // The agent is never restarted, so it stores nothing and inherits no attempts.
+    // The agent stores nothing, so it inherits no attempts.
     fn journal(&self, token: u64, _: Vec<Fact>) {
         self.notifier.notify(Event::Durable(token));
     }

@@ -28,6 +28,7 @@ pub(crate) struct Answer {
     pub(super) exit_code: i32,
     pub(super) stdout: String,
     pub(super) stderr: String,
+    pub(super) isolates: Option<String>,
     pub(super) is_idempotent: bool,
     pub(super) is_undo_idempotent: bool,
     /// It has a `when`, or belongs to a step that has one.
@@ -215,6 +216,7 @@ impl Walk<'_> {
             exit_code: judged.and_then(|attempt| attempt.exit_code).unwrap_or(0),
             stdout: judged.map(|attempt| attempt.stdout.clone()).unwrap_or_default(),
             stderr: judged.map(|attempt| attempt.stderr.clone()).unwrap_or_default(),
+            isolates: step.isolates.0.as_ref().and_then(|region| self.render(region, frame)),
             is_idempotent: work.idempotent,
             is_undo_idempotent: step.undo.as_ref().is_none_or(|undo| undo.idempotent),
             is_conditional: frame.is_conditional,

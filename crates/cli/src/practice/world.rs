@@ -1,6 +1,6 @@
 //! The imagined targets of a practice: which steps have taken effect, and which harm was done. Has no side effects.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use baton_agent::attempt::{Assignment, Cause, Outcome, Report};
 use baton_client::view::{Event, EventKind};
@@ -15,6 +15,8 @@ pub(crate) struct World {
     played_at: Option<u32>,
     /// The effects of each step that was attempted, oldest first, by run and step.
     effects: BTreeMap<(String, String), Vec<Effect>>,
+    /// The regions that steps have switched off.
+    pub(super) isolated: BTreeSet<String>,
     harm: Vec<String>,
 }
 
@@ -32,7 +34,14 @@ fn goal(attempt: &Assignment) -> Effect {
 
 impl World {
     pub(crate) fn new(script: Script, card: Option<Card>) -> World {
-        World { script, card, played_at: None, effects: BTreeMap::new(), harm: Vec::new() }
+        World {
+            script,
+            card,
+            played_at: None,
+            effects: BTreeMap::new(),
+            isolated: BTreeSet::new(),
+            harm: Vec::new(),
+        }
     }
 
     pub(super) fn has_card(&self, step: &str) -> bool {
@@ -115,6 +124,12 @@ impl World {
             self.harm.push(format!("{of}{} took effect twice", key.step));
         }
         effects.push(goal);
+        if let Some(region) = answer.isolates {
+            match goal {
+                Effect::Done => self.isolated.insert(region),
+                Effect::Undone => self.isolated.remove(&region),
+            };
+        }
         let outputs = answer.outputs.iter().map(|(key, value)| format!(", {key}={}", value.escape_debug()));
         (report, format!("the target applied the change{}", String::from_iter(outputs)))
     }

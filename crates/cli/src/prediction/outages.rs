@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use baton_client::view::{Mode, RunKind, Time};
+use baton_client::view::{Mode, RunKind, StepStatus, Time};
 use baton_client::{Client, Search};
 use baton_plan::automation::Trigger;
 use baton_plan::params::is_region;
@@ -86,7 +86,11 @@ pub(crate) async fn fetch(
         for listed in page.runs.iter().inspect(|_| bar.inc(1)).filter(|run| !run.drill) {
             let run = client.get_kept_run(&listed.run, false).await?;
             // A run that nobody let begin has neither recovered nor prevented anything.
-            let Some(run) = run.filter(|run| run.steps.iter().any(|step| step.started_at.is_some())) else {
+            let Some(run) = run.filter(|run| {
+                run.steps
+                    .iter()
+                    .any(|step| step.started_at.is_some() || step.status() == StepStatus::Succeeded)
+            }) else {
                 continue;
             };
             let region = ["from", "region"].iter().find_map(|name| run.params.get(*name)).cloned();

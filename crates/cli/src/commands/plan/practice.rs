@@ -30,6 +30,8 @@ use crate::render::{advice, span};
 use crate::report::{escape_markdown, text};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
+/// Lets consoles and waiting commands see the end of the run before the cluster stops.
+const CLOSING_INTERVAL: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Flags of `baton plan practice`.
@@ -166,6 +168,7 @@ async fn follow_all(client: &Client, run: &str) -> Result<bool, Failure> {
         let runs = client.find_runs(&Search::default(), false).await?.runs;
         next = runs.into_iter().find(|run| run.ended_at.is_none()).map(|run| run.run);
     }
+    sleep(CLOSING_INTERVAL).await;
     Ok(true)
 }
 

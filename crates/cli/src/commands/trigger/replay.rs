@@ -86,6 +86,11 @@ pub(super) async fn run(arguments: TestArgs) -> Result<Exit, Failure> {
     let bar = ProgressBar::new(0)
         .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
         .with_finish(ProgressFinish::AndClear);
+    let past = match &cluster {
+        Some(client) => outages::fetch(client, trigger, since, &bar).await?,
+        None => Past::default(),
+    };
+    let past = Past { listed, ..past };
     let Replay { test, warnings, data_ms } = match arguments.prometheus.zip(arguments.rules) {
         Some((url, file)) => {
             let rules = rules::parse(&String::from_utf8_lossy(&read(&file)?), labels);
@@ -97,17 +102,13 @@ pub(super) async fn run(arguments: TestArgs) -> Result<Exit, Failure> {
             let client = connection.client()?;
             let test = client.test_trigger(&source, since).await?;
             let from_ms = test.from.map_or(i64::MAX, Time::as_ms).clamp(*window_ms.start(), *window_ms.end());
-            let warnings = locate_warnings(&client, &test, labels, &listed, since).await?;
+            let warnings = locate_warnings(&client, &test, labels, &past, since).await?;
             Replay { test, warnings, data_ms: from_ms..=*window_ms.end() }
         }
     };
-    let past = match &cluster {
-        Some(client) => outages::fetch(client, trigger, since, &bar).await?,
-        None => Past::default(),
-    };
     drop(bar);
     let ahead_ms = u64::try_from(arguments.ahead.as_millis()).unwrap_or(u64::MAX);
-    let score = Score::new(warnings, Past { listed, ..past }, data_ms, ahead_ms);
+    let score = Score::new(warnings, past, data_ms, ahead_ms);
     let flaw = score.flaw().filter(|_| strict);
     output::print(&ScoredTest { test, score }, output)?;
     flaw.map_or(Ok(Exit::Done), |flaw| Err(Failure::new(Exit::InvalidPlan, flaw)))
@@ -158,22 +159,30 @@ async fn locate_warnings(
     client: &Client,
     test: &TriggerTest,
     labels: &Labels,
-    listed: &[Occurrence],
+    past: &Past,
     since: Duration,
 ) -> Result<Vec<Occurrence>, Failure> {
     let fired = test.firings.iter().filter(|firing| firing.reason.is_none()).filter_map(|firing| firing.at);
     let mut warnings =
         Vec::from_iter(fired.map(|at| Occurrence::new(at.as_ms(), labels.get("region").cloned())));
-    let known = client.list_regions(false).await?.regions.into_iter().map(|one| one.region);
-    for region in BTreeSet::from_iter(known.chain(listed.iter().filter_map(|outage| outage.region.clone()))) {
-        let mut when = json!({"signal": labels});
-        when["signal"]["region"] = json!(region);
-        for at_ms in outages::signal_times(client, when, since).await? {
+    let mut locate = |times_ms: Vec<i64>, region: &str| {
+        for at_ms in times_ms {
             if let Some(warning) = warnings.iter_mut().find(|one| one.at_ms == at_ms && one.region.is_none())
             {
-                warning.region = Some(region.clone());
+                warning.region = Some(region.to_owned());
             }
         }
+    };
+    let known = client.list_regions(false).await?.regions.into_iter().map(|one| one.region);
+    let named =
+        past.listed.iter().chain(&past.recorded).chain(&past.started).filter_map(|one| one.region.clone());
+    for region in BTreeSet::from_iter(known.chain(named)) {
+        let mut when = json!({"signal": labels});
+        when["signal"]["region"] = json!(region);
+        locate(outages::signal_times(client, when, since).await?, &region);
     }
+    // Older coordinators have no matchers, so an unknown region counts as none there.
+    let others = outages::signal_times(client, json!({"matchers": ["region=~\".+\""]}), since).await;
+    locate(others.unwrap_or_default(), "another region");
     Ok(warnings)
 }
