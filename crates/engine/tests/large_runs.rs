@@ -7,8 +7,12 @@ use baton_engine::command::{AgentInstance, AttemptResult, Join, Mode, Request};
 use baton_engine::step::Outcome;
 use baton_engine::{Batch, Command, Effect, Stamp, State};
 
-const STEPS: usize = 400;
 const REGIONS: [&str; 3] = ["east", "west", "north"];
+
+/// The comparison takes quadratic time, so only `scripts/soak` uses many steps.
+fn step_count() -> usize {
+    if std::env::var_os("BATON_SOAK").is_some() { 400 } else { 80 }
+}
 
 /// A state, and one beside it that looks at everything each time.
 #[derive(Default)]
@@ -105,7 +109,7 @@ fn plan(limits: &str, action: &str) -> String {
         "apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: large, owner: me, description: Many steps.}}\n\
          spec:\n  onFailure: pause\n{limits}  steps:\n"
     );
-    for step in 0..STEPS {
+    for step in 0..step_count() {
         let region = REGIONS[step % REGIONS.len()];
         text += &format!("    - {{name: s{step}, region: {region}, idempotent: true, {action}}}\n");
     }
@@ -115,7 +119,7 @@ fn plan(limits: &str, action: &str) -> String {
 #[test]
 fn steps_under_way_are_left_alone() {
     let mut two = Two::starting(&plan("", "noop: {}"), 4);
-    assert_eq!(two.state.runs["large-1"].open.len(), STEPS);
+    assert_eq!(two.state.runs["large-1"].open.len(), step_count());
     assert!(two.carry_out() <= 3);
     assert_eq!(two.state.runs["large-1"].status.word(), "succeeded");
 }
@@ -123,7 +127,7 @@ fn steps_under_way_are_left_alone() {
 #[test]
 fn steps_that_wait_for_a_slot_are_passed_over_until_there_is_one() {
     let mut two = Two::starting(&plan("", "command: [\"true\"]"), 4);
-    assert_eq!(two.state.runs["large-1"].runnable.len(), STEPS - 12);
+    assert_eq!(two.state.runs["large-1"].runnable.len(), step_count() - 12);
     assert!(two.carry_out() <= 6);
     assert_eq!(two.state.runs["large-1"].status.word(), "succeeded");
 }
@@ -138,7 +142,7 @@ fn steps_that_wait_for_the_plans_limit_are_passed_over_until_there_is_room() {
 
 /// Plans in which very many steps wait for something, each with the cluster versions in which a command looks at a few.
 fn crowds() -> Vec<(&'static str, String, Vec<u32>)> {
-    let items: Vec<_> = (0..STEPS).map(|item| item.to_string()).collect();
+    let items: Vec<_> = (0..step_count()).map(|item| item.to_string()).collect();
     let items = items.join(", ");
     let spec = |keys: &str, step: &str| {
         format!(
@@ -176,7 +180,7 @@ fn a_command_visits_few_of_many_waiting_steps() {
 fn an_undo_visits_few_of_many_steps_per_command() {
     let undo = "command: [\"true\"], undo: {idempotent: true, command: [back]}";
     let mut spec = plan("", undo).replace("onFailure: pause", "onFailure: undo");
-    let needs: Vec<_> = (0..STEPS).map(|step| format!("s{step}")).collect();
+    let needs: Vec<_> = (0..step_count()).map(|step| format!("s{step}")).collect();
     spec += &format!(
         "    - {{name: last, needs: [{}], region: east, idempotent: true, command: [\"false\"]}}\n",
         needs.join(", ")
@@ -187,8 +191,8 @@ fn an_undo_visits_few_of_many_steps_per_command() {
         let run = &two.state.runs["large-1"];
         assert_eq!(run.status.word(), "undone", "version {version}: {:?}", run.reason);
         // All of them are looked at once, when the undo begins.
-        assert!(most <= STEPS + 2, "version {version}: {most} steps");
-        assert!(two.looked_at <= 12 * STEPS, "version {version}: {} steps in all", two.looked_at);
+        assert!(most <= step_count() + 2, "version {version}: {most} steps");
+        assert!(two.looked_at <= 12 * step_count(), "version {version}: {} steps in all", two.looked_at);
     }
 }
 

@@ -36,6 +36,8 @@ impl PartialEq for World {
 struct Search {
     setting: Setting,
     disturbances: usize,
+    /// If set, no other disturbances are tried, and each of these only once.
+    only: Option<&'static [&'static str]>,
     /// A script for each harm and each set of disturbances that leads to it.
     found: std::sync::Mutex<BTreeMap<(Harm, Vec<String>), String>>,
 }
@@ -65,6 +67,11 @@ impl Model for Search {
         next.make(&chosen).then_some(next)
     }
 
+    fn within_boundary(&self, world: &World) -> bool {
+        let is_made = |name: &&&str| world.disturbances.iter().any(|made| made == **name);
+        self.only.is_none_or(|only| only.iter().filter(is_made).count() == world.disturbances.len())
+    }
+
     // The checker would stop at the first counterexample of a property, so `actions` collects all of them instead.
     fn properties(&self) -> Vec<Property<Self>> {
         vec![Property::always("the budget is kept", |search: &Search, world: &World| {
@@ -75,8 +82,9 @@ impl Model for Search {
 
 /// Every harm with its disturbances and its script.
 #[expect(clippy::disallowed_macros, reason = "a test, which reports its depth and its states")]
-fn search(setting: Setting, disturbances: usize) -> BTreeMap<(Harm, Vec<String>), String> {
-    let search = Search { setting, disturbances, found: Default::default() };
+fn search(setting: Setting, only: Option<&'static [&'static str]>) -> BTreeMap<(Harm, Vec<String>), String> {
+    let disturbances = only.map_or_else(|| disturbances(setting), <[_]>::len);
+    let search = Search { setting, disturbances, only, found: Default::default() };
     let checker = search.checker().spawn_dfs().join();
     assert!(checker.discoveries().is_empty());
     let found = checker.model().found.lock().expect("no thread has panicked").clone();
@@ -91,14 +99,15 @@ fn search(setting: Setting, disturbances: usize) -> BTreeMap<(Harm, Vec<String>)
 /// How many disturbances are tried. Each further one multiplies the states by about 25.
 fn disturbances(setting: Setting) -> usize {
     let usual =
-        if matches!(setting.story, Story::Person | Story::Traffic) && !setting.is_child { 3 } else { 2 };
+        if matches!(setting.story, Story::Person | Story::Traffic) && !setting.is_child { 2 } else { 1 };
+    let usual = usual + usize::from(std::env::var_os("BATON_SOAK").is_some());
     std::env::var("DISTURBANCES").map_or(usual, |number| number.parse().expect("a number"))
 }
 
 fn assert_harmless(settings: impl Iterator<Item = Setting>) {
     let mut report = String::new();
     for setting in settings {
-        let mut found = Vec::from_iter(search(setting, disturbances(setting)));
+        let mut found = Vec::from_iter(search(setting, None));
         found.sort_by_key(|((_, disturbances), _)| disturbances.len());
         for (number, ((harm, disturbances), script)) in found.iter().enumerate().take(MAX_REPORTED) {
             report += &format!(
@@ -127,9 +136,6 @@ fn no_limit_of_a_service_is_broken_without_an_override() {
 
 #[test]
 fn the_rules_of_version_3_have_each_known_class_of_harm() {
-    let found: Vec<_> = Setting::all(3, false)
-        .flat_map(|setting| search(setting, disturbances(setting)).into_keys())
-        .collect();
     let classes: [(&str, Harm, &[&str]); 8] = [
         ("the region returns before the promotion", Harm::TwoSides, &["return"]),
         (
@@ -142,12 +148,13 @@ fn the_rules_of_version_3_have_each_known_class_of_harm() {
         ("a restore switches a healthy region off", Harm::HealthyRegionOff, &["backup", "return", "restore"]),
         ("a drained target stalls the recovery", Harm::SilentWait, &["drain"]),
         ("a delayed run holds the recovery back", Harm::SilentWait, &["start later"]),
-        ("a question runs `finally`", Harm::FinallyWithoutStart, &["cancel"]),
+        ("a question runs `finally`", Harm::FinallyWithoutStart, &["start queued", "cancel"]),
     ];
     for (class, harm, causes) in classes {
         let is_class = |(other, disturbances): &(Harm, Vec<String>)| {
             *other == harm && causes.iter().all(|cause| disturbances.iter().any(|made| made == cause))
         };
-        assert!(found.iter().any(is_class), "not found: {class}; found {found:?}");
+        let mut found = Setting::all(3, false).flat_map(|setting| search(setting, Some(causes)).into_keys());
+        assert!(found.any(|one| is_class(&one)), "not found: {class}");
     }
 }
