@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_client::view::{RunStatus, ServiceState, StepStatus, StepView};
 use baton_client::{Client, Error, Origin};
 use baton_plan::service::ServiceDefaults;
-use baton_plan::{Automation, Plan, parse_yaml};
+use baton_plan::{Automation, Plan, builtin, check_automation, parse_yaml};
 use serde_json::{Value, json};
 
 use crate::arguments::connection::Connection;
@@ -57,6 +57,7 @@ impl Original {
         }
         if let Some(client) = &cluster {
             original.read_surroundings(client).await?;
+            original.read_templates(client).await?;
             original.read_past(client).await?;
         }
         Ok(original)
@@ -85,12 +86,6 @@ impl Original {
     }
 
     async fn read_surroundings(&mut self, client: &Client) -> Result<(), Failure> {
-        for template in client.list_templates(false).await?.templates {
-            for version in 1..=template.template_version {
-                let source = client.get_template(&template.template, Some(version), false).await?.source;
-                self.templates.insert((template.template.clone(), version), source);
-            }
-        }
         for dataset in if_supported(client.list_datasets(None, false).await.map(|list| list.datasets))? {
             self.add_automation(client, dataset.source, "home", json!(dataset.home)).await?;
         }
@@ -99,6 +94,23 @@ impl Original {
             let active = json!(service.regions_in(ServiceState::Active));
             self.add_automation(client, service.source, "active", active).await?;
             self.defaults.insert(service.name, service.defaults);
+        }
+        Ok(())
+    }
+
+    /// Listing templates makes the leader parse all built-in ones, so this asks only if a registered one is used.
+    async fn read_templates(&mut self, client: &Client) -> Result<(), Failure> {
+        let mut used = self.plans.iter().flat_map(|(plan, _)| plan.all_steps()).flat_map(|step| &step.uses);
+        if used.all(|uses| uses.version == 0)
+            && self.automations.iter().all(|(_, source)| check_automation(source, builtin()).is_ok())
+        {
+            return Ok(());
+        }
+        for template in client.list_templates(false).await?.templates {
+            for version in 1..=template.template_version {
+                let source = client.get_template(&template.template, Some(version), false).await?.source;
+                self.templates.insert((template.template.clone(), version), source);
+            }
         }
         Ok(())
     }
