@@ -255,7 +255,7 @@ mod tests {
         let runs = [
             run("failed", Some(1500)),
             run("undone", None),
-            RunView { drill: true, ..run("undone", None) },
+            RunView { drill: true, ended_at: Some(Time::from_ms(1000)), ..run("undone", None) },
             run("succeeded", Some(10_000)),
             run("succeeded", Some(20_000)),
             run("succeeded", None),
