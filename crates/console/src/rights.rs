@@ -4,7 +4,7 @@
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
-use baton_client::view::{Access, Grant, RunKind, RunView, StepKind, StepView};
+use baton_client::view::{Access, Grant, RunView, StepKind, StepView};
 use baton_client::{Client, DecisionKind, Error};
 use baton_plan::since::Rules;
 use tokio::time::timeout;
@@ -15,6 +15,11 @@ const ROLES: [&str; 3] = ["operator", "author", "admin"];
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(1);
 /// The scope of a request that concerns all plans.
 pub(crate) const ALL_PLANS: Option<&str> = Some("*");
+
+/// Whether Baton made this plan from another file, such as `drill:weekly`.
+pub(crate) fn is_generated(plan: &str) -> bool {
+    plan.contains(':')
+}
 
 /// The grants of the certificate, shared by all pages. `None` if it may do everything, or if they are not known.
 #[derive(Debug, Clone, Default)]
@@ -41,6 +46,8 @@ impl Rights {
 
     /// Whether the certificate has this role for the plan. If the plan is not known, a role for any plan counts.
     pub(crate) fn has_role(&self, role: &str, plan: Option<&str>) -> bool {
+        // A generated plan takes the roles of the plan behind it.
+        let plan = plan.filter(|plan| !is_generated(plan));
         let fits = |grant: &Grant| {
             let covers = |plan: &str| {
                 grant.plans.strip_suffix('*').map_or(grant.plans == plan, |start| plan.starts_with(start))
@@ -56,7 +63,7 @@ impl Rights {
     }
 
     pub(crate) fn can_decide(&self, decision: DecisionKind, run: &RunView, step: Option<&StepView>) -> bool {
-        let plan = (run.kind == RunKind::Plan).then_some(run.plan.as_str());
+        let plan = Some(run.plan.as_str());
         let step = step.filter(|step| step.kind() == StepKind::Approval && !decision.is_about_run());
         let Some(approval) =
             step.and_then(|step| step.approval.as_ref()).filter(|approval| !approval.roles.is_empty())
@@ -82,7 +89,7 @@ mod tests {
     fn each_role_gets_the_decisions_that_the_cluster_accepts() {
         let mut step = StepView { kind: "approval".into(), ..approval("ok", None) };
         step.approval.as_mut().unwrap().roles = vec!["dba".into()];
-        let run = RunView { kind: RunKind::Plan, ..run(Vec::new()) };
+        let run = run(Vec::new());
         for (roles, plans, expected, is_for_all) in [
             ("viewer", "*", &[][..], false),
             ("dba", "shop", &[Approve], false),

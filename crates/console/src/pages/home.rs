@@ -32,6 +32,7 @@ use crate::forecast::RunForecast;
 use crate::format::{self, duration, optional_duration};
 use crate::questions::{MAX_QUESTIONS, Question, open_questions};
 use crate::rendered_page::{Part, RenderedPage};
+use crate::rights::is_generated;
 use crate::text::prose;
 
 /// This many active runs are read in full, for their questions and their time left.
@@ -339,7 +340,8 @@ fn backup_risk(list: &PlanList) -> Option<Markup> {
 
 /// The plans with an objective that may fail in the next outage.
 fn plan_risks(list: &PlanList) -> impl Iterator<Item = Markup> {
-    let mut plans: Vec<_> = list.plans.iter().filter(|plan| plan.objective_ms.is_some()).collect();
+    let mut plans: Vec<_> =
+        list.plans.iter().filter(|plan| plan.objective_ms.is_some() && !is_generated(&plan.plan)).collect();
     plans.sort_by_key(|plan| TrackRecord::of(plan));
     let risks = plans.into_iter().filter_map(|plan| {
         let record = TrackRecord::of(plan);

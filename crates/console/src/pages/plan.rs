@@ -209,7 +209,7 @@ impl Data {
                 _ => group_node(at, members.iter().map(|step| steps[*step].name.as_str()).collect()),
             }
         });
-        let note = html! { small { "The thick line is the critical path" @if length_ms > 0 { ": " "an estimated " (duration(length_ms)) } "." } };
+        let note = html! { small { "The thick line is the critical path" @if !durations.contains(&0) { ": an estimated " (duration(length_ms)) } "." } };
         graph::render_card(&nodes, note)
     }
 

@@ -13,6 +13,7 @@ use super::track_record::{TrackRecord, last_success};
 use crate::address;
 use crate::format::optional_duration;
 use crate::rendered_page::RenderedPage;
+use crate::rights::is_generated;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Data {
@@ -28,7 +29,7 @@ impl Data {
     }
 
     pub(super) fn render(&self) -> RenderedPage {
-        let mut plans: Vec<_> = self.plans.iter().collect();
+        let mut plans: Vec<_> = self.plans.iter().filter(|plan| !is_generated(&plan.plan)).collect();
         plans.sort_by_key(|plan| TrackRecord::of(plan));
         let columns = [
             Text("Plan"),
@@ -64,4 +65,17 @@ fn row(plan: &PlanSummary) -> [Markup; 7] {
         html! { (optional_duration(plan.objective_ms)) },
         html! { (plan.steps) },
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scheduled_drill_is_not_listed_as_a_plan() {
+        let plans =
+            ["shop", "drill:weekly"].map(|name| PlanSummary { plan: name.into(), ..Default::default() });
+        let page = Data { plans: plans.into(), datasets: Vec::new() }.render().markup().0;
+        assert!(page.contains("shop") && !page.contains("weekly"), "{page}");
+    }
 }

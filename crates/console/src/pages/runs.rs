@@ -201,9 +201,7 @@ fn row(run: &RunSummary, clock: PageClock, forms: &FormOptions) -> [Markup; 6] {
 }
 
 pub(super) fn start_again_link(plan: &str, run: &str, forms: &FormOptions) -> Markup {
-    // People cannot start the plans that Baton makes from other files, such as `drill:weekly`.
-    let can_start = !plan.contains(':') && forms.rights.has_role("operator", Some(plan));
-    html! { @if can_start { a href=(address::start_again(plan, run)) { "Start again…" } } }
+    html! { @if forms.rights.has_role("operator", Some(plan)) { a href=(address::start_again(plan, run)) { "Start again…" } } }
 }
 
 pub(super) fn run_link(run: &str, is_drill: bool) -> Markup {

@@ -49,8 +49,10 @@ pub(super) fn render(context: &Context<'_>, step: &StepView) -> Markup {
                 @if let Some(reason) = &step.reason { dt { "Reason" } dd { (prose(reason)) } }
                 @if let Some(region) = &step.region { dt { "Region" } dd { (region) } }
                 dt { "Critical path" } dd { (if step.critical { "yes" } else { "no" }) }
-                dt { "Safe to repeat" } dd { @if step.idempotent { "yes" } @else { b { "no, it must not happen twice" } } }
-                dt { "Has an undo" } dd { (if step.undoable { "yes" } else { "no" }) }
+                @if step.kind() != StepKind::Plan {
+                    dt { "Safe to repeat" } dd { @if step.idempotent { "yes" } @else { b { "no, it must not happen twice" } } }
+                    dt { "Has an undo" } dd { (if step.undoable { "yes" } else { "no" }) }
+                }
                 @if !needs.is_empty() { dt { "Needs" } dd { (links(run, &needs)) } }
                 @if !needed_by.is_empty() { dt { "Needed by" } dd { (links(run, &needed_by)) } }
                 @match (step.usual, step.estimate_ms) {
