@@ -17,6 +17,8 @@ use crate::arguments::point_in_time::{date, parse_past};
 use crate::failure::Failure;
 use crate::report::inventory::rows;
 
+/// The cluster records a silence after this time. An alert in between is no warning.
+const SILENCE_DELAY_MS: i64 = 10_000;
 const MAX_LISTED: usize = 10_000;
 
 /// Parses lines of `TIME,REGION`. Headings and further columns are ignored.
@@ -65,7 +67,9 @@ pub(crate) async fn fetch(
     let (mut past, regions) = (Past::default(), client.list_regions(false).await?.regions);
     for region in regions.iter().map(|one| &one.region) {
         let silences = signal_times(client, json!({"region": region, "silent": "10s"}), since).await?;
-        past.recorded.extend(silences.into_iter().map(|at_ms| Occurrence::new(at_ms, Some(region.clone()))));
+        past.recorded.extend(
+            silences.into_iter().map(|at_ms| Occurrence::new(at_ms - SILENCE_DELAY_MS, Some(region.clone()))),
+        );
     }
     let triggers = client.list_automations("trigger", None, false).await?.automations;
     let mut fired = BTreeMap::new();

@@ -101,7 +101,8 @@ pub(super) async fn run(arguments: TestArgs) -> Result<Exit, Failure> {
         None => {
             let client = connection.client()?;
             let test = client.test_trigger(&source, since).await?;
-            let from_ms = test.from.map_or(i64::MAX, Time::as_ms).clamp(*window_ms.start(), *window_ms.end());
+            let records = past.recorded.iter().map(|outage| outage.at_ms).chain(test.from.map(Time::as_ms));
+            let from_ms = records.min().unwrap_or(i64::MAX).clamp(*window_ms.start(), *window_ms.end());
             let warnings = locate_warnings(&client, &test, labels, &past, since).await?;
             Replay { test, warnings, data_ms: from_ms..=*window_ms.end() }
         }
