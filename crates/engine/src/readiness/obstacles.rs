@@ -142,7 +142,10 @@ impl Survey {
         let is_same = |(evaluation, answer): &(Evaluation, Command)| {
             real.answer_with_data(evaluation.clone()) == *answer
         };
-        self.problems.is_empty() && !self.is_passing && self.measured.iter().all(is_same)
+        self.problems.is_empty()
+            && !self.is_passing
+            && self.plans == real.plan_revisions(&self.scenario.plan)
+            && self.measured.iter().all(is_same)
     }
 
     /// Notes the open questions of the played run: those that its plan intends, and the others.

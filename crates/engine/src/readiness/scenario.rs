@@ -9,7 +9,6 @@ use baton_plan::shell::quoted;
 use crate::effect::orders::Evaluation;
 use crate::effect::query::Query;
 use crate::log::{Command, Stamp};
-use crate::plans::kind::PlanKind;
 use crate::plans::versions::PlanVersion;
 use crate::readiness::memory::MemoryNeed;
 use crate::readiness::state::{ChildWithData, Problem, ServiceRevision};
@@ -74,6 +73,8 @@ pub struct Survey {
     /// That region, and those that were declared lost.
     pub lost: BTreeSet<String>,
 
+    /// The plans that the run can meet, each with its newest version and its number of runs.
+    pub(super) plans: BTreeMap<String, (u32, u64)>,
     pub(super) services: BTreeMap<String, ServiceRevision>,
     /// The values that differ from the defaults, as flags of a command.
     pub(super) flags: String,
@@ -174,15 +175,12 @@ impl State {
         }
     }
 
-    /// Whether runs would be played alike in two such copies, apart from the time and the measurements of datasets. Probes
+    /// Whether runs would be played alike in two such copies, apart from plans, the time and the measurements of datasets. Probes
     /// of triggers and notifications come and go all the time, and do not count.
     pub fn plays_like(&self, other: &State) -> bool {
         fn inputs(state: &State) -> impl PartialEq + '_ {
             let State { version, agents, locks, resources, lost, automations, services, contacts, .. } =
                 state;
-            let plans = state.plans.iter().filter(|(name, _)| !PlanKind::of(name).is_unlisted());
-            let plans =
-                plans.map(|(name, history)| (name, history.version(None).map(Arc::as_ptr), history.runs));
             let runs =
                 state.active_runs().filter(|run| !run.kind().is_unlisted()).map(|run| (&run.id, run.changed));
             let agents = agents
@@ -191,7 +189,7 @@ impl State {
                 .map(|agent| (&agent.join, agent.live, agent.drained, agent.stopped_ms));
             let files = automations.by_name.values().map(Arc::as_ptr);
             (
-                (Vec::from_iter(plans), Vec::from_iter(runs), Vec::from_iter(agents), Vec::from_iter(files)),
+                (Vec::from_iter(runs), Vec::from_iter(agents), Vec::from_iter(files)),
                 (version, &locks.by_name, &resources.by_name, lost, &automations.off, services, contacts),
                 (&state.reconciliation, &state.recent_work, &state.access),
             )

@@ -1,7 +1,7 @@
 //! Prepares the run that a check plays: copies the state, lets the region fall silent, and starts the plan as its trigger or a
 //! person would.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use baton_plan::automation::{self, Kind, Trigger, When};
@@ -10,7 +10,6 @@ use baton_plan::shell::quoted;
 use crate::automations::state::FiringResult;
 use crate::guard::automations::Misfit;
 use crate::log::{Answer, Batch, Command, Decision, Mode, Moment, Reply, Request, Stamp};
-use crate::plans::kind::PlanKind;
 use crate::readiness::scenario::Survey;
 use crate::readiness::state::Problem;
 use crate::run::start::Start;
@@ -148,16 +147,7 @@ impl Survey {
     fn world(&self, state: &State, trigger: Option<&Trigger>) -> State {
         let others = state.active_runs().filter(|run| !run.queued && !run.kind().is_unlisted());
         let others: Vec<_> = others.map(|run| &**run).collect();
-        let mut plans = BTreeSet::new();
-        let mut open = vec![self.scenario.plan.clone()];
-        while let Some(name) = open.pop() {
-            if let Some(version) = state.newest_version(&name).filter(|_| !plans.contains(&name)) {
-                open.extend(version.plan.child_plans().cloned());
-                open.push(PlanKind::Finally.plan(&name));
-                plans.insert(name);
-            }
-        }
-        let mut world = state.part(&others, &plans);
+        let mut world = state.part(&others, &self.plans.keys().cloned().collect());
         let key = trigger.map(|trigger| (Kind::Trigger, trigger.about.name.clone()));
         let file = key.and_then(|key| state.automations.by_name.get_key_value(&key));
         world.automations.by_name.extend(file.map(|(key, file)| (key.clone(), Arc::clone(file))));

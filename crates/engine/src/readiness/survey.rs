@@ -8,6 +8,7 @@ use baton_plan::ready::NO_REGION;
 use baton_plan::since;
 
 use crate::log::Rejection;
+use crate::plans::kind::PlanKind;
 use crate::readiness::scenario::{Scenario, Survey, param_flags};
 use crate::readiness::scope::CheckScope;
 use crate::readiness::state::Problem;
@@ -52,6 +53,7 @@ impl State {
 
             lost: self.lost.keys().cloned().chain(if_lost.clone()).collect(),
 
+            plans: self.plan_revisions(name),
             services: self.service_revisions(plan),
             flags: param_flags(if lost.is_some() { &completed } else { &given }),
             children_with_data: Vec::new(),
@@ -70,6 +72,21 @@ impl State {
             if_lost,
             unchecked,
         })
+    }
+
+    /// The newest version and the number of runs of a plan, its child plans and their `finally`.
+    pub(super) fn plan_revisions(&self, plan: &str) -> BTreeMap<String, (u32, u64)> {
+        let mut plans = BTreeMap::new();
+        let mut open = vec![plan.to_owned()];
+        while let Some(name) = open.pop() {
+            if let Some(newest) = self.newest_version(&name).filter(|_| !plans.contains_key(&name)) {
+                open.extend(newest.plan.child_plans().cloned());
+                open.push(PlanKind::Finally.plan(&name));
+                let runs = self.plans[&name].runs;
+                plans.insert(name, (newest.version, runs));
+            }
+        }
+        plans
     }
 
     /// The region whose loss a plan is written for.

@@ -625,8 +625,14 @@ fn a_played_run_is_kept_until_something_that_it_reads_changes() {
     let mut cluster = Cluster::new(NEWEST);
     cluster.survey(PROMOTE);
     let copy = |cluster: &Cluster| cluster.state.copy_for_survey(cluster.state.stamp);
-    let changes: [fn(&mut Cluster); 6] = [
-        |cluster| drop(cluster.survey(ISOLATE)),
+    for (changed, holds) in [("other", true), ("part", false), ("shop", false)] {
+        cluster.register("part", " {steps: [{name: a, wait: 1s}]}");
+        let survey = cluster.survey("\n    - {name: child, plan: part}");
+        cluster.register(changed, " {steps: [{name: a, wait: 2s}]}");
+        assert_eq!(survey.still_holds(&copy(&cluster)), holds, "{changed}");
+    }
+    cluster.survey(ISOLATE);
+    let changes: [fn(&mut Cluster); 5] = [
         |cluster| cluster.register_trigger("ask"),
         |cluster| cluster.register_service("regions: [east, west], active: [east], limits: {atMost: 1}"),
         |cluster| cluster.set_service("east", false),
