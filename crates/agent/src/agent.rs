@@ -70,7 +70,7 @@ async fn run_locally(
     let recover = move || home.recover().map(|contents| (home, contents));
     let (home, contents) = tokio::task::spawn_blocking(recover).await??;
     let secrets: Vec<_> = config.secrets.iter().map(|name| format!("env:{name}")).collect();
-    KnownSources::learn(home.path(), secrets.iter().map(String::as_str))
+    KnownSources::configure(home.path(), &secrets)
         .with_context(|| format!("{} cannot be written", home.path().display()))?;
     let recovered = Recovered {
         incarnation: contents.incarnation.clone(),

@@ -23,9 +23,6 @@ use crate::attempt::Call;
 /// line reveals nothing.
 const MIN_MASKED_LINE: usize = 8;
 
-/// Bytes. No step writes a secret of this length by chance.
-const MIN_UNIQUE: usize = 16;
-
 /// The secrets of one call.
 #[derive(Debug, Default)]
 pub(crate) struct Secrets {
@@ -34,8 +31,8 @@ pub(crate) struct Secrets {
     variables: Vec<(String, String)>,
     /// Texts to mask, longest first.
     masked: Vec<String>,
-    /// Those of them that are also masked in results. A word or a line that another step calls secret must not change these.
-    certain: Vec<String>,
+    /// The texts that are also masked in results, by their places. A secret that only another step names is not among them.
+    in_results: BTreeMap<String, Vec<String>>,
 }
 
 impl Secrets {
@@ -53,8 +50,10 @@ impl Secrets {
         let variables = places.iter().map(|(name, place)| Ok((name.clone(), read(place)?)));
         let variables: Vec<_> = variables.collect::<Result<_, String>>()?;
         let masked = sort_longest_first(variables.iter().flat_map(|(_, value)| encodings(value)));
-        let places = places.into_iter().map(|(_, place)| place).collect();
-        Ok(Secrets { places, variables, certain: masked.clone(), masked })
+        let places: Vec<_> = places.into_iter().map(|(_, place)| place).collect();
+        let in_results =
+            places.iter().cloned().zip(variables.iter().map(|(_, value)| encodings(value))).collect();
+        Ok(Secrets { places, variables, masked, in_results })
     }
 
     /// Where the values were read.
@@ -63,16 +62,26 @@ impl Secrets {
     }
 
     /// Also masks the secrets of this agent's other steps, except short ones, which may be ordinary words.
-    pub(crate) fn mask_also(&mut self, known: &KnownSources) {
-        let others = known.places().filter(|place| !self.places().any(|own| own == *place));
-        let others =
-            others.filter_map(|place| read(place).ok()).filter(|value| value.len() >= MIN_MASKED_LINE);
-        let others: Vec<_> = others.collect();
-        let unique =
-            others.iter().filter(|value| value.len() >= MIN_UNIQUE).flat_map(|value| whole_encodings(value));
-        self.certain = sort_longest_first(self.certain.drain(..).chain(unique));
-        let others = others.iter().flat_map(|value| encodings(value));
-        self.masked = sort_longest_first(self.masked.drain(..).chain(others));
+    /// `affects_results` chooses the places whose values are masked in results too.
+    pub(crate) fn mask_also(&mut self, known: &KnownSources, affects_results: impl Fn(&str) -> bool) {
+        for place in known.places().filter(|place| !self.places.iter().any(|own| own == place)) {
+            let Some(value) = read(place).ok().filter(|value| value.len() >= MIN_MASKED_LINE) else {
+                continue;
+            };
+            self.masked.extend(encodings(&value));
+            if affects_results(place) {
+                self.in_results.insert(place.to_owned(), whole_encodings(&value));
+            }
+        }
+        self.masked = sort_longest_first(self.masked.drain(..));
+    }
+
+    /// The place of a secret that this result contains.
+    pub(crate) fn find_in_result(&self, text: &str) -> Option<&str> {
+        let mut secrets = self.in_results.iter();
+        secrets
+            .find(|(_, texts)| spelling::mask(text.as_bytes(), texts) != text.as_bytes())
+            .map(|(place, _)| place.as_str())
     }
 
     /// The environment variables that pass the secrets to the process.
@@ -92,7 +101,10 @@ impl Secrets {
 
     /// The secrets that are masked in text on which the run depends: outputs, and the text for a `success` that the leader evaluates.
     pub(crate) fn for_results(&self) -> Secrets {
-        Secrets { masked: self.certain.clone(), ..Secrets::default() }
+        Secrets {
+            masked: sort_longest_first(self.in_results.values().flatten().cloned()),
+            ..Secrets::default()
+        }
     }
 
     /// [`Self::mask`] for the end of a longer text, which may begin in the middle of a secret.
@@ -281,9 +293,15 @@ mod tests {
         let places = [place("long", "correct horse"), place("short", "shop")];
         KnownSources::learn(home.path(), places.iter().map(String::as_str)).unwrap();
         let mut secrets = Secrets::default();
-        secrets.mask_also(&KnownSources::read(home.path()));
+        secrets.mask_also(&KnownSources::read(home.path()), |_| false);
         assert_eq!(secrets.mask("a correct horse in a shop"), "a *** in a shop");
         assert_eq!(secrets.for_results().mask("a correct horse"), "a correct horse");
+        for (configured, found) in [(&places[..], Some(places[0].as_str())), (&[], None)] {
+            KnownSources::configure(home.path(), configured).unwrap();
+            let (mut secrets, configured) = (Secrets::default(), KnownSources::read_configured(home.path()));
+            secrets.mask_also(&KnownSources::read(home.path()), |place| configured.contains(place));
+            assert_eq!(secrets.find_in_result("a correct horse"), found);
+        }
     }
 
     #[test]

@@ -9,6 +9,11 @@ use std::path::Path;
 
 /// The file's name. Each line is one place: `env:NAME` or `file:PATH`.
 const FILE: &str = "secret-places";
+/// The same for the places that the agent's configuration names now.
+const CONFIGURED_FILE: &str = "configured-secrets";
+/// Programs rely on these, so no plan can take them from other plans.
+const STANDARD_VARIABLES: [&str; 11] =
+    ["HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "LOGNAME", "PATH", "PWD", "SHELL", "TMPDIR", "TZ", "USER"];
 
 /// Places of secrets.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -17,8 +22,28 @@ pub(crate) struct KnownSources(BTreeSet<String>);
 impl KnownSources {
     /// Reads the places that are stored in the data directory.
     pub(crate) fn read(home: &Path) -> KnownSources {
+        KnownSources::read_file(&home.join(FILE))
+    }
+
+    pub(crate) fn read_configured(home: &Path) -> KnownSources {
+        KnownSources::read_file(&home.join(CONFIGURED_FILE))
+    }
+
+    /// Replaces the configured places, and adds them to the known ones.
+    pub(crate) fn configure(home: &Path, places: &[String]) -> io::Result<()> {
+        if KnownSources::read_configured(home) != KnownSources(places.iter().cloned().collect()) {
+            fs::write(home.join(CONFIGURED_FILE), places.join("\n"))?;
+        }
+        KnownSources::learn(home, places.iter().map(String::as_str))
+    }
+
+    pub(crate) fn contains(&self, place: &str) -> bool {
+        self.0.contains(place)
+    }
+
+    fn read_file(path: &Path) -> KnownSources {
         // Plans are UTF-8, so a file that is not has no place that a plan named.
-        let text = fs::read_to_string(home.join(FILE)).unwrap_or_default();
+        let text = fs::read_to_string(path).unwrap_or_default();
         KnownSources(text.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect())
     }
 
@@ -42,9 +67,11 @@ impl KnownSources {
         self.0.iter().map(String::as_str)
     }
 
-    /// The names of those places that are environment variables of the agent.
+    /// The names of those places that are environment variables of the agent, except the standard ones.
     pub(crate) fn variables(&self) -> impl Iterator<Item = &str> {
-        self.places().filter_map(|place| place.strip_prefix("env:"))
+        self.places()
+            .filter_map(|place| place.strip_prefix("env:"))
+            .filter(|name| !STANDARD_VARIABLES.contains(name))
     }
 }
 

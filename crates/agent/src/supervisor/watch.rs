@@ -108,6 +108,11 @@ impl Watch {
 
     /// From now on, also masks what other steps of this agent have named as secrets.
     fn mask_known_secrets(&mut self) {
-        self.secrets.mask_also(&KnownSources::read(&self.home));
+        let configured = KnownSources::read_configured(&self.home);
+        let is_own = |place: &str| {
+            place.strip_prefix("env:").is_some_and(|name| Environment::inherits(&self.assignment, name))
+        };
+        self.secrets
+            .mask_also(&KnownSources::read(&self.home), |place| configured.contains(place) || is_own(place));
     }
 }

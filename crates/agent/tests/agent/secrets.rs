@@ -56,7 +56,11 @@ async fn a_secret_reaches_the_process_and_no_report_no_journal_and_no_process_li
     assert_eq!(bench.lines("length")[0].trim(), SECRET.len().to_string(), "without the file's line end");
     assert_eq!((report.stdout.as_str(), report.stderr.as_str()), ("pass=***\n", "no: ***\n"));
     report.assert_output("key", "<***>");
-    assert!(report.lacks.is_some_and(|why| why.starts_with("output key is masked")));
+    assert!(
+        report
+            .lacks
+            .is_some_and(|why| why.starts_with("output key is masked: it contains the secret file:/"))
+    );
     // The agent's own files (journal, exit record, assignment) do not contain the secret. The step's files may.
     let told = find_files_with_secret(&bench.data_dir());
     assert!(told.iter().all(|path| path.ends_with("attempts/7/output")), "{told:?}");
@@ -185,4 +189,23 @@ async fn success_sees_a_secret_and_reports_only_its_own_value() {
         assert!(!format!("{report:?}").contains("horse"), "{report:?}");
     }
     assert_eq!(find_files_with_secret(&bench.data_dir()), [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_secrets_of_one_step_change_no_result_of_another() {
+    let bench = Bench::start().await;
+    let secrets = [("A", &*bench.secret("postgres-production")), ("B", "env:PATH")];
+    bench.execute(bench.command(7, &["true"], &secrets)).await.assert_success();
+    let text =
+        "echo host=postgres-production.example | tee $BATON_OUTPUT; echo \"path=$PATH\" >> $BATON_OUTPUT";
+    let other = bench.execute(step_with_secret_names(&bench, 8, "", text)).await;
+    other
+        .assert_output("host", "postgres-production.example")
+        .assert_output("path", &std::env::var("PATH").unwrap());
+    assert_eq!((other.lacks, other.stdout.as_str()), (None, "host=***.example\n"));
+    // This step names the variable in its probe or its undo.
+    bench
+        .execute(step_with_secret_names(&bench, 9, "PATH", text))
+        .await
+        .assert_reason_has("the secret env:PATH");
 }

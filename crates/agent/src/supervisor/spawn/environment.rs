@@ -43,7 +43,8 @@ impl Environment {
     ) -> io::Result<Environment> {
         let home = attempt.home();
         let mut given = assignment.environment.clone();
-        let withheld = withheld(given.remove(NAMED_SECRETS), home);
+        let withheld = withheld(assignment, home);
+        given.remove(NAMED_SECRETS);
         given.remove(ENDS_WITHOUT_CONTACT);
         given.remove(ASKS_TO_BEGIN);
         given.remove(SUCCESS);
@@ -75,6 +76,12 @@ impl Environment {
         Ok(Environment { variables, withheld, left_out })
     }
 
+    /// Whether a step gets a secret variable of the agent. An older coordinator does not say which ones a step names. It
+    /// gets all of them then, because a probe without its password could wrongly report that nothing happened.
+    pub(in crate::supervisor) fn inherits(assignment: &Assignment, name: &str) -> bool {
+        assignment.environment.get(NAMED_SECRETS).is_none_or(|named| named.split(' ').any(|one| one == name))
+    }
+
     /// Notes for people about missing variables. The withheld ones matter only if a program has failed.
     pub(in crate::supervisor) fn notes(&self, program_failed: bool) -> impl Iterator<Item = String> {
         let named = |what: &str, names: &[String]| {
@@ -87,14 +94,12 @@ impl Environment {
     }
 }
 
-/// The agent's variables that are secrets of other steps. `named` lists the secrets of this step. An older coordinator
-/// does not send this list; then nothing is withheld, because a probe without its password could wrongly report that
-/// nothing happened.
-fn withheld(named: Option<String>, home: &Path) -> Vec<String> {
-    let Some(named) = named else { return Vec::new() };
-    let is_named = |name: &&str| named.split(' ').any(|one| one == *name);
+/// The agent's variables that are secrets of other steps.
+fn withheld(assignment: &Assignment, home: &Path) -> Vec<String> {
     let known = KnownSources::read(home);
-    let others = known.variables().filter(|name| !is_named(name) && env::var_os(name).is_some());
+    let others = known
+        .variables()
+        .filter(|name| !Environment::inherits(assignment, name) && env::var_os(name).is_some());
     others.map(str::to_owned).collect()
 }
 

@@ -22,11 +22,11 @@ impl Watch {
         let Assignment { ref key, probe, ref environment, .. } = self.assignment;
         let in_results = self.secrets.for_results();
         for (name, value) in &mut values {
-            let masked = in_results.mask(value);
-            if *value != masked {
-                let why = "it contains a secret, and secrets are never passed on";
-                problems.push(format!("output {name} is masked: {why}"));
-                *value = masked;
+            if let Some(place) = self.secrets.find_in_result(value) {
+                problems.push(format!(
+                    "output {name} is masked: it contains the secret {place}, and secrets are never passed on"
+                ));
+                *value = in_results.mask(value);
             }
         }
         // Nothing uses the outputs of an undo or a probe, so nothing is missing if they are incomplete.
