@@ -123,6 +123,12 @@ async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, Actio
     }
 }
 
+/// Whether an encoded value becomes `.` or `..` on a server that decodes a path before it resolves it.
+fn hides_dot_segment(segment: &str) -> bool {
+    let decoded = segment.replace("%2E", ".").replace("%2F", "/").replace("%5C", "/");
+    decoded != segment && decoded.split('/').any(|part| matches!(part, "." | ".."))
+}
+
 /// hyper's message and that of its cause.
 fn describe_error(error: &hyper::Error) -> String {
     let cause = std::error::Error::source(error).map(|cause| format!(": {cause}"));
@@ -161,6 +167,12 @@ struct ReceivedResponse {
 impl Http {
     fn build_request(&self, uri: &Uri, call: &NativeCall) -> Result<Request<Full<Bytes>>, String> {
         let method = Method::from_bytes(self.method.as_bytes()).map_err(|error| error.to_string())?;
+        if uri.path().split('/').any(hides_dot_segment) {
+            return Err(format!(
+                "a value in {} has the segment `.` or `..`, which would change the path; nothing was sent",
+                self.url
+            ));
+        }
         let path = uri.path_and_query().map_or("/", |path| path.as_str());
         let body = match (&self.body, &self.json) {
             (Some(body), _) => body.clone(),

@@ -256,3 +256,15 @@ mod tls {
         assert!(asked.lock().unwrap().is_empty());
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_value_that_would_leave_its_segment_is_not_sent() {
+    let bench = Bench::start().await;
+    let mock = MockServer::start(&[&answer("200 OK", "")]);
+    let get = |path: &str| bench.run_native("http", json!({"url": format!("{}{path}", mock.address)}));
+    for path in ["/a/%2E%2E/z", "/a/%2E", "/a/.%2E?q", "/a/..%2Fb/z", "/a/b%5C../z"] {
+        get(path).await.assert_failure(75).assert_reason_has("nothing was sent");
+    }
+    get("/a/../v%2E/group%2Fproject?q=/%2E%2E").await.assert_success();
+    assert_eq!(mock.requests().len(), 1);
+}
