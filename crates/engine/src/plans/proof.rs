@@ -38,9 +38,13 @@ impl State {
         {
             return;
         }
+        // A `finally` is a run of its own, so its child plans are not among the pins.
+        let mut used = self.with_descendants(self.version_of(run).plan.child_plans());
+        used.remove(&run.plan);
+        used.extend(run.pins.clone());
         let drilled = run.drilled.iter().filter_map(|plan| Some((plan, *run.pins.get(plan)?)));
         for (plan, version) in drilled.chain([(&run.plan, run.version)]) {
-            let mut children = run.pins.clone();
+            let mut children = used.clone();
             children.remove(plan);
             let proof = Proof { run: Some(run.id.clone()), wall_ms: at.stamp.wall_ms, children };
             if let Some(history) = self.plans.get_mut(plan) {

@@ -1,6 +1,6 @@
 //! Stores a new version of a plan.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use baton_plan::StepTemplate;
@@ -40,6 +40,22 @@ impl State {
             let _ = self.register_plan(at, request, &Plan { name, ..finally.clone() }, source);
         }
         Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
+    }
+
+    /// The newest versions of these plans and of all that they run, also in `finally`.
+    pub(crate) fn with_descendants<'a>(
+        &'a self,
+        plans: impl IntoIterator<Item = &'a String>,
+    ) -> BTreeMap<String, u32> {
+        let (mut open, mut found) = (Vec::from_iter(plans), BTreeMap::new());
+        while let Some(name) = open.pop() {
+            if let Some(newest) = self.newest_version(name)
+                && found.insert(name.clone(), newest.version).is_none()
+            {
+                open.extend(newest.plan.child_plans());
+            }
+        }
+        found
     }
 
     /// The plans whose newest version runs this one, also in `finally`.

@@ -97,22 +97,12 @@ impl State {
     /// Refuses a `finally` that carries out its own plan, because the end of that would start it again.
     fn require_finite(&self, finally: &Plan) -> Result<(), Rejection> {
         let owner = PlanKind::Finally.file(&finally.name).filter(|_| self.rules().runs_whole_child_plans());
-        let mut open: Vec<_> = finally.child_plans().collect();
-        let mut seen = BTreeSet::new();
-        while let Some(name) = open.pop() {
-            if Some(name.as_str()) == owner {
-                return Err(Rejection::Refused(format!(
-                    "they carry out plan `{name}` again, whose `finally` would follow without end"
-                )));
-            }
-            open.extend(
-                self.newest_version(name)
-                    .filter(|_| seen.insert(name))
-                    .into_iter()
-                    .flat_map(|child| child.plan.child_plans()),
-            );
+        match owner.filter(|name| self.with_descendants(finally.child_plans()).contains_key(*name)) {
+            Some(name) => Err(Rejection::Refused(format!(
+                "they carry out plan `{name}` again, whose `finally` would follow without end"
+            ))),
+            None => Ok(()),
         }
-        Ok(())
     }
 
     /// What the steps of `finally` know of the plan that has ended, and of those of its steps about which they ask.
