@@ -168,6 +168,12 @@ impl Expression {
         self.names().tests_presence
     }
 
+    /// Whether it calculates with a whole and a decimal number, which CEL refuses.
+    pub(crate) fn mixes_numbers(&self) -> bool {
+        // Most conditions do not calculate, and need no second parse.
+        (self.source.contains(['+', '*', '/']) || self.source.contains(" - ")) && self.names().mixes_numbers
+    }
+
     fn names(&self) -> Names {
         let names = || compile(&self.source, ExpressionScope::Answer).map(|(_, names)| names);
         with_large_stack(names).flatten().unwrap_or_default()
@@ -308,6 +314,11 @@ fn format_error(error: &ExecutionError) -> String {
                 "`{operator}` does not take {found}; outputs are text, so convert them with `int(…)` or `double(…)`"
             )
         }
+        ExecutionError::UnsupportedBinaryOperator(_, left, right) => format!(
+            "it calculates with {} and {}; convert one of them with `int(…)` or `double(…)`",
+            left.type_of(),
+            right.type_of()
+        ),
         other => other.to_string(),
     }
 }

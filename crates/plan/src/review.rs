@@ -121,6 +121,7 @@ fn review_steps(plan: &Plan, written: Option<StepSources<'_>>) -> Vec<Finding> {
         let mut reviewer =
             Reviewer::new(finally, Subject::Finally(plan), written.map(|written| written.finally));
         review_section(&mut reviewer);
+        safety::review_promotions_in_finally(&mut reviewer);
         findings.extend(reviewer.findings);
     }
     sorted(findings)

@@ -72,6 +72,12 @@ pub(super) fn condition(field: Field<'_>, scope: ExpressionScope) -> Option<Expr
     match Expression::read(&text, scope) {
         Ok((expression, used_names)) => {
             field.collect_condition(used_names);
+            if expression.mixes_numbers() {
+                field.warn(
+                    "the condition calculates with a whole and a decimal number, which fails the step",
+                    "use two of one kind, as in `objectives.rpo * 1000.0` or `double(…) / 1000.0`",
+                );
+            }
             if expression.may_read(&["services"]) {
                 field.diagnostics.needs_version(since::SERVICES);
             }

@@ -51,6 +51,7 @@ pub(super) struct Names {
     pub(super) used: UsedNames,
     pub(super) paths: Vec<Path>,
     pub(super) tests_presence: bool,
+    pub(super) mixes_numbers: bool,
 }
 
 /// Checks the names in an expression. Its size has been checked, so the recursion cannot overflow the stack.
@@ -110,6 +111,10 @@ impl NameChecker<'_> {
         let is_operator = name.starts_with(['_', '@', '!', '-']);
         if !is_operator && !FUNCTIONS.contains(&name) {
             return Err(format!("there is no function `{name}`; there are {}", FUNCTIONS.join(", ")));
+        }
+        if let Some([left, right]) = arithmetic_operands(call) {
+            self.names.mixes_numbers |=
+                is_whole(&left.expr).zip(is_whole(&right.expr)).is_some_and(|(a, b)| a != b);
         }
         let target = call.target.as_deref();
         target.into_iter().chain(&call.args).try_for_each(|part| self.visit(&part.expr))
@@ -218,6 +223,26 @@ impl NameChecker<'_> {
             }
             _ => Ok(()),
         }
+    }
+}
+
+fn arithmetic_operands(call: &CallExpr) -> Option<&[IdedExpr]> {
+    ["_+_", "_-_", "_*_", "_/_"].contains(&call.func_name.as_str()).then_some(call.args.as_slice())
+}
+
+/// Whether a number is whole or decimal, if that is known before the run.
+fn is_whole(expr: &Expr) -> Option<bool> {
+    match expr {
+        Expr::Literal(LiteralValue::Int(_)) => Some(true),
+        Expr::Literal(LiteralValue::Double(_)) => Some(false),
+        _ if path(expr, &[]).is_some_and(|path| path[0] == "objectives") => Some(false),
+        Expr::Select(select) => CopyFacts::NAMES.contains(&select.field.as_str()).then_some(true),
+        Expr::Call(call) => match call.func_name.as_str() {
+            "int" | "size" => Some(true),
+            "double" => Some(false),
+            _ => is_whole(&arithmetic_operands(call)?.first()?.expr),
+        },
+        _ => None,
     }
 }
 

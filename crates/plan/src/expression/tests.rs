@@ -231,3 +231,25 @@ fn json_has_only_the_source() {
     assert_eq!(read.reads(&["run", "mode"]), None);
     assert!(read.may_read(&["run", "mode"]) && !read.may_read(&["data"]));
 }
+
+#[test]
+fn a_calculation_with_two_kinds_of_numbers_is_found_before_it_fails() {
+    for (source, fails) in [
+        ("data.orders[params.to].behind_ms / 1000.0 <= objectives.rpo", true),
+        ("data.orders.west.behind_ms <= objectives.rpo * 1000", true),
+        ("data.orders.west.behind_ms <= objectives.rpo * 1000.0 - 5", true),
+        ("data.orders.west.behind_ms <= objectives.rpo * 1000.0", false),
+        ("double(data.orders.west.behind_ms) / 1000.0 <= objectives.rpo", false),
+        ("params.count * 2 > 1.5", false),
+    ] {
+        let condition = Expression::parse(source).unwrap();
+        assert_eq!(
+            (
+                condition.mixes_numbers(),
+                condition.evaluate(&facts()).is_err_and(|why| why.contains("convert"))
+            ),
+            (fails, fails),
+            "{source}"
+        );
+    }
+}

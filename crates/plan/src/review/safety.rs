@@ -129,6 +129,19 @@ pub(super) fn review_unknown_promotions(reviewer: &mut Reviewer<'_>) {
     }
 }
 
+/// A step that activates a service is left out, because the service moves its datasets.
+pub(super) fn review_promotions_in_finally(reviewer: &mut Reviewer<'_>) {
+    let has_data = !reviewer.whole_plan().data.0.is_empty();
+    for (index, step) in reviewer.steps().filter(|(_, step)| has_data && !activates(step)) {
+        if uses_promoting_template(step) || step.name == "promote" {
+            let message =
+                format!("`{}` promotes a copy in `finally`, where Baton moves no dataset's home", step.name);
+            let help = "move the step to `steps`, or to a child plan that has `data`";
+            reviewer.add_finding(UNKNOWN_PROMOTION, Some(index), message, help);
+        }
+    }
+}
+
 /// Whether the step only reads, judged by its name.
 pub(super) fn is_read_only(step: &Step) -> bool {
     const READ_ONLY_WORDS: [&str; 12] = [

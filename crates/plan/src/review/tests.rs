@@ -519,3 +519,12 @@ fn a_fault_must_be_held_by_a_check() {
     assert!(found(cut, "fault, settle").is_empty());
     assert!(found("uses: fault-kill, with: {pid_file: /run/db.pid}", "settle").is_empty());
 }
+
+#[test]
+fn a_promotion_in_finally_is_a_finding() {
+    let step = |name| format!("[{{name: {name}, region: west, uses: postgres-promote, with: {{host: db}}}}]");
+    let spec = format!("{{data: [orders], steps: {}, finally: {}}}", step("there"), step("back"));
+    let source = format!("{{apiVersion: baton/v1, kind: Plan, metadata: {{name: a}}, spec: {spec}}}");
+    let found = crate::check(&source).unwrap().findings.into_iter().find(|finding| finding.code == "B111");
+    assert_eq!(found.unwrap().step.as_deref(), Some("back"));
+}
