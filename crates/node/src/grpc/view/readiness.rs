@@ -112,13 +112,16 @@ pub(crate) fn readiness(
 
 fn plan(state: &State, survey: &Survey, mut result: CheckResult, now_wall_ms: i64) -> api::PlanReadiness {
     let DataRisk { losses, problems } = survey.data_risk(state, &result.children_with_data, now_wall_ms);
+    // What could not be checked follows the obstacles.
+    let unchecked = if result.ready.is_none() { std::mem::take(&mut result.problems) } else { Vec::new() };
     // The measurements are newer than the check, and the verdict must not contradict them.
     for CopyProblem { what, next } in problems {
-        if !result.problems.iter().any(|known| known.what == what) {
+        if !result.problems.iter().chain(&unchecked).any(|known| known.what == what) {
             result.problems.push(Problem::new(what, next));
             result.ready = Some(false);
         }
     }
+    result.problems.extend(unchecked);
     let warnings = result.warnings.into_iter().chain(age_warnings(state, survey, now_wall_ms));
     api::PlanReadiness {
         plan: survey.scenario.plan.clone(),
