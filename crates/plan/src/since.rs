@@ -216,6 +216,6 @@ changes! {
     TEAM_REQUESTS = 4 => separates_requests;
     /// Triggers can have matchers.
     MATCHERS = 4;
-    /// Plans can be deleted.
-    PLAN_DELETION = 4;
+    /// Plans can be deleted, and the plan of a drill is deleted with the drill.
+    PLAN_DELETION = 4 => deletes_plans;
 }

@@ -6,6 +6,7 @@ use baton_plan::automation::Kind;
 
 use crate::automations::state::DisabledBy;
 use crate::log::{Answer, AutomationChange, Moment, Rejection, Reply, Request};
+use crate::plans::kind::PlanKind;
 use crate::state::State;
 use crate::triggers::held_starts::Condition;
 
@@ -27,6 +28,9 @@ impl State {
         }
         if kind == Kind::Dataset && change == AutomationChange::Delete {
             self.automations.datasets.remove(name);
+        }
+        if kind == Kind::Drill && change == AutomationChange::Delete && self.rules().deletes_plans() {
+            self.mark_deleted(at.stamp.time_ms, &PlanKind::Drill.plan(name));
         }
         if kind == Kind::Service {
             if change != AutomationChange::Delete {

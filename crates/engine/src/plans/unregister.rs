@@ -1,7 +1,7 @@
 //! Applies `baton plan delete`. The plan loses its newest version, so nothing can start it. Its runs name their versions
 //! by number, and stay readable.
 
-use baton_plan::Automation;
+use baton_plan::automation::{Automation, Kind};
 
 use crate::log::{Answer, Moment, Rejection, Reply};
 use crate::plans::kind::PlanKind;
@@ -12,7 +12,9 @@ use crate::state::State;
 impl State {
     /// Deletes a plan, unless something needs it.
     pub(crate) fn delete_plan(&mut self, at: Moment, name: &str) -> Reply {
-        if let Some(drill) = PlanKind::Drill.file(name) {
+        if let Some(drill) =
+            PlanKind::Drill.file(name).filter(|drill| self.automations.get(Kind::Drill, drill).is_some())
+        {
             return Err(Rejection::Invalid(format!(
                 "`{name}` is a drill; delete it with `baton drill delete {drill}`"
             )));
@@ -39,7 +41,7 @@ impl State {
     }
 
     /// Forgets the plan's successes too, because a later plan of this name may be a different one.
-    fn mark_deleted(&mut self, now_ms: u64, plan: &str) {
+    pub(crate) fn mark_deleted(&mut self, now_ms: u64, plan: &str) {
         let Some(history) = self.plans.get_mut(plan) else { return };
         history.deleted_ms = Some(now_ms);
         history.proofs.clear();

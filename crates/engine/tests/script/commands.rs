@@ -45,8 +45,9 @@ impl Script {
     }
 
     pub(super) fn change_trigger(&mut self, name: &str, change: AutomationChange, reason: String) -> Command {
-        let (request, name) = (self.request(), name.into());
-        Command::ChangeAutomation { request, kind: Kind::Trigger, name, change, reason }
+        let (kind, name) =
+            name.strip_prefix("drill:").map_or((Kind::Trigger, name), |name| (Kind::Drill, name));
+        Command::ChangeAutomation { request: self.request(), kind, name: name.into(), change, reason }
     }
 
     pub(super) fn change_agent(&mut self, agent: &str, change: AgentChange, reason: String) -> Command {
