@@ -12,6 +12,20 @@ pub(crate) fn print_line(line: impl Display) {
     let _ = writeln!(anstream::stderr().lock(), "{}", safe(&line));
 }
 
+/// Stderr with escaped control characters, for a writer that passes whole lines.
+pub(crate) struct Escaped;
+
+impl Write for Escaped {
+    fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
+        std::io::stderr().write_all(safe(&String::from_utf8_lossy(line)).as_bytes())?;
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Prints additional information, in the chosen format.
 pub(crate) fn notice(text: &str, format: Format) {
     match format {

@@ -5,8 +5,9 @@ use std::borrow::Cow;
 
 pub(crate) use baton_client::is_terminal_control;
 
-/// The codes for colours and weights that owo-colors and clap write. Other codes could hide text.
-const STYLE_CODES: [&str; 13] = ["", "0", "1", "2", "4", "22", "24", "31", "32", "33", "35", "36", "39"];
+/// The codes for colours and weights that owo-colors, clap and the log write. Other codes could hide text.
+const STYLE_CODES: [&str; 15] =
+    ["", "0", "1", "2", "3", "4", "22", "24", "31", "32", "33", "34", "35", "36", "39"];
 
 /// The number of columns of stdout, if it is a terminal. Unit tests get the same text wherever they run.
 pub(crate) fn width() -> Option<usize> {

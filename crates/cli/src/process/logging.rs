@@ -37,7 +37,7 @@ pub(crate) fn start(format: LogFormat, observed: bool) {
     let filter = filter.unwrap_or_else(|| EnvFilter::new(DEFAULT_FILTER));
     let colour = std::io::stderr().is_terminal() && variable("NO_COLOR").is_none();
     let lines = tracing_subscriber::fmt::layer()
-        .with_writer(std::io::stderr)
+        .with_writer(|| stderr::Escaped)
         // Spans log their duration when they close.
         .with_span_events(FmtSpan::CLOSE);
     // Another log may have been started before, by a test.
