@@ -9,7 +9,8 @@ use std::path::PathBuf;
 use baton_engine::access::{AccessChange, Account, Grant, IdentityProvider, Invitation};
 use baton_engine::command::{
     AdminAction, AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice,
-    ContactUpdate, Decision, Join, Mode, Request, Resolution, Signal, SilentCoordinators, Subject,
+    ContactUpdate, Decision, Disturbances, Join, LeaderFault, Mode, Request, Resolution, Signal,
+    SilentCoordinators, Subject,
 };
 use baton_engine::data::{Comparison, CopyState, Measurement, Reading};
 use baton_engine::event::{Event, TimelineEntry as Line};
@@ -19,7 +20,7 @@ use baton_engine::readiness::{CheckResult, ChildWithData, Problem};
 use baton_engine::run::Status;
 use baton_engine::step::{Direction, Outcome, ProbeAnswer};
 use baton_engine::{Command, Reply, Stamp, scope};
-use baton_plan::automation::Kind;
+use baton_plan::automation::{Kind, Shuffle};
 use baton_plan::since::Rules;
 use baton_plan::stored::NEWEST;
 use baton_plan::{CheckedDocument, builtin, check_automation, check_document};
@@ -34,6 +35,15 @@ spec:
   region: west
   idempotent: false
   command: [cut, '${params.host}']
+";
+
+const WAITING: &str = "spec: {steps: [{name: a, wait: 1h}]}";
+
+const MATCHING: &str = "
+apiVersion: baton/v1
+kind: Trigger
+metadata: {name: matching}
+spec: {when: {matchers: [severity=~critical|page, env!=test]}, then: {plan: drilled}}
 ";
 
 const SERVICE: &str = "
@@ -456,6 +466,28 @@ fn write_log(version: u32) -> Writer {
             disturbances: Default::default(),
         };
         writer.apply(start).expect("one step changes the service, and the other one asks");
+        for name in ["old", "drilled"] {
+            writer.register(&format!("\nkind: Plan\nmetadata: {{name: {name}}}\n{WAITING}"));
+        }
+        let (request, plan, reason) = (writer.request(), "old".into(), "replaced".into());
+        writer.apply(Command::DeletePlan { request, plan, reason }).expect("nothing needs the plan");
+        writer.register_automation(MATCHING);
+        let mut disturbances = Disturbances::default();
+        disturbances.shuffle = Some(Shuffle::Seed(7));
+        disturbances.leader_loss = Some(("a".into(), LeaderFault::Partition));
+        let start = Command::StartRun {
+            request: writer.request(),
+            plan: "drilled".into(),
+            version: None,
+            params: BTreeMap::new(),
+            mode: Mode::Graceful,
+            drill: true,
+            queue: false,
+            salt: "salt".into(),
+            not_before_wall_ms: 0,
+            disturbances,
+        };
+        writer.apply(start).expect("the drill begins");
     }
     // After a restore, one agent reports an attempt that this state does not know.
     let (epoch, cause) = (5, Cause::Restored);
