@@ -76,17 +76,11 @@ impl State {
 
     /// The newest version and the number of runs of a plan, its child plans and their `finally`.
     pub(super) fn plan_revisions(&self, plan: &str) -> BTreeMap<String, (u32, u64)> {
-        let mut plans = BTreeMap::new();
-        let mut open = vec![plan.to_owned()];
-        while let Some(name) = open.pop() {
-            if let Some(newest) = self.newest_version(&name).filter(|_| !plans.contains_key(&name)) {
-                open.extend(newest.plan.child_plans().cloned());
-                open.push(PlanKind::Finally.plan(&name));
-                let runs = self.plans[&name].runs;
-                plans.insert(name, (newest.version, runs));
-            }
-        }
-        plans
+        let plans = self.with_descendants([&plan.to_owned()]).into_keys();
+        let revision = |name: String| {
+            Some((name.clone(), (self.newest_version(&name)?.version, self.plans[&name].runs)))
+        };
+        plans.flat_map(|name| [PlanKind::Finally.plan(&name), name]).filter_map(revision).collect()
     }
 
     /// The region whose loss a plan is written for.
