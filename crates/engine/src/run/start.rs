@@ -128,6 +128,7 @@ impl State {
             .filter(|_| self.rules().guards_steps());
         let confirmed_at =
             followed.map_or(start.trigger.is_none().then_some(at.index), |followed| followed.confirmed_at);
+        run.initiated_by = followed.iter().flat_map(|run| run.initiators(self.rules())).cloned().collect();
         run.set_confirmation(confirmed_at, self.rules());
         if self.rules().types_causes() {
             run.starter = start.trigger.map_or(Starter::Other, |name| Starter::Trigger(name.to_owned()));

@@ -204,9 +204,9 @@ pub struct Run {
     /// The number of the alert for which a trigger started it.
     #[serde(with = "since_4")]
     pub(crate) alert: Option<u64>,
-    /// Who sent that alert.
+    /// Who sent that alert. For a `finally`, the initiators of the run that it follows.
     #[serde(with = "since_4")]
-    pub(crate) signaled_by: Option<String>,
+    pub(crate) initiated_by: BTreeSet<String>,
     /// The number of the run of which people were told that it may have done the work of this one.
     #[serde(with = "since_4")]
     pub(crate) warned_of: Option<u64>,
@@ -330,6 +330,16 @@ impl Run {
     /// The frame whose plan defines a step.
     pub(crate) fn frame(&self, index: StepIndex) -> &Frame {
         &self.frames[self.steps[index].origin.frame]
+    }
+
+    /// The people behind the run of a trigger: whoever sent its signal or resumed it.
+    pub(crate) fn initiators(&self, rules: Rules) -> impl Iterator<Item = &String> {
+        let counts = rules.counts_initiators() && matches!(self.starter, Starter::Trigger(_));
+        let resumers = self.timeline.iter().filter_map(move |record| match &record.event {
+            Event::RunResumed { operator, .. } if counts => Some(operator),
+            _ => None,
+        });
+        self.initiated_by.iter().chain(resumers)
     }
 
     /// The status or, if the run heads for another end, "stopping (canceled by ana)". Used in rejections.

@@ -252,7 +252,8 @@ impl State {
         {
             let run = Arc::make_mut(run);
             let alert = self.automations.alerts.firing(number, run.started.stamp.time_ms);
-            (run.alert, run.signaled_by) = (Some(number), alert.and_then(|alert| alert.sender.clone()));
+            run.alert = Some(number);
+            run.initiated_by.extend(alert.and_then(|alert| alert.sender.clone()));
         }
     }
 

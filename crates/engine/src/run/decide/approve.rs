@@ -8,7 +8,6 @@ use crate::log::{Choice, Event, Rejection};
 use crate::run::decide::bypass::bypassed_approvals;
 use crate::run::decide::decision::{StepDecision, name_earlier_decision};
 use crate::run::schedule::transition::Transition;
-use crate::run::state::Starter;
 use crate::run::step::Status;
 
 impl Transition<'_> {
@@ -142,22 +141,14 @@ impl Transition<'_> {
             }
             return Err(decision.refused(&why));
         }
-        if approval.two_person && self.initiators().any(|name| is_same_person(self.rules, you, name)) {
+        if approval.two_person
+            && self.run.initiators(self.rules).any(|name| is_same_person(self.rules, you, name))
+        {
             return Err(decision.refused(&format!(
                 "{subject} takes two people, and you sent the signal for the run or resumed it"
             )));
         }
         Ok(())
-    }
-
-    /// The people behind the run of a trigger.
-    fn initiators(&self) -> impl Iterator<Item = &String> {
-        let counts = self.rules.counts_initiators() && matches!(self.run.starter, Starter::Trigger(_));
-        let resumers = self.run.timeline.iter().filter_map(move |record| match &record.event {
-            Event::RunResumed { operator, .. } if counts => Some(operator),
-            _ => None,
-        });
-        self.run.signaled_by.iter().chain(resumers)
     }
 
     fn require_role(
