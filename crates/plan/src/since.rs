@@ -199,6 +199,8 @@ changes! {
     DISTURBANCES = 4;
     /// `twoPerson` also counts whoever sent the signal for a trigger's run, or resumed that run.
     INITIATORS = 4 => counts_initiators;
+    /// An idempotent step fails if its `success` cannot be evaluated.
+    UNANSWERED_SUCCESS = 4 => fails_unanswered_success;
     /// Verdicts of drills need evidence, and a success belongs to the plan version that had it.
     FOUNDED_VERDICTS = 4 => founds_verdicts;
     /// The question of a gate has the values that its condition read.

@@ -54,7 +54,8 @@ impl State {
 }
 
 impl Transition<'_> {
-    /// Applies the value of `success` to an attempt that has ended. If it has no value, the outcome is unknown.
+    /// Applies the value of `success` to an attempt that has ended. Without a value, the outcome of a step that is not
+    /// idempotent is unknown.
     fn apply_success_value(&mut self, index: usize, result: &Result<bool, String>) {
         let Some(mut ending) = self.state(index).awaiting_success.take() else { return };
         if self.rules.reads_reserved_outputs() {
@@ -63,6 +64,10 @@ impl Transition<'_> {
         let (outcome, reason) = match result {
             Ok(true) => (Outcome::Succeeded, None),
             Ok(false) => (Outcome::Failed, Some("its `success` is false".to_owned())),
+            // As a lost attempt, it would be repeated whatever its `retry` says.
+            Err(reason) if self.work(index).idempotent && self.rules.fails_unanswered_success() => {
+                (Outcome::Failed, Some(format!("its `success` could not be evaluated: {reason}")))
+            }
             Err(reason) => (Outcome::Unknown, Some(format!("its `success` has no answer: {reason}"))),
         };
         let recorded = reason.clone().map(|reason| self.recorded(reason));
