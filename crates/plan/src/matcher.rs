@@ -29,7 +29,7 @@ impl Matcher {
         let (operator, value) = operators
             .find_map(|operator| Some((operator, rest.trim_start().strip_prefix(operator)?)))
             .ok_or_else(|| {
-                Fault::new("a matcher begins with a label and `=`, `!=`, `=~` or `!~`", EXAMPLE)
+                Fault::new("each item is one matcher: a label without quotes or braces, then `=`, `!=`, `=~` or `!~`", EXAMPLE)
             })?;
         let value = parse_value(value.trim_start()).ok_or_else(|| {
             Fault::new("a matcher has one operator and one value, in double quotes", EXAMPLE)

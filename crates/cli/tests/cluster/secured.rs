@@ -214,6 +214,10 @@ fn a_role_for_some_plans_holds_on_every_path() {
     ] {
         register(&cluster, "shop", kind, "shop-off", &spec).fails_with(7, "needs the role `author`");
     }
+    cluster.baton(&["run", "cancel", "shop-a-9"]).fails_with(4, "there is no run");
+    cluster.baton(&["service", "set", "shop-web", "west", "active", "--reason", "moved"]).success();
+    let deleted = cluster.baton(&["service", "delete", "shop-web"]).success();
+    assert_contains(&deleted.stdout, &["registered again: shop-b", "it was active in west"]);
     for (command, role) in COMMANDS_OF_PAY {
         let words = Vec::from_iter(command.split(' '));
         cluster.act_as("shop");

@@ -85,7 +85,7 @@ impl Client {
         let answer = self.ask(Some(&origin.request_id), request, rpc!(change_automation)).await;
         let answer = self.explain_unknown_kind(kind, answer).await?;
         let (kind, name, status) = (kind.into(), Some(name.into()), format!("{change}d"));
-        Ok(AutomationChanged { kind, name, status, revision: answer.revision, warnings: Vec::new() })
+        Ok(AutomationChanged { kind, name, status, revision: answer.revision, warnings: answer.warnings })
     }
 
     /// Turns everything that starts by itself off, or on again.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use baton_plan::Plan;
 use baton_plan::service::lock_of_service;
 
 use crate::plans::kind::PlanKind;
@@ -90,6 +91,27 @@ impl State {
                 })
                 .collect(),
         )
+    }
+
+    /// What people must know when they delete a service.
+    pub fn service_deletion_warnings(&self, name: &str) -> Vec<String> {
+        let Some((service, record)) = self.service(name) else { return Vec::new() };
+        let uses =
+            |plan: &Plan| plan.services_in_defaults().chain(plan.changed_services()).any(|one| one == name);
+        let newest = self.plans.values().filter_map(|history| Some(&history.version(None)?.plan));
+        let users =
+            newest.filter(|plan| !PlanKind::of(&plan.name).is_internal() && plan.sections().any(uses));
+        let users = Vec::from_iter(users.map(|plan| plan.name.as_str())).join(", ");
+        let of_plans = (!users.is_empty())
+            .then(|| format!("these plans cannot run until it is registered again: {users}"));
+        let of_regions = record.sides.iter().filter_map(|(region, side)| {
+            let in_file = if service.active.contains(region) { Activity::Active } else { Activity::Inactive };
+            let recorded = self.regions().activity(region, side);
+            let advice = "correct `active` before you register the file again";
+            (*recorded != in_file)
+                .then(|| format!("it was {} in {region}, unlike in its file; {advice}", recorded.word()))
+        });
+        of_plans.into_iter().chain(of_regions).collect()
     }
 
     /// The plans whose newest version changes a service, also in `finally`.

@@ -36,6 +36,7 @@ pub(super) fn scalar_text(node: &Node) -> Option<&str> {
 
 /// Reads a name: lower-case letters, digits and dashes, as in a DNS label.
 pub(super) fn read_name(field: Field<'_>) -> Option<String> {
+    require_literal(field)?;
     let text = read_scalar(field)?;
     if is_name(&text) { Some(text) } else { field.refuse_fault(invalid_name(&text)) }
 }

@@ -1,7 +1,12 @@
 //! Keys of other tools that have no counterpart here, with advice on how to do the same thing.
 
 /// The words, a key that the mapping must have for the advice to apply, and the advice.
-static FOREIGN_KEYS: [(&[&str], &str, &str); 19] = [
+static FOREIGN_KEYS: [(&[&str], &str, &str); 20] = [
+    (
+        &["success", "idempotent", "probe", "undo", "retry", "timeout", "noEffect"],
+        "workdir",
+        "write it one level up, beside `command`",
+    ),
     (
         &["timeZone", "tz", "between"],
         "days",

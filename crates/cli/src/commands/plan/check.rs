@@ -44,6 +44,9 @@ struct Report {
     /// The problems and findings as text for people.
     #[serde(skip)]
     page: String,
+    /// The files whose findings the page has even without `--strict`.
+    #[serde(skip)]
+    shown_findings: Vec<String>,
     /// What to do about templates that were not found.
     #[serde(skip)]
     hint: Option<&'static str>,
@@ -144,7 +147,10 @@ impl Report {
         match &checked {
             Err(problems) => self.page += &render(source, file, problems),
             Ok(Automation::Dataset(_)) if !self.strict => {}
-            Ok(_) => self.page += &findings_page(file, &findings),
+            Ok(_) => {
+                self.page += &findings_page(file, &findings);
+                self.shown_findings.push(file.to_owned());
+            }
         }
         self.checked.add_automation(file, checked, findings);
     }
@@ -167,7 +173,8 @@ impl Report {
         if let Some(hint) = self.hint {
             stderr::print_line(format!("{} {hint}", "hint:".bold()));
         }
-        let findings = &self.checked.findings;
+        let is_shown = |file: &str| self.shown_findings.iter().any(|shown| shown == file);
+        let findings = Vec::from_iter(self.checked.findings.iter().filter(|one| !is_shown(&one.file)));
         if !self.strict && !findings.is_empty() {
             let harmful = match findings.iter().filter(|finding| finding.item.risk == Risk::Damage).count() {
                 0 => String::new(),

@@ -94,6 +94,7 @@ impl State {
             let why = run.reason.as_deref().map(|reason| format!(" ({reason})")).unwrap_or_default();
             let can_reopen = run.status == RunStatus::Failed && self.rules().reopens_runs();
             let way_out = if can_reopen && decision.choice == Choice::Retry {
+                self.require_no_deleted_plan(run, "continue")?;
                 format!("; `baton run retry {}` continues it", decision.run)
             } else {
                 String::new()

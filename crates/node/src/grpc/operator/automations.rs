@@ -137,8 +137,12 @@ impl OperatorService {
         }
         self.require_author_of_registered(caller, kind, &name)?;
         let request = without_roles(request_id, operator);
+        let warnings = match kind {
+            Kind::Service => self.cluster.read(|state| state.service_deletion_warnings(&name)),
+            _ => Vec::new(),
+        };
         let command = Command::ChangeAutomation { request, kind, name, change, reason };
-        Ok(ChangeAutomationResponse { revision: self.commit(command).await? })
+        Ok(ChangeAutomationResponse { revision: self.commit(command).await?, warnings })
     }
 
     pub(super) async fn handle_switch_automation(

@@ -24,8 +24,7 @@ impl OperatorService {
                 index.filter(|_| !asked_for.is_empty()).map_or(0, |index| run.steps[index].origin.frame);
             (run.frames[frame].plan.clone(), asked_for)
         });
-        // A run that is not there is refused with its own reason.
-        let (plan, asked_for) = about.ok().flatten().unwrap_or_default();
+        let (plan, asked_for) = require_run(self.cluster.machine(), &request.run, about)?;
         let plan = self.plan_behind(&plan);
         if let Some(proven) = self.proven_claims(caller, plan.as_deref()) {
             request.operator = proven.operator;
@@ -39,7 +38,14 @@ impl OperatorService {
         mut request: DecisionRequest,
         caller: &Caller,
     ) -> Handled<DecisionResponse> {
-        self.authorize_decision(&mut request, caller)?;
+        // Only a confirmed leader knows that a run does not exist.
+        match self.authorize_decision(&mut request, caller) {
+            Err(unknown) if unknown.code() != Code::PermissionDenied => {
+                self.confirm_leader().await?;
+                self.authorize_decision(&mut request, caller)?;
+            }
+            authorized => authorized?,
+        }
         let decision =
             convert::decision(&request.decision, &request.step).map_err(Status::invalid_argument)?;
         // Older members cannot read it.
@@ -62,14 +68,7 @@ impl OperatorService {
         let request = By { id: request_id, operator, roles };
         let command = Command::Decide { request, run: run.clone(), decision, reason, question };
         let machine = self.cluster.machine();
-        let revision = match self.commit(command).await {
-            // The engine cannot tell a deleted run from one that never existed.
-            Err(missing) if missing.code() == Code::NotFound => {
-                require_run(machine, &run, machine.read_run(&run, |_, _| ()))?;
-                return Err(missing);
-            }
-            committed => committed?,
-        };
+        let revision = self.commit(command).await?;
         let standing =
             |state: &State, run: &Run| decision_response(state, run, step.as_deref(), self.now_ms(state));
         // The decision is in the log, even if the run cannot be read now.

@@ -81,7 +81,7 @@ fn attempt_facts(state: &State, run: &Run, request: &GetOutputRequest) -> Result
     let attempt = attempt.ok_or_else(|| {
         let asked =
             if request.attempt == 0 { "attempt".into() } else { format!("attempt {}", request.attempt) };
-        Status::aborted(format!("`{step}` has no {asked} yet: it is {}", seen.status.word()))
+        Status::aborted(format!("`{step}` has no {asked}; its status is {}", seen.status.word()))
     })?;
     let agent = attempt.instance.agent.clone();
     let lines = |text: &str, stderr: bool| -> Vec<_> {

@@ -15,7 +15,7 @@ use tokio::sync::Semaphore;
 use tonic::Status;
 
 use super::{Handled, OperatorService, no_plan, unexpected, without_roles};
-use crate::blocking::run_blocking;
+use crate::blocking::{in_place, run_blocking};
 use crate::grpc::catalogue::TemplateCatalogue;
 use crate::grpc::view;
 
@@ -66,7 +66,7 @@ impl OperatorService {
             CheckedDocument::StepTemplate { template, .. } => {
                 // Plans of all teams can use it.
                 self.require_role(caller, "author", None)?;
-                if baton_plan::builtin().find(&template.name, None).is_some() {
+                if baton_plan::builtin_source(&template.name).is_some() {
                     let name = &template.name;
                     let text = format!("step template `{name}` comes with Baton; give yours another name");
                     return Err(Status::aborted(text));
@@ -137,7 +137,9 @@ impl OperatorService {
         request: ListTemplatesRequest,
     ) -> Handled<ListTemplatesResponse> {
         let revision = self.revision(request.stale).await?;
-        let templates = self.cluster.read(TemplateCatalogue::of).all().iter().map(view::template).collect();
+        let catalogue = self.cluster.read(TemplateCatalogue::of);
+        // The first request parses all built-in templates.
+        let templates = in_place(|| catalogue.all()).iter().map(view::template).collect();
         Ok(ListTemplatesResponse { templates, revision })
     }
 
