@@ -63,7 +63,7 @@ pub(crate) struct ObjectivesArgs {
     #[arg(long = "format", value_name = "FORMAT", value_enum, conflicts_with = "inventory")]
     page: Option<Page>,
     /// Exit with 3 unless each plan with objectives has succeeded in its newest version and met them in its latest run
-    /// or drill, and each service of --inventory has a plan
+    /// or drill, no step still counts as failed, and each service of --inventory has a plan
     #[arg(long)]
     strict: bool,
     #[command(flatten)]
@@ -198,7 +198,14 @@ impl Report {
                 }
                 (0, _) => format!("plan {plan} has never proven its objective"),
                 _ if !practice.latest_met => format!("plan {plan} did not meet its objective the last time"),
-                (_, version) => format!("version {} of plan {plan} is not proven", version?),
+                (_, Some(version)) => format!("version {version} of plan {plan} is not proven"),
+                (_, None) => practice.steps.iter().find_map(|step| {
+                    Some(format!(
+                        "step {} failed in {}, and has not succeeded since",
+                        step.step,
+                        step.failed_in.as_ref()?
+                    ))
+                })?,
             })
         });
         let uncovered =

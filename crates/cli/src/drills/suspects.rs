@@ -56,7 +56,11 @@ impl Execution {
         Some(Execution {
             began_ms: first.started_at?.as_ms(),
             ended_ms: last.started_at?.as_ms().saturating_add_unsigned(took_ms),
-            has_succeeded: last.outcome()? == Outcome::Succeeded || step.status() == StepStatus::Succeeded,
+            has_succeeded: match last.outcome()? {
+                Outcome::Unknown => step.status() == StepStatus::Succeeded,
+                // A person may have resolved a failure as succeeded.
+                outcome => outcome == Outcome::Succeeded && last.exit_code.is_none_or(|code| code == 0),
+            },
             is_work: last.ready_ms.is_none() && step.kind() != StepKind::Wait,
         })
     }
@@ -86,6 +90,7 @@ pub(crate) fn find(shuffled: &RunView, ordinary: &RunView) -> Vec<Suspect> {
     for step in shuffled.steps.iter().filter(|step| step.is_done() && !now.contains_key(step.step.as_str())) {
         before.remove(step.step.as_str());
     }
+    let is_alike = is_alike(shuffled, ordinary);
     let suspect = |(step, alone): (&&str, &Execution)| {
         let usual = before.get(step).filter(|usual| usual.has_succeeded)?;
         // `fits` gets the other step in the ordinary run, and whether it came first in the drill.
@@ -97,7 +102,7 @@ pub(crate) fn find(shuffled: &RunView, ordinary: &RunView) -> Vec<Suspect> {
         let (kind, text, others) = if alone.has_succeeded {
             let delay_ms = usual.took_ms() - alone.took_ms();
             let is_slowed = alone.is_work && delay_ms >= MIN_DELAY_MS.max(alone.took_ms() / 4);
-            (is_slowed && is_alike(shuffled, ordinary)).then_some(())?;
+            (is_slowed && is_alike).then_some(())?;
             let overlap_ms =
                 |other: &Execution| other.ended_ms.min(usual.ended_ms) - other.began_ms.max(usual.began_ms);
             let beside = others(&|other, _| other.is_work && overlap_ms(other) >= delay_ms / 2)?;
@@ -123,6 +128,11 @@ pub(crate) fn find(shuffled: &RunView, ordinary: &RunView) -> Vec<Suspect> {
                 "{step} failed after {all} had run, and succeeded before that in {run}. Does {any} need it?"
             );
             (Kind::Order, text, early)
+        };
+        let text = if is_alike {
+            text
+        } else {
+            format!("{text} Other parameters or a stand-in may also be the cause.")
         };
         Some(Suspect { step: (*step).to_owned(), kind, others, compared_with: run.clone(), text })
     };

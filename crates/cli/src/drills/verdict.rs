@@ -37,9 +37,12 @@ struct Comparison {
 }
 
 impl Comparison {
-    fn render(&self) -> String {
+    fn render(&self, verdict: Verdict) -> String {
         let findings = match (&self.compared_with, &self.suspects[..]) {
             (None, _) => "no ordinary run of this version has succeeded, so nothing was compared: drill it once without a shuffle\n".into(),
+            (Some(run), []) if verdict != Verdict::Passed => format!(
+                "no suspects, compared with {run}; a timeout or a `lasts` can expire while steps wait for their turn\n"
+            ),
             (Some(run), []) => format!("no suspects, compared with {run}\n"),
             (_, suspects) => suspects.iter().map(|suspect| format!("{}\n", printable(&suspect.text))).collect(),
         };
@@ -103,7 +106,7 @@ impl DrillReport {
 fn count_effects(step: &StepView) -> usize {
     let attempts = step.attempts.iter().filter(|attempt| attempt.direction() == Direction::Do);
     attempts
-        .filter(|attempt| (attempt.begun || step.idempotent) && attempt.outcome() != Some(Outcome::Failed))
+        .filter(|attempt| step.idempotent || attempt.begun && attempt.outcome() != Some(Outcome::Failed))
         .count()
 }
 
@@ -128,7 +131,8 @@ impl Data for DrillReport {
         if self.gap_ms.is_some() {
             table = table.column("EFFECTS", |step| or_dash(step.effects));
         }
-        let comparison = self.comparison.as_ref().map(Comparison::render).unwrap_or_default();
+        let comparison =
+            self.comparison.as_ref().map(|comparison| comparison.render(self.verdict)).unwrap_or_default();
         let table = table.column("REASON", |step| step.reason.as_deref().unwrap_or_default());
         let (verdict, took) = (self.verdict.word(), span(self.recovery_ms));
         format!(

@@ -100,9 +100,12 @@ pub(crate) fn ended_runs(plan: &str, since: Option<Duration>) -> Search {
     search
 }
 
-/// A run from the history of a plan, unless it was deleted or shuffled.
+/// A run from the history of a plan, unless it was deleted, was shuffled or lost the leader on purpose.
 pub(crate) async fn past_run(client: &Client, plan: &str, run: &str) -> Result<Option<RunView>, Error> {
-    let run = client.get_kept_run(run, false).await?.filter(|run| run.shuffle.is_none());
+    let run = client
+        .get_kept_run(run, false)
+        .await?
+        .filter(|run| run.shuffle.is_none() && run.leader_drill.is_none());
     Ok(run.map(|run| without_drill_checks(run, plan)).filter(|run| !run.steps.is_empty()))
 }
 

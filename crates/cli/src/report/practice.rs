@@ -65,6 +65,8 @@ pub(crate) struct StepHistory {
     /// When it last succeeded.
     pub(crate) last_run: Option<Time>,
     pub(crate) last_drill: Option<Time>,
+    /// The run in which it failed, if neither a success of the step nor of a newer version has followed.
+    pub(crate) failed_in: Option<String>,
     /// How much longer it takes each month, if it clearly does.
     pub(crate) slower_ms_a_month: Option<f64>,
 }
@@ -172,14 +174,14 @@ fn keeps_rpo(plan: &Plan, run: &RunView) -> bool {
 
 /// Whether the run, a step, or the last attempt of a step before its undo has failed.
 fn has_failed(run: &RunView) -> bool {
-    let has_step_failed = |step: &StepView| {
-        let last = step.attempts.iter().rfind(|attempt| attempt.direction() == Direction::Do);
-        step.status() == StepStatus::Failed
-            || last.is_some_and(|last| last.outcome() == Some(Outcome::Failed))
-    };
     // The checks of a registered drill are not among these steps.
     let has_check_failed = run.drill && !run.has_succeeded() && run.drill_verdict(span).0 == Verdict::Failed;
     run.status() == RunStatus::Failed || has_check_failed || run.steps.iter().any(has_step_failed)
+}
+
+fn has_step_failed(step: &StepView) -> bool {
+    let last = step.attempts.iter().rfind(|attempt| attempt.direction() == Direction::Do);
+    step.status() == StepStatus::Failed || last.is_some_and(|last| last.outcome() == Some(Outcome::Failed))
 }
 
 /// The share of approvals and manual steps in the total time of all steps.
@@ -222,7 +224,13 @@ fn step_history(step: &baton_plan::plan::Step, runs: &[RunView]) -> StepHistory 
     let last = |drill| done.iter().find(|run| run.drill == drill).and_then(|run| run.ended_at);
     let took: Vec<_> =
         done.iter().filter_map(|run| Some((run.ended_at?.as_ms(), run.step(name)?.elapsed_ms))).collect();
+    let mut since_success = runs.iter().take_while(|run| {
+        run.plan_version == runs[0].plan_version && done.first().is_none_or(|last| last.run != run.run)
+    });
+    let has_failed =
+        |run: &&RunView| !run.drill && !step.optional && run.step(name).is_some_and(has_step_failed);
     StepHistory {
+        failed_in: since_success.find(has_failed).map(|run| run.run.clone()),
         step: name.to_owned(),
         last_run: last(false),
         last_drill: last(true),
@@ -264,6 +272,20 @@ mod tests {
         let practice = Practice::of(&plan, &runs, Time::from_ms(0));
         assert_eq!((practice.met_count().as_deref(), practice.met), (Some("3 of 5"), Some(0.6)));
         assert_eq!((practice.latest_met, practice.mean_since_outage_ms), (false, Some(15_000)));
+    }
+
+    #[test]
+    fn a_drill_that_skips_a_step_does_not_hide_its_failure() {
+        let plan = "{apiVersion: baton/v1, kind: Plan, metadata: {name: shop}, spec: {steps: [{name: a, wait: 1s}]}}";
+        let plan = baton_plan::check(plan).unwrap().plan;
+        let run = |status: &str, drill, plan_version| {
+            let step = StepView { step: "a".into(), status: status.into(), ..StepView::default() };
+            RunView { run: status.into(), drill, plan_version, steps: vec![step], ..running() }
+        };
+        let failed_in = |later| step_history(&plan.steps[0], &[later, run("failed", false, 1)]).failed_in;
+        assert_eq!(failed_in(run("skipped", true, 1)).as_deref(), Some("failed"));
+        assert_eq!(failed_in(run("succeeded", true, 1)), None);
+        assert_eq!(failed_in(run("skipped", true, 2)), None);
     }
 
     #[test]

@@ -86,6 +86,7 @@ mod tests {
             "met in 9 of 9; if the trend continues, missed from 1970-01-01"
         );
         let step = |last_drill| StepHistory {
+            failed_in: None,
             step: "a".into(),
             last_run: None,
             last_drill,

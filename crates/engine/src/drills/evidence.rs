@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use baton_plan::automation::Drill;
 use baton_plan::plan::{Action, StepIndex};
 
-use crate::log::{Choice, Direction, Event, Outcome, RunStatus};
+use crate::log::{Choice, Direction, Event, Outcome, Resolution, RunStatus};
 use crate::plans::versions::Plans;
 use crate::run::reason::Reason;
 use crate::run::scope;
@@ -76,6 +76,9 @@ impl Run {
         }
         self.timeline.iter().find_map(|entry| match &entry.event {
             Event::StepDecided { step, choice: Choice::Skip, .. } => Some(format!("a person skipped {step}")),
+            Event::StepDecided { step, choice: Choice::Resolve(Resolution::Succeeded), .. } if self.drill => {
+                Some(format!("a person resolved {step} as succeeded"))
+            }
             _ => None,
         })
     }

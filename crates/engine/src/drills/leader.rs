@@ -105,7 +105,7 @@ impl Run {
             Some(drill) => {
                 drill.passed.is_none().then(|| format!("the leader was not removed: {}", drill.reason))
             }
-            None => Some(format!("the leader was not removed: {step} was skipped, or was a very short wait")),
+            None => Some(format!("the leader was not removed: {step} did not run, or was a very short wait")),
         }
     }
 }

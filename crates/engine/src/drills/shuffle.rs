@@ -20,7 +20,7 @@ impl Transition<'_> {
         }
         let place = |index: StepIndex| match shuffle {
             // The hash mixes its last bytes poorly, so the seed comes after the name.
-            Shuffle::Seed(seed) => chain::digest(&(self.name(index), seed)),
+            Shuffle::Seed(seed) => chain::digest(&(&self.step(index).name, self.run.item(index), seed)),
             _ => index as u64,
         };
         let order = |index: &StepIndex| {

@@ -33,6 +33,7 @@ impl State {
         if !self.rules().founds_verdicts()
             || run.status != RunStatus::Succeeded
             || run.kind().is_internal()
+            || !run.disturbances.is_empty()
             || run.lack_of_work(&self.plans).is_some()
             || self.flaw(run).is_some()
         {

@@ -54,7 +54,7 @@ impl State {
         }
         if run.status != RunStatus::Succeeded
             || run.kind().is_internal()
-            || run.disturbances.shuffle.is_some()
+            || !run.disturbances.is_empty()
             || self.rules().has_lasting_steps() && self.missed_fault(run).is_some()
         {
             return;

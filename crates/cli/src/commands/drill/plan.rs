@@ -95,7 +95,7 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
             let (plan, _) = load_plan(&drill, None, &connection, output.format).await?;
             let names = Vec::from_iter(plan.steps.iter().map(|step| step.name.as_str()));
             if !names.iter().any(|name| is_part_of(step, name)) {
-                let message = format!("plan {} has no step `{step}`", plan.name);
+                let message = format!("plan {} has no `{step}` under `steps`", plan.name);
                 return Err(Failure::usage(message).hint(format!("its steps are: {}", names.join(", "))));
             }
         }
@@ -156,7 +156,6 @@ async fn fetch_report(client: &Client, run: &RunView) -> Result<DrillReport, Fai
     for listed in client.find_runs(&ended_runs(&plan, None), false).await?.runs {
         let is_ordinary = |other: &RunView| {
             other.has_succeeded()
-                && other.leader_drill.is_none()
                 && other.plan_version == shuffled.plan_version
                 && other
                     .children
