@@ -2,13 +2,17 @@
 # caught up, and fails over. It then makes the old master a replica, and disconnects its clients.
 #
 # Idempotent: no: a second failover would move the master back.
-# Probe:      the replica is the master. It says no only if no Sentinel runs a failover, or has changed the master in the last
-#             hour. If the step is in doubt, check `SENTINEL master NAME` and the Sentinels' logs.
+# Probe:      the replica is the only master. The probe waits up to 90 seconds for a failover to finish. It says no only if no
+#             Sentinel has changed the master in the last hour. If the step is in doubt, check `SENTINEL master NAME` and the
+#             Sentinels' logs.
 # Ready:      a Sentinel knows the master, the replica follows it or is the master, and the master allows the step's commands.
 #             Without `ACL DRYRUN` (Redis 7), the step is checked in part.
 # Undo:       none: the same step with the other address moves the master back.
-# Traps:      Sentinel chooses the replica: with several, this one must have the best `replica-priority`. If the old master does not answer,
-#             nothing is done: Sentinel replaces it by itself. Writes are held for a minute at most. The agent's host needs `redis-cli`.
+# Traps:      Sentinel chooses the replica, so `to` must have the best `replica-priority`.
+#             If the step is killed, the old master blocks writes for up to a minute. To end that sooner once `to` is the
+#             master, send the old one `REPLICAOF HOST PORT`, and then `CLIENT UNPAUSE`.
+#             If the old master does not answer, the step does nothing: Sentinel replaces it by itself.
+#             The agent's host needs `redis-cli`.
 # Tested:     against Redis 7.0 with one and with three replicas, and three Sentinels.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -86,25 +90,49 @@ spec:
   noEffect: [75]
   probe:
     command:
-      - sh
-      - -uc
-      - |
-        for one in $(printf %s "$1" | tr , ' '); do
-          said=$(timeout 5 redis-cli -h "$${one%:*}" -p "$${one##*:}" sentinel master "$2" | paste -sd' ') || exit 2
-          case " $said " in
-            *failover_in_progress*) exit 2 ;;
-            *" ip $${3%:*} port $${3##*:} "*) exit ;;
-            *" config-epoch 0 "*) ;;
-            *" role-reported-time "*) age=$${said#* role-reported-time }; [ "$${age%% *}" -gt 3600000 ] || exit 2 ;;
-            *) exit 2 ;;
-          esac
-        done
-        exit 1
-      - redis-failover
-      - ${params.sentinels}
-      - ${params.master}
-      - ${params.to}
-    timeout: 30s
+      run:
+        - sh
+        - -uc
+        - |
+          sentinels=$(printf %s "$1" | tr , ' ') name=$2 to=$3 told=''
+          at() { place=$1; shift; timeout 5 redis-cli -h "$${place%:*}" -p "$${place##*:}" "$@"; }
+          sentinel() (unset REDISCLI_AUTH; at "$one" sentinel "$1" "$name")
+          doubt() { echo "$1" >&2; echo "baton_doubt=$1" >>"$BATON_OUTPUT"; exit 2; }
+          # Exits with the answer, or sets `pending`.
+          look() {
+            for one in $sentinels; do
+              said=$(sentinel master | paste -sd' ')
+              case " $said " in
+                *failover_in_progress*) pending="Sentinel $one is still failing over"; return ;;
+                *" ip $${to%:*} port $${to##*:} "*)
+                  for old in $(sentinel replicas | paste - - | awk '$1 == "name" { print $2 }'); do
+                    pending="$to is the master, but so is $old: send it REPLICAOF $${to%:*} $${to##*:}, and then CLIENT UNPAUSE"
+                    [ "$(at "$old" role | head -n1)" != master ] || return
+                  done
+                  exit 0 ;;
+                *" config-epoch 0 "*) ;;
+                *" role-reported-time "*)
+                  age=$${said#* role-reported-time }
+                  [ "$${age%% *}" -gt 3600000 ] || doubt "$to is not the master, but Sentinel $one may have failed over in the last hour" ;;
+                *) doubt "Sentinel $one does not answer, or does not know $name" ;;
+              esac
+            done
+            exit 1
+          }
+          # Sentinel demotes the old master once its pause of a minute has ended.
+          for _ in $(seq 90); do
+            look
+            [ "$pending" = "$told" ] || echo "$pending"
+            told=$pending
+            sleep 1
+          done
+          doubt "$pending"
+        - redis-failover
+        - ${params.sentinels}
+        - ${params.master}
+        - ${params.to}
+      secrets: {REDISCLI_AUTH: "${params.password}"}
+    timeout: 3m
   retry: {attempts: 3, backoff: 2s, maxBackoff: 10s}
   ready:
     command:

@@ -9,7 +9,10 @@ serve() {
   await redis-cli -p "$port" ping
 }
 has() { count=$1 line=$2; shift 2; [ "$(redis-cli -p "$@" | grep -c "$line")" = "$count" ]; }
-start() { replace redis-cli; }
+start() { replace redis-cli; replace seq; replace sleep; }
+on_seq() { if [ "$1" = 90 ]; then seq 2; else seq "$1"; fi; }
+# The old master steps down only while the probe waits for that.
+on_sleep() { if [ "$fault" = KilledAfter ] && [ -e kill ]; then redis-cli -p "$port1" replicaof 127.0.0.1 "$port2"; else sleep 0.05; fi; }
 reset() {
   stop
   rm -f log ./*.rdb
@@ -46,4 +49,7 @@ finish() {
       await has 0 failover_in_progress "$port4" sentinel master shop ;;
   esac
 }
-effects() { grep -c +try-failover log; }
+effects() {
+  [ "$fault" != KilledAfter ] || has 1 role:slave "$port1" info replication
+  grep -c +try-failover log
+}
