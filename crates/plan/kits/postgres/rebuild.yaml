@@ -42,7 +42,7 @@ spec:
       with: {data: "${params.standby-data}", bin: "<<bin>>", mode: fast}
     # accept B204: discarded writes cannot be brought back
     - name: rebuild
-      description: Rewind the server or copy the primary, and wait until it streams.
+      description: Rewind the server or copy the primary, and wait until it streams. Writes that only this server has are discarded. To keep them, copy its data directory first.
       needs: [fence]
       region: ${params.standby}
       agent: "${params.standby}<<agent-suffix>>"

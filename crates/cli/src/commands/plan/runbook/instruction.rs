@@ -412,9 +412,10 @@ impl Writer<'_> {
         let variables = params.chain(["BATON_OUTPUT=/dev/stdout".to_owned()]).collect();
         let agent = probe.agent.as_ref().map_or("an agent".to_owned(), |agent| format!("agent {agent}"));
         let text = format!(
-            "The copy of {data} in {region}. Read its loss from loss_ms, or else from behind_ms or seconds. If there is no such \
-             value, or replication has stopped, find the copy's newest write instead. If the command prints a problem, the copy \
-             cannot take over. In region {}, on the host of {agent}, run:",
+            "The copy of {data} in {region}. It loses nothing if the step that stopped its source printed a final_position, its \
+             position is at least that, and its lineage equals final_lineage. Otherwise read its loss from loss_ms, or else from \
+             behind_ms or seconds. If there is no such value, or replication has stopped, find the copy's newest write instead. \
+             If the command prints a problem, the copy cannot take over. In region {}, on the host of {agent}, run:",
             probe.region
         );
         code(MEASURE, text, script(&probe.command, &|text| scenario.fill(text), variables, false).script)
