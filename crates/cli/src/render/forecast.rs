@@ -35,6 +35,9 @@ pub(crate) struct Sweep {
     rows: Vec<SweepRow>,
     #[serde(skip_serializing_if = "Option::is_none")]
     cheapest: Option<u32>,
+    /// Whether most runs succeed. The fastest failure is no advice.
+    #[serde(skip)]
+    recovers: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -102,7 +105,9 @@ impl Data for Simulated {
             page +=
                 &format!("\nthe first step before {step} waits {wait}; without it, the run saves {saved}\n");
         }
-        page + &peaks(&self.peaks) + &self.sweep.render(prediction.knee) + &failures(prediction)
+        page + &peaks(&self.peaks)
+            + &self.sweep.render(prediction.knee, prediction.objective_ms)
+            + &failures(prediction)
     }
 
     fn names(&self) -> Vec<String> {
@@ -123,7 +128,12 @@ fn headline(prediction: &Forecast) -> String {
 
 impl Sweep {
     /// Both prices are per hour. If only one is given, the other is 0.
-    pub(crate) fn new(points: Vec<SweepPoint>, outage_price: Option<f64>, step_price: Option<f64>) -> Sweep {
+    pub(crate) fn new(
+        points: Vec<SweepPoint>,
+        outage_price: Option<f64>,
+        step_price: Option<f64>,
+        recovers: bool,
+    ) -> Sweep {
         let row = |point: SweepPoint| {
             let hours = Duration::from_millis(point.takes.p50_ms).as_secs_f64() / 3600.0;
             let outage_cost = outage_price.unwrap_or(0.0) * hours;
@@ -132,28 +142,48 @@ impl Sweep {
             SweepRow { point, costs: outage_price.or(step_price).map(|_| costs) }
         };
         let rows = Vec::from_iter(points.into_iter().map(row));
-        let costs = rows.iter().filter_map(|row| Some((row.costs?.cost, row.point.value)));
-        let cheapest = costs.min_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, value)| value);
-        Sweep { rows, cheapest }
+        Sweep { cheapest: find_cheapest(rows.iter()).filter(|_| recovers), rows, recovers }
     }
 
-    fn render(&self, knee: Option<u32>) -> String {
-        let Some(knee) = knee else { return String::new() };
+    fn render(&self, knee: Option<u32>, objective_ms: Option<u64>) -> String {
+        let (Some(knee), Some(last)) = (knee, self.rows.last()) else { return String::new() };
         let mut table = Table::of(&self.rows)
             .column("LIMIT", |row| row.point.value)
             .column("MEDIAN", |row| span(row.point.takes.p50_ms))
             .column("90 % WITHIN", |row| span(row.point.takes.p90_ms))
             .column("PEAK STEPS", |row| row.point.peak);
-        let mut advice = format!("more than {knee} parallel steps save little time\n");
-        if let Some(cheapest) = self.cheapest {
+        let mut advice = if !self.recovers {
+            "most runs do not succeed, so no limit is recommended\n".to_owned()
+        } else if knee < last.point.value {
+            format!("a limit above {knee} saves little time\n")
+        } else {
+            format!("a limit above {knee} was not tried, and may be better\n")
+        };
+        if last.costs.is_some() {
             table = table
                 .column("OUTAGE COST", |row| format!("{:.2}", row.costs.unwrap_or_default().outage_cost))
                 .column("STEP COST", |row| format!("{:.2}", row.costs.unwrap_or_default().step_cost))
                 .column("TOTAL", |row| format!("{:.2}", row.costs.unwrap_or_default().cost));
-            let _ = writeln!(advice, "the cheapest limit is {cheapest}");
+        }
+        if let Some(cheapest) = self.cheapest {
+            let in_time =
+                self.rows.iter().filter(|row| objective_ms.is_none_or(|ms| row.point.takes.p90_ms <= ms));
+            let but = match find_cheapest(in_time) {
+                Some(limit) if limit == cheapest => String::new(),
+                Some(limit) => {
+                    format!(", but {limit} is the cheapest that meets the objective in 90 % of the runs")
+                }
+                None => ", but none of these limits meets the objective in 90 % of the runs".to_owned(),
+            };
+            let _ = writeln!(advice, "the cheapest limit is {cheapest}{but}");
         }
         format!("\n{}{advice}the sweep assumes that steps do not slow each other down\n", table.text())
     }
+}
+
+fn find_cheapest<'a>(rows: impl Iterator<Item = &'a SweepRow>) -> Option<u32> {
+    let costs = rows.filter_map(|row| Some((row.costs?.cost, row.point.value)));
+    costs.min_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, value)| value)
 }
 
 fn peaks(peaks: &[Peak]) -> String {
@@ -198,11 +228,14 @@ mod tests {
         let points = [(1, 1, 4), (2, 2, 2), (3, 3, 2), (4, 3, 2)].map(|(value, peak, hours)| SweepPoint {
             value,
             peak,
-            takes: DurationRange { p50_ms: hours * 3_600_000, p90_ms: 0 },
+            takes: DurationRange { p50_ms: hours * 3_600_000, p90_ms: hours * 3_600_000 },
         });
-        let sweep = Sweep::new(points.to_vec(), Some(200.0), Some(40.0));
+        let sweep = Sweep::new(points.to_vec(), Some(200.0), Some(40.0), true);
         let costs = Vec::from_iter(sweep.rows.iter().map(|row| row.costs.unwrap().cost));
         assert_eq!((costs, sweep.cheapest), (vec![960.0, 560.0, 640.0, 640.0], Some(2)));
-        assert_eq!(Sweep::new(points.to_vec(), None, None).cheapest, None);
+        assert_eq!(Sweep::new(points.to_vec(), None, None, true).cheapest, None);
+        assert_eq!(Sweep::new(points.to_vec(), Some(1.0), None, false).cheapest, None);
+        let text = Sweep::new(points[..2].to_vec(), None, Some(1.0), true).render(Some(2), Some(7_200_000));
+        assert!(text.contains("above 2 was not tried") && text.contains("is 1, but 2 is"), "{text}");
     }
 }

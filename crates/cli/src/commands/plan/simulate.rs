@@ -101,7 +101,9 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
         ..Tasks::default()
     };
     let mut forecast = forecast(&setup, draws, seed, &tasks).map_err(Failure::usage)?;
-    let sweep = Sweep::new(std::mem::take(&mut forecast.sweep), arguments.outage_cost, arguments.step_cost);
+    let recovers = forecast.status.get("succeeded").is_some_and(|share| *share >= 0.5);
+    let sweep =
+        Sweep::new(std::mem::take(&mut forecast.sweep), arguments.outage_cost, arguments.step_cost, recovers);
     let mut memory = StepMemory::default();
     for sample in samples.iter().filter(|sample| !sample.is_undo) {
         memory.add(&sample.step, sample.footprint.map_or(0, |footprint| footprint.peak_memory_bytes));
