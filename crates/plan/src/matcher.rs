@@ -42,6 +42,11 @@ impl Matcher {
         Ok(Matcher { label: label.to_owned(), is_negated, is_regex, value })
     }
 
+    /// The name of the label that it compares.
+    pub fn label(&self) -> &str {
+        &self.label
+    }
+
     /// Whether the labels fulfil it. A missing label is empty, and a regular expression must match the whole value.
     pub fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
         let found = labels.get(&self.label).map_or("", String::as_str);

@@ -24,7 +24,7 @@ pub(crate) enum Command {
     /// Nothing is started. The cluster keeps the newest 2000 signals, and one for each region that became silent.
     ///
     /// A trigger for an alert also gets a score: the outages that it would have warned of, and its false alarms. Outages are
-    /// silent regions, ungraceful runs, and the lines of --outages. With --prometheus, no cluster is needed.
+    /// silent regions, ungraceful runs, and the lines of --outages.
     Test(replay::TestArgs),
     /// Disable a trigger without deleting it
     Disable(NameArgs),

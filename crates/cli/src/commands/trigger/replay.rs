@@ -48,6 +48,9 @@ pub(crate) struct TestArgs {
     /// More outages, one per line as TIME,REGION
     #[arg(long, value_name = "FILE", value_parser = file_name::parser())]
     outages: Option<String>,
+    /// Count only --outages, even if a cluster is configured
+    #[arg(long, requires = "prometheus")]
+    no_cluster: bool,
     /// An alert is a false alarm unless an outage follows within this time
     #[arg(long, value_name = "DURATION", default_value = "2h", value_parser = duration)]
     ahead: Duration,
@@ -67,11 +70,13 @@ struct Replay {
 
 pub(super) async fn run(arguments: TestArgs) -> Result<Exit, Failure> {
     let TestArgs { file, since, strict, query: QueryArgs { connection, output }, .. } = arguments;
-    let (cluster, now, bytes) = (connection.client_if_named()?, Zoned::now(), read(&file)?);
+    let cluster = if arguments.no_cluster { None } else { connection.client_if_named()? };
+    let (now, bytes) = (Zoned::now(), read(&file)?);
     let source = String::from_utf8_lossy(&bytes);
     let checked = Templates::default().check_automation(&bytes, cluster.as_ref()).await?;
     let automation = checked.map_err(|problems| invalid(&source, &file, &problems))?;
-    let Automation::Trigger(trigger @ Trigger { when: When::Signal { labels, .. }, .. }) = &automation else {
+    let Automation::Trigger(trigger @ Trigger { when: When::Signal { labels, matchers }, .. }) = &automation
+    else {
         if strict || arguments.rules.is_some() || arguments.outages.is_some() {
             return Err(Failure::usage(format!(
                 "{file} cannot be scored, because it is not a trigger with `when.signal`"
@@ -86,11 +91,26 @@ pub(super) async fn run(arguments: TestArgs) -> Result<Exit, Failure> {
     let bar = ProgressBar::new(0)
         .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
         .with_finish(ProgressFinish::AndClear);
-    let past = match &cluster {
-        Some(client) => outages::fetch(client, trigger, since, &bar).await?,
-        None => Past::default(),
+    let past =
+        match &cluster {
+            Some(client) => outages::fetch(client, trigger, since, &bar).await.map_err(|failure| {
+                match arguments.prometheus {
+                    Some(_) => failure
+                        .hint("to score without the outages that the cluster has recorded, add --no-cluster"),
+                    None => failure,
+                }
+            })?,
+            None => Past::default(),
+        };
+    let mut past = Past { listed, ..past };
+    let is_watched = |region: &String| {
+        let own = Labels::from([("region".to_owned(), region.clone())]);
+        labels.get("region").is_none_or(|only| only.eq_ignore_ascii_case(region))
+            && matchers.0.iter().all(|matcher| matcher.label() != "region" || matcher.matches(&own))
     };
-    let past = Past { listed, ..past };
+    for outages in [&mut past.listed, &mut past.recorded] {
+        outages.retain(|outage| outage.region.as_ref().is_none_or(is_watched));
+    }
     let Replay { test, warnings, data_ms } = match arguments.prometheus.zip(arguments.rules) {
         Some((url, file)) => {
             let rules = rules::parse(&String::from_utf8_lossy(&read(&file)?), labels);
