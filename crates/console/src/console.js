@@ -127,7 +127,7 @@ addEventListener("popstate", () => isStepOpened() && loadStep());
 
 /** @param {{title: string, put: [string, string][], first: [string, string][]}} patch */
 function applyPatch({ title, put, first }) {
-  document.title = title;
+  document.title = (document.body.dataset.prefix ?? "") + title;
   const status = (element) => element.querySelector(".word")?.textContent;
   for (const [id, markup] of put) {
     const old = byId(id);

@@ -59,6 +59,7 @@ use tokio::net::TcpListener;
 
 pub use app::Console;
 pub use forecaster::{Forecaster, PlanForecast, Reporter, StepOutlook};
+pub use pages::layout::mark_as_practice;
 
 /// The graph of a run as an SVG file, with the state of each step.
 pub fn graph_of(run: &RunView) -> String {

@@ -58,18 +58,41 @@ impl Record {
         format!("| | |\n|---|---|\n{}", String::from_iter(rows))
     }
 
-    /// `None` if the text is another kind of page.
-    pub(crate) fn parse(text: &str) -> Result<Option<Record>, String> {
-        let rows = Vec::from_iter(text.lines().map(cells).filter(|row| row.len() == 2));
+    /// The table rows of each report in a text. Copies of a report have the same rows.
+    pub(crate) fn split(text: &str) -> Vec<Vec<Vec<String>>> {
+        let rows = Vec::from_iter(
+            text.lines().map(cells).filter(|row| row.len() > 1 && row[0].contains(char::is_alphanumeric)),
+        );
+        let is_first =
+            |row: &[String]| row.len() == 2 && row[0].trim_matches('*').eq_ignore_ascii_case("exercise");
+        rows.chunk_by(|_, next| !is_first(next))
+            .filter(|rows| is_first(&rows[0]))
+            .map(<[_]>::to_vec)
+            .collect()
+    }
+
+    pub(crate) fn parse(rows: &[Vec<String>], today: Date) -> Result<Record, String> {
         let value = |name: &str| {
             let row = rows.iter().find(|row| row[0].trim_matches('*').eq_ignore_ascii_case(name));
             row.map(|row| row[1].clone()).ok_or_else(|| format!("its table has no row `{name}`"))
         };
-        let Ok(exercise) = value("exercise") else { return Ok(None) };
         let day = value("date")?;
         let date = date(&day).ok_or_else(|| format!("`{day}` is not a date such as 2027-01-15"))?;
-        let people = value("people")?.split(',').flat_map(parse_name).collect();
-        Ok(Some(Record { exercise, plan: value("plan")?, date, people, result: value("result")? }))
+        // It may be tomorrow in the time zone of the exercise.
+        if (date - today).get_days() > 1 {
+            return Err("its date is in the future".into());
+        }
+        let people = Vec::from_iter(value("people")?.split(',').flat_map(parse_name));
+        if people.is_empty() {
+            return Err("its row `people` names nobody".into());
+        }
+        Ok(Record {
+            exercise: value("exercise")?,
+            plan: value("plan")?,
+            date,
+            people,
+            result: value("result")?,
+        })
     }
 }
 
@@ -81,9 +104,11 @@ mod tests {
     fn a_record_is_read_as_it_was_written() {
         let record = Record::today("practice", "shop_db", vec!["Zoë | <b>".into(), "ben".into()], "no harm");
         let text = record.render(&[("plan", "another")]).replace('\n', "\r\n");
-        assert!(
-            Record::parse(&text.replace(&record.date.to_string(), "soon")).unwrap_err().contains("`soon`")
-        );
-        assert_eq!((Record::parse(&text), Record::parse("# Notes")), (Ok(Some(record)), Ok(None)));
+        let reports =
+            Record::split(&[&*text, &text, &text.replace(&record.date.to_string(), "soon")].concat());
+        assert!(reports[0] == reports[1] && Record::split("# Notes").is_empty());
+        assert!(Record::parse(&reports[2], record.date).unwrap_err().contains("`soon`"));
+        assert!(Record::parse(&reports[0], Date::ZERO).unwrap_err().contains("future"));
+        assert_eq!(Record::parse(&reports[0], record.date), Ok(record));
     }
 }

@@ -134,8 +134,13 @@ impl World {
         (report, format!("the target applied the change{}", String::from_iter(outputs)))
     }
 
-    /// Notes the steps of a run that count as succeeded although they had no effect.
+    /// Notes the steps of a run that were resolved against the truth.
     pub(crate) fn judge(&mut self, run: &str, events: &[Event]) {
+        if let Some(Card { step, trouble: Trouble::Happened }) = &self.card
+            && is_denied(step, events)
+        {
+            self.harm.push(format!("{step} was resolved as not having happened, but it took effect"));
+        }
         let succeeded = events.iter().filter(|event| event.kind() == EventKind::StepSucceeded);
         for step in succeeded.filter_map(|event| event.step.clone()) {
             if self
@@ -151,6 +156,18 @@ impl World {
     pub(crate) fn harm(&self) -> &[String] {
         &self.harm
     }
+}
+
+/// Whether the first resolution of a step said that it did not happen.
+fn is_denied(step: &str, events: &[Event]) -> bool {
+    let own = || events.iter().filter(|event| event.step.as_deref() == Some(step));
+    let resolved = own().find(|event| event.fields.get("choice").is_some_and(|choice| choice == "resolve"));
+    resolved.is_some_and(|resolved| {
+        let is_end =
+            |event: &&Event| matches!(event.kind(), EventKind::StepSucceeded | EventKind::StepFailed);
+        let end = own().filter(|event| event.sequence > resolved.sequence).find(is_end);
+        end.is_none_or(|end| end.kind() == EventKind::StepFailed)
+    })
 }
 
 /// As [`World::end`], for an attempt that was ended before its effect.

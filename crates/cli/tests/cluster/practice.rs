@@ -57,6 +57,7 @@ fn a_wrong_answer_is_harm_and_nothing_is_executed() {
     cluster.wait_until("finally", || count() == 3);
     for (card, answer, code, texts) in [
         ("happened", "retry", 8, ["applied the change", "db/promote took effect twice"]),
+        ("happened", "failed", 8, ["applied the change", "but it took effect"]),
         ("not-happened", "succeeded", 8, ["never reached", "resolved as succeeded, but"]),
         ("not-happened", "retry", 0, ["| result | no harm |", "| people | ana |"]),
     ] {

@@ -1,5 +1,7 @@
 //! The layout that all pages share: head, navigation bar, cards and warnings.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use baton_client::view::Time;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -20,6 +22,13 @@ const SECTIONS: [(&str, &str); 6] = [
     ("/cluster", "Cluster"),
 ];
 
+static IS_PRACTICE: AtomicBool = AtomicBool::new(false);
+
+/// Marks every page that this process serves as part of a practice, so that nobody takes it for the real cluster.
+pub fn mark_as_practice() {
+    IS_PRACTICE.store(true, Ordering::Relaxed);
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Head<'a> {
     pub(crate) title: &'a str,
@@ -39,18 +48,19 @@ pub(crate) struct Head<'a> {
 
 pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
     let live = head.live.as_ref();
+    let practice = IS_PRACTICE.load(Ordering::Relaxed).then_some("Practice · ");
     let page = html! {
         (DOCTYPE)
         html lang="en" {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (head.title) }
+                title { (practice.unwrap_or_default()) (head.title) }
                 link rel="stylesheet" href="/console.css";
                 link rel="icon" href="/icon.svg" type="image/svg+xml";
                 script type="module" src="/console.js" {}
             }
-            body data-live=[live.map(|live| &live.0)] data-version=[live.map(|live| live.1)] data-now=[head.now_ms] data-peers=(head.peers.join(" ")) {
+            body data-prefix=[practice] data-live=[live.map(|live| &live.0)] data-version=[live.map(|live| live.1)] data-now=[head.now_ms] data-peers=(head.peers.join(" ")) {
                 svg class="sprite" aria-hidden="true" { (sprite()) }
                 header class="top" {
                     a class="skip" href="#main" { "Skip to the content" }
@@ -65,6 +75,9 @@ pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
                     div class="status" { span id="connection" role="status" {} span id="zone" { "Times in UTC" } }
                 }
                 main id="main" {
+                    @if practice.is_some() {
+                        p class="alert" { b { "This is a practice." } " Nothing is executed, and this is not your real cluster." }
+                    }
                     p class="alert" id="offline" role="status" hidden {
                         b { "The console does not answer." }
                         " This page shows the last known state and reconnects automatically. Runs do not depend on the console."

@@ -88,6 +88,7 @@ pub(crate) async fn run(arguments: PracticeArgs) -> Result<Exit, Failure> {
         wait_for_agents(cluster.client(), agents.len()).await?;
         original.register(cluster.client()).await?;
         let run = cluster.client().start_run_with(&start, &StartOptions::default(), &origin()).await?.run;
+        baton_console::mark_as_practice();
         let (console, servers) = (spawn_console(&mut cluster).await?, cluster.servers().join(","));
         stderr::print_line(format!(
             "This is a practice: nothing is executed. Bring the run to its end in the console, or in another terminal.\n\

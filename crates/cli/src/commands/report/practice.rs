@@ -20,7 +20,7 @@ use crate::report::inventory;
 /// Flags of `baton report practice`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct PracticeArgs {
-    /// Reports of `baton plan practice` and `baton plan tabletop`, or directories that contain them
+    /// Reports of `baton plan practice` and `baton plan tabletop`, or directories with them as .md or .txt files
     #[arg(value_name = "FILE|DIR", required = true, value_parser = file_name::parser())]
     paths: Vec<String>,
     /// The people who must practise: one name per line, or CSV with a `name` column [default: everybody in the reports]
@@ -66,20 +66,20 @@ pub(super) fn run(arguments: &PracticeArgs) -> Result<Exit, Failure> {
     let (people, now) = (arguments.people.as_deref().map(read_people).transpose()?, Zoned::now());
     let mut records = BTreeMap::new();
     for path in &arguments.paths {
-        for file in files(path)? {
-            let wrong = |why: &str| Failure::usage(format!("{file} is not the report of an exercise: {why}"));
-            match Record::parse(&read_text(&file)?).map_err(|why| wrong(&why))? {
-                // It may be tomorrow in the time zone of the exercise.
-                Some(record) if (record.date - now.date()).get_days() > 1 => {
-                    return Err(wrong("its date is in the future"));
+        for file in files(path, &["md", "markdown", "txt"])? {
+            let reports = Record::split(&read_text(&file)?);
+            if reports.is_empty() && file == *path {
+                return Err(Failure::usage(format!("{file} is not the report of an exercise"))
+                    .hint("`baton plan practice PLAN > FILE` writes one"));
+            }
+            for rows in reports {
+                match Record::parse(&rows, now.date()) {
+                    Ok(record) => drop(records.insert(rows, record)),
+                    Err(why) => stderr::notice(
+                        &format!("warning: a report in {file} does not count: {why}"),
+                        arguments.output.format,
+                    ),
                 }
-                Some(record) if record.people.is_empty() => stderr::notice(
-                    &format!("warning: {file} names nobody; fill in its row `people`"),
-                    arguments.output.format,
-                ),
-                Some(record) => drop(records.insert(file, record)),
-                None if file == *path => return Err(wrong("`baton plan practice PLAN > FILE` writes one")),
-                None => {}
             }
         }
     }

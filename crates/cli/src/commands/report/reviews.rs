@@ -64,7 +64,7 @@ pub(super) async fn run(arguments: ReviewsArgs) -> Result<Exit, Failure> {
     let now = Zoned::now();
     let mut reviews = Vec::new();
     for path in &paths {
-        for file in files(path)? {
+        for file in files(path, &["md"])? {
             // A folder may hold other pages, too.
             if let Some(review) = Review::read(&read_text(&file)?, now.date()) {
                 for problem in &review.problems {
@@ -99,28 +99,30 @@ pub(super) async fn run(arguments: ReviewsArgs) -> Result<Exit, Failure> {
     Err(Failure::new(Exit::InvalidPlan, message))
 }
 
-/// The file itself, or all Markdown files below a folder.
-pub(super) fn files(path: &str) -> Result<Vec<String>, Failure> {
+/// The file itself, or all files with these extensions below a folder.
+pub(super) fn files(path: &str, extensions: &[&str]) -> Result<Vec<String>, Failure> {
     let folder = file_name::path(path);
     if !folder.is_dir() {
         return Ok(vec![path.to_owned()]);
     }
     let mut found = Vec::new();
-    collect_markdown_files(&folder, &mut found)
+    collect_files(&folder, extensions, &mut found)
         .map_err(|error| Failure::usage(format!("cannot read {path}: {error}")))?;
     found.sort();
     Ok(found.into_iter().map(|file| file_name::text(&file.into_os_string())).collect())
 }
 
-fn collect_markdown_files(folder: &Path, found: &mut Vec<PathBuf>) -> std::io::Result<()> {
+fn collect_files(folder: &Path, extensions: &[&str], found: &mut Vec<PathBuf>) -> std::io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         let path = entry.path();
-        let is_markdown = path.extension().is_some_and(|end| end.eq_ignore_ascii_case("md"));
+        let is_wanted = path
+            .extension()
+            .is_some_and(|end| extensions.iter().any(|wanted| end.eq_ignore_ascii_case(wanted)));
         // A link to a folder could lead back here.
         if entry.file_type()?.is_dir() {
-            collect_markdown_files(&path, found)?;
-        } else if is_markdown && path.is_file() {
+            collect_files(&path, extensions, found)?;
+        } else if is_wanted && path.is_file() {
             found.push(path);
         }
     }

@@ -91,7 +91,7 @@ fn report(plan: &str, people: Vec<String>, steps: &[&Instruction], discussions: 
     let ms = |took: Duration| u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
     let all = span(ms(discussions.iter().map(|step| step.took).sum()));
     let (name, done, of) = (escape_markdown(plan), discussions.len(), steps.len());
-    let result = if done == 0 { ABANDONED.to_owned() } else { format!("{done} of {of} steps") };
+    let result = if done < of { ABANDONED.to_owned() } else { format!("{done} of {of} steps") };
     let record = Record::today("tabletop", plan, people, &result).render(&[]);
     let mut page = format!(
         "# Exercise of {name}\n\n{done} of {of} steps were talked through in {all}. Nothing was executed.\n\n\
@@ -127,7 +127,7 @@ mod tests {
             &runbook.procedures[0].steps.iter().collect::<Vec<_>>(),
             &discussions,
         );
-        assert_eq!(Record::parse(&text).unwrap().unwrap().people, ["ana"]);
+        assert!(text.contains("| people | ana |\n| result | abandoned |"), "{text}");
         assert!(text.contains("1 of 2 steps were talked through in 1m01s"), "{text}");
         assert!(text.contains("| a | 1m01s | - | whose number \\| key? |\n| b | not reached"), "{text}");
     }
