@@ -41,7 +41,7 @@ fn a_run_begins_when_its_time_has_come() {
     assert!(later.stderr.contains("2099-01-02 02:04 UTC"), "{later:?}");
     let waits = cluster.show("shop-1");
     assert_eq!([&waits["status"], &waits["reason"]], ["running", "it begins at 2099-01-02 02:04 UTC"]);
-    cluster.baton(&["run", "start", &plan, "--at", "2001-01-02 03:04 UTC"]).fails_with(2, "over");
+    cluster.baton(&["run", "start", &plan, "--at", "2001-01-02 03:04 UTC"]).fails_with(2, "is in the past");
     // A repeated request cannot change the time.
     let repeated = start(&["--at", "2099-01-03 03:04 UTC"]).success();
     assert!(repeated.stderr.contains("start shop-1 at 2099-01-02 02:04 UTC"), "{repeated:?}");

@@ -45,7 +45,7 @@ fn run_with_kill(cluster: &mut Cluster, plan: &str, call: &str, nth: usize) -> (
     cluster.wait_until("it to lead or to die", || {
         cluster.has_server_exited(VICTIM) || cluster.baton(&transfer).code == 0
     });
-    let run = cluster.run_with(plan, &["--request-id", &format!("{call}-{nth}"), "--timeout", "20s"]);
+    let run = cluster.run_with(plan, &["--request-id", &format!("{call}-{nth}")]);
     cluster.wait_for_run(&run, "succeeded");
     let died = cluster.has_server_exited(VICTIM);
     cluster.kill_server(VICTIM);

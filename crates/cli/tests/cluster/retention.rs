@@ -41,8 +41,14 @@ fn readers_of_old_runs_leave_out_the_deleted_ones() {
     baton("cluster retention --days 30 --reason test").success();
     shop("second");
 
-    std::fs::rename(cluster.write("later", "+40d"), &clock).expect("the clock");
+    let mut checks = 0;
     cluster.wait_until("the runs to be deleted", || {
+        // The clocks do not jump at the same moment. The days are lost if the next leader gets an entry in between.
+        if checks % 20 == 0 {
+            let days = 40 * (1 + checks / 20);
+            std::fs::rename(cluster.write("later", &format!("+{days}d")), &clock).expect("the clock");
+        }
+        checks += 1;
         baton("cluster retention --days 30 --reason test");
         baton(&format!("run show {old}")).stderr.contains("was deleted")
     });

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::{Cluster, CommandOutput, run_baton};
+use super::{Cluster, CommandOutput, TIMEOUT_FLAG, run_baton};
 
 impl Cluster {
     /// A shell command that appends the direction, the step and the token to a witness.
@@ -75,12 +75,12 @@ impl Cluster {
 
     /// Starts a run, waits for its end, which must have this exit code, and returns it.
     pub(crate) fn run_to_end(&self, plan: &str, code: i32) -> Value {
-        self.baton(&["run", "start", plan, "--wait", "-o", "json"]).with_code(code).json()
+        self.baton(&["run", "start", plan, "--wait", TIMEOUT_FLAG, "-o", "json"]).with_code(code).json()
     }
 
     /// The kinds of a run's events, in order.
     pub(crate) fn event_kinds(&self, run: &str) -> Vec<String> {
-        let events = self.json(&["run", "events", run]);
+        let events = self.json(&["run", "events", run, TIMEOUT_FLAG]);
         let events = events["events"].as_array().expect("events");
         events.iter().map(|event| event["kind"].as_str().expect("a kind").to_owned()).collect()
     }

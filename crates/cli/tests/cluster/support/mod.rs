@@ -27,6 +27,9 @@ pub(crate) const BATON: &str = env!("CARGO_BIN_EXE_baton");
 /// How long a test waits for a condition. It allows for a busy machine.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
+/// The same for the commands with which tests prepare and follow runs.
+const TIMEOUT_FLAG: &str = "--timeout=90s";
+
 /// The longest pause between two checks of a condition. Most checks start a process, and would otherwise fill a core.
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(400);
 
@@ -330,7 +333,7 @@ impl Cluster {
     /// Writes `NAME.yaml` and registers it. `kind` is the command, such as `plan` or `trigger`.
     #[track_caller]
     pub(crate) fn register(&self, kind: &str, name: &str, text: &str) {
-        self.baton(&[kind, "register", &self.write(&format!("{name}.yaml"), text)]).success();
+        self.baton(&[kind, "register", &self.write(&format!("{name}.yaml"), text), TIMEOUT_FLAG]).success();
     }
 
     /// Starts a run and returns its id.
@@ -340,7 +343,7 @@ impl Cluster {
 
     /// Starts a run with these flags, and returns its id.
     pub(crate) fn run_with(&self, plan: &str, flags: &[&str]) -> String {
-        let started = self.json(&[&["run", "start", plan], flags].concat());
+        let started = self.json(&[&["run", "start", plan, TIMEOUT_FLAG], flags].concat());
         started["run"].as_str().expect("an id").to_owned()
     }
 
@@ -352,12 +355,13 @@ impl Cluster {
     /// Records the outcome of a step that is in doubt.
     #[track_caller]
     pub(crate) fn resolve(&self, run: &str, step: &str, outcome: &str, reason: &str) {
-        self.baton(&["run", "resolve", run, step, "--as", outcome, "--reason", reason]).success();
+        self.baton(&["run", "resolve", run, step, "--as", outcome, "--reason", reason, TIMEOUT_FLAG])
+            .success();
     }
 
     /// The JSON of `run show`.
     pub(crate) fn show(&self, run: &str) -> Value {
-        self.json(&["run", "show", run])
+        self.json(&["run", "show", run, TIMEOUT_FLAG])
     }
 
     /// One step of a run.
