@@ -88,7 +88,7 @@ impl Terms<'_, '_, '_> {
         self.with_path(part, |path| {
             Some(match (path, duration) {
                 (["data", name, region, "loss_ms"], Some(loss)) => {
-                    format!("{region} would lose {loss} of {name}")
+                    format!("{region} would lose up to {loss} of {name}")
                 }
                 (_, Some(duration)) if self.unit_ms(part).is_some() => format!("{name} is {duration}"),
                 // The unit is only that of the other side, so people see the number too.
@@ -159,7 +159,7 @@ mod tests {
         for (source, expected) in [
             (
                 "data.orders[params.to].loss_ms <= objectives.rpo * 1000.0 && data.orders[params.to].ready",
-                "west would lose 2m40s of orders; the objective is 30s | the copy of orders in west cannot take over",
+                "west would lose up to 2m40s of orders; the objective is 30s | the copy of orders in west cannot take over",
             ),
             (
                 "1000.0 * objectives.rpo >= double(data.orders.north.loss_ms) && params.to == 'west'",

@@ -144,6 +144,12 @@ async fn print_known_problems(client: &Client, start: &Start, format: Format) ->
             format,
         );
     }
+    if let Some(at) = plan.checked_at {
+        stderr::notice(
+            &format!("it was last checked at {at}; `baton ready {}` checks again", plan.plan),
+            format,
+        );
+    }
     true
 }
 

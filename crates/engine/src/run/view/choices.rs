@@ -4,7 +4,7 @@ use baton_plan::plan::{Action, Approval, Manual, OnFailure, StepIndex, Work};
 use baton_plan::shell::quoted;
 
 use crate::log::command::Resolution::{Failed, Retry, Succeeded};
-use crate::log::{Choice, Decision, Direction, RunStatus};
+use crate::log::{Choice, Decision, Direction, Event, ProbeAnswer, RunStatus};
 use crate::regions::isolating;
 use crate::regions::standing;
 use crate::regions::standing::Standing;
@@ -62,9 +62,14 @@ impl State {
         let step = &run.steps[index];
         let reason = step.reason_text().unwrap_or_default();
         let (known, choices) = match step.status {
-            Status::InDoubt => {
-                (format!("{reason}. {}", advisor.describe_attempt()), advisor.in_doubt_choices())
-            }
+            Status::InDoubt => (
+                format!(
+                    "{reason}. {}{}",
+                    advisor.describe_attempt(),
+                    advisor.describe_probe().unwrap_or_default()
+                ),
+                advisor.in_doubt_choices(),
+            ),
             Status::UndoFailed if run.undoing.contains(&index) => {
                 (format!("its undo failed: {reason}"), advisor.undo_failed_choices())
             }
@@ -205,6 +210,17 @@ impl StepAdvisor<'_> {
             (false, false) => "nothing proves that the attempt can no longer act",
         };
         format!("Attempt {} on {agent} {began}; {heard}; {ended}.", attempt.number)
+    }
+
+    /// Why the probe cannot tell. The target can still carry out the request of an attempt that has ended.
+    fn describe_probe(&self) -> Option<String> {
+        self.step().probing.as_ref().filter(|asked| asked.answer == Some(ProbeAnswer::Unknown))?;
+        let reason = self.run.timeline.iter().rev().find_map(|entry| match &entry.event {
+            Event::ProbeAnswered { step, reason, .. } if *step == self.name => Some(reason),
+            _ => None,
+        })?;
+        (!reason.is_empty())
+            .then(|| format!(" Its target may still be working on it. Its probe said: {reason}"))
     }
 
     /// The decisions for a step that took effect, but whose outputs are missing.
