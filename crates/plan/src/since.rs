@@ -196,7 +196,7 @@ changes! {
     /// Drills have `afterwards` and `except`.
     RESTORING_DRILLS = 4;
     /// A drill can be shuffled, or lose the leader.
-    DISTURBANCES = 4;
+    DISTURBANCES = 4 => disturbs_drills;
     /// `twoPerson` also counts whoever sent the signal for a trigger's run, or resumed that run.
     INITIATORS = 4 => counts_initiators;
     /// An idempotent step fails if its `success` cannot be evaluated.

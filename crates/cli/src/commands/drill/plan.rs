@@ -3,9 +3,10 @@
 use baton_client::view::{FiringResult, RunKind, RunView};
 use baton_client::{Client, Decision, Error, Filter, Start, StartOptions};
 use baton_engine::scope::is_part_of;
+use baton_plan::Automation;
 use baton_plan::automation::Shuffle;
 use baton_plan::plan::Setting;
-use baton_plan::{Automation, since};
+use baton_plan::since::Rules;
 
 use super::KIND;
 use crate::commands::flags::{ChangeArgs, QueryArgs, ReadArgs};
@@ -84,7 +85,7 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
     };
     // An older leader would ignore both flags.
     if (shuffle.is_some() || lose_leader.is_some())
-        && client.upgrade().await?.cluster_version < since::DISTURBANCES
+        && !Rules::of(client.upgrade().await?.cluster_version).disturbs_drills()
     {
         let message = "--shuffle and --lose-leader need cluster version 4";
         return Err(Failure::refused(message).hint("baton cluster upgrade status"));
