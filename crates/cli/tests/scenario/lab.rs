@@ -4,41 +4,17 @@
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Condvar, Mutex};
 
 use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::support::{Cluster, REGIONS, SHORT_LEASES, send};
 
-/// The databases and clients of a lab keep a core busy, and more labs would starve the coordinators.
-const MAX_LABS: usize = 2;
-static RUNNING_LABS: Mutex<usize> = Mutex::new(0);
-static LAB_ENDED: Condvar = Condvar::new();
-
-/// The right to run a lab, until it is dropped.
-pub(crate) struct Permit(());
-
-impl Permit {
-    pub(crate) fn acquire() -> Permit {
-        *LAB_ENDED.wait_while(RUNNING_LABS.lock().unwrap(), |running| *running == MAX_LABS).unwrap() += 1;
-        Permit(())
-    }
-}
-
-impl Drop for Permit {
-    fn drop(&mut self) {
-        *RUNNING_LABS.lock().unwrap() -= 1;
-        LAB_ENDED.notify_one();
-    }
-}
-
 /// A running lab. Dropping it stops the cluster, the clients and the regions.
 pub(crate) struct Lab {
     pub(crate) cluster: Cluster,
     clients: Vec<Child>,
     folder: TempDir,
-    _permit: Permit,
 }
 
 impl Lab {
@@ -57,12 +33,11 @@ impl Lab {
     }
 
     fn set_up_with(environment: &[(&str, &str)]) -> Option<Lab> {
-        let permit = Permit::acquire();
         let folder = tempfile::Builder::new().prefix("baton-lab-").tempdir().expect("a folder");
         for _ in 0..20 {
             let place = folder.path().to_str().expect("UTF-8");
             match run_script_with("lab", &["up", place, &next_subnet()], environment) {
-                Ok(_) => return Some(Lab::start_cluster_and_clients(folder, permit)),
+                Ok(_) => return Some(Lab::start_cluster_and_clients(folder)),
                 Err(why) if why.contains("not installed") => {
                     eprintln!("skipped: {}", why.trim());
                     return None;
@@ -77,11 +52,11 @@ impl Lab {
         panic!("no free addresses were found");
     }
 
-    fn start_cluster_and_clients(folder: TempDir, permit: Permit) -> Lab {
+    fn start_cluster_and_clients(folder: TempDir) -> Lab {
         let cluster = Cluster::start(&REGIONS, SHORT_LEASES);
         let service = scenario_path("plans/service.yaml");
         cluster.baton(&["service", "register", service.to_str().expect("UTF-8")]).success();
-        let mut lab = Lab { cluster, clients: Vec::new(), folder, _permit: permit };
+        let mut lab = Lab { cluster, clients: Vec::new(), folder };
         lab.clients = ["orders", "watch"].map(|what| lab.spawn_client(what)).into();
         lab.wait_for_orders(10);
         lab

@@ -3,11 +3,8 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::lab::Permit;
-
 #[test]
 fn a_database_under_patroni_leaves_a_lost_region_and_returns() {
-    let _permit = Permit::acquire();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster/scenarios/patroni");
     let mut play = Command::new(folder.join("play"));
     play.args(["--kill-leader", "loss", "failback"]).env("BATON", env!("CARGO_BIN_EXE_baton"));

@@ -2,7 +2,6 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use serde_json::{Value, json};
@@ -11,9 +10,6 @@ use tempfile::TempDir;
 use super::WAIT_TIMEOUT;
 
 const PROGRAM: &str = "/usr/bin/chromium";
-
-/// Several browsers at once would starve the coordinators of a small machine.
-static ONE_BROWSER: Mutex<()> = Mutex::new(());
 
 /// A browser with one page.
 pub(crate) struct Chromium {
@@ -25,7 +21,6 @@ pub(crate) struct Chromium {
     /// Script errors and violations of the content security policy.
     errors: Vec<String>,
     _profile: TempDir,
-    _turn: MutexGuard<'static, ()>,
 }
 
 impl Chromium {
@@ -35,7 +30,6 @@ impl Chromium {
             println!("skipped: {PROGRAM} is not installed (Debian has it in the package chromium)");
             return None;
         }
-        let turn = ONE_BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
         let profile = tempfile::Builder::new().prefix("baton-browser-").tempdir().expect("a folder");
         let mut command = Command::new("/bin/sh");
         // The protocol's pipes are the descriptors 3 and 4.
@@ -62,16 +56,8 @@ impl Chromium {
         let requests = child.stdin.take().expect("its input");
         let messages = BufReader::new(child.stdout.take().expect("its output"));
         let (session, errors) = (None, Vec::new());
-        let mut browser = Chromium {
-            child,
-            requests,
-            messages,
-            last_id: 0,
-            session,
-            errors,
-            _profile: profile,
-            _turn: turn,
-        };
+        let mut browser =
+            Chromium { child, requests, messages, last_id: 0, session, errors, _profile: profile };
         let page = browser.call("Target.createTarget", &json!({"url": "about:blank"}));
         let attach = json!({"targetId": page["targetId"], "flatten": true});
         let session = browser.call("Target.attachToTarget", &attach)["sessionId"].clone();
