@@ -108,6 +108,8 @@ async fn members_that_know_streams_and_one_that_does_not_work_together() {
     let mut site = Site::new().await;
     site.older.insert(2);
     site.start_all().await;
+    // A member knows the cluster's id before it has the entry that lists the members, and cannot lead without that.
+    site.write_to(ALL, Vec::new()).await;
     for away in 1..=3 {
         site.stop(away).await;
         // Two are left, and each of them is needed.
