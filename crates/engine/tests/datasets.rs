@@ -1,6 +1,5 @@
 //! What Baton says about the copies of a dataset, before and after the loss of their home.
 
-#[path = "datasets/positions.rs"]
 mod positions;
 
 use std::collections::BTreeMap;

@@ -2,7 +2,7 @@
 //! expectation; `UPDATE=1 cargo test -p baton-engine` writes what the engine says now, to be read
 //! as a diff.
 
-mod script;
+use crate::script;
 
 use std::path::PathBuf;
 

@@ -5,6 +5,7 @@ pub(crate) mod agents;
 mod catalogue;
 pub(crate) mod convert;
 mod message_limits;
+mod method;
 pub(crate) mod operator;
 pub mod peer;
 mod view;

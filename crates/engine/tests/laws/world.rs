@@ -13,7 +13,7 @@ use baton_engine::step::{Outcome, ProbeAnswer, Status};
 use baton_engine::{Answer, Batch, Command, Effect, Reply, Stamp, State, chain, invariants, scope};
 use baton_plan::stored::NEWEST;
 
-use crate::generate::Case;
+use super::generate::Case;
 
 /// The rounds of a case. The first half take a second each, and the others long enough for Baton to ask about a region.
 const ROUNDS: u64 = 60;

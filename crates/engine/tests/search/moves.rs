@@ -6,8 +6,8 @@ use baton_engine::run::{Run, Status};
 use baton_engine::step::Direction;
 use baton_engine::{Effect, scope};
 
-use crate::setting::Story;
-use crate::world::{AGENTS, East, World};
+use super::setting::Story;
+use super::world::{AGENTS, East, World};
 
 /// Waits beyond this are left out. It is long enough for every deadline of a recovery.
 const HORIZON_MS: u64 = 200_000;

@@ -9,9 +9,9 @@ use baton_engine::command::{AttemptKey, Mode};
 use baton_engine::effect::{AgentAction, Assignment, Call};
 use baton_plan::automation::Kind;
 
-use crate::moves::{Fate, Move};
+use super::moves::{Fate, Move};
+use super::setting::{Setting, Story};
 use crate::script::Script;
-use crate::setting::{Setting, Story};
 
 pub(crate) const AGENTS: [(&str, &str); 3] = [("e1", "east"), ("w1", "west"), ("n1", "north")];
 

@@ -17,7 +17,7 @@ use baton_plan::plan::Action;
 use baton_plan::stored::NEWEST;
 use fastrand::Rng;
 
-use crate::Cluster;
+use super::Cluster;
 
 const CASES: u64 = 300;
 /// How long every action and every person takes. It is also the estimate of every step.

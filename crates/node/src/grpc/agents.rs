@@ -22,6 +22,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use self::session::Session;
+use super::method::method;
 use crate::access::claims::caller_of;
 use crate::config::Config;
 use crate::grpc::convert;
@@ -45,14 +46,17 @@ pub(crate) struct AgentsService {
     pub(crate) leader_term: CurrentTerm,
 }
 
-#[tonic::async_trait]
 impl Agents for AgentsService {
     type SessionStream = AgentStream;
 
-    async fn session(
+    method!(AgentsService, session(Streaming<api::FromAgent>) -> AgentStream, handle_session);
+}
+
+impl AgentsService {
+    async fn handle_session(
         &self,
         request: Request<Streaming<api::FromAgent>>,
-    ) -> Result<Response<Self::SessionStream>, Status> {
+    ) -> Result<Response<AgentStream>, Status> {
         let region = request.metadata().get(api::REGION_METADATA).and_then(|region| region.to_str().ok());
         // Agents of older versions do not send their region.
         let within = if region.is_some() { ELECTION_TIMEOUT } else { LEGACY_ELECTION_TIMEOUT };

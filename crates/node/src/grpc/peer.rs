@@ -12,6 +12,7 @@ use futures::{Stream, StreamExt};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
 
+use super::method::method;
 use crate::blocking::{in_place_if, run_blocking_io};
 use crate::raft::formats::{
     Append, ArchiveRequest, SnapshotAnswer, SnapshotPart, Transfer, VoteRequestRecord,
@@ -111,13 +112,26 @@ impl PeerService {
     }
 }
 
-#[tonic::async_trait]
 impl Peer for PeerService {
     type ArchiveStream = Frames;
     type ReplicateStream = Frames;
     type WatchStream = Frames;
 
-    async fn identify(&self, request: Request<IdentifyRequest>) -> Result<Response<Identity>, Status> {
+    method!(PeerService, identify(IdentifyRequest) -> Identity, handle_identify);
+    method!(PeerService, watch(WatchRequest) -> Frames, handle_watch);
+    method!(PeerService, append(Frame) -> Frame, handle_append);
+    method!(PeerService, vote(Frame) -> Frame, handle_vote);
+    method!(PeerService, pre_vote(Frame) -> Frame, handle_pre_vote);
+    method!(PeerService, snapshot(Streaming<Frame>) -> Frame, handle_snapshot);
+    method!(PeerService, archive(Frame) -> Frames, handle_archive);
+    method!(PeerService, transfer_leader(Frame) -> Frame, handle_transfer_leader);
+    method!(PeerService, replicate(Streaming<Frame>) -> Frames, |service, request| async move {
+        Ok(Response::new(service.handle_replicate(request.into_inner())))
+    });
+}
+
+impl PeerService {
+    async fn handle_identify(&self, request: Request<IdentifyRequest>) -> Result<Response<Identity>, Status> {
         let asker = request.into_inner();
         if asker.stopping {
             self.cluster.record_peer_stop(&asker);
@@ -126,11 +140,11 @@ impl Peer for PeerService {
         Ok(Response::new(Identity { remembered, ..self.cluster.introduce().await }))
     }
 
-    async fn watch(&self, _: Request<WatchRequest>) -> Result<Response<Frames>, Status> {
+    async fn handle_watch(&self, _: Request<WatchRequest>) -> Result<Response<Frames>, Status> {
         Ok(Response::new(Box::pin(futures::stream::pending().take_until(self.cluster.stopped()))))
     }
 
-    async fn append(&self, request: Request<Frame>) -> Answer {
+    async fn handle_append(&self, request: Request<Frame>) -> Answer {
         let frame = request.into_inner();
         let request = self.read_append(&frame).await?;
         let response = self.cluster.raft().append_entries(request).await;
@@ -138,18 +152,14 @@ impl Peer for PeerService {
         self.answer(&frame, &answer)
     }
 
-    async fn replicate(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frames>, Status> {
-        Ok(Response::new(self.handle_replicate(request.into_inner())))
-    }
-
-    async fn vote(&self, request: Request<Frame>) -> Answer {
+    async fn handle_vote(&self, request: Request<Frame>) -> Answer {
         let frame = request.into_inner();
         let record = self.read_vote_request(&frame)?;
         let response = self.cluster.raft().vote(convert::vote_request(record)).await;
         self.answer(&frame, &convert::vote_answer(response.map_err(stopped)?))
     }
 
-    async fn pre_vote(&self, request: Request<Frame>) -> Answer {
+    async fn handle_pre_vote(&self, request: Request<Frame>) -> Answer {
         let frame = request.into_inner();
         let record = self.read_vote_request(&frame)?;
         if record.transfer {
@@ -159,7 +169,7 @@ impl Peer for PeerService {
         self.answer(&frame, &convert::vote_answer(response.map_err(stopped)?))
     }
 
-    async fn snapshot(&self, request: Request<Streaming<Frame>>) -> Answer {
+    async fn handle_snapshot(&self, request: Request<Streaming<Frame>>) -> Answer {
         self.require_disk_space()?;
         let mut frames = request.into_inner();
         let mut incoming = self.cluster.snapshots().incoming().map_err(internal)?;
@@ -188,7 +198,7 @@ impl Peer for PeerService {
         self.answer(&frame, &SnapshotAnswer { vote })
     }
 
-    async fn archive(&self, request: Request<Frame>) -> Result<Response<Frames>, Status> {
+    async fn handle_archive(&self, request: Request<Frame>) -> Result<Response<Frames>, Status> {
         let frame = request.into_inner();
         let ArchiveRequest { from, to } = self.open(&frame)?;
         let files = self.cluster.machine().archive().files();
@@ -204,7 +214,7 @@ impl Peer for PeerService {
         Ok(Response::new(Box::pin(parts)))
     }
 
-    async fn transfer_leader(&self, request: Request<Frame>) -> Answer {
+    async fn handle_transfer_leader(&self, request: Request<Frame>) -> Answer {
         let frame = request.into_inner();
         let record: Transfer = self.open(&frame)?;
         self.require_disk_space()?;

@@ -5,13 +5,14 @@ use std::sync::LazyLock;
 
 use baton_api::operator_server::Operator;
 use baton_api::*;
-use tonic::{Request, Response};
+use tonic::Response;
 
+use super::OperatorService;
 use super::members::Parts;
 use super::runs::Views;
-use super::{Handled, OperatorService};
 use crate::access::claims::caller_of;
 use crate::access::requirement::Requirement;
+use crate::grpc::method::method;
 
 /// The path of each RPC is this prefix and its name.
 pub(crate) const PATH_PREFIX: &str = "/baton.v1.Operator/";
@@ -44,21 +45,20 @@ macro_rules! rpcs {
             $((stringify!($method), Rpc { kind: Kind::$kind, requirement: Requirement::$requirement $(($role))? })),*
         ];
 
-        #[tonic::async_trait]
         impl Operator for OperatorService {
             type WatchRunStream = Views;
             type BackupStream = Parts;
 
-            $(async fn $method(&self, request: Request<$request>) -> Handled<Response<$response>> {
+            $(method!(OperatorService, $method($request) -> $response, |service, request| async move {
                 $(let $caller = caller_of(request.extensions());)?
                 $(
                     let mut request = request;
-                    if let Some(proven) = self.proven_claims(&caller_of(request.extensions()), None) {
+                    if let Some(proven) = service.proven_claims(&caller_of(request.extensions()), None) {
                         $(request.get_mut().$claim = proven.$claim;)+
                     }
                 )?
-                self.$handler(request.into_inner() $(, &$caller)?).await.map(Response::new)
-            })*
+                service.$handler(request.into_inner() $(, &$caller)?).await.map(Response::new)
+            });)*
         }
     };
 }

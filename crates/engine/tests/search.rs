@@ -1,11 +1,9 @@
 //! Searches a small world exhaustively for harm, on the real engine.
 //!
 //! Agents and time make progress in every possible order. In between, the search tries every disturbance at every moment, up
-//! to a number of them: `DISTURBANCES=3 cargo test -p baton-engine --test search -- --nocapture`.
+//! to a number of them: `DISTURBANCES=3 cargo test -p baton-engine search -- --nocapture`.
 
 mod moves;
-#[path = "../script/mod.rs"]
-mod script;
 mod setting;
 mod world;
 
@@ -14,9 +12,9 @@ use std::hash::{Hash, Hasher};
 
 use stateright::{Checker, Model, Property};
 
-use crate::moves::Move;
-use crate::setting::{Setting, Story};
-use crate::world::{Harm, World};
+use self::moves::Move;
+use self::setting::{Setting, Story};
+use self::world::{Harm, World};
 
 /// How many counterexamples of a story are named. The shortest one is printed as a script.
 const MAX_REPORTED: usize = 20;

@@ -1,0 +1,6 @@
+//! The tests of this crate share one program, so they are linked once and run side by side.
+
+mod hostile;
+mod laws;
+mod plans;
+mod templates;
