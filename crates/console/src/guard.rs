@@ -21,10 +21,15 @@ const COOKIE_NAME: &str = "baton-console";
 const PICTURE_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 
 pub(crate) async fn check_request(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
+    let is_read = request.method() == Method::GET;
     let mut response = match refusal(&app.console, &request) {
         None => next.run(request).await,
         Some(response) => response,
     };
+    // A page that was opened during an outage appears by itself afterwards.
+    if is_read && response.status() == StatusCode::SERVICE_UNAVAILABLE {
+        response.headers_mut().insert(header::REFRESH, HeaderValue::from_static("2"));
+    }
     let headers = response.headers_mut();
     let is_picture = headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind == "image/svg+xml");
     // A page checks whether the other consoles answer.
