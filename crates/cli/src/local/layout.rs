@@ -66,7 +66,8 @@ impl Layout {
         let servers = servers.map(|((address, region), id)| {
             let role = Role::Server { id, address: address.clone() };
             let flags = ["--id", &id.to_string(), "--listen", address, "--peers", &peers, "--drills"];
-            self.member(baton, role, region, &flags)
+            // With the timeouts of `lan`, other work on this machine would cause elections.
+            self.member(baton, role, region, &[&flags[..], &["--distance", "regional"]].concat())
         });
         let agents = self.agents().map(|(region, name)| {
             let role = Role::Agent { name: name.clone() };
