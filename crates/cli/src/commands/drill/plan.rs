@@ -11,7 +11,7 @@ use baton_plan::since::Rules;
 use super::KIND;
 use crate::commands::flags::{ChangeArgs, QueryArgs, ReadArgs};
 use crate::commands::run::start::{
-    collect_params, parse_key_value, print_warnings, resolve_or_register_plan,
+    Mode, collect_params, parse_key_value, print_warnings, resolve_or_register_plan,
 };
 use crate::drills::leader::{How, require_terms};
 use crate::drills::suspects::is_alike;
@@ -34,8 +34,11 @@ pub(crate) struct RunArgs {
     /// A parameter of the plan; may be repeated
     #[arg(long = "param", value_name = "K=V", value_parser = parse_key_value)]
     params: Vec<(String, String)>,
-    /// Treat the old side as unreachable instead of shutting it down
-    #[arg(long)]
+    /// `graceful` shuts the old side down, and `ungraceful` treats it as unreachable
+    #[arg(long, value_enum, default_value = "graceful")]
+    mode: Mode,
+    /// The same as `--mode ungraceful`
+    #[arg(long, hide = true, conflicts_with = "mode")]
     ungraceful: bool,
     /// Execute one step at a time in an unusual order, and name steps that seem to depend on each other [default: reverse]
     #[arg(long, value_name = "reverse|SEED", num_args = 0..=1, require_equals = true, default_missing_value = "reverse")]
@@ -74,7 +77,7 @@ pub(crate) struct StopArgs {
 }
 
 pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
-    let RunArgs { drill, params: given, ungraceful, shuffle, lose_leader, how, yes, patience, change } =
+    let RunArgs { drill, params: given, mode, ungraceful, shuffle, lose_leader, how, yes, patience, change } =
         arguments;
     let ChangeArgs { request, connection, output } = change;
     let (client, origin) = (connection.client()?, request.origin()?);
@@ -109,7 +112,8 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
         Some(_) => (format!("{DRILL_PLAN_PREFIX}{drill}"), None),
         None => resolve_or_register_plan((&drill, None), &client, &origin, output.format).await?,
     };
-    let mode = if ungraceful { Setting::Ungraceful } else { Setting::Graceful };
+    let mode =
+        if ungraceful || matches!(mode, Mode::Ungraceful) { Setting::Ungraceful } else { Setting::Graceful };
     if registered.is_none() && !yes && prompt::is_at_terminal() {
         let (target, _) = load_plan(&plan, version, &connection, output.format).await?;
         let real: Vec<_> = target.real_steps_in_drill(mode).map(|step| step.name.as_str()).collect();
