@@ -192,7 +192,8 @@ impl Reader {
         if at > 0 {
             self.finish(place, &script[..at]);
         }
-        let command = &script[at..];
+        // The tests share a few processors, which is too slow for the default timeouts.
+        let command = &script[at..].replace("baton server", "baton server --distance wan");
         let terminal = self.spawn(&format!("terminal-{}", self.terminals.len()), &format!("exec {command}"));
         self.terminals.push(terminal);
         match word_after(command, "--listen") {

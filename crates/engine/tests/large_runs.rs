@@ -11,7 +11,7 @@ const REGIONS: [&str; 3] = ["east", "west", "north"];
 
 /// The comparison takes quadratic time, so only `scripts/soak` uses many steps.
 fn step_count() -> usize {
-    if std::env::var_os("BATON_SOAK").is_some() { 400 } else { 80 }
+    crate::scaled(80, 400)
 }
 
 /// A state, and one beside it that looks at everything each time.

@@ -9,3 +9,8 @@ mod retention;
 mod script;
 mod search;
 mod sizes;
+
+/// The number for `cargo test`, or the one for `scripts/soak`.
+fn scaled<T>(short: T, long: T) -> T {
+    if std::env::var_os("BATON_SOAK").is_some() { long } else { short }
+}

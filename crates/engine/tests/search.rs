@@ -98,7 +98,7 @@ fn search(setting: Setting, only: Option<&'static [&'static str]>) -> BTreeMap<(
 fn disturbances(setting: Setting) -> usize {
     let usual =
         if matches!(setting.story, Story::Person | Story::Traffic) && !setting.is_child { 2 } else { 1 };
-    let usual = usual + usize::from(std::env::var_os("BATON_SOAK").is_some());
+    let usual = usual + crate::scaled(0, 1);
     std::env::var("DISTURBANCES").map_or(usual, |number| number.parse().expect("a number"))
 }
 

@@ -266,10 +266,9 @@ async fn the_status_names_every_member() {
         let leader = site.leader().await;
         let status = site.cluster(leader).status().await;
         let applied = status.members.iter().all(|member| member.id == gone || member.applied >= Some(index));
-        applied.then_some((leader, status))
+        (applied && status.leader == Some(leader)).then_some((leader, status))
     })
     .await;
-    assert_eq!(status.leader, Some(leader));
     assert_eq!(status.members.len(), 3);
     for member in &status.members {
         let role = if member.id == leader { "leader" } else { "follower" };

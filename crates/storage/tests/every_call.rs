@@ -1,5 +1,5 @@
 //! `kill -9` right before each call that changes a file, one call after the other, at the first start and at a later one:
-//! what was acknowledged is there, and the next start goes on.
+//! what was acknowledged is there, and the next start goes on. Without `BATON_SOAK`, it takes a sample of each call.
 
 mod support;
 
@@ -120,9 +120,9 @@ fn acknowledged_entries_survive_a_kill_before_any_call() {
                 if survived {
                     break;
                 }
-                nth += 1;
+                nth = if std::env::var_os("BATON_SOAK").is_some() { nth + 1 } else { nth * 4 };
             }
-            println!("{kept:?}, after {lives} lives: {} deaths before {call}", nth - 1);
+            println!("{kept:?}, after {lives} lives: {call} {nth} was not reached");
         }
     }
 }

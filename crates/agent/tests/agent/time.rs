@@ -22,6 +22,7 @@ async fn a_timeout_ends_the_whole_tree() {
         let (pid, grandchild) = (bench.wait_for_pid("pid").await, bench.wait_for_pid("grandchild").await);
         assert!(!is_alive(pid) && !is_alive(grandchild));
         bench.remove("pid");
+        bench.remove("grandchild");
     }
 }
 

@@ -1,16 +1,19 @@
 //! The console in a real browser, with a mouse and a keyboard.
 
+use std::process::Command;
+
 use serde_json::json;
 
+use crate::http::Server;
 use crate::support::chromium::Chromium;
-use crate::support::{Cluster, SLOW_ELECTIONS};
+use crate::support::{BATON, Cluster};
 
 pub(crate) const READABILITY_CHECK: &str = include_str!("support/readable.js");
 
 #[test]
 fn two_people_approve_in_a_role_and_the_page_updates() {
     let Some(mut browser) = Chromium::open() else { return };
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.enable_console(1);
     let steps = "  steps:\n    - {name: ok, approval: {message: Go on?, approvers: 2, roles: [sre, lead]}}\n    - {name: a, needs: [ok], region: west, idempotent: true, command: 'true'}\n";
     let run = cluster.run_plan("shop", steps);
@@ -45,7 +48,7 @@ fn two_people_approve_in_a_role_and_the_page_updates() {
 #[test]
 fn a_doubt_is_resolved_with_the_keyboard_alone() {
     let Some(mut browser) = Chromium::open() else { return };
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.enable_console(1);
     let steps = "  steps:\n    - {name: once, region: west, idempotent: false, command: kill -9 $$}\n    - {name: after, needs: [once], region: west, idempotent: true, command: 'true'}\n";
     let run = cluster.run_plan("shop", steps);
@@ -72,7 +75,7 @@ fn a_doubt_is_resolved_with_the_keyboard_alone() {
 #[test]
 fn the_page_survives_takeovers_and_shows_when_there_is_no_leader() {
     let Some(mut browser) = Chromium::open() else { return };
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     // A follower serves the page.
     let leader = cluster.leader();
     let served_by = 1 + leader % 3;
@@ -112,9 +115,23 @@ fn the_page_survives_takeovers_and_shows_when_there_is_no_leader() {
 }
 
 #[test]
+fn a_page_that_no_coordinator_answers_appears_when_they_return() {
+    let Some(mut browser) = Chromium::open() else { return };
+    let mut cluster = Cluster::start(&[], "");
+    cluster.run_plan("ask", "  steps: [{name: ok, approval: {message: Go on?}}]\n");
+    let (_console, url) =
+        Server::start(Command::new(BATON).args(["console", "--servers", &cluster.servers()]));
+    (1..=3).for_each(|id| cluster.kill_server(id));
+    browser.call("Page.navigate", &json!({"url": url}));
+    browser.wait_for_text("No quorum");
+    (1..=3).for_each(|id| cluster.start_server(id));
+    browser.wait_for_text("1 open question");
+}
+
+#[test]
 fn a_thousand_steps_are_one_page_that_is_readable() {
     let Some(mut browser) = Chromium::open() else { return };
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.enable_console(1);
     let mut plan = "apiVersion: baton/v1\nkind: Plan\nmetadata: {name: large}\nspec:\n  steps:\n    - {name: ok, approval: {message: Go on?}}\n    - {name: s500, region: west, idempotent: true, optional: true, command: 'false'}\n".to_owned();
     for at in (1..1000).filter(|at| *at != 500) {
@@ -146,7 +163,7 @@ fn a_thousand_steps_are_one_page_that_is_readable() {
 #[test]
 fn a_refused_answer_keeps_its_input_while_other_questions_change() {
     let Some(mut browser) = Chromium::open() else { return };
-    let mut cluster = Cluster::start(&[], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[], "");
     let console = cluster.enable_console(1);
     let steps = "  steps:\n    - {name: later, approval: {message: Later?, twoPerson: true, timeout: 2h}}\n    - {name: soon, approval: {message: Soon?, timeout: 1h}}\n";
     let run = cluster.run_plan("shop", steps);
@@ -176,7 +193,7 @@ fn a_refused_answer_keeps_its_input_while_other_questions_change() {
 #[test]
 fn every_page_is_readable_with_long_names_on_all_screens_and_on_paper() {
     let Some(mut browser) = Chromium::open() else { return };
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.enable_console(1);
     let (long, unbroken) = ("switch-over-the-payments-database-in-eu-central-1-and-verify", "x".repeat(60));
     let steps = format!(

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use rustix::process::Signal;
 
-use crate::support::{Cluster, SLOW_ELECTIONS, send};
+use crate::support::{Cluster, send};
 
 /// An HTTP response.
 pub(crate) struct Page {
@@ -137,7 +137,7 @@ fn the_console_of_a_person_has_a_key_and_the_persons_role() {
 
 #[test]
 fn the_list_shows_a_question_while_another_branch_continues() {
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.enable_console(1);
     let steps = "  steps:\n    - {name: go, approval: 'Go?'}\n    - {name: work, wait: 1h}\n";
     cluster.run_plan("shop", steps);
@@ -146,7 +146,7 @@ fn the_list_shows_a_question_while_another_branch_continues() {
 
 #[test]
 fn plans_regions_and_automation_have_pages_with_their_decisions() {
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.enable_console(1);
     let steps = "  params: {to: {type: region, default: west}}\n  objectives: {rto: 1h}\n  steps:\n    - {name: a, region: '${params.to}', idempotent: true, command: 'true'}\n";
     cluster.plan("shop", steps);
@@ -185,7 +185,7 @@ fn plans_regions_and_automation_have_pages_with_their_decisions() {
 
 #[test]
 fn past_runs_are_listed_found_and_started_again() {
-    let mut cluster = Cluster::start(&[], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[], "");
     let console = cluster.enable_console(1);
     let steps =
         "  params: {ticket: {type: string, default: none}}\n  steps:\n    - {name: settle, wait: 1ms}\n";
@@ -262,7 +262,7 @@ fn isolating_a_region_that_answers_needs_its_name() {
 
 #[test]
 fn a_gate_asks_with_its_description_and_its_values() {
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.enable_console(1);
     let spec = "  objectives: {rpo: 30s}
   steps:

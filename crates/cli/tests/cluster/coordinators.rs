@@ -137,7 +137,9 @@ fn a_second_process_on_the_same_data_is_refused() {
 #[test]
 fn the_status_names_members_and_agents() {
     let cluster = Cluster::start(&REGIONS, "");
-    let status = cluster.json(&["cluster", "status"]);
+    let status = cluster.wait_for("a leader", || {
+        Some(cluster.json(&["cluster", "status"])).filter(|status| status["leader"].is_u64())
+    });
     let leader = status["leader"].as_u64().expect("a leader");
     let members = status["members"].as_array().expect("members");
     let roles: Vec<_> =

@@ -4,11 +4,11 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::support::{Cluster, SLOW_ELECTIONS};
+use crate::support::Cluster;
 
 /// A cluster with the dataset `orders`, whose copy has caught up at position 10, and a plan that stops and promotes.
 fn start(stop: &str) -> Cluster {
-    let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SLOW_ELECTIONS);
+    let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
     let [east, west, file] = ["east", "west", "orders.yaml"].map(|name| cluster.file(name));
     for server in ["east", "west"] {
         write(&cluster, server, 10);

@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::support::marks::assert_contains;
-use crate::support::{Cluster, CommandOutput, REGIONS, run_baton, send};
+use crate::support::{Cluster, CommandOutput, REGIONS, STABLE_LEADER, run_baton, send};
 
 const DRILLS_ENABLED: &str = "drills = true\n";
 
@@ -78,9 +78,10 @@ fn a_frozen_leader_resumes_automatically_and_repeats_nothing() {
     let report = drill(&cluster.servers(), &["--how", "freeze", "--times", "2"]).success().json();
     assert_passed(&report, 2);
     assert_others_lead(&report);
-    let status = cluster.json(&["cluster", "status"]);
-    let members = status["members"].as_array().expect("members");
-    assert!(members.iter().all(|member| member["reachable"] == true), "{status}");
+    cluster.wait_until("all coordinators", || {
+        let status = cluster.json(&["cluster", "status"]);
+        status["members"].as_array().expect("members").iter().all(|member| member["reachable"] == true)
+    });
 }
 
 #[test]
@@ -94,7 +95,7 @@ fn no_leader_is_killed_or_frozen_unless_the_configuration_allows_it() {
 
 #[test]
 fn the_leader_stays_while_another_coordinator_is_missing() {
-    let mut cluster = Cluster::start(&REGIONS, DRILLS_ENABLED);
+    let mut cluster = Cluster::start(&REGIONS, &format!("{DRILLS_ENABLED}{STABLE_LEADER}"));
     let leader = cluster.leader();
     let other = (1..=3).find(|id| *id != leader).expect("another");
     cluster.kill_server(other);

@@ -1,5 +1,5 @@
 //! Kills a coordinator before its n-th system call that changes a file: while it recovers, follows, leads, takes
-//! snapshots and trims its log.
+//! snapshots and trims its log. Without `BATON_SOAK`, it takes a small sample of each call.
 
 use std::process::Command;
 
@@ -67,7 +67,9 @@ fn a_coordinator_killed_before_any_call_forgets_nothing() {
     let plan = register_chain(&cluster);
     let mut runs = Vec::new();
     for (call, step) in CALLS {
-        for nth in (1..).step_by(step) {
+        let next =
+            |nth: &usize| Some(if std::env::var_os("BATON_SOAK").is_some() { nth + step } else { nth * 6 });
+        for nth in std::iter::successors(Some(1), next) {
             let (run, died) = run_with_kill(&mut cluster, &plan, call, nth);
             runs.push(run);
             if !died {

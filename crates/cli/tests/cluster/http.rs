@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::support::{Cluster, SLOW_ELECTIONS};
+use crate::support::{Cluster, STABLE_LEADER};
 
 const APPROVAL_SPEC: &str = "  params: {to: {type: region, default: west}}\n  steps:\n    - {name: ok, approval: {message: go?, roles: [dba]}}\n";
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster/http");
@@ -115,7 +115,7 @@ fn follower(cluster: &Cluster) -> u64 {
 
 /// A cluster with the plan `shop`, the viewer ana, the approver dan and the operator ci.
 fn secured(flags: &[&str]) -> Cluster {
-    let cluster = Cluster::start_secured(SLOW_ELECTIONS, flags);
+    let cluster = Cluster::start_secured(STABLE_LEADER, flags);
     cluster.plan("shop", APPROVAL_SPEC);
     cluster.invite("ana", &["--person", "ana", "--role", "viewer"]).success();
     cluster.invite("dan", &["--person", "dan", "--role", "dba"]).success();
@@ -135,7 +135,7 @@ fn every_port_answers_with_the_json_of_the_commands_and_a_key_counts_once() {
     if !are_installed(&["curl"]) {
         return;
     }
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = Curl::plain(&cluster.enable_console(1));
     let greeting = "    - {name: greet, needs: [ok], region: west, idempotent: true, command: echo hello}\n";
     cluster.plan("shop", &format!("{APPROVAL_SPEC}{greeting}"));
@@ -218,7 +218,7 @@ fn a_check_knows_the_templates_of_the_cluster_and_reports_as_the_command() {
     if !are_installed(&["curl"]) {
         return;
     }
-    let cluster = Cluster::start(&[], SLOW_ELECTIONS);
+    let cluster = Cluster::start(&[], "");
     let template = "apiVersion: baton/v1\nkind: StepTemplate\nmetadata: {name: greet}\nspec:\n  idempotent: true\n  command: 'true'\n";
     cluster.register("plan", "greet", template);
     cluster.plan("shop", "  steps:\n    - {name: a, region: west, uses: greet}\n");
@@ -295,7 +295,7 @@ fn a_redirect_reaches_a_coordinator_that_has_moved() {
     if !are_installed(&["curl"]) {
         return;
     }
-    let mut cluster = Cluster::start_secured(SLOW_ELECTIONS, &[]);
+    let mut cluster = Cluster::start_secured("", &[]);
     cluster.stop_server(3);
     cluster.move_server(3, "north");
     cluster.start_server(3);
@@ -315,7 +315,7 @@ fn requests_at_a_leader_that_is_replaced_reach_the_new_one_and_count_once() {
     if !are_installed(&["curl"]) {
         return;
     }
-    let cluster = Cluster::start_secured(SLOW_ELECTIONS, &["--plain", "accept"]);
+    let cluster = Cluster::start_secured("", &["--plain", "accept"]);
     cluster.plan("shop", APPROVAL_SPEC);
     let old = cluster.leader();
     let others = [old % 3 + 1, (old + 1) % 3 + 1];

@@ -54,7 +54,7 @@ fn a11_what_still_runs_when_the_data_is_put_back_is_ended_before_it_is_judged() 
 fn assert_run_blocked(cluster: &Cluster, why: &str) -> String {
     let step = "  steps: [{name: a, region: west, idempotent: false, command: 'true'}]\n";
     let run = cluster.run_plan("wait", step);
-    cluster.wait_until(why, || text(&cluster.show(&run), "reason").contains(why));
+    cluster.wait_until(why, || text(&cluster.state(&run), "reason").contains(why));
     run
 }
 

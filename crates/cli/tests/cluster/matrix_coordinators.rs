@@ -70,7 +70,7 @@ fn m02_to_m07_leaders_that_die_at_any_point_of_any_class_repeat_nothing() {
 
 #[test]
 fn p04_a_leader_among_a_minority_grants_nothing_and_reads_nothing() {
-    let cluster = Cluster::start(&REGIONS, "");
+    let cluster = Cluster::start(&REGIONS, STABLE_LEADER);
     let run = cluster.start_classes_and_wait();
     let leader = cluster.leader();
     let others: Vec<_> = (1..=3).filter(|id| *id != leader).collect();
@@ -81,7 +81,7 @@ fn p04_a_leader_among_a_minority_grants_nothing_and_reads_nothing() {
     let show = ["run", "show", &run, "--timeout", "2s"];
     cluster.baton_at(cluster.address(leader), &show).with_code(5);
     assert!(cluster.witness("tell").is_empty(), "it was granted without a quorum");
-    cluster.baton_at(cluster.address(leader), &[&show[..], &["--stale"]].concat()).success();
+    cluster.baton_at(cluster.address(leader), &["run", "show", &run, "--stale"]).success();
     let code = cluster.wait_for("a watcher to hear that it is told nothing more", || {
         watching.try_wait().expect("its end").map(|status| status.code())
     });

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput, REGIONS, SLOW_ELECTIONS};
+use crate::support::{Cluster, CommandOutput, REGIONS, STABLE_LEADER};
 
 const NOOPS: &str = "  steps:\n    - {name: a, region: west, idempotent: true, command: ['true']}\n";
 
@@ -51,7 +51,7 @@ fn a_cluster_keeps_working_while_it_grows_and_all_members_are_replaced() {
         let said = cluster.baton(&[&add[..], &["east", "--address", &address, "-o", "json"]].concat());
         said.code == 0 && said.json()["role"] == "learner"
     });
-    assert!(roles(&cluster).contains(&(4, "learner".into())));
+    cluster.wait_until("the learner", || roles(&cluster).contains(&(4, "learner".into())));
     let wrong =
         cluster.baton(&[&add[..], &["west", "--address", &address, "-o", "json"]].concat()).with_code(7);
     assert!(message(&wrong).contains("in region east, not 4 in west"), "{wrong:?}");
@@ -72,7 +72,7 @@ fn a_cluster_keeps_working_while_it_grows_and_all_members_are_replaced() {
         assert!(log.contains("has been removed from the cluster"), "{log}");
     }
     let left: Vec<_> = [4, 5].map(|id| (id, "follower".to_owned())).into();
-    assert_eq!(roles(&cluster), left);
+    cluster.wait_until("the removal", || roles(&cluster) == left);
     cluster.wait_until_ready();
     assert_run_succeeds(&cluster, &plan);
     cluster.wait_for_run(&runs[0], "succeeded");
@@ -108,7 +108,7 @@ fn a_wiped_member_comes_back_under_a_new_id() {
 
 #[test]
 fn agents_find_a_leader_that_joined_after_they_had_connected() {
-    let mut cluster = Cluster::start(&REGIONS, SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&REGIONS, STABLE_LEADER);
     let plan = cluster.plan("noops", NOOPS);
     let leader = cluster.leader();
     for (id, region) in [(4, "west"), (5, "north")] {
@@ -185,7 +185,7 @@ fn what_would_lose_the_quorum_is_refused() {
 
 #[test]
 fn a_learner_that_does_not_answer_gets_no_vote() {
-    let mut cluster = Cluster::start(&REGIONS, SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&REGIONS, "");
     let leader = cluster.leader();
     cluster.join_server(4, "east", leader);
     let address = cluster.address(4).to_owned();

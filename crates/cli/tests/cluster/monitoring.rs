@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 
-use crate::support::{Cluster, SHORT_LEASES, SLOW_ELECTIONS};
+use crate::support::{Cluster, SHORT_LEASES};
 
 /// The status and the text of an answer; none while nobody listens.
 fn http_get(address: &str, path: &str) -> Option<(u16, String)> {
@@ -74,7 +74,7 @@ fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
 
 #[test]
 fn an_agent_reports_when_its_certificate_expires() {
-    let mut cluster = Cluster::start_secured(SLOW_ELECTIONS, &[]);
+    let mut cluster = Cluster::start_secured("", &[]);
     cluster.add_agent("w1", "west", 4);
     cluster.invite_agent("w1", "west");
     cluster.wait_until_ready();
@@ -95,8 +95,8 @@ fn a_region_whose_agents_are_all_drained_has_no_live_agent() {
             let line = format!("\nbaton_agents{{region=\"west\",status=\"{status}\"}} {count}.0\n");
             cluster.wait_until(&line, || metrics(&server).contains(&line));
         }
-        let warnings = cluster.json(&["cluster", "status"])["warnings"].to_string();
-        assert_eq!(warnings.contains("no step can run in west"), live == 0, "{warnings}");
+        let warnings = || cluster.json(&["cluster", "status"])["warnings"].to_string();
+        cluster.wait_until("the warning", || warnings().contains("no step can run in west") == (live == 0));
     }
 }
 

@@ -52,5 +52,5 @@ fn the_leader_moves_to_the_preferred_region_and_returns_there() {
     cluster.wait_until("nobody else to claim it", || cluster.leader() == NORTH);
 
     assert_eq!(prefer(&cluster, "--none").success().json()["preferred_region"], Value::Null);
-    assert_eq!(status(&cluster)["preferred_region"], Value::Null);
+    cluster.wait_until("no preference", || status(&cluster)["preferred_region"].is_null());
 }

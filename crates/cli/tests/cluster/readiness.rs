@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use serde_json::Value;
 
-use crate::support::{Cluster, SLOW_ELECTIONS};
+use crate::support::Cluster;
 
 /// Checks the plan until the first problem, or its absence, is as expected. An agent may be reconnecting.
 fn wait_for_problem(cluster: &Cluster, expected: Option<&str>) -> Value {
@@ -21,7 +21,7 @@ fn wait_for_problem(cluster: &Cluster, expected: Option<&str>) -> Value {
 
 #[test]
 fn each_repair_shows_the_next_problem_and_nothing_is_executed() {
-    let cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let cluster = Cluster::start(&[("w1", "west")], "");
     let [key, work, can] = ["key", "work", "can"].map(|name| cluster.file(name));
     let spec = format!(
         "  objectives: {{rto: 1h}}
@@ -63,7 +63,7 @@ fn each_repair_shows_the_next_problem_and_nothing_is_executed() {
 
 #[test]
 fn the_leader_notices_a_problem_and_notifies() {
-    let cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let cluster = Cluster::start(&[("w1", "west")], "");
     let messages = cluster.file("messages");
     let notification = format!(
         "apiVersion: baton/v1\nkind: Notification\nmetadata: {{name: page}}\nspec:
@@ -81,7 +81,7 @@ fn the_leader_notices_a_problem_and_notifies() {
 
 #[test]
 fn a_run_that_waits_for_a_person_does_not_stop_the_checks_of_other_plans() {
-    let cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let cluster = Cluster::start(&[("w1", "west")], "");
     let waiting =
         cluster.run_plan("mail", "  steps: [{name: call, manual: Call the vendor., timeout: 4h}]\n");
     cluster.wait_for_step(&waiting, "call", "awaiting_approval");
@@ -92,7 +92,7 @@ fn a_run_that_waits_for_a_person_does_not_stop_the_checks_of_other_plans() {
 
 #[test]
 fn a_service_is_checked_for_the_loss_of_the_region_in_which_it_is_active() {
-    let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SLOW_ELECTIONS);
+    let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
     let service = "{apiVersion: baton/v1, kind: Service, metadata: {name: shop}, \
         spec: {regions: [east, west], active: [east], limits: {atMost: 1}}}";
     cluster.register("service", "shop", service);
@@ -133,13 +133,18 @@ fn a_service_is_checked_for_the_loss_of_the_region_in_which_it_is_active() {
 
 #[test]
 fn a_yes_is_withdrawn_while_nothing_confirms_it() {
-    let cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let cluster = Cluster::start(&[("w1", "west")], "");
     let [script, gate] = ["go.sh", "gate"].map(|name| cluster.file(name));
     let step = format!("{{name: a, region: west, idempotent: true, command: [timeout, '5', sh, {script}]}}");
     cluster.plan("shop", &format!("  ready: {{every: 1s}}\n  steps: [{step}]\n"));
     wait_for_problem(&cluster, Some("go.sh does not exist"));
-    let started = cluster.baton(&["run", "start", "shop", "--wait"]);
-    assert!(started.stderr.contains("the plan may not work: a: the script"), "{}", started.stderr);
+    // A start does not wait long for its warning.
+    cluster.wait_until("the warning", || {
+        cluster
+            .baton(&["run", "start", "shop", "--wait"])
+            .stderr
+            .contains("the plan may not work: a: the script")
+    });
     fs::write(&script, "").unwrap();
     let recorded = || cluster.json(&["ready", "--stale"])["plans"][0].clone();
     cluster.wait_until("a yes", || recorded()["ready"] == true);

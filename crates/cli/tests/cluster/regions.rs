@@ -23,13 +23,13 @@ fn g01_g02_what_was_in_a_lost_region_is_settled_from_elsewhere() {
     let strict = start_running_step(&cluster, "strict", "idempotent: true, strict: true");
     let happened = start_running_step(&cluster, "happened", &probe(0));
     let not = start_running_step(&cluster, "did-not", &probe(1));
-    cluster.release("over");
     cluster.lose_host("west-1");
+    cluster.release("over");
     let waits = cluster
         .run_plan("waits", "  steps:\n    - {name: a, region: west, idempotent: false, command: 'true'}\n");
     // Nobody has said so yet: what may not be repeated waits, and what has not begun as well.
     cluster.wait_until("the silence to be noticed", || {
-        let reason = text(&cluster.show(&waits), "reason").to_owned();
+        let reason = text(&cluster.state(&waits), "reason").to_owned();
         reason.contains("no agent in west is live")
     });
     cluster.wait_for_step(&not, "a", "in_doubt");
@@ -55,8 +55,8 @@ fn g02_unknown_outcomes_stay_in_doubt_and_a_restored_region_gets_steps_again() {
     let home =
         "  steps:\n    - {name: a, region: west, elsewhere: false, idempotent: true, command: 'true'}\n";
     let home = cluster.plan("home", home);
-    cluster.release("over");
     cluster.lose_host("west-1");
+    cluster.release("over");
     cluster.baton(&["region", "declare-lost", "west", "--reason", "it is off"]).success();
     cluster.replace_leader();
     let step = cluster.wait_for_step(&run, "a", "in_doubt");

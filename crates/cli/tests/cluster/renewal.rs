@@ -4,11 +4,11 @@ use std::process::Command;
 
 use crate::console::page_status;
 use crate::http::Server;
-use crate::support::{Cluster, SLOW_ELECTIONS, run_baton};
+use crate::support::{Cluster, run_baton};
 
 #[test]
 fn certificates_are_renewed_by_coordinators_that_came_later() {
-    let mut cluster = Cluster::start_secured(SLOW_ELECTIONS, &[]);
+    let mut cluster = Cluster::start_secured("", &[]);
     for name in ["backup", "daily", "monthly", "screen"] {
         cluster.invite(name, &["--program", name, "--role", "viewer"]).success();
     }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crate::console::page_status;
-use crate::support::{Cluster, SLOW_ELECTIONS};
+use crate::support::Cluster;
 
 fn find_faketime() -> Option<PathBuf> {
     let folders = std::fs::read_dir("/usr/lib").ok()?.flatten();
@@ -14,7 +14,7 @@ fn find_faketime() -> Option<PathBuf> {
 #[test]
 fn readers_of_old_runs_leave_out_the_deleted_ones() {
     let Some(library) = find_faketime() else { return println!("skipped: libfaketime is not installed") };
-    let mut cluster = Cluster::start(&[], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[], "");
     let console = cluster.enable_console(1);
     let clock = cluster.write("clock", "+0d");
     for id in 1..=3 {

@@ -2,10 +2,10 @@
 
 use crate::support::marks::{assert_contains, once, statuses};
 use crate::support::provider::Provider;
-use crate::support::{Cluster, CommandOutput, run_baton};
+use crate::support::{Cluster, CommandOutput, SHORT_LEASES, run_baton};
 
 fn start_secured_cluster(agents: &[(&str, &str)]) -> Cluster {
-    let mut cluster = Cluster::start_secured("", &[]);
+    let mut cluster = Cluster::start_secured(SHORT_LEASES, &[]);
     for (name, region) in agents {
         cluster.add_agent(name, region, 4);
         cluster.invite_agent(name, region);

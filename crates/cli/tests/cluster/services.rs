@@ -5,8 +5,8 @@ use serde_json::json;
 use crate::browser::READABILITY_CHECK;
 use crate::console::{get, post};
 use crate::monitoring::metrics;
+use crate::support::Cluster;
 use crate::support::chromium::Chromium;
-use crate::support::{Cluster, SLOW_ELECTIONS};
 
 const MOVE_SPEC: &str = r#"  params:
     from: {type: region, default: "${services.shop.active}"}
@@ -25,7 +25,7 @@ fn service_file(name: &str) -> String {
 
 #[test]
 fn commands_http_metrics_and_pages_agree_on_where_a_service_is_active() {
-    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
     let observed = cluster.observe_server(1);
     let console = cluster.enable_console(2);
     cluster.wait_until_ready();
@@ -90,7 +90,7 @@ fn commands_http_metrics_and_pages_agree_on_where_a_service_is_active() {
 #[test]
 fn a_limit_is_overridden_in_the_browser_and_its_service_comes_first() {
     let Some(mut browser) = Chromium::open() else { return };
-    let mut cluster = Cluster::start(&[("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
     let console = cluster.enable_console(1);
     for name in ["a", "b", "c", "d", "e", "f", "shop"] {
         cluster.register("service", name, &service_file(name));
@@ -123,7 +123,7 @@ fn a_limit_is_overridden_in_the_browser_and_its_service_comes_first() {
 
 #[test]
 fn the_console_asks_before_it_undoes_a_move_that_another_has_followed() {
-    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SLOW_ELECTIONS);
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
     let console = cluster.enable_console(1);
     cluster.wait_until_ready();
     cluster.register("service", "shop", &service_file("shop"));

@@ -90,7 +90,7 @@ fn a_frozen_leader_wakes_up_and_changes_nothing() {
 
 #[test]
 fn a_leader_that_is_shut_down_hands_over() {
-    let mut cluster = Cluster::start(&REGIONS, "");
+    let mut cluster = Cluster::start(&REGIONS, STABLE_LEADER);
     let run = start_chains(&cluster);
     cluster.wait_for_witness("chain-0");
     let leader = cluster.leader();
@@ -111,8 +111,8 @@ fn lose_agent_during(step: &str) -> (Cluster, String) {
     );
     let run = cluster.run_plan("one", &spec);
     cluster.wait_for_witness("witness");
-    cluster.release("witness.go");
     cluster.lose_host("west-1");
+    cluster.release("witness.go");
     cluster.wipe("west-1");
     cluster.add_agent("west-2", "west", 4);
     (cluster, run)
@@ -152,8 +152,10 @@ fn a_step_with_a_probe_that_happened_succeeds() {
 #[test]
 fn did_not_happen_is_no_proof_while_the_agent_is_only_silent() {
     let (mut cluster, run) = lose_agent_during("idempotent: false, probe: {command: 'exit 1'}");
-    let step = cluster.wait_for_step(&run, "a", "in_doubt");
-    assert!(text(&step, "reason").contains("did not happen"), "{step}");
+    cluster.wait_until("the probe's answer", || {
+        let step = cluster.step(&run, "a");
+        step["status"] == "in_doubt" && text(&step, "reason").contains("did not happen")
+    });
     // The host comes back without its data: what ran there has been ended, and now the answer counts.
     cluster.start_agent("west-1");
     cluster.wait_for_run(&run, "succeeded");

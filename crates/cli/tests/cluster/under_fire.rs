@@ -149,7 +149,7 @@ fn whatever_dies_everything_is_done_once_and_undone_once() {
     broken.repair(&mut cluster);
     cluster.wait_until_ready();
     cluster.wait_until("the run to be undone", || {
-        let shown = cluster.show(&run);
+        let shown = cluster.state(&run);
         resolve_doubts(&cluster, &run, &shown);
         shown["status"] == "undone"
     });

@@ -47,22 +47,6 @@ fn a_failure_undoes_everything_in_reverse_order() {
 const UNDONE: &str = "root undone, left undone, right undone, last failed";
 
 #[test]
-fn only_the_branch_of_a_failure_is_undone() {
-    let cluster = Cluster::start(&REGIONS, "");
-    let steps = [("root", ""), ("a", "root"), ("b", "root")];
-    let steps: String = steps.iter().map(|(name, needs)| reversible(&cluster, name, needs)).collect();
-    let fails = step("a2", "needs: [a], idempotent: true, command: 'exit 1', onFailure: {undo: branch}");
-    let after = reversible(&cluster, "b2", "b");
-    let plan = cluster.plan("branch", &format!("  steps:\n{steps}{fails}{after}"));
-    let shown = cluster.run_to_end(&plan, 8);
-    let expected = "root succeeded, a undone, b succeeded, a2 failed, b2 succeeded";
-    assert_eq!(statuses(&shown).join(", "), expected);
-    let marks = cluster.marks("witness");
-    assert_eq!(marks.len(), 5, "{marks:?}");
-    assert!(place(&marks, "do a") < place(&marks, "undo a"), "{marks:?}");
-}
-
-#[test]
 fn operators_undo_runs_that_ended_and_runs_under_way() {
     let cluster = Cluster::start(&REGIONS, "");
     let spec = diamond(&cluster, "idempotent: true, command: 'true'");

@@ -9,6 +9,7 @@ const MOVE_RECORD: &str = r#"printf '%s\n' "server $DNS $DNS_PORT" "zone shop.te
     "update add app.shop.test. 2 A $3" send | knsupdate -t 3 -k "$LAB/dns/key""#;
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn a_second_operator_moves_the_record_in_the_middle() {
     let Some(lab) = Lab::set_up() else { return };
     lab.lose_database("east", "0.5");
@@ -36,6 +37,7 @@ fn a_second_operator_moves_the_record_in_the_middle() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_lost_load_balancer_cannot_be_spoken_to() {
     let Some(lab) = Lab::set_up() else { return };
     std::fs::remove_file(lab.path("east/haproxy.sock")).expect("its socket");
@@ -50,6 +52,7 @@ fn the_lost_load_balancer_cannot_be_spoken_to() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_archive_is_full_and_customers_are_served_all_the_same() {
     let Some(lab) = Lab::set_up_with_repository("64m") else { return };
     lab.run_shell("as_owner dd if=/dev/zero of=\"$LAB/repo/ballast\" bs=64k 2> /dev/null", &[]);

@@ -10,6 +10,7 @@ fn relay(lab: &Lab) -> Relay {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_leader_dies_before_promotion_dns_and_backup() {
     let Some(mut lab) = Lab::set_up() else { return };
     // More than the plan's objective: the gate does not hold.
@@ -66,6 +67,7 @@ fn the_leader_dies_during_promotion_dns_and_backup() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_leader_dies_after_promotion_dns_and_backup() {
     let Some(mut lab) = Lab::set_up() else { return };
     lab.lose_database("east", "0.5");
@@ -78,6 +80,7 @@ fn the_leader_dies_after_promotion_dns_and_backup() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_agent_dies_in_the_middle_of_the_promotion() {
     let Some(mut lab) = Lab::set_up() else { return };
     let (run, startup) = start_blocked_promotion(&lab, &[]);
@@ -90,6 +93,7 @@ fn the_agent_dies_in_the_middle_of_the_promotion() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_agent_s_host_dies_in_the_middle_of_the_promotion() {
     let Some(mut lab) = Lab::set_up() else { return };
     let (run, startup) = start_blocked_promotion(&lab, &[]);
@@ -102,6 +106,7 @@ fn the_agent_s_host_dies_in_the_middle_of_the_promotion() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_name_server_s_answer_is_lost() {
     let Some(lab) = Lab::set_up() else { return };
     let relay = relay(&lab);
@@ -114,6 +119,7 @@ fn the_name_server_s_answer_is_lost() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_promotion_takes_longer_than_its_wait() {
     let Some(lab) = Lab::set_up() else { return };
     lab.lose_database("east", "0.5");

@@ -48,16 +48,19 @@ fn run_failback(how: &str) {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_old_primary_is_restored_and_the_shop_goes_back() {
     run_failback("how=restore");
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_old_primary_is_rewound_and_the_shop_goes_back() {
     run_failback("how=rewind");
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn a_drill_touches_nothing_of_production() {
     let Some(lab) = Lab::set_up() else { return };
     let before = lab.assert_sole_primary("east", "none");
@@ -76,6 +79,7 @@ fn a_drill_touches_nothing_of_production() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn nothing_lost_is_believed_where_it_is_proven() {
     let Some(lab) = Lab::set_up() else { return };
     lab.run_lab("sync", &["on"]);
@@ -96,6 +100,7 @@ fn nothing_lost_is_believed_where_it_is_proven() {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn nothing_lost_is_not_believed_without_proof() {
     let Some(lab) = Lab::set_up() else { return };
     // Replication is reported as synchronous, but was not during the last orders.

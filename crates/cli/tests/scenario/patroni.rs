@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn a_database_under_patroni_leaves_a_lost_region_and_returns() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster/scenarios/patroni");
     let mut play = Command::new(folder.join("play"));

@@ -16,6 +16,7 @@ fn prepare(lab: &Lab) {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn the_shop_moves_automatically_and_customers_have_one_primary_at_any_time() {
     let Some(lab) = Lab::set_up() else { return };
     prepare(&lab);

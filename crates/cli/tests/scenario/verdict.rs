@@ -44,7 +44,7 @@ impl Lab {
         let missing = verdict["orders"]["missing_before_loss_s"].as_f64().expect("seconds");
         assert!(missing <= number, "the gate said {number}: {verdict:#}");
         assert_eq!(verdict["backups"]["all"], 2, "{verdict:#}");
-        let shown = self.cluster.show(run);
+        let shown = self.cluster.state(run);
         let recovery = &shown["recovery"];
         assert!(recovery["over"] == true && recovery["stop"] == "verify-order", "{shown:#}");
         let (recovery_ms, run_ms) = (recovery["elapsed_ms"].as_u64(), shown["elapsed_ms"].as_u64());
@@ -58,7 +58,7 @@ impl Lab {
         let mut shown = Value::Null;
         for _ in 0..3 {
             let ended = self.cluster.poll(|| {
-                shown = self.cluster.try_show(run)?;
+                shown = self.cluster.state(run);
                 (shown["status"] != "running").then_some(())
             });
             if ended.is_some() {

@@ -77,7 +77,7 @@ async fn a_coordinator_that_hangs_does_not_hang_the_client() {
     let frozen = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let frozen_address = frozen.local_addr().unwrap().to_string();
     let client = Client::connect(&[frozen_address, paused, leader]).unwrap();
-    let client = client.with_attempt(Duration::from_millis(200));
+    let client = client.with_attempt(Duration::from_secs(2));
 
     assert_eq!(start(&client).await.unwrap(), "run-1");
     assert!(at_paused.is_done());

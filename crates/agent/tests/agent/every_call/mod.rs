@@ -1,5 +1,5 @@
 //! Injects a kill or an error at each system call that changes a file, one call after the other. This covers
-//! systematically what `torture.rs` hits by chance.
+//! systematically what `torture.rs` hits by chance. Without `BATON_SOAK`, it takes a sample of each call.
 
 mod workload;
 
@@ -123,9 +123,9 @@ async fn inject_at_every_call(faults: impl IntoIterator<Item = (&'static str, Fa
         calls.spawn(async move {
             let mut nth = 1;
             while run_with_fault(fault, call, nth).await {
-                nth += 1;
+                nth = if std::env::var_os("BATON_SOAK").is_some() { nth + 1 } else { nth * 6 };
             }
-            println!("{fault:?}: {} times at {call}", nth - 1);
+            println!("{fault:?}: {call} {nth} was not reached");
         });
     }
     // The calls are tested concurrently only to save time, because each test mostly waits.

@@ -28,7 +28,7 @@ enum Target {
 }
 
 /// The parts of a report by which the engine decides.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 struct Meaning {
     outcome: Outcome,
     cause: Cause,
@@ -137,9 +137,10 @@ fn receive(stream: &mut TcpStream, kind: &str) -> io::Result<Vec<u8>> {
 async fn assert_alike(target: Target, outcomes: [Outcome; 3], cause: Cause) {
     let bench = Bench::start().await;
     let timeout = if target == Target::NeverAnswers { SHORT_TIMEOUT_MS } else { LONG_TIMEOUT_MS };
+    let of_command = meanings(&bench, |token, _| command(&bench, token, target)).await;
+    assert_eq!(of_command.each_ref().map(|one| (one.outcome, one.cause)), outcomes.map(|one| (one, cause)));
     for kind in KINDS {
-        let mut expected = meanings(&bench, |token, _| command(&bench, token, target)).await;
-        assert_eq!(expected.each_ref().map(|one| (one.outcome, one.cause)), outcomes.map(|one| (one, cause)));
+        let mut expected = of_command.clone();
         let [once, idempotent, _] = &mut expected;
         // The manual names two differences. Only a request that is not idempotent is lost without a response.
         if target == Target::Closes {

@@ -45,6 +45,13 @@ impl Chromium {
             "--disable-dev-shm-usage",
             "--no-first-run",
             "--no-pings",
+            // The browser's own pages would take three quarters of its start.
+            "--no-startup-window",
+            "--disable-extensions",
+            "--disable-component-extensions-with-background-pages",
+            "--disable-software-rasterizer",
+            "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIReloadButton,InitialWebUI,\
+             PreloadTopChromeWebUI,SpareRendererForSitePerProcess",
             // It reaches only the test's own servers.
             "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*",
         ]);
@@ -151,7 +158,7 @@ impl Chromium {
                 let text = text.as_str().unwrap_or("");
                 panic!("timed out waiting for {expression} in {text}\n{:?}", self.errors);
             }
-            std::thread::park_timeout(std::time::Duration::from_millis(20));
+            std::thread::park_timeout(std::time::Duration::from_millis(100));
         }
     }
 

@@ -42,7 +42,7 @@ impl Cluster {
         let expected: Vec<_> = expected.collect();
         let mut last = Vec::new();
         let shown = self.poll(|| {
-            let shown = self.show(run);
+            let shown = self.state(run);
             last = statuses(&shown)[..4].to_vec();
             (last == expected).then_some(shown)
         });
@@ -64,7 +64,7 @@ impl Cluster {
 
     /// How many attempts each class has had, in the order i, p, q, n.
     pub(crate) fn class_attempts(&self, run: &str) -> [usize; 4] {
-        let shown = self.show(run);
+        let shown = self.state(run);
         [0, 1, 2, 3].map(|at| attempts(&shown["steps"][at]))
     }
 

@@ -16,6 +16,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
+use baton_client::{Client, WatchEvent};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -37,9 +38,6 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_millis(400);
 /// leader is still replaced at once, because its connections close.
 const DEFAULT_SETTINGS: &str =
     "heartbeat_ms = 375\nelection_ms = [750, 1250]\nlease_ms = 30000\nrenew_ms = 600\n";
-
-/// Slow elections, so that the load of a browser on a small machine does not cause a change of leader.
-pub(crate) const SLOW_ELECTIONS: &str = "heartbeat_ms = 375\nelection_ms = [750, 1250]\n";
 
 /// For a test that waits for the end of a lease. Shorter ones would also end for healthy agents on a busy machine.
 pub(crate) const SHORT_LEASES: &str = "lease_ms = 5000\n";
@@ -364,9 +362,26 @@ impl Cluster {
         self.json(&["run", "show", run, TIMEOUT_FLAG])
     }
 
+    /// The run as [`Cluster::show`] has it, without the remaining time. Polling that would keep the leader simulating.
+    pub(crate) fn state(&self, run: &str) -> Value {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        runtime.block_on(async {
+            let client = match self.certs.as_str() {
+                "" => Client::connect(&self.addresses),
+                certs => Client::connect_as(Path::new(certs), &self.addresses),
+            };
+            let mut watch = client.expect("a client").with_deadline(WAIT_TIMEOUT).watch(run);
+            loop {
+                if let WatchEvent::Changed(view) = watch.next().await.expect(run).expect("a first view") {
+                    return serde_json::to_value(view).expect("JSON");
+                }
+            }
+        })
+    }
+
     /// One step of a run.
     pub(crate) fn step(&self, run: &str, step: &str) -> Value {
-        step_of(&self.show(run), step).clone()
+        step_of(&self.state(run), step).clone()
     }
 
     /// Waits until a step has this status, and returns it.
@@ -397,7 +412,7 @@ impl Cluster {
         loop {
             let mut now = Vec::new();
             let found = self.poll(|| {
-                let shown = self.show(run);
+                let shown = self.state(run);
                 now = marks::statuses(&shown);
                 before.get_or_insert_with(|| now.clone());
                 find(&shown)
