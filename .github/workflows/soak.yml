@@ -30,3 +30,13 @@ jobs:
         with:
           name: evidence-${{ strategy.job-index }}
           path: evidence.tar.gz
+
+  processes:
+    runs-on: ubuntu-24.04
+    # The scenarios use the packages of Debian 12, and mount a file system.
+    container: {image: "rust:1-bookworm", options: --privileged --init}
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+      - run: cluster/scenarios/postgres/install && cluster/scenarios/patroni/install && apt-get install --yes strace
+      - run: scripts/soak processes

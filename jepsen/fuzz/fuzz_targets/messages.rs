@@ -54,7 +54,7 @@ fn begun(instance: &AgentInstance) -> Vec<Command> {
         queue: false,
         salt: Default::default(),
         not_before_wall_ms: Default::default(),
-disturbances: Default::default(),
+        disturbances: Default::default(),
     };
     vec![
         Command::BeginTerm { node: 1 },
