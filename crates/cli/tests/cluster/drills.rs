@@ -167,3 +167,15 @@ fn a_drill_states_its_coverage_and_proves_only_its_version() {
     assert_eq!((&proven()["version"], &proven()["run"]), (&2.into(), &"shop-2".into()));
     report().fails_with(3, "version 3 of plan shop is not proven");
 }
+
+#[test]
+fn a_drill_warns_of_real_steps_in_child_plans_and_finally() {
+    let cluster = Cluster::start(&[("w1", "west")], "");
+    let work = "region: west, idempotent: true, command: 'true'";
+    cluster.plan("db", &format!("  steps: [{{name: move, {work}}}]\n"));
+    cluster
+        .plan("shop", &format!("  steps: [{{name: data, plan: db}}]\n  finally: [{{name: tell, {work}}}]\n"));
+    let drill = cluster.baton(&["drill", "run", "shop", "--mode", "ungraceful"]).success();
+    assert_contains(&drill.stderr, &["as in a real run: tell, data/move;"]);
+    assert_eq!(cluster.state("shop-1")["mode"], "ungraceful");
+}

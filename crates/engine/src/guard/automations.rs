@@ -21,33 +21,38 @@ pub(crate) struct Misfit {
 }
 
 impl State {
+    /// The steps that would act as in a real run in a drill of this plan, including those of child plans and `finally`.
+    pub fn real_steps_in_drill(&self, plan: &Plan, mode: Setting) -> Vec<String> {
+        let mut acting = Vec::new();
+        let mut open = vec![(String::new(), plan)];
+        let mut seen = BTreeSet::new();
+        while let Some((path, plan)) = open.pop() {
+            if plan.drills_as_written.0 || !seen.insert(&plan.name) {
+                continue;
+            }
+            for step in plan
+                .sections()
+                .flat_map(|plan| plan.real_steps_in_drill(mode).chain(real_isolations(plan, mode)))
+            {
+                let name = format!("{path}{}", step.name);
+                match &step.work.action {
+                    Action::Child(child) => open
+                        .extend(self.newest_version(&child.plan).map(|version| (name + "/", &version.plan))),
+                    _ => acting.push(name),
+                }
+            }
+        }
+        acting
+    }
+
     /// Refuses a scheduled drill in which a step of any plan would act as in a real run.
     pub(crate) fn require_harmless(&self, drill: &Drill) -> Result<(), Rejection> {
         if !self.rules().rechecks_automations() || drill.schedule.is_none() {
             return Ok(());
         }
         let mode = if drill.graceful { Setting::Graceful } else { Setting::Ungraceful };
-        let mut acting = Vec::new();
-        let mut open = vec![(String::new(), &drill.target)];
-        let mut seen = BTreeSet::new();
-        while let Some((path, name)) = open.pop() {
-            let Some(version) = self
-                .newest_version(name)
-                .filter(|version| !version.plan.drills_as_written.0 && seen.insert(name))
-            else {
-                continue;
-            };
-            for step in version
-                .plan
-                .sections()
-                .flat_map(|plan| plan.real_steps_in_drill(mode).chain(real_isolations(plan, mode)))
-            {
-                match &step.work.action {
-                    Action::Child(child) => open.push((format!("{path}{}/", step.name), &child.plan)),
-                    _ => acting.push(format!("{path}{}", step.name)),
-                }
-            }
-        }
+        let version = self.newest_version(&drill.target);
+        let acting = version.map(|version| self.real_steps_in_drill(&version.plan, mode)).unwrap_or_default();
         if acting.is_empty() {
             return Ok(());
         }

@@ -116,7 +116,9 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
         if ungraceful || matches!(mode, Mode::Ungraceful) { Setting::Ungraceful } else { Setting::Graceful };
     if registered.is_none() && !yes && prompt::is_at_terminal() {
         let (target, _) = load_plan(&plan, version, &connection, output.format).await?;
-        let real: Vec<_> = target.real_steps_in_drill(mode).map(|step| step.name.as_str()).collect();
+        let sections = target.sections().filter(|_| !target.drills_as_written.0);
+        let real: Vec<_> =
+            sections.flat_map(|plan| plan.real_steps_in_drill(mode)).map(|step| step.name.as_str()).collect();
         if !real.is_empty() {
             let question = format!(
                 "BEWARE: this drill does these steps as in a real run: {}\nType the plan's name to continue:",

@@ -17,7 +17,7 @@ use baton_engine::stamp::utc;
 use baton_engine::{Answer, Batch, Command, Rejection, State};
 use baton_identity::accept::Caller;
 use baton_plan::params::is_region;
-use baton_plan::plan::{Action, ParamKind, Setting};
+use baton_plan::plan::{ParamKind, Setting};
 use baton_plan::{since, size};
 use baton_storage::log::random_id;
 use tokio::sync::mpsc;
@@ -244,14 +244,11 @@ impl OperatorService {
                 return Vec::new();
             }
             // The plan of a registered drill only has its checks, and the drilled plan as a child.
-            let own = (run.kind() == PlanKind::Registered).then(|| state.version_of(run));
-            let children =
-                run.pins.iter().filter_map(|(name, version)| state.plans.get(name)?.version(Some(*version)));
+            let own = state.version_of(run);
+            let child = own.plan.children().next().filter(|_| run.kind() == PlanKind::Drill);
+            let drilled = child.and_then(|name| state.plans.get(name)?.version(Some(*run.pins.get(name)?)));
             let mode = if run.mode == Mode::Graceful { Setting::Graceful } else { Setting::Ungraceful };
-            let steps = own.iter().chain(children).flat_map(|version| version.plan.real_steps_in_drill(mode));
-            // The steps of child plans are listed themselves.
-            let commands = steps.filter(|step| matches!(step.work.action, Action::Command(_)));
-            commands.map(|step| step.name.clone()).collect()
+            state.real_steps_in_drill(drilled.map_or(&own.plan, |version| &version.plan), mode)
         });
         let acts = acts.ok().flatten().filter(|acts| !acts.is_empty())?;
         Some(format!(
