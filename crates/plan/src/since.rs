@@ -165,7 +165,7 @@ changes! {
     SIZE_LIMITS = 4 => limits_sizes;
     /// Retention keeps the child plans and the `finally` of a run, even if the run has not reached them.
     KEPT_VERSIONS = 4 => keeps_versions;
-    /// After a restore, an undo that must not happen twice is in doubt if its step had an attempt in the lost time.
+    /// After a restore, an attempt of the lost time may have been an undo. It is in doubt in its region, or pauses its run.
     RECONCILED_UNDOS = 4 => reconciles_undos;
     /// A condition is stored with the paths that it reads.
     PARSED_CONDITIONS = 4 => parses_conditions;

@@ -6,6 +6,7 @@ use crate::run::finally_id;
 use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope;
+use crate::run::step::Status;
 use crate::state::State;
 
 impl State {
@@ -84,6 +85,7 @@ impl State {
         if self.reconciliation.evidence.get(&place).is_some_and(|known| known.token >= key.token) {
             return;
         }
+        let index = run.and_then(|run| scope::find(run, &self.plans, &key.step));
         let token = key.token;
         let host = host.to_owned();
         let evidence = Evidence { token, instance: instance.clone(), host, held, ending: None };
@@ -92,10 +94,25 @@ impl State {
         let agent = instance.agent.clone();
         let event = Event::EvidenceHeard { step, agent, token, held };
         self.record_of_lost_time(at, id, event);
+        if let Some(index) = index.filter(|_| self.rules().reconciles_undos()) {
+            self.transition(at, &key.run, |transition| transition.pause_if_undone(index, token));
+        }
     }
 }
 
 impl Transition<'_> {
+    /// An attempt that followed a step's success may have been its undo, and later steps rely on the effect.
+    fn pause_if_undone(&mut self, index: usize, token: u64) {
+        let state = &self.run.steps[index];
+        let is_later = state.attempt().is_some_and(|attempt| attempt.token < token);
+        if is_later && state.status == Status::Succeeded && self.step(index).undo.is_some() {
+            let step = self.name(index);
+            self.pause(format!(
+                "{step} may have been undone after the backup; check its effect before you resume"
+            ));
+        }
+    }
+
     /// Ends an attempt whose end was reported to the lost cluster. The agent does not report it again.
     fn end_reported_before_restore(&mut self, index: usize) {
         let Some(attempt) = self.attempt(index) else { return };

@@ -140,6 +140,10 @@ impl Transition<'_> {
             return false;
         }
         let Some(evidence) = self.evidence(index) else { return false };
+        if self.rules.reconciles_undos() {
+            // Its probe is asked there. If a reference has no value, a person decides.
+            let _ = self.region(index);
+        }
         // The step is not continued, so it draws nothing and counts towards no limit. Only its outcome matters.
         self.adopt(index, evidence, false);
         true

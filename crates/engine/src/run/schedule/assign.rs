@@ -63,7 +63,7 @@ impl Transition<'_> {
     }
 
     /// The step's region. Fails if any reference in the step has no value.
-    fn region(&mut self, index: StepIndex) -> Result<Option<String>, String> {
+    pub(crate) fn region(&mut self, index: StepIndex) -> Result<Option<String>, String> {
         // An undo can refer to outputs that its step did not have when it began.
         if self.direction(index) == Direction::Undo {
             self.check_step_size(index)?;

@@ -47,11 +47,18 @@ impl Transition<'_> {
         self.run.status == RunStatus::Running && (!self.run.queued || self.may_go_ahead())
     }
 
+    /// Only an isolation can go ahead of the locks of its run.
+    pub(super) fn awaits_locks(&self, index: StepIndex) -> bool {
+        self.run.queued && !precedence::leads_to_isolation(self.run, self.plans, index)
+    }
+
     /// Tries to grant a step. True if it lacks something that others can release.
     fn try_to_grant(&mut self, rank: Rank, next_in_shuffle: Option<StepIndex>) -> bool {
         let index = rank.1;
-        let awaits_locks = self.run.queued && !precedence::leads_to_isolation(self.run, self.plans, index);
-        if self.run.steps[index].status != Status::Waiting || !self.is_going_forward(index) || awaits_locks {
+        if self.run.steps[index].status != Status::Waiting
+            || !self.is_going_forward(index)
+            || self.awaits_locks(index)
+        {
             return false;
         }
         let before_ms = self.run.alarm_ms.take();

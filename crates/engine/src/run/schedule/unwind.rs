@@ -174,7 +174,13 @@ impl Transition<'_> {
             _ => {}
         }
         let state = &self.run.steps[index];
-        if state.status == Status::Undoing && state.idle { self.grant_undo(index) } else { Ok(()) }
+        if state.status != Status::Undoing || !state.idle {
+            return Ok(());
+        }
+        if self.rules.guards_steps() && self.awaits_locks(index) {
+            return Err(Blocker::Guard("it waits for the locks of its run".into()));
+        }
+        self.grant_undo(index)
     }
 
     /// Whether everything that depended on the step is undone, or has nothing to undo (P3).
