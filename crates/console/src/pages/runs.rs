@@ -16,6 +16,7 @@ use crate::address::{self, encode};
 use crate::badge::summary_badge;
 use crate::format::{optional_duration, shorten};
 use crate::rendered_page::{Part, RenderedPage};
+use crate::rights::is_generated;
 use crate::text::prose;
 
 const RUNS_PER_PAGE: usize = 50;
@@ -201,7 +202,7 @@ fn row(run: &RunSummary, clock: PageClock, forms: &FormOptions) -> [Markup; 6] {
 }
 
 pub(super) fn start_again_link(plan: &str, run: &str, forms: &FormOptions) -> Markup {
-    html! { @if forms.rights.has_role("operator", Some(plan)) { a href=(address::start_again(plan, run)) { "Start again…" } } }
+    html! { @if !is_generated(plan) && forms.rights.has_role("operator", Some(plan)) { a href=(address::start_again(plan, run)) { "Start again…" } } }
 }
 
 pub(super) fn run_link(run: &str, is_drill: bool) -> Markup {
