@@ -24,7 +24,7 @@ fn setup(spec: &str) -> Setup {
 }
 
 fn ask(setup: &Setup, tasks: &Tasks) -> Forecast {
-    forecast(setup, 50, 7, tasks, &Effort::default()).expect("a forecast")
+    forecast(setup, 200, 7, tasks, &Effort::default()).expect("a forecast")
 }
 
 fn about(actual_ms: u64, expected_s: u64) -> bool {

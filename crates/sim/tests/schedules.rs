@@ -58,7 +58,7 @@ fn no_law_is_broken_when_people_decide_at_any_moment() {
 
 #[test]
 fn no_law_is_broken_when_steps_change_a_service() {
-    let count = scaled(10, 300);
+    let count = scaled(30, 300);
     let totals = assert_lawful(FIRST_SEED_WITH_SERVICES..FIRST_SEED_WITH_SERVICES + count).totals;
     assert!(totals.service_changes >= count, "only {} changes were checked", totals.service_changes);
 }

@@ -31,7 +31,10 @@ fn a_half_done_fan_out_continues_after_a_takeover_and_retries_only_failed_items(
     cluster.replace_leader();
     assert_eq!(statuses(&cluster.show(&run)).join(", "), expected);
     assert_eq!(cluster.witness("begun").len(), 3, "no more than two at once");
-    ["go-2", "go-3", "go-4"].iter().for_each(|file| cluster.release(file));
+    // The failure comes last, because it would take back an item that has not begun.
+    ["go-2", "go-4"].iter().for_each(|file| cluster.release(file));
+    cluster.wait_for_step(&run, "each[4]", "succeeded");
+    cluster.release("go-3");
     cluster.baton(&["run", "wait", &run]).with_code(6);
     assert_eq!(cluster.step(&run, "each[3]")["status"], "failed");
     cluster.release("mended");

@@ -19,6 +19,7 @@ use fastrand::Rng;
 
 use super::Cluster;
 
+const CASES: u64 = 300;
 /// How long every action and every person takes. It is also the estimate of every step.
 const ROUND_MS: u64 = 5000;
 const MAX_ROUNDS: u32 = 200;
@@ -199,9 +200,8 @@ impl Cluster {
 
 #[test]
 fn the_run_goes_as_the_check_says() {
-    let cases = if std::env::var_os("BATON_SOAK").is_some() { 300 } else { 80 };
     let (mut yes, mut no) = (0, 0);
-    for seed in 0..cases {
+    for seed in 0..CASES {
         let (mut cluster, spec, is_triggered) = generate_cluster(seed);
         let result = cluster.check(&Scenario::regular("shop"));
         let took_ms = cluster.recover(is_triggered);
@@ -213,5 +213,5 @@ fn the_run_goes_as_the_check_says() {
         }
         *if took_ms.is_some() { &mut yes } else { &mut no } += 1;
     }
-    assert!(yes > cases / 5 && no > cases / 5, "{yes} plans were ready, and {no} were not");
+    assert!(yes > CASES / 5 && no > CASES / 5, "{yes} plans were ready, and {no} were not");
 }

@@ -129,7 +129,7 @@ async fn an_answer_that_does_not_come_leaves_the_outcome_unknown_but_may_be_aske
     let asked = json!({"url": url, "method": "POST", "timeout": 3000});
     let once = bench.run_native("http", asked.clone()).await;
     once.assert_exit(Outcome::Unknown, None);
-    assert!(once.reason.ends_with("no answer came within 3s"), "{once:?}");
+    assert!(once.reason.ends_with("no answer came within 3000ms"), "{once:?}");
     let again = bench.execute(Assignment { idempotent: true, ..bench.native(2, "http", asked) }).await;
     again.assert_exit(Outcome::Failed, None);
 }
