@@ -174,7 +174,7 @@ fn a_drill_warns_of_real_steps_in_child_plans_and_finally() {
     let work = "region: west, idempotent: true, command: 'true'";
     cluster.plan("db", &format!("  steps: [{{name: move, {work}}}]\n"));
     cluster
-        .plan("shop", &format!("  steps: [{{name: data, plan: db}}]\n  finally: [{{name: tell, {work}}}]\n"));
+        .plan("shop", &format!("  objectives: {{rto: 10m}}\n  steps: [{{name: data, plan: db}}]\n  finally: [{{name: tell, {work}}}]\n"));
     let drill = cluster.baton(&["drill", "run", "shop", "--mode", "ungraceful"]).success();
     assert_contains(&drill.stderr, &["as in a real run: tell, data/move;"]);
     assert_eq!(cluster.state("shop-1")["mode"], "ungraceful");
