@@ -220,4 +220,19 @@ changes! {
     MATCHERS = 4;
     /// Plans can be deleted, and the plan of a drill is deleted with the drill.
     PLAN_DELETION = 4 => deletes_plans;
+
+    // Cluster version 5.
+
+    /// Steps, starts and triggers are judged by whether their service serves, and triggers can watch a service.
+    SERVING = 5 => judges_serving;
+    /// A question notifies people whatever else runs, and each cause notifies once.
+    PROMPT_QUESTIONS = 5 => notifies_each_question;
+    /// A restore pauses the runs that change a service, isolate or promote, and journals say which attempts were undos.
+    PAUSING_RESTORES = 5 => pauses_restored_runs;
+    /// `finally` is guarded and limited like other steps.
+    GUARDED_FINALLY = 5 => guards_finally;
+    /// An alert with a later start is a new alert, and a held alert that was not sent again asks.
+    RESTARTED_ALERTS = 5 => restarts_alerts;
+    /// A step's `inMode.drill` is accepted in a scheduled drill even if it equals the real action.
+    EXPLICIT_DRILL_STEPS = 5 => trusts_drill_variants;
 }
