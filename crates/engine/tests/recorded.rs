@@ -1,9 +1,10 @@
 //! Applies logs that the released engines have applied, and compares every reply, event and state with theirs. A member
 //! that computes anything else diverges from the members of that release. `recorded/README.md` describes the logs.
 
+mod log;
+
 use std::collections::BTreeMap;
 use std::fmt::Debug;
-use std::hash::Hasher;
 use std::io::Read;
 use std::mem::discriminant;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -11,10 +12,9 @@ use std::path::Path;
 
 use baton_engine::event::Event;
 use baton_engine::{Batch, Reply, State};
-use baton_plan::stored::in_version;
-use baton_storage::codec::{self, Record};
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use baton_storage::codec;
+
+use self::log::{Bytes, Entry, Log, Stored, decode, encode, new_events};
 
 /// How many differences are shown in full.
 const MAX_SHOWN: usize = 5;
@@ -34,26 +34,9 @@ fn cluster_version_3_is_applied_as_by_its_release() {
     check_release("3662e67");
 }
 
-#[derive(Deserialize)]
-struct Log {
-    name: String,
-    first_version: u32,
-    entries: Vec<Entry>,
-    final_state: Bytes,
-}
-
-/// A batch, and what the release computed from it.
-#[derive(Deserialize)]
-struct Entry {
-    index: u64,
-    batch_version: u32,
-    batch: Bytes,
-    /// The cluster version after the batch. Replies, events and the state are written in it.
-    version: u32,
-    replies: Vec<Bytes>,
-    /// The new events with the ids of their runs, sorted by run.
-    events: Vec<(String, Bytes)>,
-    state_checksum: [u8; 4],
+#[test]
+fn cluster_version_4_is_applied_as_by_its_release() {
+    check_release("9ead692");
 }
 
 fn read(name: &str) -> Vec<u8> {
@@ -134,16 +117,6 @@ fn replay(log: &Log, reworded: &[String]) -> Option<Difference> {
     first.map(|index| Difference { index, text })
 }
 
-/// Returns the events after those that `seen` counts for each run.
-fn new_events(state: &State, seen: &mut BTreeMap<String, usize>) -> Vec<(String, Event)> {
-    let mut events = Vec::new();
-    for (id, run) in &state.runs {
-        let before = seen.insert(id.clone(), run.timeline.len()).unwrap_or(0);
-        events.extend(run.timeline[before..].iter().map(|entry| (id.clone(), entry.event.clone())));
-    }
-    events
-}
-
 /// If a rejection's text has one of the `reworded` parts, only its kind is compared.
 fn compare_replies(entry: &Entry, mut actual: Vec<Reply>, reworded: &[String]) -> Result<(), String> {
     let expected: Vec<Reply> = entry.replies.iter().map(|reply| decode(entry.version, reply)).collect();
@@ -188,37 +161,4 @@ fn format_final_states(expected: &[u8], actual: &[u8]) -> String {
 
 fn count_equal<T: PartialEq>(left: &[T], right: &[T]) -> usize {
     left.iter().zip(right).take_while(|(left, right)| left == right).count()
-}
-
-/// A stored value without its envelope.
-#[derive(Default, PartialEq, Deserialize)]
-struct Bytes(#[serde(with = "codec::bytes")] Vec<u8>);
-
-/// Collects the body that [`codec::hash`] writes.
-impl Hasher for Bytes {
-    fn write(&mut self, bytes: &[u8]) {
-        self.0.extend_from_slice(bytes);
-    }
-
-    fn finish(&self) -> u64 {
-        unreachable!("only the bytes are used")
-    }
-}
-
-#[derive(Serialize, Deserialize)]
-struct Stored<T>(T);
-
-impl<T: Serialize + DeserializeOwned> Record for Stored<T> {
-    const MAGIC: u8 = 0;
-    const VERSION: u16 = 0;
-}
-
-fn encode(version: u32, record: &impl Record) -> Bytes {
-    let mut bytes = Bytes::default();
-    in_version(version, || codec::hash(record, &mut bytes)).unwrap();
-    bytes
-}
-
-fn decode<T: DeserializeOwned>(version: u32, bytes: &Bytes) -> T {
-    in_version(version, || codec::decode_body(&bytes.0)).expect("bytes of a release are readable")
 }

@@ -1,0 +1,91 @@
+//! Writes the logs of a release. `scripts/record-release` runs this as a test in a copy of that release, after the tests of
+//! `datasets`.
+
+mod datasets;
+mod log;
+mod script;
+
+use std::collections::BTreeMap;
+use std::{env, fs, thread};
+
+use baton_engine::tape::{TAPES, Tape};
+use baton_engine::{Batch, Command, State};
+use baton_plan::stored::NEWEST;
+
+use self::log::{Entry, Log, Stored, decode, encode, new_events};
+
+const SEEDS: u64 = 30;
+
+#[test]
+fn record() {
+    for file in fs::read_dir("../engine/tests/interactions").unwrap() {
+        let path = file.unwrap().path();
+        let name = format!("script/{}", path.file_stem().unwrap().display());
+        capture(name, move || drop(script::Script::new().replay(&fs::read_to_string(path).unwrap())));
+    }
+    for seed in 0..SEEDS {
+        capture(format!("seed/{seed}"), move || drop(baton_sim::play(&baton_sim::generate(seed), None, false)));
+    }
+    let captured = std::mem::take(&mut *TAPES.lock().unwrap());
+    let commit = env::var("COMMIT").unwrap();
+    let mut logs = Vec::new();
+    for (source, mut tapes) in captured {
+        tapes.dedup();
+        for (number, tape) in (1..).zip(&tapes) {
+            let suffix = if number == 1 { String::new() } else { format!(".{number}") };
+            let name = format!("{commit}/{}{suffix}", source.replace("::", "/"));
+            let version = tape.0.iter().map(|entry| entry.0).min().unwrap();
+            logs.push(apply(name.clone(), tape, version, None));
+            if version == NEWEST {
+                let older = NEWEST - 1;
+                logs.push(apply(format!("{name}@{older}"), tape, older, None));
+                logs.push(apply(format!("{name}@{older}-{NEWEST}"), tape, older, Some(tape.0.len() / 2)));
+            }
+        }
+    }
+    println!("{} logs", logs.len());
+    fs::write("logs", encode(NEWEST, &Stored(logs)).0).unwrap();
+}
+
+fn capture(name: String, play: impl FnOnce() + Send + 'static) {
+    thread::Builder::new().name(name).spawn(play).unwrap().join().unwrap();
+}
+
+/// Applies a tape to an empty state. The batch at `raise_at` also raises the version.
+fn apply(name: String, tape: &Tape, first_version: u32, raise_at: Option<usize>) -> Log {
+    let mut state = Stored(State::new(first_version));
+    let mut seen = BTreeMap::new();
+    let mut entries = Vec::new();
+    for (position, entry) in tape.0.iter().enumerate() {
+        let (_, index, mut batch) = (**entry).clone();
+        let batch_version = state.0.version.0;
+        batch.commands.retain(|command| exists_in(batch_version, command));
+        if raise_at == Some(position) {
+            batch.commands.push(Command::RaiseVersion { to: NEWEST });
+        }
+        let batch = encode(batch_version, &Stored(batch));
+        let replies = state.0.apply(index, &decode::<Batch>(batch_version, &batch));
+        let version = state.0.version.0;
+        let events = new_events(&state.0, &mut seen).into_iter();
+        entries.push(Entry {
+            index,
+            batch_version,
+            batch,
+            version,
+            replies: replies.into_iter().map(|reply| encode(version, &Stored(reply))).collect(),
+            events: events.map(|(run, event)| (run, encode(version, &Stored(event)))).collect(),
+            state_checksum: crc32fast::hash(&encode(version, &state).0).to_le_bytes(),
+        });
+    }
+    TAPES.lock().unwrap().clear();
+    Log { name, first_version, entries, final_state: encode(state.0.version.0, &state) }
+}
+
+/// Whether a leader would propose the command in this cluster version.
+fn exists_in(version: u32, command: &Command) -> bool {
+    match command {
+        Command::RaiseVersion { to } => *to <= NEWEST,
+        Command::RegisterPlan { plan, .. } => plan.needs_version() <= version,
+        _ => command.needs_version() <= version,
+    }
+}
