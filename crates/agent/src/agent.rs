@@ -303,13 +303,13 @@ impl Agent {
                 tracing::warn!(%key, "its supervisor is gone; stopping its remaining processes");
                 self.platform.end_orphans(key);
             }
-            Decision::Recount { held, over } => {
+            Decision::Recount { held, over, is_undo } => {
                 tracing::info!(
                     held = held.len(),
                     over = over.len(),
                     "the cluster was restored; reporting the journal"
                 );
-                self.send(ToLeader::Recount { held, over });
+                self.send(ToLeader::Recount { held, over, is_undo });
             }
             Decision::Ready { key, outputs } => self.send(ToLeader::Ready { key, outputs }),
             Decision::Report(report) => {
@@ -350,6 +350,7 @@ fn log(fact: &Fact) {
         | Fact::Acknowledged { .. }
         | Fact::Remembered { .. }
         | Fact::Belongs(_)
+        | Fact::Directed { .. }
         | Fact::Asked { .. } => {}
     }
 }

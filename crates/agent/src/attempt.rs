@@ -40,6 +40,8 @@ pub(crate) const ENDS_WITHOUT_CONTACT: &str = "BATON_ENDS_WITHOUT_CONTACT_MS";
 
 /// Set for an idempotent attempt that must ask to begin, because its conditions may change. It is not passed to the step.
 pub(crate) const ASKS_TO_BEGIN: &str = "BATON_ASKS_TO_BEGIN";
+/// Set to `do` or `undo` for a step that has an undo, once no agent goes back to a release that cannot read that line.
+pub(crate) const JOURNALS_DIRECTION: &str = "BATON_JOURNALS_DIRECTION";
 /// The step's `success` and its facts as JSON; empty if only the leader can evaluate it. Only the supervisor reads it.
 pub(crate) const SUCCESS: &str = "BATON_SUCCESS";
 

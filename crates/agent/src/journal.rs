@@ -47,17 +47,16 @@ impl Record for Header {
 
 impl Record for Line {
     const MAGIC: u8 = 0xa4;
-    const VERSION: u16 = 2;
+    const VERSION: u16 = 3;
 
-    /// A line that the first release can read has version 1. So until a cluster has version 2, its agents can go back
-    /// to the first release.
+    /// Each line has the oldest version possible, so agents can go back until the cluster version is raised.
     fn version(&self) -> u16 {
-        if self.fact.needs_version_2() { 2 } else { 1 }
+        self.fact.version()
     }
 
     fn upgrade(version: u16, body: &[u8]) -> Result<Line, codec::Error> {
         match version {
-            1 => codec::decode_body(body),
+            1 | 2 => codec::decode_body(body),
             found => Err(codec::Error::Unreadable { found, known: Self::VERSION }),
         }
     }

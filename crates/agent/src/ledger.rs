@@ -18,7 +18,7 @@ mod tests;
 
 use baton_storage::sabotage::{self, Bug};
 
-use crate::attempt::{ASKS_TO_BEGIN, Action, Assignment, Cause, Key, Outcome, Report};
+use crate::attempt::{ASKS_TO_BEGIN, Action, Assignment, Cause, JOURNALS_DIRECTION, Key, Outcome, Report};
 use crate::journal::{Fact, Facts, Newest, Owner, Started};
 use attempts::{Attempt, Attempts};
 use stage::{Stage, action_hash};
@@ -81,7 +81,7 @@ impl Ledger {
             Event::Connected => self.handle_connected(),
             Event::AskedToRecount => {
                 let (held, over) = (self.held(), self.newest.keys().collect());
-                self.decisions.push(Decision::Recount { held, over });
+                self.decisions.push(Decision::Recount { held, over, is_undo: self.newest.is_undo.clone() });
             }
             Event::Disconnected => self.drop_waiting(),
             Event::Unheard { for_ms } => self.end_without_contact(for_ms),
@@ -164,6 +164,11 @@ impl Ledger {
             action_hash: attempt.action_hash.unwrap_or_else(|| action_hash(&assignment)),
             boot: self.boot.clone(),
         });
+        if let Some(direction) = assignment.environment.get(JOURNALS_DIRECTION) {
+            let is_undo = direction == "undo";
+            self.newest.note_direction(token, is_undo);
+            self.decisions.push(Decision::Note(Fact::Directed { token, is_undo }));
+        }
         let mut facts = vec![started];
         let stage = if assignment.action == Action::Noop {
             // The step does nothing, so both lines may become durable together.

@@ -73,6 +73,7 @@ pub(crate) enum ToLeader {
     Recount {
         held: Vec<Key>,
         over: Vec<Key>,
+        is_undo: BTreeMap<u64, bool>,
     },
     Report(Report),
     Ready {

@@ -206,7 +206,9 @@ impl State {
                 })
             }
             Command::Tick => self.tick(at),
-            Command::Recount { instance, held, over } => self.recount(at, instance, held, over),
+            Command::Recount { instance, held, over, directions } => {
+                self.recount(at, instance, held, over, directions)
+            }
             Command::RaiseVersion { to } => self.raise_version(at, *to),
             Command::RefuseAgent { agent, region, reason } => self.refuse_agent(at, agent, region, reason),
             Command::ObserveRegions { seen } => self.observe_regions(at, seen),

@@ -153,7 +153,7 @@ pub fn at_most_one_attempt_may_act(run: &Run, plans: &Plans) -> Result<(), Viola
 
 /// P1, INV1: a step that is not idempotent gets another attempt in the same direction only with proof, or on an
 /// operator's decision. Proof means that the earlier attempt never began, failed or was disproven. If it was gone or
-/// fenced, a probe must exist.
+/// fenced, a probe must exist. An undo that was adopted after a restore is no second attempt.
 pub fn no_second_attempt_without_proof(run: &Run, plans: &Plans) -> Result<(), Violation> {
     for (index, state) in run.steps.iter().enumerate().filter(|(_, state)| state.attempts.len() > 1) {
         let name = scope::name(run, plans, index);
@@ -170,6 +170,7 @@ pub fn no_second_attempt_without_proof(run: &Run, plans: &Plans) -> Result<(), V
             let work = scope::work(run, plans, index);
             let same = attempt.direction == state.direction;
             let proven = attempt.idempotent
+                || pair[1].reversal.is_some()
                 || attempt.had_no_effect
                 || attempt.begun.is_none()
                 || attempt.outcome == Some(Outcome::Failed)

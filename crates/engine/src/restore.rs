@@ -5,5 +5,6 @@ pub(crate) mod confirm;
 pub mod epoch;
 pub(crate) mod journals;
 pub mod outage;
+pub(crate) mod pause;
 pub(crate) mod reconcile;
 pub(crate) mod state;

@@ -247,6 +247,17 @@ async fn a_leader_that_stops_hands_over() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_accepts_no_connections_hands_over() {
+    let site = Site::formed().await;
+    site.write_to(ALL, vec![join("a")]).await;
+    let (first, [closed, open]) = site.roles().await;
+    site.close_port(first);
+    site.close_port(closed);
+    within(site.cluster(first).hand_over_when_unreachable()).await;
+    assert_eq!(site.leader().await, open);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deposed_leaders_batch_is_refused_whole() {
     let site = Site::formed().await;
     site.write(vec![join("a")]).await;

@@ -159,6 +159,11 @@ impl Plan {
         self.steps.iter().filter(acts).filter(|step| !says(step)).map(|step| step.name.as_str()).collect()
     }
 
+    /// Whether it recovers a dataset, or has a step that [promotes](Step::promotes).
+    pub fn promotes(&self) -> bool {
+        !self.data.0.is_empty() || self.steps.iter().any(Step::promotes)
+    }
+
     /// The steps that act in a drill of this mode as in a real run, although the plan does not declare that. It includes
     /// child plans, and steps for which a drill changes only a setting such as the timeout.
     pub fn real_steps_in_drill(&self, mode: Setting) -> impl Iterator<Item = &Step> {

@@ -25,6 +25,8 @@ pub enum Fact {
     /// The agent asks the leader whether the attempt may act. If no later line of the same boot is about the attempt,
     /// it never acted.
     Asked { key: Key, boot: String },
+    /// Whether the attempt is an undo. Written before its start, from cluster version 5 on.
+    Directed { token: u64, is_undo: bool },
 }
 
 impl Fact {
@@ -34,13 +36,20 @@ impl Fact {
             Fact::Started(started) => Some(&started.key),
             Fact::Finished(report) => Some(&report.key),
             Fact::Abandoned { key, .. } | Fact::Asked { key, .. } => Some(key),
-            Fact::Acknowledged { .. } | Fact::Remembered { .. } | Fact::Belongs(_) => None,
+            Fact::Acknowledged { .. }
+            | Fact::Remembered { .. }
+            | Fact::Belongs(_)
+            | Fact::Directed { .. } => None,
         }
     }
 
-    /// Whether an agent of the first release could not read the line.
-    pub(super) fn needs_version_2(&self) -> bool {
-        matches!(self, Fact::Belongs(_) | Fact::Asked { .. })
+    /// The oldest version of the format that has the line.
+    pub(super) fn version(&self) -> u16 {
+        match self {
+            Fact::Directed { .. } => 3,
+            Fact::Belongs(_) | Fact::Asked { .. } => 2,
+            _ => 1,
+        }
     }
 }
 
@@ -114,6 +123,7 @@ impl Facts {
             Fact::Remembered { run, step, token } => self.newest.raise(&Key { run, step, attempt: 0, token }),
             Fact::Belongs(owner) => self.owner = Some(owner),
             Fact::Asked { key, boot } => self.hold(Open::Asked(key, boot)),
+            Fact::Directed { token, is_undo } => self.newest.note_direction(token, is_undo),
         }
     }
 
@@ -137,7 +147,8 @@ impl Facts {
             Open::Started(started) => Fact::Started(started.clone()),
             Open::Finished(report) => Fact::Finished(report.clone()),
         });
-        owner.chain(remembered).chain(open).collect()
+        let directed = self.newest.is_undo.iter().map(|(&token, &is_undo)| Fact::Directed { token, is_undo });
+        owner.chain(remembered).chain(directed).chain(open).collect()
     }
 }
 
@@ -156,6 +167,8 @@ pub struct Newest {
     of_step: HashMap<Arc<StepOfRun>, u64>,
     /// The same entries, oldest grant first: the order in which they are forgotten.
     by_age: BTreeSet<(u64, Arc<StepOfRun>)>,
+    /// By token, for the newest attempts at steps that have an undo.
+    pub(crate) is_undo: BTreeMap<u64, bool>,
 }
 
 impl Newest {
@@ -172,6 +185,13 @@ impl Newest {
             let (run, step) = StepOfRun::clone(step);
             Key { run, step, attempt: 0, token: *token }
         })
+    }
+
+    pub(crate) fn note_direction(&mut self, token: u64, is_undo: bool) {
+        self.is_undo.insert(token, is_undo);
+        if self.is_undo.len() > Self::MAX_STEPS {
+            self.is_undo.pop_first();
+        }
     }
 
     pub fn raise(&mut self, key: &Key) {

@@ -44,6 +44,9 @@ fn facts(version: u16) -> Vec<Fact> {
         facts.insert(0, Fact::Belongs(Owner { cluster: "cluster-1".into(), agent: "east".into() }));
         facts.push(Fact::Asked { key: key(5), boot: "boot-1".into() });
     }
+    if version >= 3 {
+        facts.push(Fact::Directed { token: 5, is_undo: true });
+    }
     facts
 }
 

@@ -86,7 +86,7 @@ pub enum Decision {
     /// End the processes of a dead supervisor, then send [`Event::Ended`].
     EndOrphans(Key),
     /// Tell the leader which attempts the journal holds, and which have ended.
-    Recount { held: Vec<Key>, over: Vec<Key> },
+    Recount { held: Vec<Key>, over: Vec<Key>, is_undo: BTreeMap<u64, bool> },
     /// Tell the leader that the process of a step with `lasts` is ready.
     Ready { key: Key, outputs: BTreeMap<String, String> },
     /// Offer the report to the leader.

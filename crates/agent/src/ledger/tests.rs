@@ -128,12 +128,14 @@ fn assignment(key: Key, words: &[&str]) -> Assignment {
     let argv = if words.contains(&"other") { "b" } else { "a" };
     let ends = words.iter().find_map(|word| word.strip_prefix("ends-unheard="));
     let environment = ends.map(|seconds| (ENDS_WITHOUT_CONTACT.to_owned(), format!("{seconds}000")));
+    let direction = words.iter().find_map(|word| word.strip_prefix("direction="));
+    let direction = direction.map(|word| (JOURNALS_DIRECTION.to_owned(), word.to_owned()));
     Assignment {
         key,
         probe: kind == "probe",
         idempotent: kind.ends_with("idempotent"),
         action: if kind.starts_with("noop") { Action::Noop } else { Action::Command(vec![argv.into()]) },
-        environment: environment.into_iter().collect(),
+        environment: environment.into_iter().chain(direction).collect(),
         timeout_ms: 1000,
     }
 }
@@ -166,8 +168,12 @@ fn render(decision: &Decision) -> String {
         Decision::PreventStart(key) => format!("prevent start {}", key.token),
         Decision::EndOrphans(key) => format!("end orphans {}", key.token),
         Decision::Report(report) => format!("report {} {}", report.key.token, outcome_name(report.outcome)),
-        Decision::Recount { held, over } => {
-            format!("recount held [{}] over [{}]", render_tokens(held), render_tokens(over))
+        Decision::Recount { held, over, is_undo } => {
+            format!(
+                "recount held [{}] over [{}] is undo {is_undo:?}",
+                render_tokens(held),
+                render_tokens(over)
+            )
         }
         Decision::Ready { key, .. } => format!("ready {}", key.token),
         Decision::Refuse { key, reason } => format!("refuse {}: {reason}", key.token),
@@ -180,6 +186,7 @@ fn render_fact(fact: &Fact) -> String {
         Fact::Finished(report) => format!("finished({})", outcome_name(report.outcome)),
         Fact::Abandoned { .. } => "abandoned".into(),
         Fact::Asked { key, .. } => format!("asked({})", key.token),
+        Fact::Directed { token, is_undo } => format!("is-undo({token}, {is_undo})"),
         Fact::Belongs(owner) => format!("belongs({})", owner.cluster),
         other => panic!("the ledger does not write {other:?}"),
     }

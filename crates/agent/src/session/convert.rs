@@ -65,9 +65,9 @@ pub(super) fn renew(sequence: u64, answered: u64, leaving: bool) -> FromAgent {
 pub(super) fn to_wire(up: ToLeader) -> FromAgent {
     wrap(match up {
         ToLeader::Begin(key) => Up::Begin(wire::Begin { key: Some(key_to_wire(&key)) }),
-        ToLeader::Recount { held, over } => {
+        ToLeader::Recount { held, over, is_undo } => {
             let keys = |keys: Vec<Key>| keys.iter().map(key_to_wire).collect();
-            Up::Recount(wire::Recount { held: keys(held), over: keys(over) })
+            Up::Recount(wire::Recount { held: keys(held), over: keys(over), is_undo })
         }
         ToLeader::Report(report) => Up::Report(report_to_wire(report)),
         ToLeader::Ready { key, outputs } => Up::Ready(wire::Ready { key: Some(key_to_wire(&key)), outputs }),

@@ -320,6 +320,7 @@ async fn restore(arguments: RestoreArgs) -> Result<Exit, Failure> {
         epoch: made.epoch,
         revision: made.revision,
         active: made.active,
+        paused: made.paused,
         waits_for: made.agents,
         still_there: made.running_members,
     };

@@ -155,6 +155,8 @@ pub(crate) struct Restored {
     pub(crate) revision: u64,
     /// The number of runs that had not ended.
     pub(crate) active: usize,
+    /// The runs that the restore has paused.
+    pub(crate) paused: Vec<String>,
     /// The agents that must report before a step that must not happen twice may begin.
     pub(crate) waits_for: Vec<String>,
     pub(crate) still_there: Vec<String>,
@@ -166,12 +168,19 @@ impl Data for Restored {
             [] => "no agent".to_owned(),
             names => names.join(", "),
         };
+        let paused = match self.paused.as_slice() {
+            [] => String::new(),
+            runs => format!(
+                "these runs are paused; check where their services run now, then resume or cancel each: {}\n",
+                runs.join(", ")
+            ),
+        };
         let Self { data_dir, member, revision, epoch, active, .. } = self;
         let [region, address, folder] = [&self.region, &self.address, data_dir].map(|word| quoted(word));
         format!(
             "{data_dir} is the data directory of coordinator {member}, the first of a new cluster, at revision {revision} of the old one; epoch {epoch}\n\
              {active} runs were under way; steps that must not happen twice wait until these agents have reported their later attempts: {agents}\n\
-             now start it: baton server --id {member} --region {region} --listen {address} --data-dir {folder}\n\
+             {paused}now start it: baton server --id {member} --region {region} --listen {address} --data-dir {folder}\n\
              if the old cluster had certificates, add --certs: without it, every caller has full access\n"
         )
     }

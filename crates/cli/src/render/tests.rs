@@ -169,6 +169,7 @@ fn what_became_of_the_cluster_is_said() {
         epoch: 7,
         revision: 9,
         active: 1,
+        paused: vec!["shop-move-3".into()],
         waits_for: vec!["east-1".into(), "west-1".into()],
         still_there: Vec::new(),
     };

@@ -91,10 +91,15 @@ impl State {
         if let Some(ms) = self.longest_without_contact_ms(&scope) {
             environment.insert("BATON_ENDS_WITHOUT_CONTACT_MS".into(), ms.to_string());
         }
+        if self.rules().pauses_restored_runs() && scope::step(run, &self.plans, index).undo.is_some() {
+            environment.insert("BATON_JOURNALS_DIRECTION".into(), attempt.direction.word().into());
+        }
         if work.idempotent
             && action != AgentAction::Noop
             && self.rules().guards_steps()
-            && verdict::can_change(run, &self.plans, index)
+            && (verdict::can_change(run, &self.plans, index)
+                || self.contacts.inherited.contains_key(&run.id)
+                || self.reconciliation.paused.contains(&run.id))
         {
             environment.insert("BATON_ASKS_TO_BEGIN".into(), "true".into());
         }

@@ -33,6 +33,7 @@ impl State {
             for step in plan
                 .sections()
                 .flat_map(|plan| plan.real_steps_in_drill(mode).chain(real_isolations(plan, mode)))
+                .filter(|step| !(self.rules().trusts_drill_variants() && step.is_drilled_as_written()))
             {
                 let name = format!("{path}{}", step.name);
                 match &step.work.action {

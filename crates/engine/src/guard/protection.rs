@@ -7,6 +7,7 @@ use baton_plan::plan::{Action, StepIndex};
 use crate::guard::verdict::Verdict;
 use crate::log::{Direction, ProbeAnswer};
 use crate::plans::versions::Plans;
+use crate::regions::state::InheritedIsolation;
 use crate::regions::{isolating, standing};
 use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
@@ -16,11 +17,19 @@ use crate::run::state::Run;
 use crate::run::step::{Signoff, Status};
 
 impl Transition<'_> {
-    /// Objects if an isolation that protects the step does not hold.
+    /// Objects if an isolation that protects the step does not hold, or if a step before it may have been undone.
     pub(super) fn judge_protection(&self, index: StepIndex) -> Option<Verdict> {
+        if let Some(blocker) =
+            self.restore_blocker(index, |other| depends_on(self.run, self.plans, index, other))
+        {
+            return Some(Verdict::Wait(blocker));
+        }
         let acts = matches!(self.work(index).action, Action::Command(_) | Action::Manual(_));
         if !acts || self.run.drill || self.direction(index) == Direction::Undo {
             return None;
+        }
+        if let Some(question) = self.inherited_objection(index) {
+            return Some(Verdict::Ask { question, about: index });
         }
         let imposing =
             self.isolating_steps().into_iter().filter(|other| *other != index && self.imposes(*other));
@@ -29,6 +38,53 @@ impl Transition<'_> {
             !self.is_satisfied(*isolation, region) && self.protects(*isolation, region, index)
         })?;
         Some(self.verdict_about(isolation, region))
+    }
+
+    /// Lets a run of `finally` depend on the isolations in the plan of a frame, and on those before that plan.
+    pub(crate) fn pass_on_isolations(&mut self, frame: usize, finally: &str) {
+        let first = self.run.frames[frame].first;
+        let protects = |isolation: &StepIndex| {
+            (self.run.is_within(*isolation, frame) || depends_on(self.run, self.plans, first, *isolation))
+                && self.imposes(*isolation)
+                && !self.has_promoted(*isolation, first)
+        };
+        let inherited =
+            Vec::from_iter(self.isolating_steps().into_iter().filter(protects).filter_map(|isolation| {
+                let region = self.isolates(isolation)?;
+                Some(InheritedIsolation {
+                    step: self.name(isolation),
+                    has_succeeded: self.run.steps[isolation].status == Status::Succeeded,
+                    has_held: self.is_satisfied(isolation, &region),
+                    region,
+                })
+            }));
+        if !inherited.is_empty() {
+            self.contacts.inherited.insert(finally.to_owned(), inherited);
+        }
+    }
+
+    /// The question for a step of `finally`. An isolation that failed or was undone holds back only promotions, because
+    /// `finally` must be able to report that.
+    fn inherited_objection(&self, index: StepIndex) -> Option<Reason> {
+        let is_lacking = |isolation: &&InheritedIsolation| {
+            let region = &isolation.region;
+            let since =
+                self.facts_known_from(region).max(self.contacts.joined.get(region).copied().unwrap_or(0));
+            let accepts = |said: &Signoff| {
+                said.at.index > since
+                    && matches!(&*said.reason.cause(), Reason::NotIsolated(about) if about.0 == *region)
+            };
+            let is_satisfied = isolation.has_held && self.run.started.index > since
+                || self.lost.get(region).is_some_and(|lost| lost.at.index > since)
+                || self.run.steps.iter().any(|state| state.approvals.iter().any(accepts));
+            let own = [standing::region(self.run, self.plans, index), self.isolates(index)];
+            !is_satisfied
+                && (isolation.has_succeeded || self.step(index).promotes())
+                && !own.iter().flatten().any(|own| own == region)
+        };
+        let InheritedIsolation { region, step, .. } =
+            self.contacts.inherited.get(&self.run.id)?.iter().find(is_lacking)?;
+        Some(Reason::NotIsolated(Box::new((region.clone(), step.clone(), self.region_answers(region)))))
     }
 
     /// Whether other steps rely on an isolating step. They do not if it was skipped, or if the run went on without it.

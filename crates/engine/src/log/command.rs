@@ -12,13 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::automation::Kind;
 use baton_plan::plan::Plan;
-use baton_plan::stored::{since_2, since_3, since_4};
+use baton_plan::stored::{since_2, since_3, since_4, since_5};
 use baton_plan::{Automation, StepTemplate};
 use serde::{Deserialize, Serialize};
 
 use crate::access::state::AccessChange;
 use crate::data::state::CopyState;
-use crate::log::outcome::ProbeAnswer;
+use crate::log::outcome::{Direction, ProbeAnswer};
 use crate::log::stamp::Stamp;
 use crate::readiness::state::CheckResult;
 use crate::run::forecast::Forecast;
@@ -203,6 +203,9 @@ pub enum Command {
         held: Vec<AttemptKey>,
         /// Attempts that are over and acknowledged: the newest of each step, without its number.
         over: Vec<AttemptKey>,
+        /// By token: whether an attempt was a step or its undo, as far as the journal says.
+        #[serde(with = "since_5")]
+        directions: BTreeMap<u64, Direction>,
     },
     /// Retire the id of a removed coordinator for good.
     RetireMember {

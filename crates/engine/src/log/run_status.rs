@@ -46,9 +46,9 @@ impl RunStatus {
         use RunStatus::*;
         match self {
             Running => matches!(next, Paused | Stuck | Unwinding | Succeeded | Failed | Canceled),
-            Paused => matches!(next, Running | Unwinding | Succeeded | Failed | Canceled),
-            Unwinding => matches!(next, Stuck | Undone),
-            Stuck => matches!(next, Running | Unwinding | Failed | Undone),
+            Paused => matches!(next, Running | Unwinding | Succeeded | Failed | Canceled | Undone),
+            Unwinding => matches!(next, Paused | Stuck | Undone),
+            Stuck => matches!(next, Running | Paused | Unwinding | Failed | Undone),
             // A run that has ended can still be undone by a person, and a failed one can be tried again.
             Succeeded | Canceled => next == Unwinding,
             Failed => matches!(next, Running | Unwinding),

@@ -37,7 +37,8 @@ impl State {
         }
         if let Some(finally) = plan.finally.0.as_deref().filter(|_| !unchanged) {
             let name = PlanKind::Finally.plan(&plan.name);
-            let _ = self.register_plan(at, request, &Plan { name, ..finally.clone() }, source);
+            let limits = if self.rules().guards_finally() { plan.limits } else { finally.limits };
+            let _ = self.register_plan(at, request, &Plan { name, limits, ..finally.clone() }, source);
         }
         Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
     }

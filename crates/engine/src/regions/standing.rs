@@ -12,9 +12,9 @@ use crate::log::stamp::utc;
 use crate::plans::versions::Plans;
 use crate::regions::isolating;
 use crate::regions::state::{Contact, Contacts, Lost, LostRegions};
-use crate::run::scope;
 use crate::run::scope::{OuterScope, RunScope};
 use crate::run::state::Run;
+use crate::run::{foresee, scope};
 use crate::state::State;
 
 /// What a run may assume about a region.
@@ -95,7 +95,8 @@ impl State {
         let region = run.steps[index].region.as_ref()?;
         let losses =
             isolating::losses(run, plans, self.rules()).filter(|(_, isolated, _)| isolated == region);
-        losses.map(|(.., loss)| loss.after_ms).min()
+        let later = foresee::earliest_isolation_ms(run, plans, region, self.rules());
+        losses.map(|(.., loss)| loss.after_ms).chain(later).min()
     }
 
     /// Why Baton does not isolate a silent region yet, and when it will ask.

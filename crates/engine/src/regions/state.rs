@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::RegionLoss;
 use baton_plan::since::Rules;
-use baton_plan::stored::since_4;
 use baton_plan::stored::{since_2, since_3};
+use baton_plan::stored::{since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::legacy::Recorded;
@@ -153,6 +153,9 @@ pub struct Contacts {
     /// The silent regions that people were notified of, until they are heard again.
     #[serde(with = "since_4")]
     pub(crate) reported_silent: BTreeSet<String>,
+    /// By run of `finally`: the isolations of the plan that it follows.
+    #[serde(with = "since_5")]
+    pub(crate) inherited: BTreeMap<String, Vec<InheritedIsolation>>,
     /// The region and the run of each isolation whose undo the command under way has begun.
     #[serde(skip)]
     pub(crate) undone: Vec<(String, String)>,
@@ -160,6 +163,16 @@ pub struct Contacts {
     /// of them yet.
     #[serde(skip)]
     pub(crate) confirmed: Vec<(Isolation, bool)>,
+}
+
+/// An isolation of a plan that has ended without a promotion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct InheritedIsolation {
+    pub(crate) region: String,
+    pub(crate) step: String,
+    pub(crate) has_succeeded: bool,
+    /// Whether it held when the plan ended.
+    pub(crate) has_held: bool,
 }
 
 impl Contacts {

@@ -39,6 +39,7 @@ impl State {
         self.transition_all(at, |transition| {
             transition.record(Event::EpochBegan { epoch, cause, waits_for: waits_for.clone() });
             transition.mark_attempts_begun();
+            transition.pause_after_restore();
         });
         Ok(Answer::Done)
     }

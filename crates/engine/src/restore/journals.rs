@@ -1,6 +1,8 @@
 //! Applies an agent's list of the attempts in its journal, after a restore.
 
-use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Rejection, Reply};
+use std::collections::BTreeMap;
+
+use crate::log::{AgentInstance, Answer, AttemptKey, Direction, Event, Moment, Rejection, Reply};
 use crate::restore::state::Evidence;
 use crate::run::finally_id;
 use crate::run::reason::Reason;
@@ -17,6 +19,7 @@ impl State {
         instance: &AgentInstance,
         held: &[AttemptKey],
         over: &[AttemptKey],
+        directions: &BTreeMap<u64, Direction>,
     ) -> Reply {
         let Some(agent) = self.agents.instance(instance) else {
             return Err(Rejection::NotCurrent(format!(
@@ -34,7 +37,9 @@ impl State {
         let newest = held.iter().chain(over).map(|key| key.token).max();
         self.tokens = self.tokens.max(newest.unwrap_or(0));
         for (key, held) in held.iter().map(|key| (key, true)).chain(over.iter().map(|key| (key, false))) {
-            self.apply_recounted(at, key, held, instance, &host);
+            let direction =
+                directions.get(&key.token).copied().filter(|_| self.rules().pauses_restored_runs());
+            self.apply_recounted(at, key, held, direction, instance, &host);
         }
         let missed = self.reconciliation.unreported.get(&instance.agent);
         // A journal without an attempt that even this state knows is older still, and says nothing about the lost time.
@@ -54,6 +59,7 @@ impl State {
         at: Moment,
         key: &AttemptKey,
         held: bool,
+        direction: Option<Direction>,
         instance: &AgentInstance,
         host: &str,
     ) {
@@ -88,24 +94,30 @@ impl State {
         let index = run.and_then(|run| scope::find(run, &self.plans, &key.step));
         let token = key.token;
         let host = host.to_owned();
-        let evidence = Evidence { token, instance: instance.clone(), host, held, ending: None };
+        let evidence = Evidence { token, instance: instance.clone(), host, held, ending: None, direction };
         self.reconciliation.evidence.insert(place, evidence);
         let step = key.step.clone();
         let agent = instance.agent.clone();
         let event = Event::EvidenceHeard { step, agent, token, held };
         self.record_of_lost_time(at, id, event);
         if let Some(index) = index.filter(|_| self.rules().reconciles_undos()) {
-            self.transition(at, &key.run, |transition| transition.pause_if_undone(index, token));
+            self.transition(at, &key.run, |transition| transition.pause_if_undone(index, token, direction));
         }
     }
 }
 
 impl Transition<'_> {
     /// An attempt that followed a step's success may have been its undo, and later steps rely on the effect.
-    fn pause_if_undone(&mut self, index: usize, token: u64) {
+    fn pause_if_undone(&mut self, index: usize, token: u64, direction: Option<Direction>) {
         let state = &self.run.steps[index];
-        let is_later = state.attempt().is_some_and(|attempt| attempt.token < token);
-        if is_later && state.status == Status::Succeeded && self.step(index).undo.is_some() {
+        let reopens = self.rules.pauses_restored_runs() && self.is_going_forward(index);
+        let is_later = state.attempt().map_or(reopens, |attempt| attempt.token < token);
+        let has_succeeded = state.status == Status::Succeeded;
+        let may_be_undo = has_succeeded || reopens && direction == Some(Direction::Undo);
+        if is_later && may_be_undo && self.step(index).undo.is_some() {
+            if reopens && has_succeeded && direction != Some(Direction::Do) {
+                self.take_back_success(index);
+            }
             let step = self.name(index);
             self.pause(format!(
                 "{step} may have been undone after the backup; check its effect before you resume"

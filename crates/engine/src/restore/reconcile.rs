@@ -14,7 +14,7 @@ use crate::run::finally_id;
 use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
-use crate::run::step::{Attempt, Status};
+use crate::run::step::{Attempt, Reversal, Status};
 use crate::state::State;
 
 impl State {
@@ -150,7 +150,7 @@ impl Transition<'_> {
     }
 
     /// The attempt of the lost time at this step, if it is newer than all that the state knows.
-    fn evidence(&self, index: StepIndex) -> Option<Evidence> {
+    pub(super) fn evidence(&self, index: StepIndex) -> Option<Evidence> {
         if self.reconciliation.evidence.is_empty() {
             return None;
         }
@@ -185,11 +185,11 @@ impl Transition<'_> {
     fn assume_evidence(&mut self, index: StepIndex, region: &str) -> Option<Evidence> {
         let instance = self.reconciliation.blank.get(region).filter(|_| self.may_assume(index))?.clone();
         let token = self.next_token();
-        Some(Evidence { token, instance, host: String::new(), held: false, ending: None })
+        Some(Evidence { token, instance, host: String::new(), held: false, ending: None, direction: None })
     }
 
-    /// An undo that must be assumed. Journals do not say in which direction an attempt went, so the one that was adopted
-    /// for the step may have been its undo.
+    /// An undo that must be assumed. The attempt that was adopted for the step may have been its undo, or been followed
+    /// by it.
     fn assume_undo(&mut self, index: StepIndex) -> Option<Evidence> {
         let newest = self.run.steps[index].attempt()?;
         let is_first_undo = self.direction(index) == Direction::Undo && newest.direction != Direction::Undo;
@@ -200,12 +200,26 @@ impl Transition<'_> {
         events
             .find(|event| matches!(event, Event::AttemptAdopted { token, .. } if *token == newest.token))?;
         let instance = AgentInstance::clone(&newest.instance);
-        Some(Evidence { token: self.next_token(), instance, host: String::new(), held: false, ending: None })
+        Some(Evidence {
+            token: self.next_token(),
+            instance,
+            host: String::new(),
+            held: false,
+            ending: None,
+            direction: None,
+        })
     }
 
     /// Makes an attempt of the lost time the step's newest. With `awaited`, its agent still has to report the end.
     fn adopt(&mut self, index: StepIndex, evidence: Evidence, awaited: bool) {
-        let Evidence { token, instance, host, held, ending } = evidence;
+        let Evidence { token, instance, host, held, ending, direction } = evidence;
+        let may_be_undo = self.rules.pauses_restored_runs()
+            && self.direction(index) == Direction::Do
+            && self.step(index).undo.is_some();
+        let reversal = match direction {
+            Some(direction) => (direction != self.direction(index)).then_some(Reversal::Certain),
+            None => may_be_undo.then_some(Reversal::Possible),
+        };
         self.reconciliation.evidence.remove(&(self.run.id.clone(), self.name(index)));
         let at = self.at;
         let live = self.agents.instance(&instance).is_some_and(|agent| agent.live);
@@ -213,7 +227,7 @@ impl Transition<'_> {
         let attempt = self.new_attempt(index, token, &instance, &host);
         let number = attempt.number;
         let direction = attempt.direction;
-        attempt.begun = Some(at);
+        (attempt.begun, attempt.reversal) = (Some(at), reversal);
         (attempt.lapsed, attempt.gone) = (awaited && !live, !held);
         if !awaited {
             (attempt.ended, attempt.outcome) = (Some(at), Some(Outcome::Unknown));

@@ -3,13 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::stored::since_3;
-use baton_plan::stored::since_4;
+use baton_plan::stored::{since_3, since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::log::Moment;
 use crate::log::stamp::utc;
-use crate::log::{AgentInstance, AttemptResult};
+use crate::log::{AgentInstance, AttemptResult, Direction};
 use crate::restore::epoch::base;
 use crate::run::reason::Reason;
 use crate::run::state::Run;
@@ -43,6 +42,9 @@ pub struct Reconciliation {
     /// When the epoch began.
     #[serde(with = "since_4")]
     pub(crate) began: Moment,
+    /// The runs that the restore has paused. Only a person continues them.
+    #[serde(with = "since_5")]
+    pub paused: BTreeSet<String>,
 }
 
 /// What the state knew when all coordinators started together.
@@ -69,6 +71,9 @@ pub struct Evidence {
     pub held: bool,
     /// Its report, if that came before the step was looked at.
     pub ending: Option<AttemptResult>,
+    /// Whether it was the step or its undo, if the journal says so.
+    #[serde(with = "since_5")]
+    pub direction: Option<Direction>,
 }
 
 impl Reconciliation {

@@ -76,7 +76,7 @@ impl State {
         };
         let is_reconciled = is_stable && !sabotage::planted(Bug::RepeatedFinally);
         let start = Start {
-            id: is_stable.then_some(new_id),
+            id: is_stable.then(|| new_id.clone()),
             version: Some(own.version),
             mode: parent.map_or(run.mode, |step| scope::mode(run, step)),
             drill: run.drill,
@@ -84,7 +84,14 @@ impl State {
             follows_number: is_reconciled.then(|| run.follows_number.unwrap_or(run.number)),
             ..Start::new(&request, plan, &params, &salt)
         };
-        let event = match self.require_finite(&own.plan).and_then(|()| self.start_run(at, &start)) {
+        if self.rules().guards_finally() {
+            self.transition(at, id, |transition| transition.pass_on_isolations(frame, &new_id));
+        }
+        let reply = self.require_finite(&own.plan).and_then(|()| self.start_run(at, &start));
+        if reply.is_err() {
+            self.contacts.inherited.remove(&new_id);
+        }
+        let event = match reply {
             Ok(Answer::Started { run }) => Event::FinallyBegan { run },
             Err(why) if self.rules().runs_whole_child_plans() => {
                 Event::FinallyRefused { plan: plan.clone(), reason: why.to_string() }

@@ -44,6 +44,21 @@ pub(crate) fn isolated_regions(run: &Run, plans: &Plans, rules: Rules) -> BTreeS
     found
 }
 
+/// The shortest silence after which the run may isolate a region, also in child plans that have not begun. A name that is not
+/// known yet can be that of any region.
+pub(crate) fn earliest_isolation_ms(run: &Run, plans: &Plans, region: &str, rules: Rules) -> Option<u64> {
+    let mut may_isolate = false;
+    if rules.runs_whole_child_plans() && isolating::can_isolate(run, plans) {
+        visit_steps(run, plans, rules, &|_| true, &mut |step, scope| {
+            let isolates = step.isolates.0.as_deref();
+            may_isolate |= isolates.is_some() && name(isolates, scope).is_none_or(|name| name == region);
+        });
+    }
+    let isolates = |plan: &&Plan| may_isolate && plan.steps.iter().any(|step| can_isolate(run, plans, step));
+    let all = isolating::versions(run, plans).map(|version| &version.plan);
+    all.filter(isolates).filter_map(|plan| Some(plan.region_loss.0?.after_ms)).min()
+}
+
 /// The regions without which a step's child plan could not finish, if it has not begun.
 pub(crate) fn needed_regions(run: &Run, plans: &Plans, index: StepIndex, rules: Rules) -> BTreeSet<String> {
     let mut found = BTreeSet::new();

@@ -373,7 +373,7 @@ impl Run {
     }
 
     /// The newest frame of the step's child plan.
-    pub(super) fn frame_of(&self, index: StepIndex) -> Option<usize> {
+    pub(crate) fn frame_of(&self, index: StepIndex) -> Option<usize> {
         self.frames.iter().rposition(|frame| frame.parent == Some(index))
     }
 

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use baton_plan::plan::{Setting, StepIndex};
-use baton_plan::stored::{since_2, since_3, since_4};
+use baton_plan::stored::{since_2, since_3, since_4, since_5};
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -162,6 +162,17 @@ pub struct Attempt {
     /// What its processes used and waited for, once it has ended.
     #[serde(with = "since_3")]
     pub footprint: Option<Box<Footprint>>,
+    /// It was adopted after a restore, and its result says nothing about the step.
+    #[serde(with = "since_5")]
+    pub(crate) reversal: Option<Reversal>,
+}
+
+/// Whether an adopted attempt went in the other direction than its step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Reversal {
+    /// The journal does not have the direction.
+    Possible,
+    Certain,
 }
 
 impl Attempt {

@@ -42,7 +42,6 @@ pub(super) fn new_events(state: &State, seen: &mut BTreeMap<String, usize>) -> V
     events
 }
 
-
 /// A stored value without its envelope.
 #[derive(Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Bytes(#[serde(with = "codec::bytes")] pub(super) Vec<u8>);

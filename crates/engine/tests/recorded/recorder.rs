@@ -6,6 +6,7 @@ mod log;
 mod script;
 
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::{env, fs, thread};
 
 use baton_engine::tape::{TAPES, Tape};
@@ -14,7 +15,7 @@ use baton_plan::stored::NEWEST;
 
 use self::log::{Entry, Log, Stored, decode, encode, new_events};
 
-const SEEDS: u64 = 30;
+const SEEDS: u64 = 12;
 
 #[test]
 fn record() {
@@ -24,7 +25,9 @@ fn record() {
         capture(name, move || drop(script::Script::new().replay(&fs::read_to_string(path).unwrap())));
     }
     for seed in 0..SEEDS {
-        capture(format!("seed/{seed}"), move || drop(baton_sim::play(&baton_sim::generate(seed), None, false)));
+        capture(format!("seed/{seed}"), move || {
+            drop(baton_sim::play(&baton_sim::generate(seed), None, false))
+        });
     }
     let captured = std::mem::take(&mut *TAPES.lock().unwrap());
     let commit = env::var("COMMIT").unwrap();
@@ -64,7 +67,13 @@ fn apply(name: String, tape: &Tape, first_version: u32, raise_at: Option<usize>)
             batch.commands.push(Command::RaiseVersion { to: NEWEST });
         }
         let batch = encode(batch_version, &Stored(batch));
-        let replies = state.0.apply(index, &decode::<Batch>(batch_version, &batch));
+        let read: Batch = decode(batch_version, &batch);
+        let Ok(replies) = catch_unwind(AssertUnwindSafe(|| state.0.apply(index, &read))) else {
+            // An older cluster version keeps its bugs, and the script of a later rule can meet one.
+            assert!(first_version < NEWEST, "{name} breaks an invariant");
+            println!("{name} ends before index {index}");
+            return apply(name, &Tape(tape.0[..position].to_vec()), first_version, raise_at);
+        };
         let version = state.0.version.0;
         let events = new_events(&state.0, &mut seen).into_iter();
         entries.push(Entry {

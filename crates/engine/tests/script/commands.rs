@@ -6,7 +6,8 @@ use baton_engine::command::{
     AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice, ContactUpdate,
     Decision, Disturbances, Join, LeaderFault, Mode, Request, SilentCoordinators,
 };
-use baton_engine::step::{Outcome, ProbeAnswer};
+use baton_engine::data::Measurement;
+use baton_engine::step::{Direction, Outcome, ProbeAnswer};
 use baton_engine::{Command, scope};
 use baton_plan::automation::Kind;
 
@@ -96,18 +97,41 @@ impl Script {
         self.apply(Command::BeginEpoch { epoch, cause })
     }
 
-    /// `recount AGENT [held RUN/STEP#ATTEMPT@TOKEN…] [over RUN/STEP#0@TOKEN…]`
+    /// `recount AGENT [held RUN/STEP#ATTEMPT@TOKEN…] [over RUN/STEP#0@TOKEN…] [do=TOKEN…] [undo=TOKEN…]`
     pub(super) fn recount(&self, words: &[&str]) -> Command {
         let (mut held, mut over, mut is_over) = (Vec::new(), Vec::new(), false);
+        let mut directions = BTreeMap::new();
         for word in &words[2..] {
             match *word {
+                _ if let Some(token) = word.strip_prefix("do=") => {
+                    directions.insert(number(token), Direction::Do);
+                }
+                _ if let Some(token) = word.strip_prefix("undo=") => {
+                    directions.insert(number(token), Direction::Undo);
+                }
                 "held" => is_over = false,
                 "over" => is_over = true,
                 key if is_over => over.push(self.key(key)),
                 key => held.push(self.key(key)),
             }
         }
-        Command::Recount { instance: self.instance(words[1]), held, over }
+        Command::Recount { instance: self.instance(words[1]), held, over, directions }
+    }
+
+    /// `copy DATASET REGION [OUTPUT=VALUE…]`: a measurement. Without outputs, it has failed.
+    pub(super) fn record_copy(&self, words: &[&str]) -> Command {
+        let copy = self.state.copy(words[1], words[2]).expect("a copy");
+        let mut state = Box::new(copy.recorded().cloned().unwrap_or_default());
+        let outputs = if words.len() > 3 { Ok(pairs(&words[3..])) } else { Err("it is down".into()) };
+        let wall_ms = self.state.stamp.wall_ms;
+        let measurement = Measurement { wall_ms, outputs, home_error: None, home_heard_wall_ms: None };
+        state.add(&measurement, copy.copy.by, copy.home_lost_wall_ms);
+        Command::RecordCopy {
+            data: words[1].into(),
+            copy: words[2].into(),
+            generation: copy.state.generation,
+            state,
+        }
     }
 
     pub(super) fn join(&mut self, words: &[&str]) -> Command {

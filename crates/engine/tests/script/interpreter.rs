@@ -142,6 +142,7 @@ impl Script {
                 let scenario = self.state.recovery_of(words[1], words[2]);
                 return vec![scenario.map_or("(no plan)".into(), |scenario| scenario.command())];
             }
+            "copy" => self.record_copy(&words),
             "home" => return vec![self.state.dataset(words[1]).expect("a dataset").1.home.clone()],
             "trigger" => return self.trigger(words[1]),
             "observe" => Command::ObserveRegions { seen: observed(&words) },

@@ -10,7 +10,7 @@ use baton_api as api;
 use baton_api::{action, to_agent};
 use baton_engine::command::{AgentInstance, AttemptKey, AttemptResult, Join};
 use baton_engine::effect::{AgentAction, Assignment, Call, Query, QueryAnswer, Unanswered};
-use baton_engine::step::{Outcome, ProbeAnswer};
+use baton_engine::step::{Direction, Outcome, ProbeAnswer};
 use baton_engine::{Command, Effect, Rejection};
 use baton_plan::native::Kind;
 use tonic::Status;
@@ -144,7 +144,12 @@ pub(crate) fn report(instance: AgentInstance, report: api::Report) -> Result<Com
 /// Converts the content of an agent's journal to a command.
 pub(crate) fn recount(instance: AgentInstance, recount: &api::Recount) -> Command {
     let [held, over] = [&recount.held, &recount.over].map(|keys| keys.iter().map(key).collect());
-    Command::Recount { instance, held, over }
+    let directions = recount
+        .is_undo
+        .iter()
+        .map(|(token, is_undo)| (*token, if *is_undo { Direction::Undo } else { Direction::Do }))
+        .collect();
+    Command::Recount { instance, held, over, directions }
 }
 
 /// Converts an effect to a message for the agent.

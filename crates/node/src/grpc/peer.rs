@@ -137,7 +137,8 @@ impl PeerService {
             self.cluster.record_peer_stop(&asker);
         }
         let remembered = self.cluster.identity().recall(&asker.incarnation);
-        Ok(Response::new(Identity { remembered, ..self.cluster.introduce().await }))
+        let cannot_call_back = asker.call_back && self.cluster.cannot_connect_to(&asker).await;
+        Ok(Response::new(Identity { remembered, cannot_call_back, ..self.cluster.introduce().await }))
     }
 
     async fn handle_watch(&self, _: Request<WatchRequest>) -> Result<Response<Frames>, Status> {

@@ -62,6 +62,7 @@ async fn lead(
         leader_term.expire_leases(),
         leader_term.propose_ticks(),
         cluster.finish_changes(),
+        cluster.hand_over_when_unreachable(),
         conditions::evaluate(&leader_term),
         copies::follow(&leader_term),
         service_checks::follow(&leader_term),

@@ -1,6 +1,7 @@
 //! Raft's messages to the other members.
 
 mod acknowledged;
+mod call_back;
 mod contacts;
 mod in_flight;
 mod link;

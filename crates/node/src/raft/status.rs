@@ -63,6 +63,7 @@ impl Cluster {
             cannot_write: self.cannot_write().unwrap_or_default(),
             applied: metrics.last_applied.map_or(0, |last| last.index),
             remembered: None,
+            cannot_call_back: false,
             retired: self.removed_ids().into_iter().collect(),
             running_ms: u64::try_from(self.uptime().as_millis()).unwrap_or(u64::MAX),
             release: baton_api::RELEASE.to_owned(),
@@ -173,6 +174,7 @@ impl Cluster {
             let running_ms = answer.as_ref().map_or(0, |answer| answer.running_ms);
             // Otherwise, leadership would come back as soon as a step waits for a region that only this leader hears.
             let fit = answer.is_some() && self.contacts().successors(self.uptime()).contains_key(&id);
+            let fit = fit && self.can_connect_to(&member).await;
             Candidate { id, fit, running: Duration::from_millis(running_ms) }
         });
         futures::future::join_all(seen).await

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use baton_engine::command::{AgentInstance, Join};
@@ -17,6 +17,7 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
+use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Uri};
@@ -33,6 +34,7 @@ pub(crate) struct Node {
     pub(crate) cluster: Cluster,
     /// How often it was asked for a stream of entries.
     streams: Arc<AtomicUsize>,
+    accepts: Arc<AtomicBool>,
     stop: oneshot::Sender<()>,
     server: JoinHandle<()>,
 }
@@ -105,10 +107,13 @@ impl Site {
         let door = MapRequestLayer::new(move |request| watch_streams(request, &counted, is_older));
         // Dropping the sender stops the server as well.
         let (connections, stopped) = (TcpListenerStream::new(listener), async { _ = stopped.await });
+        let accepts = Arc::new(AtomicBool::new(true));
+        let is_open = Arc::clone(&accepts);
+        let connections = connections.filter(move |_| is_open.load(Ordering::Relaxed));
         let server = Server::builder().layer(door).add_service(cluster.peer_service());
         let server = server.serve_with_incoming_shutdown(connections, stopped);
         let server = tokio::spawn(async { server.await.unwrap() });
-        let node = Node { cluster, streams, stop, server };
+        let node = Node { cluster, streams, accepts, stop, server };
         self.nodes.insert(id, node);
         Ok(())
     }
@@ -119,6 +124,11 @@ impl Site {
         node.cluster.shutdown().await.unwrap();
         node.stop.send(()).unwrap();
         within(node.server).await.unwrap();
+    }
+
+    /// Lets a member drop new connections, and keep the old ones.
+    pub(crate) fn close_port(&self, id: u64) {
+        self.nodes[&id].accepts.store(false, Ordering::Relaxed);
     }
 
     pub(crate) async fn stop_all(&mut self) {

@@ -122,6 +122,22 @@ impl Step {
             .any(|variant| variant.setting == Setting::Drill && variant.work.action != self.work.action)
     }
 
+    /// Whether its `inMode.drill` repeats its own work, and so says that a drill is meant to do that.
+    pub fn is_drilled_as_written(&self) -> bool {
+        let is_same = |variant: &Variant| variant.work == self.work && variant.optional == self.optional;
+        self.variants.iter().any(|variant| variant.setting == Setting::Drill && is_same(variant))
+    }
+
+    /// Whether it is called `promote` or `promote-…`, or uses a template that promotes. The engine asks this, so another
+    /// answer needs a cluster version.
+    pub fn promotes(&self) -> bool {
+        self.name.split('-').next() == Some("promote")
+            || self.uses.as_ref().is_some_and(|uses| {
+                let is_failover = uses.name.ends_with("-failover") && !uses.name.contains("-test-");
+                uses.name.split('-').any(|word| word == "promote") || uses.version == 0 && is_failover
+            })
+    }
+
     /// Where its secrets come from: in any variant, its probes and its undo.
     pub fn secret_sources(&self) -> Vec<&Template> {
         self.commands().flat_map(Command::secret_sources).collect()

@@ -367,7 +367,9 @@ impl World {
             Decision::PreventStart(key) => self.schedule_agent_event(place, 2, AgentEvent::PreventStart(key)),
             Decision::EndOrphans(key) => self.schedule_agent_event(place, 3, AgentEvent::EndOrphans(key)),
             Decision::Report(report) => self.send_to_leader(place, Up::Report(report)),
-            Decision::Recount { held, over } => self.send_to_leader(place, Up::Recount { held, over }),
+            Decision::Recount { held, over, is_undo } => {
+                self.send_to_leader(place, Up::Recount { held, over, is_undo })
+            }
             Decision::Ready { key, .. } => self.send_to_leader(place, Up::Ready(key)),
             Decision::Refuse { .. } => {}
         }

@@ -1,10 +1,12 @@
 //! Converts between the types of the engine and those of the agent, as the wire would.
 
+use std::collections::BTreeMap;
+
 use baton_agent::attempt;
 use baton_agent::attempt::{Action, Assignment, Cause, Key, Outcome, Report};
 use baton_engine::command::{AgentInstance, AttemptKey, AttemptResult};
 use baton_engine::effect::{AgentAction, Call};
-use baton_engine::step::ProbeAnswer;
+use baton_engine::step::{Direction, ProbeAnswer};
 use baton_engine::{Command, effect, step};
 use baton_plan::since::Rules;
 
@@ -47,9 +49,18 @@ fn native_down(call: Call) -> attempt::Call {
     }
 }
 
-pub(crate) fn recount_up(instance: AgentInstance, held: &[Key], over: &[Key]) -> Command {
+pub(crate) fn recount_up(
+    instance: AgentInstance,
+    held: &[Key],
+    over: &[Key],
+    is_undo: &BTreeMap<u64, bool>,
+) -> Command {
     let keys = |keys: &[Key]| keys.iter().map(key_up).collect();
-    Command::Recount { instance, held: keys(held), over: keys(over) }
+    let directions = is_undo
+        .iter()
+        .map(|(token, is_undo)| (*token, if *is_undo { Direction::Undo } else { Direction::Do }))
+        .collect();
+    Command::Recount { instance, held: keys(held), over: keys(over), directions }
 }
 
 pub(crate) fn report_up(instance: AgentInstance, mut report: Report, cluster_version: u32) -> Command {

@@ -1,5 +1,7 @@
 //! Streams between agents and the leader. The leader's rules are in `baton_engine::leader`.
 
+use std::collections::BTreeMap;
+
 use baton_agent::attempt::{Assignment, Key, Report};
 use baton_engine::agents::leases::{Renewal, ReplacedLease};
 use baton_engine::agents::session::{Dispatcher, join_command, stop_abandoned};
@@ -21,7 +23,7 @@ const HELLO_TIMEOUT_MS: u64 = 3000;
 #[derive(Debug, Clone)]
 pub(crate) enum Up {
     Hello { join: Join, held: Vec<Key> },
-    Recount { held: Vec<Key>, over: Vec<Key> },
+    Recount { held: Vec<Key>, over: Vec<Key>, is_undo: BTreeMap<u64, bool> },
     Renew { sequence: u64, answered: u64 },
     Begin(Key),
     Ready(Key),
@@ -172,7 +174,7 @@ impl World {
             return self.close_session(member, id);
         };
         let recount = session.waiting.iter().find_map(|message| match message {
-            Up::Recount { held, over } => Some(recount_up(instance.clone(), held, over)),
+            Up::Recount { held, over, is_undo } => Some(recount_up(instance.clone(), held, over, is_undo)),
             _ => None,
         });
         let mut commands: Vec<_> =

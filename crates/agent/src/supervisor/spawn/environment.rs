@@ -8,7 +8,7 @@ use std::{env, fs, io};
 use baton_storage::sabotage::{self, Bug};
 
 use super::limits;
-use crate::attempt::ASKS_TO_BEGIN;
+use crate::attempt::{ASKS_TO_BEGIN, JOURNALS_DIRECTION};
 use crate::attempt::{Assignment, ENDS_WITHOUT_CONTACT, SUCCESS};
 use crate::attempt_dir::AttemptDir;
 use crate::secret::{KnownSources, Secrets};
@@ -47,6 +47,7 @@ impl Environment {
         given.remove(NAMED_SECRETS);
         given.remove(ENDS_WITHOUT_CONTACT);
         given.remove(ASKS_TO_BEGIN);
+        given.remove(JOURNALS_DIRECTION);
         given.remove(SUCCESS);
         let all = given.clone();
         let left_out = match limits::size_of_variables(&given) > limits::MAX_TEXT_LEN {

@@ -117,8 +117,11 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
     if registered.is_none() && !yes && prompt::is_at_terminal() {
         let (target, _) = load_plan(&plan, version, &connection, output.format).await?;
         let sections = target.sections().filter(|_| !target.drills_as_written.0);
-        let real: Vec<_> =
-            sections.flat_map(|plan| plan.real_steps_in_drill(mode)).map(|step| step.name.as_str()).collect();
+        let real: Vec<_> = sections
+            .flat_map(|plan| plan.real_steps_in_drill(mode))
+            .filter(|step| !step.is_drilled_as_written())
+            .map(|step| step.name.as_str())
+            .collect();
         if !real.is_empty() {
             let question = format!(
                 "BEWARE: this drill does these steps as in a real run: {}\nType the plan's name to continue:",

@@ -134,6 +134,14 @@ impl Report {
         if let Ok(CheckedDocument::Plan(Checked { plan, .. })) = &checked {
             self.parents.extend(plan.child_plans().map(|child| (child.clone(), file.to_owned())));
             self.ignored_keys.insert(plan.name.clone(), plan.keys_ignored_in_child());
+            if plan.sections().any(|plan| plan.promotes() && plan.changed_services().is_empty()) {
+                self.page += &format!(
+                    "{} {} promotes without a service, so Baton cannot keep a second side from becoming active; register a \
+                     Service with `atMost: 1`, and give the steps `deactivates` and `activates`\n --> {file}\n\n",
+                    "note:".bold(),
+                    plan.name
+                );
+            }
         }
         self.page += &match &checked {
             Ok(document) => document_page(file, source, document, self.strict),

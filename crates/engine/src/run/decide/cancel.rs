@@ -51,6 +51,7 @@ impl Transition<'_> {
     fn cancel(&mut self, operator: &str, undo: bool, reason: &str) {
         let why = format!("canceled by {operator}{}", reason_suffix(reason));
         self.record(Event::RunCanceling { operator: operator.to_owned(), reason: reason.to_owned() });
+        self.end_restore_pause();
         self.run.paused_by = None;
         if undo {
             self.unwind_frame(0, why);

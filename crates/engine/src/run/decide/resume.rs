@@ -5,6 +5,7 @@ use baton_plan::shell::quoted;
 
 use crate::log::{Event, Moment, Rejection, Reply, Request, RunStatus, decided};
 use crate::run::schedule::transition::Transition;
+use crate::run::state::Heading;
 use crate::run::step::Status;
 use crate::state::State;
 
@@ -39,6 +40,7 @@ impl State {
                      with `baton run cancel {id}`"
                 )));
             }
+            transition.end_restore_pause();
             transition.resume(request.operator.clone(), reason.to_owned());
             decided(id)
         })
@@ -47,11 +49,12 @@ impl State {
 
 impl Transition<'_> {
     pub(crate) fn resume(&mut self, operator: String, reason: String) {
-        if self.run.status != RunStatus::Paused {
+        if self.run.status != RunStatus::Paused || self.reconciliation.paused.contains(&self.run.id) {
             return;
         }
-        self.run.status = RunStatus::Running;
-        self.run.reason = None;
+        let is_unwinding = self.run.heading() == Heading::Unwinding;
+        self.run.status = if is_unwinding { RunStatus::Unwinding } else { RunStatus::Running };
+        self.run.reason = self.run.frames[0].reason.clone().filter(|_| self.rules.pauses_restored_runs());
         self.run.paused_by = None;
         self.record(Event::RunResumed { operator, reason });
     }

@@ -40,6 +40,7 @@ impl State {
             if transition.rules.guards_steps() && transition.run.status.has_ended() {
                 transition.run.yields_to_real_run = None;
             }
+            transition.end_restore_pause();
             transition.unwind_frame(0, why);
         });
         decided(id)

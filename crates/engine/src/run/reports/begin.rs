@@ -3,7 +3,7 @@
 use baton_plan::plan::StepIndex;
 
 use crate::guard::verdict::Verdict;
-use crate::log::{AgentInstance, Answer, AttemptKey, Event, Moment, Rejection, Reply};
+use crate::log::{AgentInstance, Answer, AttemptKey, AttemptResult, Event, Moment, Rejection, Reply};
 use crate::run::schedule::transition::Transition;
 use crate::run::step::Status;
 use crate::state::State;
@@ -27,6 +27,15 @@ impl State {
                 key.attempt, key.step
             )));
         };
+        if attempt.reversal.is_some() {
+            let ending = AttemptResult::default();
+            self.transition_and_wake(at, &key.run, |transition| {
+                transition.handle_attempt_end(index, &ending)
+            });
+            return Err(Rejection::NotCurrent(
+                "its token may have been granted for the opposite action".into(),
+            ));
+        }
         // An attempt can count as begun before its agent has asked: an idempotent one, because older agents do not ask, and
         // any that is older than a restore. An agent that asks has not started it.
         let is_assumed = |begun: Moment| {

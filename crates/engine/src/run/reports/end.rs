@@ -54,6 +54,11 @@ impl State {
 
 impl Transition<'_> {
     pub(crate) fn handle_attempt_end(&mut self, index: StepIndex, ending: &AttemptResult) {
+        if self.run.steps[index].attempt().is_some_and(|attempt| attempt.reversal.is_some()) {
+            let reason = "it ran after the backup, and its result may be that of the opposite action".into();
+            self.record_end(index, Outcome::Unknown, &AttemptResult { reason, ..AttemptResult::default() });
+            return self.drop_probing(index);
+        }
         let Some(outcome) = ending.outcome else {
             return self.withdraw_never_started(index, &ending.reason);
         };

@@ -109,6 +109,10 @@ impl Transition<'_> {
 
     fn end(&mut self, status: RunStatus) {
         debug_assert!(self.run.status.may_become(status));
+        self.end_restore_pause();
+        if status != RunStatus::Failed {
+            self.contacts.inherited.remove(&self.run.id);
+        }
         self.end_moves(status);
         self.run.status = status;
         self.run.ended = Some(self.at);

@@ -11,7 +11,7 @@ use crate::log::AgentInstance;
 use crate::log::{Direction, Event, Outcome, ProbeAnswer, Resolution};
 use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
-use crate::run::step::{Attempt, Probing, Status, StepState};
+use crate::run::step::{Attempt, Probing, Reversal, Status, StepState};
 use crate::sabotage;
 use crate::sabotage::Bug;
 use crate::wording::Phrase;
@@ -54,7 +54,15 @@ pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt, rules: R
     match state.probing.as_deref() {
         None => Verdict::Ask,
         Some(Probing { answer: None, .. }) => Verdict::Await,
-        Some(Probing { answer: Some(ProbeAnswer::Happened), .. }) => Verdict::Happened,
+        Some(Probing { answer: Some(ProbeAnswer::Happened), .. }) => match attempt.reversal {
+            Some(Reversal::Certain) if attempt.had_no_effect => {
+                Verdict::Again("its effect was taken back".into())
+            }
+            Some(reversal) if reversal == Reversal::Certain || !attempt.gone => Verdict::Park(format!(
+                "its probe says that it happened, but {agent} may have taken it back after the backup"
+            )),
+            _ => Verdict::Happened,
+        },
         Some(Probing { answer: Some(ProbeAnswer::DidNotHappen), .. })
             if !attempt.had_no_effect
                 && attempt.reason.as_ref().is_some_and(|reason| reason.is(&Reason::OtherIds)) =>

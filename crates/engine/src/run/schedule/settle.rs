@@ -26,6 +26,7 @@ impl Transition<'_> {
             self.follow_steady_check();
             self.follow_services();
             is_blocked |= self.grant_runnable_steps();
+            self.keep_paused();
             is_blocked |= self.continue_undos();
             self.begin_repetition();
             self.note_own_blocker();

@@ -77,7 +77,11 @@ impl MemberIdentity {
 
     /// The request with which this member asks another for its identity.
     pub(crate) fn introduction(&self) -> IdentifyRequest {
-        IdentifyRequest { from: self.identity.node, incarnation: self.incarnation().into(), stopping: false }
+        IdentifyRequest {
+            from: self.identity.node,
+            incarnation: self.incarnation().into(),
+            ..Default::default()
+        }
     }
 
     /// The cluster's id; empty before the first start.

@@ -71,6 +71,8 @@ pub struct Restored {
     pub revision: u64,
     /// Runs that had not ended.
     pub active: usize,
+    /// Those of them that wait for a person to resume or cancel them.
+    pub paused: Vec<String>,
     /// Agents that must report what they have done since. Before that, no step is granted that is not idempotent.
     pub agents: Vec<String>,
     /// Members of the old cluster that still answer.
@@ -207,6 +209,7 @@ fn write(copy: RestoredData, founder: &Founder, running_members: Vec<String>) ->
         epoch,
         revision: at.index - 1,
         active: state.active.len(),
+        paused: state.reconciliation.paused.iter().cloned().collect(),
         agents: state.reconciliation.unreported.keys().cloned().collect(),
         running_members,
     };

@@ -155,6 +155,19 @@ impl Peers {
         Ok(answer.map_err(|_| NoAnswer::Unreachable)?.into_inner())
     }
 
+    /// Asks a member who it is over a new connection, because a firewall may let the old ones pass.
+    pub(crate) async fn identify_anew(
+        &self,
+        asker: IdentifyRequest,
+        member: &Member,
+        within: Duration,
+    ) -> Option<Identity> {
+        let mut client = self.new_client(&member.address, within, within).ok()?;
+        let answer =
+            tokio::time::timeout(within, self.wait_for_network().then(|()| client.identify(asker))).await;
+        Some(answer.ok()?.ok()?.into_inner()).filter(|answer| answer.incarnation == member.incarnation)
+    }
+
     /// Opens the connection for the log, if it is not open. The next leader must not queue for it behind thousands of agents that
     /// look for the new leader.
     pub(crate) async fn open_for_log(&self, asker: IdentifyRequest, address: &str) {

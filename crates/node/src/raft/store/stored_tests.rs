@@ -495,7 +495,12 @@ fn write_log(version: u32) -> Writer {
     let (held, over) = (writer.key("site-1", "promote"), writer.key("site-1", "lag"));
     let held = AttemptKey { token: held.token + 900, ..held };
     let over = AttemptKey { attempt: 0, ..over };
-    let recount = Command::Recount { instance: instance("w1", "1"), held: vec![held], over: vec![over] };
+    let recount = Command::Recount {
+        instance: instance("w1", "1"),
+        held: vec![held],
+        over: vec![over],
+        directions: Default::default(),
+    };
     writer.apply(recount).expect("the agent tells what it did");
     for decision in [
         Decision::Pause,

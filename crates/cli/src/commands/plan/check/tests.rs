@@ -101,3 +101,20 @@ fn keys_that_do_not_apply_to_a_child_plan_get_a_note() {
     assert!(both.verdict().is_none());
     assert_eq!(report(&[("child.yaml", child)], true).child_notes(), "");
 }
+
+#[test]
+fn a_plan_that_promotes_is_advised_to_use_a_service() {
+    let check = |name: &str, more: &str| {
+        let plan = format!(
+            "{{apiVersion: baton/v1, kind: Plan, metadata: {{name: p}}, spec: {{steps: [
+            {{name: {name}, region: west, idempotent: true, command: ./a{more}}}]}}}}"
+        );
+        let report = report(&[("p.yaml", &plan)], true);
+        assert!(report.checked.files[0].valid, "{}", report.page);
+        (report.page.contains("promotes without a service"), report.checked.findings.len())
+    };
+    let (is_advised, findings) = check("copy", "");
+    assert!(!is_advised);
+    assert_eq!(check("promote", ""), (true, findings));
+    assert!(!check("promote", ", activates: shop").0);
+}
