@@ -7,10 +7,7 @@ use baton_engine::step::Direction;
 use baton_engine::{Effect, scope};
 
 use super::setting::Story;
-use super::world::{AGENTS, East, World};
-
-/// Waits beyond this are left out. It is long enough for every deadline of a recovery.
-const HORIZON_MS: u64 = 200_000;
+use super::world::{AGENTS, Link, World};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Move {
@@ -50,39 +47,54 @@ pub(crate) enum Fate {
     HasNoEffect,
 }
 
-impl World {
-    pub(crate) fn work_of(&self, agent: &str) -> Vec<Effect> {
-        if agent == "e1" && self.east != East::Answers {
-            Vec::new()
-        } else {
-            self.script.state.effects_for(agent, |_, _| false)
+impl Fate {
+    pub(crate) fn disturbance(self) -> Option<&'static str> {
+        match self {
+            Fate::Succeeds => None,
+            Fate::Fails => Some("fail"),
+            Fate::IsLost => Some("lost result"),
+            Fate::HasNoEffect => Some("no effect"),
         }
     }
 
-    /// The moves of a world in which nothing goes wrong.
-    pub(crate) fn progress(&self) -> Vec<Move> {
+    /// What the agent reports, in the words of a script.
+    pub(crate) fn outcome(self) -> &'static str {
+        match self {
+            Fate::Succeeds | Fate::HasNoEffect => "succeeded",
+            Fate::Fails => "failed 1",
+            Fate::IsLost => "unknown",
+        }
+    }
+}
+
+impl World {
+    pub(crate) fn work_of(&self, agent: &str) -> Vec<Effect> {
+        if agent == "e1" && self.east != Link::Answers {
+            Vec::new()
+        } else {
+            self.trail.script.state.effects_for(agent, |_, _| false)
+        }
+    }
+
+    pub(crate) fn usual_moves(&self) -> Vec<Move> {
         let work = AGENTS.into_iter().flat_map(|(agent, _)| {
             self.work_of(agent)
                 .into_iter()
                 .map(move |effect| Move::Work(agent, effect.key().token, Fate::Succeeds))
         });
         let work: Vec<_> = work.collect();
-        if work.is_empty() && self.next_deadline_ms().is_some() {
+        if work.is_empty() && self.trail.next_deadline_ms().is_some() {
             vec![Move::Wait { is_slow: false }]
         } else {
             work
         }
     }
 
-    pub(crate) fn next_deadline_ms(&self) -> Option<u64> {
-        self.script.state.next_deadline_ms().filter(|deadline_ms| *deadline_ms < HORIZON_MS)
-    }
-
-    pub(crate) fn possible_disturbances(&self) -> Vec<Move> {
+    pub(crate) fn disturbing_moves(&self) -> Vec<Move> {
         let mut moves = vec![Move::Drain, Move::RestartAgent];
         for (agent, _) in AGENTS {
             for effect in self.work_of(agent) {
-                moves.extend(self.next_deadline_ms().map(|_| Move::Wait { is_slow: true }));
+                moves.extend(self.trail.next_deadline_ms().map(|_| Move::Wait { is_slow: true }));
                 let Effect::Assign(Assignment { key, probe: false, idempotent, .. }) = effect else {
                     continue;
                 };
@@ -97,9 +109,9 @@ impl World {
         }
         // Without a service, nobody and nothing may start a move away from a side that was left already.
         let is_in_east = self.has_service || !self.writable.iter().any(|side| side != "east");
-        if self.east != East::Answers {
+        if self.east != Link::Answers {
             moves.push(Move::Return);
-        } else if is_in_east || !self.script.state.active.is_empty() {
+        } else if is_in_east || !self.trail.script.state.active.is_empty() {
             moves.push(Move::Lose);
         }
         if self.story == Story::Traffic {
@@ -122,7 +134,7 @@ impl World {
             moves.extend([Move::Alert { is_resolved: true }, Move::Alert { is_resolved: false }]);
         }
         moves.push(if self.has_backup { Move::Restore } else { Move::Backup });
-        for run in self.script.state.runs.values().filter(|run| run.plan == "shop") {
+        for run in self.trail.script.state.runs.values().filter(|run| run.plan == "shop") {
             self.add_decisions(run, &mut moves);
         }
         moves.dedup();
@@ -131,7 +143,7 @@ impl World {
 
     /// Every decision about a run, and every one that is offered about a step. People state only outcomes that are true.
     fn add_decisions(&self, run: &Run, moves: &mut Vec<Move>) {
-        let state = &self.script.state;
+        let state = &self.trail.script.state;
         let id = &run.id;
         let mut add = |name, line: String, is_warned| {
             moves.push(Move::Decide { name, run: id.clone(), line, is_warned })
@@ -151,7 +163,7 @@ impl World {
             add(name, format!("{name} {id}"), is_warned);
         }
         for index in 0..run.steps.len() {
-            let Some(prompt) = state.prompt(run, index, self.script.time_ms) else { continue };
+            let Some(prompt) = state.prompt(run, index, self.trail.script.time_ms) else { continue };
             let step = scope::name(run, &state.plans, index);
             let has_happened = self.has_happened(id, &step, run.steps[index].direction == Direction::Undo);
             for offer in &prompt.choices {

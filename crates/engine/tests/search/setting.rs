@@ -71,7 +71,7 @@ impl Setting {
     pub(crate) fn with_service() -> impl Iterator<Item = Setting> {
         let stories = [Story::Silence, Story::PlannedMove, Story::Drill, Story::Traffic];
         stories.into_iter().map(|story| Setting {
-            version: 4,
+            version: baton_plan::stored::NEWEST,
             is_child: story == Story::Silence,
             story,
             has_service: true,
