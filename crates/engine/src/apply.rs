@@ -59,6 +59,7 @@ impl State {
         // A trigger may start a run that ends at once, and that run may have a `finally`.
         self.follow_watches(at);
         self.offer_locks(at);
+        self.review_services(at);
         self.follow_promotions(at);
         self.follow_activations(at);
         self.follow_stops(at);
@@ -68,6 +69,10 @@ impl State {
         self.notify_about_runs(at);
         self.free_held_starts(at);
         self.end_forbidden_faults(at);
+        // A `finally` or an isolation may have changed a service after its review.
+        if !std::mem::take(&mut *self.services.changed).is_empty() && self.rules().judges_serving() {
+            self.report_outages(at);
+        }
     }
 
     fn apply_command(&mut self, at: Moment, term: u64, command: &Command) -> Reply {
@@ -248,6 +253,9 @@ impl State {
             }
             Command::RecordServiceCheck { service, region, generation, active } => {
                 self.record_service_check(at, (service, region), *generation, *active)
+            }
+            Command::RecordFailedCheck { service, region, reason } => {
+                self.record_failed_check((service, region), Some(reason))
             }
             Command::RecordForecast { run, forecast } => self.record_forecast(at, run, forecast),
             Command::RecordReadiness { plan, result } => self.record_readiness(at, plan, result),

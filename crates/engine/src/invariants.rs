@@ -95,7 +95,10 @@ pub fn needs_are_respected(run: &Run, plans: &Plans) -> Result<(), Violation> {
         };
         let too_early = needs(run, plans, index)
             .any(|need| !run.steps[need].done && !isolates(&need) && !was_runnable(need));
-        if too_early && began && !is_to_be_repeated(run, state) {
+        // A fence that lapses is repeated, whatever has begun after it.
+        let repeats_fence =
+            || run.timeline.iter().any(|entry| matches!(entry.event, Event::FenceLapsed { .. }));
+        if too_early && began && !is_to_be_repeated(run, state) && !repeats_fence() {
             return Err(format!("{}/{} was attempted before what it needs was done", run.id, name()));
         }
         let done = match state.status {

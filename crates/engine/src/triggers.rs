@@ -7,6 +7,7 @@ pub(crate) mod held_starts;
 pub(crate) mod legacy;
 pub(crate) mod notify;
 pub(crate) mod preview;
+mod service;
 pub(crate) mod signal;
 pub(crate) mod silence;
 pub(crate) mod watch;

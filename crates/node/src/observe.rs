@@ -272,7 +272,7 @@ fn state_metrics(state: &State) -> Vec<Metric> {
         Metric::gauge(
             "runs_awaiting_people",
             "Runs that wait for a person's decision",
-            count(active().filter(|run| run.needs_operator()).count() as u64),
+            count(active().filter(|run| run.calls_person()).count() as u64),
         ),
         Metric::counter(
             "objectives_missed",

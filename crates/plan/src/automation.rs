@@ -117,6 +117,14 @@ impl Automation {
         matches!(&trigger.when, When::Signal { matchers, .. } if !matchers.0.is_empty())
     }
 
+    /// The condition, if it is a trigger that watches a service.
+    pub fn service_condition(&self) -> Option<&ServiceCondition> {
+        match self {
+            Automation::Trigger(Trigger { when: When::Service(condition), .. }) => Some(condition),
+            _ => None,
+        }
+    }
+
     /// The region whose return a trigger waits for.
     pub fn awaited_return(&self) -> Option<&str> {
         match self {
@@ -189,6 +197,30 @@ pub enum When {
         /// How long it must have been reachable, in milliseconds.
         after_ms: u64,
     },
+    /// A side of a service is down, or has returned. Since cluster version 5.
+    Service(ServiceCondition),
+}
+
+/// The state of a side of a service that a trigger waits for.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ServiceCondition {
+    /// The name of the service.
+    pub service: String,
+    /// What must have happened to one of its sides.
+    pub event: ServiceEvent,
+    /// How long that must have lasted, in milliseconds.
+    pub after_ms: u64,
+}
+
+/// Something that happens to a side of a service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ServiceEvent {
+    /// The check denies a side that was active.
+    Down,
+    /// A side that Baton left without stopping it on its host answers again, while another side serves.
+    Returned,
 }
 
 /// What a trigger starts.

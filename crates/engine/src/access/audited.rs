@@ -136,6 +136,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::ReceiveSignal { .. }
         | Command::RecordCopy { .. }
         | Command::RecordServiceCheck { .. }
+        | Command::RecordFailedCheck { .. }
         | Command::RecordForecast { .. }
         | Command::RecordReadiness { .. }
         | Command::WarnOfMiss { .. } => return None,

@@ -6,6 +6,7 @@ use baton_plan::plan::StepIndex;
 use baton_plan::shell::quoted;
 
 use crate::agents::state::{Agent, RefusedAgent};
+use crate::guard::fence;
 use crate::log::{AgentInstance, Answer, Event, Join, Moment, Outcome, Rejection, Reply};
 use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
@@ -44,6 +45,12 @@ impl State {
             JoinKind::New => self.attempts_of_journal(join)?,
             JoinKind::Returned | JoinKind::NewJournal | JoinKind::Copy => Vec::new(),
         };
+        let known = self.agents.by_name.get(&name);
+        let has_booted = known.is_some_and(|known| known.join.boot != join.boot);
+        let has_returned = has_booted || known.is_none_or(|known| !known.live);
+        if kind == JoinKind::NewJournal || kind == JoinKind::Returned && has_booted {
+            self.services.end_late_stops(|_, agent| agent == name);
+        }
         self.note_heard(at, &join.region);
         let (before, held) = self.store_agent(kind, join, at);
         self.agents.turned_away.remove(&name);
@@ -75,6 +82,9 @@ impl State {
             self.contacts.joined.insert(join.region.clone(), at.index);
         }
         self.mark_region_alive(at, &join.region);
+        if has_returned && self.rules().judges_serving() {
+            self.lapse_fences(at, join);
+        }
         self.wake_waiting_runs(at, WakeScope::Anything);
         self.recheck_silence(at, &join.region);
         self.review_isolations(at);
@@ -118,7 +128,9 @@ impl State {
                 let work = scope::work(run, &self.plans, *index);
                 let kind = if *attempt.host == *join.host {
                     JoinKind::Returned
-                } else if work.idempotent && !work.strict {
+                } else if work.idempotent
+                    && !fence::is_strict(run, &self.plans, *index, &self.automations, self.rules())
+                {
                     JoinKind::Copy
                 } else {
                     return Err(copied_journal(join, &run.id, &scope::name(run, &self.plans, *index)));

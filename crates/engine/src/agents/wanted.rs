@@ -27,6 +27,18 @@ impl WantedAgents {
         }
     }
 
+    /// The same, if all references have values.
+    pub(crate) fn if_known(
+        choice: &AgentChoice,
+        fill: impl Fn(&Template) -> Option<String>,
+    ) -> Option<WantedAgents> {
+        let is_known = match choice {
+            AgentChoice::Name(name) => fill(name).is_some(),
+            AgentChoice::Labels(labels) => labels.iter().all(|(_, value)| fill(value).is_some()),
+        };
+        is_known.then(|| WantedAgents::new(choice, |text| fill(text).unwrap_or_default()))
+    }
+
     pub(crate) fn fits(&self, agent: &Agent) -> bool {
         match self {
             WantedAgents::Labels(labels) => {

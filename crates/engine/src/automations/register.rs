@@ -66,6 +66,7 @@ impl State {
             known.as_ref().is_some_and(|known| known.source == source && known.automation == *automation);
         if !unchanged {
             let kept_due = known.as_ref().and_then(|known| self.unchanged_start(known, automation));
+            let fired_sides = known.as_ref().map(|known| known.fired_sides.clone()).unwrap_or_default();
             let known = known.map(|known| (known.has_fired, known.firings.clone(), known.disabled.clone()));
             // A region that returned before the trigger was registered does not fire it.
             let awaited = automation.awaited_return();
@@ -96,6 +97,7 @@ impl State {
                 held_page: None,
                 is_silence_reported: false,
                 watch_from_ms: 0,
+                fired_sides,
             };
             self.automations.by_name.insert(place, Arc::new(one));
         }

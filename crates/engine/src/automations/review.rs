@@ -23,5 +23,9 @@ impl State {
         if self.rules().guards_steps() {
             self.report_stalled_triggers(at);
         }
+        if self.rules().judges_serving() {
+            self.follow_service_conditions(at);
+            self.report_outages(at);
+        }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use baton_plan::Automation;
 use baton_plan::automation::{Drill, Kind, Trigger, When};
 use baton_plan::stored::since_3;
-use baton_plan::stored::since_4;
+use baton_plan::stored::{since_4, since_5};
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -102,6 +102,9 @@ pub struct Registered {
     /// The cluster time at which the watch of a trigger begins next.
     #[serde(with = "since_4")]
     pub(crate) watch_from_ms: u64,
+    /// For a trigger that watches a service, by the position of a side: when the condition began on which it last fired.
+    #[serde(with = "since_5")]
+    pub(crate) fired_sides: BTreeMap<usize, u64>,
 }
 
 /// A call for a person, unless the start that was held back happens before.

@@ -51,6 +51,9 @@ impl State {
                         // The trigger asks about the dropped start when it is enabled again.
                         let held = self.automations.held_starts.remove(name, Condition::Silence);
                         one.has_fired &= held.is_none();
+                        one.fired_sides.retain(|side, _| {
+                            self.automations.held_starts.remove(name, Condition::Side(*side)).is_none()
+                        });
                     }
                 }
             }

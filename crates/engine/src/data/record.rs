@@ -63,6 +63,11 @@ impl State {
         // A copy that is being promoted no longer says what the promotion loses.
         let Some(copy) = copy.filter(|_| !self.is_being_promoted(data)) else { return Ok(Answer::Done) };
         let problems = copy.status_of(measured, at.stamp.wall_ms).problems;
+        let flaws = |copy: &CopyState| (copy.problem.is_some(), copy.failure.is_some());
+        if copy.recorded().map(flaws) != Some(flaws(measured)) {
+            let service = self.service_of(data).map(str::to_owned);
+            self.services.changed.extend(service);
+        }
         let Some(state) = self.automations.datasets.get_mut(data).map(Arc::make_mut) else {
             return Ok(Answer::Done);
         };

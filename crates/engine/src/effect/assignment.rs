@@ -146,7 +146,9 @@ fn probe_assignment(scope: &RunScope<'_>) -> Option<Assignment> {
     let work = scope::work(run, plans, index);
     let question = state.probing.as_ref()?;
     let probe = work.probe.as_ref()?;
-    let attempt = state.attempt()?;
+    // The guard can ask the probe before the first attempt.
+    let none = Attempt { token: question.token, ..Attempt::default() };
+    let attempt = state.attempt().unwrap_or(&none);
     let call = render::call(&probe.command, |template| template.render(scope)).ok()?;
     let step = scope::name(run, plans, index);
     Some(Assignment {

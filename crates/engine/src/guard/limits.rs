@@ -10,7 +10,6 @@ use crate::run::reason::Reason;
 use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::{Signoff, Status};
-use crate::services::standing;
 use crate::services::state::{Activity, Doubt};
 use crate::services::steps::Change;
 use crate::services::warning::{Breach, LimitWarning};
@@ -24,11 +23,6 @@ impl Transition<'_> {
         if !changes.is_empty() && self.reconciliation.unconfirmed.is_some() {
             return Some(Verdict::Wait(Blocker::Guard(Reason::DataConfirmation)));
         }
-        let is_overridden = |question: &Reason| {
-            let accepts =
-                |said: &Signoff| said.reason.is(question) && said.at.index > self.reconciliation.began.index;
-            self.run.steps[index].approvals.iter().any(accepts)
-        };
         changes.iter().find_map(|change| {
             let breach = self.breach(index, change, &changes);
             // Two attempts in one region could end in either order. One elsewhere may settle the question.
@@ -37,12 +31,17 @@ impl Transition<'_> {
                 let reason = format!("it waits until {} has changed {}", self.name(other), change.service);
                 return Some(Verdict::Wait(Blocker::Guard(reason.into())));
             }
-            let breach = breach?;
-            let warning =
-                LimitWarning { service: change.service.clone(), region: change.region.clone(), breach };
-            let question = Reason::ServiceLimit(Box::new(warning));
-            (!is_overridden(&question)).then_some(Verdict::Ask { question, about: index })
+            self.ask_unless_overridden(index, LimitWarning::new(&change.service, &change.region, breach?))
         })
+    }
+
+    /// Asks a person, unless one has overridden this warning since the last restore.
+    pub(super) fn ask_unless_overridden(&self, index: StepIndex, warning: LimitWarning) -> Option<Verdict> {
+        let question = Reason::ServiceLimit(Box::new(warning));
+        let accepts =
+            |said: &Signoff| said.reason.is(&question) && said.at.index > self.reconciliation.began.index;
+        let is_overridden = self.run.steps[index].approvals.iter().any(accepts);
+        (!is_overridden).then_some(Verdict::Ask { question, about: index })
     }
 
     /// The services that can act again in a region once the undo of its isolation has succeeded.
@@ -66,7 +65,7 @@ impl Transition<'_> {
 
     /// The limit that one of a step's changes would break. A change that makes no count worse breaks none.
     fn breach(&self, index: StepIndex, change: &Change, all: &[Change]) -> Option<Breach> {
-        let found = standing::find(self.automations, self.services, &change.service);
+        let found = self.records().find(&change.service);
         let Some((service, record)) = found.filter(|(_, record)| record.sides.contains_key(&change.region))
         else {
             return Some(Breach::NoSuchSide);
@@ -99,7 +98,12 @@ impl Transition<'_> {
     }
 
     /// The value that the step has replaced, if its own attempts in this direction keep the region unknown.
-    fn earlier_activity(&self, index: StepIndex, change: &Change, all: &[Change]) -> Option<&Activity> {
+    pub(super) fn earlier_activity(
+        &self,
+        index: StepIndex,
+        change: &Change,
+        all: &[Change],
+    ) -> Option<&Activity> {
         let (direction, before) = self.run.service_progress.get(&index)?.before.as_ref()?;
         let side = self.services.side(&change.service, &change.region)?;
         let is_own = self.regions().activity(&change.region, side).awaits(&self.run.id, index);

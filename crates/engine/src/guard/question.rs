@@ -2,6 +2,7 @@
 
 use baton_plan::plan::{Action, StepIndex};
 
+use crate::guard::destination::awaits_own_probe;
 use crate::guard::verdict::Verdict;
 use crate::log::{Choice, Direction, Event, Rejection};
 use crate::run::decide::decision::StepDecision;
@@ -12,14 +13,23 @@ use crate::run::step::{Signoff, Status};
 use crate::wording::Phrase;
 
 impl Transition<'_> {
-    /// Carries out a verdict. True if the step begins, and false if it needs a person now.
+    /// Carries out a verdict. True if the step begins, and false if it has ended or needs a person now.
     pub(crate) fn obey(&mut self, index: StepIndex, verdict: Verdict) -> Result<bool, Blocker> {
         match verdict {
             Verdict::Go => return Ok(true),
             Verdict::Wait(blocker) => return Err(blocker),
-            Verdict::Probe(isolation) => {
-                self.send_probe(isolation);
-                return Err(self.awaits_isolation(isolation));
+            Verdict::WaitUntil(until_ms, reason) => {
+                self.alarm_at(until_ms);
+                return Err(Blocker::Guard(reason));
+            }
+            Verdict::Skip(reason) => self.skip(index, reason),
+            Verdict::Confirmed => {
+                self.succeed(index, Some(Reason::AlreadyActive));
+                self.follow_services();
+            }
+            Verdict::Probe(asked) => {
+                self.send_probe(asked);
+                return Err(if asked == index { awaits_own_probe() } else { self.awaits_isolation(asked) });
             }
             Verdict::Restart(process) => {
                 let reason =
@@ -68,9 +78,7 @@ impl Transition<'_> {
         match self.guard(index) {
             Verdict::Ask { question, .. } => self.update_question(index, Some(question)),
             Verdict::Go => self.update_question(index, None),
-            Verdict::Wait(_) | Verdict::Probe(_) | Verdict::Restart(_) => {
-                self.withdraw_question(index, "its condition is checked again")
-            }
+            _ => self.withdraw_question(index, "its condition is checked again"),
         }
     }
 

@@ -16,7 +16,9 @@ use crate::run::foresee;
 use crate::run::schedule::transition::Transition;
 use crate::run::state::{Frame, Run};
 use crate::run::step::{Status, StepState};
+use crate::services::intent::Intent;
 use crate::services::start::later_move;
+use crate::services::steps::can_change_services;
 use crate::state::State;
 
 /// A run may have solved the problem, and an alert is resolved, or even sent, only some time later.
@@ -119,6 +121,9 @@ impl State {
         if self.predates_restore(&trigger.when, began) {
             return Some("that began before the cluster was restored".into());
         }
+        if self.is_judged_by_record(run) || matches!(trigger.when, When::Service(_)) {
+            return None;
+        }
         let own = work_of(run, &self.plans, self.rules(), |_| false);
         let is_foreign = |other: &&RunWork| other.trigger.as_ref() != Some(&trigger.about.name);
         let counts = |name: &str| trigger.hold.per.0.iter().any(|per| per == name);
@@ -140,6 +145,11 @@ impl State {
         let is_recent = at.stamp.time_ms < newest.ended.stamp.time_ms + RESOLVED_WITHIN_MS;
         (is_recent && !newest.is_undone && own.shares_plan(newest, |_| true))
             .then(|| format!("{} has just run with the same parameters", newest.run))
+    }
+
+    /// Whether the records of services tell if a run is needed, so that earlier runs do not matter.
+    pub(crate) fn is_judged_by_record(&self, run: &Run) -> bool {
+        self.rules().judges_serving() && Intent::of_run(run, &self.plans, self.rules()).is_certain()
     }
 
     /// Whether a trigger's condition may have held in the time that a restore has lost.
@@ -208,10 +218,11 @@ impl State {
     pub fn later_recovery(&self, run: &Run) -> Option<(String, u64)> {
         let ended = run.ended.filter(|_| self.rules().guards_steps())?;
         let own = work_of(run, &self.plans, self.rules(), |_| false);
+        let trusts_locks = self.rules().judges_serving() && !can_change_services(run, &self.plans);
         let conflicts = |other: &&RunWork| {
             let are_recoveries =
                 !own.old_sides.is_empty() && (!other.old_sides.is_empty() || own.shares_lock(other));
-            (are_recoveries || run.yields_to_real_run.is_some())
+            (are_recoveries || trusts_locks && own.shares_lock(other) || run.yields_to_real_run.is_some())
                 && other.number != run.number
                 && !other.is_undone
         };

@@ -3,7 +3,7 @@
 use crate::log::{Command, Moment};
 use crate::regions::isolating;
 use crate::run::state::Run;
-use crate::services::steps::can_change_services;
+use crate::services::steps::{can_change_services, changed_services};
 use crate::state::State;
 
 impl State {
@@ -31,6 +31,32 @@ impl State {
                 self.transition_and_wake(at, &id, |_| ());
             }
             self.report_returns(at);
+        }
+        if changes_facts || matches!(command, Command::BeginTerm { .. } | Command::RaiseVersion { .. }) {
+            self.services.changed.extend(self.services.by_name.keys().cloned());
+        }
+    }
+
+    /// Judges the runs and the triggers of the services whose facts have changed.
+    pub(crate) fn review_services(&mut self, at: Moment) {
+        loop {
+            let changed = std::mem::take(&mut *self.services.changed);
+            if changed.is_empty() || !self.rules().judges_serving() {
+                return;
+            }
+            let is_concerned = |run: &Run| {
+                let read = run.service_defaults.keys().map(String::as_str);
+                read.chain(changed_services(run, &self.plans)).any(|name| changed.contains(name))
+            };
+            for id in self.active_ids(is_concerned) {
+                self.transition_and_wake(at, &id, |_| ());
+                if self.is_open_question(&id) {
+                    self.withdraw_if_needless(at, &id);
+                    self.resume_if_ready(at, &id);
+                }
+            }
+            self.follow_service_conditions(at);
+            self.report_outages(at);
         }
     }
 

@@ -5,6 +5,7 @@ use baton_plan::plan::StepIndex;
 use baton_plan::shell::quoted;
 
 use crate::automations::state::{HeldPage, Registered};
+use crate::effect::evaluation::needs_evaluation;
 use crate::log::{Mode, Moment, RunStatus};
 use crate::plans::kind::PlanKind;
 use crate::regions::isolating;
@@ -12,11 +13,12 @@ use crate::restore::state::is_withheld;
 use crate::run::schedule::transition::Transition;
 use crate::run::step::Absence;
 use crate::state::State;
+use crate::triggers::fire::Cause;
 use crate::triggers::held_starts::Condition;
 use crate::triggers::notify::NotificationMessage;
 
 /// How long a recovery or a trigger may be unable to act before it needs a person.
-const PATIENCE_MS: u64 = 30_000;
+pub(crate) const PATIENCE_MS: u64 = 30_000;
 
 impl Transition<'_> {
     /// Notes since when a recovery has been unable to start a step, and whether that is too long.
@@ -49,8 +51,17 @@ impl Transition<'_> {
             && matches!(run.status, RunStatus::Running | RunStatus::Unwinding)
             && run.is_due(self.at.stamp.wall_ms)
             && !run.expects_isolation
-            && !run.is_working_apart_from(is_withheld)
+            && !self.is_progressing()
             && !run.runnable.iter().map(|(_, index)| index).chain(&run.open).any(pauses)
+    }
+
+    /// Whether a step is at work. A process with `lasts` only waits for others, and no person can hasten an evaluation.
+    fn is_progressing(&self) -> bool {
+        if !self.rules.notifies_each_question() {
+            return self.run.is_working_apart_from(is_withheld);
+        }
+        self.run.is_working_apart_from(|state| is_withheld(state) || state.is_holding())
+            || needs_evaluation(self.run, self.plans, self.rules)
     }
 }
 
@@ -83,7 +94,10 @@ impl State {
         if let Some(one) = self.automations.get_mut(Kind::Trigger, name) {
             one.held_page = None;
         }
-        if let Some(cause) = self.lasting_cause(at, one, &trigger.when, page.condition) {
+        let is_needed = |cause: &Cause| {
+            self.draft_for(at, trigger, cause).is_none_or(|run| self.explain_needless(&run).is_none())
+        };
+        if let Some(cause) = self.lasting_cause(at, one, &trigger.when, page.condition).filter(is_needed) {
             self.call_person(
                 at,
                 one,

@@ -431,6 +431,15 @@ pub enum Command {
         /// Why.
         reason: String,
     },
+    /// The check of a service has twice given no answer.
+    RecordFailedCheck {
+        /// The service.
+        service: String,
+        /// The region.
+        region: String,
+        /// Why.
+        reason: String,
+    },
 }
 
 /// Why an epoch began.

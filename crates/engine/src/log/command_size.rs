@@ -34,6 +34,7 @@ impl Command {
             | Command::Ready { .. }
             | Command::RecordCopy { .. }
             | Command::RecordServiceCheck { .. }
+            | Command::RecordFailedCheck { .. }
             | Command::ReceiveSignal { .. } => 256 << 10,
             _ => 64 << 10,
         }

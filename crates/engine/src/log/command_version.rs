@@ -23,6 +23,7 @@ impl Command {
                 | AccessChange::SetProvider(_) => since::ACCESS_CONTROL,
             },
             Command::RegisterAutomation { automation, .. } => match &**automation {
+                _ if automation.service_condition().is_some() => since::SERVING,
                 _ if automation.has_matchers() => since::MATCHERS,
                 _ if automation.concerns_services() => since::SERVICES,
                 Automation::Notification(one) if one.on.contains(&NotificationEvent::RegionReturned) => {
@@ -55,6 +56,7 @@ impl Command {
             Command::StopAgent { .. } => since::DOUBTED_SILENCE,
             Command::NoteOutage { .. } | Command::ConfirmData { .. } => since::OUTAGES,
             Command::ChangeAgent { .. } => since::DRAINING,
+            Command::RecordFailedCheck { .. } => since::SERVING,
             Command::DeletePlan { .. } => since::PLAN_DELETION,
             Command::SetRetention { .. } => since::RETENTION,
             Command::RecordReadiness { .. } => since::READINESS,

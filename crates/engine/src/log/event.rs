@@ -366,6 +366,11 @@ pub enum Event {
         region: String,
         active: bool,
     },
+    /// The agent of a side that a person has fenced has returned, so the fence is repeated.
+    FenceLapsed {
+        step: String,
+        region: String,
+    },
 }
 
 #[cfg(test)]

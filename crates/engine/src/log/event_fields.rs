@@ -63,6 +63,7 @@ impl Event {
             | Event::StepHeldUp { step, .. }
             | Event::PeopleAsked { step, .. }
             | Event::QuestionWithdrawn { step, .. }
+            | Event::FenceLapsed { step, .. }
             | Event::StepReady { step, .. }
             | Event::StepApproved { step, .. }
             | Event::PatienceEnded { step, .. }

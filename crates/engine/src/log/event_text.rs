@@ -239,6 +239,11 @@ impl Event {
             Event::StepReady { step, lasts_ms } => {
                 format!("{step} is up, and keeps running for up to {}", format(*lasts_ms))
             }
+            Event::FenceLapsed { step, region } => {
+                format!(
+                    "an agent in {region} has returned, so {step} no longer holds, and the side is stopped again"
+                )
+            }
             Event::QuestionWithdrawn { step, reason } => {
                 format!("{step} does not need an answer any more: {reason}")
             }

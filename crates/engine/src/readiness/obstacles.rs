@@ -163,6 +163,14 @@ impl Survey {
                     ("approval", &approval.roles, approval.approvers)
                 }
                 Action::Manual(manual) if !state.is_objected_to() => ("manual work", &manual.roles, 1),
+                // The activation shows the cause.
+                _ if matches!(
+                    state.reason.as_ref().map(|reason| reason.cause()).as_deref(),
+                    Some(Reason::ServiceLimit(warning)) if warning.lacks_agent()
+                ) =>
+                {
+                    continue;
+                }
                 _ => {
                     let what =
                         format!("it would wait for a person: {}", state.reason_text().unwrap_or_default());

@@ -46,7 +46,7 @@ impl State {
             .filter_map(|param| param.service_default());
         let lacks_value = defaults.any(|default| {
             self.service(default.service).is_some()
-                && !self.defaults_of_service(default.service, None).contains_key(default.side)
+                && !self.services.defaults(default.service, None).contains_key(default.side)
         });
         plan.ready_interval_ms().filter(|_| !lacks_value)
     }

@@ -83,6 +83,20 @@ impl Survey {
         }
         let triggered = trigger.and_then(|trigger| self.start_by_trigger(&mut stage, trigger));
         let run = triggered.or_else(|| self.start_by_person(&mut stage, params))?;
+        // If the run lacks a successor, its steps show the cause.
+        if stage.state.is_open_question(&run) {
+            let (request, reason) = (request("resume"), "assumed".to_owned());
+            let _ = stage.apply(
+                0,
+                Command::Decide {
+                    request,
+                    run: run.clone(),
+                    decision: Decision::Resume,
+                    reason,
+                    question: None,
+                },
+            );
+        }
         Some((stage.state, run))
     }
 
@@ -113,7 +127,7 @@ impl Survey {
                 continue;
             };
             let region = silent_region(trigger);
-            if matches!(trigger.when, When::Returned { .. })
+            if matches!(trigger.when, When::Returned { .. } | When::Service(_))
                 || region.is_some() && region != self.if_lost.as_deref()
             {
                 continue;
@@ -168,19 +182,10 @@ impl Survey {
             Some(FiringResult::Asked(run)) => {
                 if trigger.then.start == automation::Start::Ask {
                     self.waits.push(Problem::new(format!("trigger {name} asks whether to begin"), show));
-                } else {
+                } else if !stage.state.runs[&run].start_warnings.resumes_itself() {
                     let question = stage.state.runs[&run].reason.clone().unwrap_or_default();
                     self.problems.push(Problem::new(format!("it would wait for a person: {question}"), show));
                 }
-                let (request, reason) = (request("resume"), "assumed".to_owned());
-                let resume = Command::Decide {
-                    request,
-                    run: run.clone(),
-                    decision: Decision::Resume,
-                    reason,
-                    question: None,
-                };
-                let _ = stage.apply(0, resume);
                 return Some(run);
             }
             Some(FiringResult::Held(why)) => why,

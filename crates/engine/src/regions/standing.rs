@@ -145,7 +145,7 @@ impl State {
     }
 
     /// Whether somebody in the region is heard.
-    pub(crate) fn answers(&self, region: &str) -> bool {
+    pub fn answers(&self, region: &str) -> bool {
         self.contacts.is_heard(region) || self.agents.has_live_in(region)
     }
 }

@@ -129,6 +129,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::ObserveRegions { .. }
         | Command::RecordCopy { .. }
         | Command::RecordServiceCheck { .. }
+        | Command::RecordFailedCheck { .. }
         | Command::SetService { .. }
         | Command::RegisterAutomation { .. }
         | Command::ChangeAutomation { .. }

@@ -29,8 +29,26 @@ pub(crate) fn visit_steps(
     counts: &dyn Fn(&Step) -> bool,
     visitor: Visitor<'_>,
 ) {
-    Search { run, plans, rules, visits: 0, counts, visitor }
-        .visit(&scope::version(run, plans, 0).plan, &run.frames[0].params);
+    visit_plan(
+        run,
+        plans,
+        rules,
+        (&scope::version(run, plans, 0).plan, &run.frames[0].params),
+        counts,
+        visitor,
+    );
+}
+
+/// The same for any plan of the run, with these parameters.
+pub(crate) fn visit_plan(
+    run: &Run,
+    plans: &Plans,
+    rules: Rules,
+    (plan, params): (&Plan, &BTreeMap<String, String>),
+    counts: &dyn Fn(&Step) -> bool,
+    visitor: Visitor<'_>,
+) {
+    Search { run, plans, rules, visits: 0, counts, visitor }.visit(plan, params);
 }
 
 /// The regions that a run can isolate, including those of child plans that have not begun.
@@ -81,7 +99,15 @@ pub(crate) fn can_isolate(run: &Run, plans: &Plans, step: &Step) -> bool {
     false
 }
 
-fn pinned<'a>(run: &Run, plans: &'a Plans, child: &Child) -> Option<&'a Plan> {
+/// The parameters for a child plan whose references have values.
+pub(crate) fn known_params(child: &Child, scope: &impl Scope) -> BTreeMap<String, String> {
+    let value = |(name, text): &(String, Template)| {
+        Some((name.clone(), text.render_start(scope, MAX_BYTES_BEFORE_LIMITS).ok()?))
+    };
+    child.params.iter().filter_map(value).collect()
+}
+
+pub(crate) fn pinned<'a>(run: &Run, plans: &'a Plans, child: &Child) -> Option<&'a Plan> {
     Some(&plans.get(&child.plan)?.version(Some(*run.pins.get(&child.plan)?))?.plan)
 }
 
@@ -111,10 +137,7 @@ impl Search<'_> {
         let Some(plan) = pinned(self.run, self.plans, child).filter(|_| self.visits <= MAX_VISITS) else {
             return;
         };
-        let value = |(name, text): &(String, Template)| {
-            Some((name.clone(), text.render_start(scope, MAX_BYTES_BEFORE_LIMITS).ok()?))
-        };
-        let given: BTreeMap<_, _> = child.params.iter().filter_map(value).collect();
+        let given = known_params(child, scope);
         let params = self.run.params_of_child(plan, &given, self.rules).unwrap_or(given);
         self.visit(plan, &params);
     }

@@ -63,6 +63,8 @@ pub enum Reason {
     ProcessEnded(String),
     /// The step could break a limit of a service.
     ServiceLimit(Box<LimitWarning>),
+    /// The service was active before the step, and its probe has confirmed that.
+    AlreadyActive,
 }
 
 impl From<String> for Reason {
@@ -103,6 +105,7 @@ impl fmt::Display for Reason {
             }
             Reason::ProcessEnded(step) => write!(f, "the process of {step} has ended, and this step needs it"),
             Reason::ServiceLimit(warning) => warning.fmt(f),
+            Reason::AlreadyActive => f.write_str("the service was active there already, and its probe confirms that"),
             Reason::IsolationUnneeded => f.write_str("no remaining step relies on the isolation"),
             Reason::RealRun(run) => write!(f, "real run {run} began"),
             Reason::EvaluatingSuccess => f.write_str("evaluating `success`"),

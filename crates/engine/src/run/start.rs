@@ -12,13 +12,13 @@ use baton_plan::{Plan, params};
 use crate::log::{Answer, Disturbances, Event, Mode, Moment, Rejection, Reply, Request, RunStatus};
 use crate::plans::kind::PlanKind;
 use crate::plans::size_limits::{MAX_BYTES_BEFORE_LIMITS, SizeLimits, check_start};
-use crate::plans::versions::PlanVersion;
+use crate::plans::versions::{PlanVersion, Plans};
 use crate::run::forecast::Objective;
 use crate::run::locks::Owner;
 use crate::run::schedule::fan_out::first_duplicate;
 use crate::run::schedule::group::{MAX_DEPTH, MAX_NODES};
 use crate::run::schedule::limits::delayed_start_reason;
-use crate::run::scope::LockScope;
+use crate::run::scope::{self, LockScope};
 use crate::run::state::{Frame, Run, Starter};
 use crate::state::State;
 
@@ -39,6 +39,8 @@ pub(crate) struct Start<'a> {
     pub(crate) trigger: Option<&'a str>,
     /// The region whose loss it is started for.
     pub(crate) lost: Option<&'a str>,
+    /// A lock that it does without if another run holds it.
+    pub(crate) passes_lock: Option<String>,
     /// What a person must agree to before it begins. Until then it holds no locks.
     pub(crate) question: Option<String>,
     /// Wall time before which it does not begin, Unix milliseconds; 0: at once.
@@ -70,6 +72,7 @@ impl<'a> Start<'a> {
             salt,
             trigger: None,
             lost: None,
+            passes_lock: None,
             question: None,
             not_before_wall_ms: 0,
             follows: BTreeMap::new(),
@@ -85,11 +88,8 @@ impl State {
         let version = self.version_to_start(start)?;
         let drill_checks = self.prepare_drill(at, &version.plan)?;
         self.require_services(&version.plan)?;
-        let given = self.with_service_params(
-            &version.plan,
-            &self.choose_params(&version.plan, start.params),
-            start.lost,
-        );
+        let chosen = self.choose_params(&version.plan, start.params);
+        let given = self.with_service_params(&version.plan, &chosen, start.lost);
         let params = version
             .plan
             .resolve_params(&given, self.rules().version())
@@ -113,8 +113,9 @@ impl State {
             run.salt = start.salt.to_owned();
         }
         run.service_defaults = self.service_defaults(&version.plan, start.lost);
+        run.requested = self.requested(&run, &chosen, start.lost);
         self.require_service_work(&run, start.not_before_wall_ms > at.stamp.wall_ms)?;
-        run.locks = self.locks_of(&run).map_err(Rejection::Invalid)?;
+        run.locks = self.locks_for(&run, start).map_err(Rejection::Invalid)?;
         self.admit_drill(at, &mut run, start.queue)?;
         if self.rules().takes_turns() {
             check_fan_out_sizes(&version.plan, &run, self.rules()).map_err(Rejection::Invalid)?;
@@ -140,7 +141,7 @@ impl State {
             run.objective = Objective::Exempt;
         }
         let is_early = self.rules().delays_starts() && start.not_before_wall_ms > at.stamp.wall_ms;
-        match &start.question {
+        match &self.question_for_start(at, &mut run, start.question.clone(), is_early)? {
             None if is_early => {
                 (run.queued, run.not_before_wall_ms) = (true, start.not_before_wall_ms);
                 let reason = delayed_start_reason(start.not_before_wall_ms);
@@ -178,8 +179,9 @@ impl State {
         run.service_defaults = self.service_defaults(&version.plan, start.lost);
         if let Ok(pins) = self.pin_child_plans(&version.plan) {
             run.pins = pins;
-            run.locks = self.locks_of(&run).unwrap_or_default();
+            run.locks = self.locks_for(&run, start).unwrap_or_default();
         }
+        run.requested = self.requested(&run, start.params, start.lost);
         Some(run)
     }
 
@@ -212,20 +214,12 @@ impl State {
         Ok(pins)
     }
 
-    /// The locks of the plan and, as far as their names are known at the start, of its child plans.
-    fn locks_of(&self, run: &Run) -> Result<Vec<String>, String> {
-        let scope = LockScope { run, params: &run.frames[0].params };
-        let plan = &self.version_of(run).plan;
-        SizeLimits::of(self.rules()).check_locks(plan, scope.params)?;
-        let own = plan.locks.iter().map(|lock| lock.render(&scope).map_err(|missing| missing.to_string()));
-        let mut names: Vec<_> = own.collect::<Result<_, _>>()?;
-        for (name, version) in &run.pins {
-            let child = &self.plans[name].versions[*version as usize - 1].plan;
-            names.extend(child.locks.iter().filter_map(|lock| lock.as_literal()).map(str::to_owned));
-        }
-        names.sort();
-        names.dedup();
-        Ok(names)
+    fn locks_for(&self, run: &Run, start: &Start<'_>) -> Result<Vec<String>, String> {
+        let mut locks = locks_of(run, &run.frames[0].params, &self.plans, self.rules())?;
+        locks.retain(|lock| {
+            start.passes_lock.as_ref() != Some(lock) || self.locks.holder(self.rules(), lock).is_none()
+        });
+        Ok(locks)
     }
 
     /// Takes the run's locks. If another run holds one, the run is queued or refused.
@@ -247,7 +241,8 @@ impl State {
             Some((name, lock)) => {
                 let holder = lock.text_with_age(name, at.stamp.time_ms);
                 let run = &lock.owner.run;
-                let way_out = if self.runs.get(run).is_some_and(|run| run.needs_operator()) {
+                let way_out = if self.runs.get(run).is_some_and(|run| run.needs_operator_under(self.rules()))
+                {
                     format!("it needs an operator: `baton run show {run}` says what can be decided")
                 } else if start.drill && self.rules().waits_for_drills() {
                     format!("wait for its end with `baton run wait {run}`")
@@ -285,6 +280,29 @@ impl State {
             _ => history.version(None).cloned().ok_or_else(missing),
         }
     }
+}
+
+/// The locks of the plan and, as far as their names are known at the start, of its child plans.
+pub(crate) fn locks_of(
+    run: &Run,
+    params: &BTreeMap<String, String>,
+    plans: &Plans,
+    rules: Rules,
+) -> Result<Vec<String>, String> {
+    let plan = &scope::version(run, plans, 0).plan;
+    SizeLimits::of(rules).check_locks(plan, params)?;
+    let own = plan
+        .locks
+        .iter()
+        .map(|lock| lock.render(&LockScope { run, params }).map_err(|missing| missing.to_string()));
+    let mut names: Vec<_> = own.collect::<Result<_, _>>()?;
+    for (name, version) in &run.pins {
+        let child = &plans[name].versions[*version as usize - 1].plan;
+        names.extend(child.locks.iter().filter_map(|lock| lock.as_literal()).map(str::to_owned));
+    }
+    names.sort();
+    names.dedup();
+    Ok(names)
 }
 
 /// Refuses a run that would fail on the way, because a fan-out has more items than are possible. Lists that come from the

@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_plan::plan::{Plan, StepIndex};
 use baton_plan::service::ServiceDefaults;
 use baton_plan::since::Rules;
-use baton_plan::stored::{since_2, since_3, since_4};
+use baton_plan::stored::{since_2, since_3, since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::data::state::Promotion;
 use crate::derived::Derived;
 use crate::drills::state::DrillChecks;
+use crate::guard::beginning::StartWarnings;
 use crate::log::{Disturbances, Event, LeaderDrill, Mode, Moment, RunStatus, TimelineEntry};
 use crate::plans::kind::PlanKind;
 use crate::run::forecast::{Forecast, Objective};
@@ -19,6 +20,8 @@ use crate::run::index::queue::Rank;
 use crate::run::locks::Owner;
 use crate::run::step::Absence;
 use crate::run::step::{Status as StepStatus, StepState};
+use crate::run::view::calls::Call;
+use crate::services::direction::Requested;
 use crate::services::state::Progress;
 
 /// Which end the execution of a plan is heading for.
@@ -147,7 +150,7 @@ pub struct Run {
     /// One of its regions has nobody left, and may soon be silent for long enough to be isolated without a person.
     #[serde(with = "since_2")]
     pub(crate) expects_isolation: bool,
-    /// People were told that it needs them.
+    /// Before cluster version 5: people were told that it needs them.
     #[serde(with = "since_2")]
     pub(crate) people_notified: bool,
     /// What the steps of `finally` know of the run that has ended, by the names of `run`.
@@ -225,6 +228,15 @@ pub struct Run {
     /// The ways in which Baton makes this drill harder.
     #[serde(with = "since_4")]
     pub disturbances: Disturbances,
+    /// Its request, if its plans use services.
+    #[serde(with = "since_5")]
+    pub(crate) requested: Option<Box<Requested>>,
+    /// The warnings with which it has asked whether to begin.
+    #[serde(with = "since_5")]
+    pub(crate) start_warnings: StartWarnings,
+    /// The lasting causes for which people were called.
+    #[serde(with = "since_5")]
+    pub(crate) notified: BTreeSet<Call>,
     /// Steps that must be looked at again.
     #[serde(skip)]
     pub dirty_steps: Derived<DirtySteps>,
@@ -284,6 +296,11 @@ impl Run {
         rules: Rules,
     ) -> Result<BTreeMap<String, String>, Vec<String>> {
         child.resolve_params(&child.with_service_defaults(given, &self.service_defaults), rules.version())
+    }
+
+    /// The region whose loss it was started for, if its plans use services.
+    pub(crate) fn lost_region(&self) -> Option<&str> {
+        self.requested.as_ref()?.lost.as_deref()
     }
 
     /// What the run is for.
@@ -373,7 +390,7 @@ impl Run {
     }
 
     /// The newest frame of the step's child plan.
-    pub(super) fn frame_of(&self, index: StepIndex) -> Option<usize> {
+    pub(crate) fn frame_of(&self, index: StepIndex) -> Option<usize> {
         self.frames.iter().rposition(|frame| frame.parent == Some(index))
     }
 

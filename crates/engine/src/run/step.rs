@@ -152,7 +152,7 @@ pub struct Attempt {
     pub cut_short: bool,
     /// Some outputs that it wrote could not be kept.
     #[serde(with = "since_2")]
-    pub(super) lacks_outputs: bool,
+    pub(crate) lacks_outputs: bool,
     /// If its step has `lasts`: the cluster time at which its process was ready.
     #[serde(with = "since_3")]
     pub ready_ms: Option<u64>,
@@ -301,7 +301,7 @@ pub struct StepState {
     pub span: Option<Box<Span>>,
     /// Once it is undone, or has nothing to undo, it is done again.
     #[serde(with = "since_2")]
-    pub(super) repeat_after_undo: bool,
+    pub(crate) repeat_after_undo: bool,
     /// If it is a gate that does not hold: the comparisons that are false, with their values.
     #[serde(with = "since_4")]
     pub(super) findings: MostlyEmpty<Vec<String>>,

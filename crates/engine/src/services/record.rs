@@ -6,8 +6,9 @@ use baton_plan::automation::{Kind, NotificationEvent};
 use baton_plan::params::is_region;
 use baton_plan::service::{Service, lock_of_service};
 
-use crate::log::{Answer, Moment, Rejection, Reply, Request};
-use crate::services::state::{Activation, Activity, Doubt, ServiceState, Side};
+use crate::log::{Answer, Join, Moment, Rejection, Reply, Request};
+use crate::services::standing::is_agent_of;
+use crate::services::state::{Activation, Activity, Doubt, History, ServiceState, Side};
 use crate::state::State;
 use crate::triggers::notify::NotificationMessage;
 
@@ -49,6 +50,9 @@ impl State {
                 .sides
                 .entry(region.clone())
                 .or_insert(Side::new(known.is_none() && service.active.contains(region)));
+        }
+        if service.check.is_none() {
+            record.sides.values_mut().for_each(|side| side.history.check_failure = None);
         }
         record.generation += 1;
         self.services.by_name.insert(name.clone(), Arc::new(record));
@@ -93,6 +97,15 @@ impl State {
                 "a step of {run} is changing {name} in {region} right now; wait for its end with `baton run wait {run}`"
             )));
         }
+        if self.rules().judges_serving()
+            && let Some(side) = self.services.get_mut(name).and_then(|record| record.sides.get_mut(region))
+        {
+            let history = &mut side.history;
+            history.note_change(at, None, &side.activity, is_active);
+            history.activation.iter_mut().for_each(|activation| activation.is_unfinished = false);
+            history.late_stops.clear();
+            history.is_stopped_on_purpose = !is_active;
+        }
         self.set_activity(at, (name, region), Some(&request.operator), Activity::of(is_active));
         Ok(Answer::Done)
     }
@@ -122,7 +135,25 @@ impl State {
 
     /// Whether this answer of a service's check would change its record.
     pub fn is_service_news(&self, name: &str, region: &str, is_active: bool) -> bool {
-        self.activity_after_check(name, region, is_active).is_some()
+        self.activity_after_check(name, region, is_active).is_some() || self.has_failed_check(name, region)
+    }
+
+    /// Whether the log says that the check of a service gives no answer in a region.
+    pub fn has_failed_check(&self, name: &str, region: &str) -> bool {
+        self.services.side(name, region).is_some_and(|side| side.history.check_failure.is_some())
+    }
+
+    /// Notes why the check of a service gives no answer in a region, or that it answers again.
+    pub(crate) fn record_failed_check(
+        &mut self,
+        (name, region): (&str, &str),
+        reason: Option<&String>,
+    ) -> Reply {
+        let has_check = self.service(name).is_some_and(|(service, _)| service.check.is_some());
+        if let Some(history) = self.services.history_mut(name, region).filter(|_| has_check) {
+            history.check_failure = reason.cloned();
+        }
+        Ok(Answer::Done)
     }
 
     /// The new value after a check. A check never proves a region inactive, because a crashed server can start again.
@@ -173,17 +204,52 @@ impl State {
         let is_current = self.service(name).is_some_and(|(_, record)| record.generation == generation);
         if let Some(next) = self.activity_after_check(name, region, is_active).filter(|_| is_current) {
             let is_drift = matches!(next, Activity::Unknown(_));
+            if self.rules().judges_serving()
+                && let Some(side) =
+                    self.services.get_mut(name).and_then(|record| record.sides.get_mut(region))
+            {
+                side.history.denied_ms = (side.activity == Activity::Active).then_some(at.stamp.time_ms);
+                if is_active && side.history.is_fenced_by_hand && !side.may_be_active() {
+                    side.history.returned_ms.get_or_insert(at.stamp.time_ms);
+                }
+            }
             self.set_activity(at, (name, region), Some("its check"), next);
             if is_drift {
                 self.report_drift(at, name, region);
             }
         }
-        Ok(Answer::Done)
+        self.record_failed_check((name, region), None)
+    }
+
+    /// The services for whose host an agent speaks.
+    pub(crate) fn services_of_agent(&self, join: &Join) -> Vec<String> {
+        let is_own = |name: &&str| {
+            self.service(name).is_some_and(|(service, record)| {
+                record.sides.contains_key(&join.region)
+                    && is_agent_of(service, &join.region, &join.instance.agent)
+            })
+        };
+        self.service_names().filter(is_own).map(str::to_owned).collect()
+    }
+
+    /// Makes a side unknown that only a manual step has stopped.
+    pub(crate) fn lapse_fence(&mut self, at: Moment, name: &str, region: &str) {
+        let is_fenced = |side: &Side| side.history.is_fenced_by_hand && !side.may_be_active();
+        if self.services.side(name, region).is_some_and(is_fenced)
+            && let Some(record) = self.services.get_mut(name)
+        {
+            record.change(at, region, None, |side| {
+                (side.activity, side.history.returned_ms) =
+                    (Activity::Unknown(Doubt::Returned), Some(at.stamp.time_ms));
+            });
+            self.report_drift(at, name, region);
+        }
     }
 
     /// After a restore: the backup does not know what has happened to any service since.
     pub(crate) fn doubt_services(&mut self, at: Moment) {
         for record in self.services.by_name.values_mut().map(Arc::make_mut) {
+            record.outage = None;
             for region in Vec::from_iter(record.sides.keys().cloned()) {
                 record.change(at, &region, None, |side| {
                     let was_active = match side.activity {
@@ -194,6 +260,11 @@ impl State {
                     };
                     (side.activity, side.is_isolated) =
                         (Activity::Unknown(Doubt::Restored { was_active }), false);
+                    side.history = History {
+                        activation: side.history.activation.take(),
+                        is_fenced_by_hand: side.history.is_fenced_by_hand,
+                        ..History::default()
+                    };
                 });
             }
         }
@@ -201,7 +272,7 @@ impl State {
 
     /// Notes the isolations that have begun or ended. A service that nothing has deactivated may act again afterwards.
     pub(crate) fn follow_service_isolations(&mut self, at: Moment) {
-        let regions = self.regions();
+        let (regions, now_ms) = (self.regions(), self.rules().judges_serving().then_some(at.stamp.time_ms));
         let flipped = |(name, record): (&String, &Arc<ServiceState>)| {
             let sides = record
                 .sides
@@ -216,6 +287,8 @@ impl State {
                 side.is_isolated = !side.is_isolated;
                 has_returned = !side.is_isolated && side.activity != Activity::Inactive;
                 if has_returned {
+                    let is_restored = matches!(side.activity, Activity::Unknown(Doubt::Restored { .. }));
+                    side.history.returned_ms = now_ms.filter(|_| !is_restored || side.isolated_by.is_some());
                     side.activity = Activity::Unknown(Doubt::Returned);
                 }
             });
@@ -251,16 +324,21 @@ impl State {
 
     fn report_drift(&mut self, at: Moment, name: &str, region: &str) {
         let Some(problem) = self.problem_of_side(name, region) else { return };
-        let plans = self.plans_changing(name);
         let message = NotificationMessage {
             region: region.to_owned(),
             reason: problem.what,
-            next: format!("baton service show {name}"),
             ..NotificationMessage::of(
                 NotificationEvent::ServiceDrift,
                 &format!("{name}/{region}/{}", at.index),
             )
         };
+        self.notify_about_service(at, name, message);
+    }
+
+    /// Notifies those who follow a service, or a plan that changes it.
+    pub(super) fn notify_about_service(&mut self, at: Moment, name: &str, mut message: NotificationMessage) {
+        let plans = self.plans_changing(name);
+        message.next = format!("baton service show {name}");
         self.notify_selected(at, &message, |one| {
             one.concerns(name) || plans.iter().any(|plan| one.concerns(plan))
         });

@@ -2,20 +2,31 @@
 
 use baton_plan::Automation;
 use baton_plan::automation::Kind;
+use baton_plan::params::ParamScope;
 use baton_plan::service::Service;
+use baton_plan::since::Rules;
 
-use crate::agents::state::Agents;
+use crate::agents::state::{Agent, Agents};
 use crate::automations::state::Automations;
 use crate::regions::state::{Contacts, Lost, LostRegions};
+use crate::run::locks::Locks;
 use crate::run::schedule::transition::Transition;
-use crate::services::state::{Activity, ServiceState, Services, Side};
+use crate::services::state::{Activity, Doubt, ServiceState, Services, Side};
 use crate::state::State;
+
+/// Whether a side serves. This never permits an activation: only `atMost` does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Serves {
+    Yes,
+    No,
+    CannotTell,
+}
 
 /// The facts about regions on which the count of a service depends.
 pub(crate) struct Regions<'a> {
-    lost: &'a LostRegions,
+    pub(crate) lost: &'a LostRegions,
     contacts: &'a Contacts,
-    agents: &'a Agents,
+    pub(crate) agents: &'a Agents,
     /// The log entry of the last restore.
     restored: u64,
 }
@@ -42,6 +53,28 @@ impl Regions<'_> {
         if self.is_isolated(region, side) { &Activity::Inactive } else { &side.activity }
     }
 
+    pub(crate) fn serves(&self, region: &str, side: &Side) -> Serves {
+        self.serves_as(region, self.activity(region, side))
+    }
+
+    /// Whether a side with this activity serves.
+    pub(crate) fn serves_as(&self, region: &str, activity: &Activity) -> Serves {
+        match activity {
+            Activity::Active if !self.is_silent(region) => Serves::Yes,
+            Activity::Inactive | Activity::Unknown(Doubt::Drift { found_active: false }) => Serves::No,
+            Activity::Active | Activity::Unknown(_) => Serves::CannotTell,
+        }
+    }
+
+    /// When a silent region last answered a coordinator, in cluster time.
+    pub(super) fn last_contact_ms(&self, region: &str) -> Option<u64> {
+        self.contacts.by_region.get(region)?.last_answer_ms.filter(|_| self.is_silent(region))
+    }
+
+    pub(crate) fn is_live(&self, agent: &str) -> bool {
+        self.agents.by_name.get(agent).is_some_and(|agent| agent.live)
+    }
+
     /// Whether the region has stopped answering. A region without any process of Baton is never silent.
     pub(crate) fn is_silent(&self, region: &str) -> bool {
         let is_known =
@@ -50,23 +83,81 @@ impl Regions<'_> {
     }
 }
 
-/// The file and the record of a service.
-pub(crate) fn find<'a>(
-    automations: &'a Automations,
-    services: &'a Services,
-    name: &str,
-) -> Option<(&'a Service, &'a ServiceState)> {
-    let state = services.by_name.get(name)?;
+/// The file of a service.
+pub(crate) fn file<'a>(automations: &'a Automations, name: &str) -> Option<&'a Service> {
     match &automations.get(Kind::Service, name)?.automation {
-        Automation::Service(service) => Some((service, state)),
+        Automation::Service(service) => Some(service),
         _ => None,
+    }
+}
+
+/// Whether an agent of a region speaks for the service's host there. If the check names an agent, only that one does.
+pub(super) fn is_agent_of(service: &Service, region: &str, agent: &str) -> bool {
+    let named = service.check.as_ref().and_then(|check| check.agent.as_ref());
+    let params = [("region".to_owned(), region.to_owned())].into();
+    named.and_then(|name| name.render(&ParamScope(&params)).ok()).is_none_or(|name| name == agent)
+}
+
+/// All services, with the facts on which their records depend.
+pub(crate) struct Records<'a> {
+    automations: &'a Automations,
+    pub(crate) services: &'a Services,
+    pub(crate) regions: Regions<'a>,
+    pub(crate) locks: &'a Locks,
+    pub(crate) rules: Rules,
+}
+
+impl<'a> Records<'a> {
+    /// The file and the record of a service.
+    pub(crate) fn find(&self, name: &str) -> Option<(&'a Service, &'a ServiceState)> {
+        let record = self.services.by_name.get(name)?;
+        Some((file(self.automations, name)?, record))
+    }
+
+    /// The regions in which a service counts as active, in the order of its file.
+    pub(crate) fn active(&self, name: &str) -> impl Iterator<Item = &'a str> {
+        let sides = self.find(name).into_iter().flat_map(|(service, record)| {
+            service.regions.iter().filter_map(|region| record.sides.get_key_value(region))
+        });
+        sides
+            .filter(|(region, side)| *self.regions.activity(region, side) == Activity::Active)
+            .map(|(region, _)| &**region)
+    }
+
+    /// The regions in which a service serves.
+    pub(crate) fn serving(&self, name: &str) -> impl Iterator<Item = &'a str> {
+        self.active(name).filter(|region| self.regions.serves_as(region, &Activity::Active) == Serves::Yes)
+    }
+
+    /// Since when the check has denied a side that was active.
+    pub(crate) fn down_since_ms(&self, name: &str, region: &str) -> Option<u64> {
+        let side = self.services.side(name, region)?;
+        side.history
+            .denied_ms
+            .filter(|_| side.activity == Activity::Unknown(Doubt::Drift { found_active: false }))
+    }
+
+    /// Since when a side that nothing has stopped on its host has had an agent again, if another side serves.
+    pub(crate) fn returned_since_ms(&self, name: &str, region: &str) -> Option<u64> {
+        let side = self.services.side(name, region)?;
+        let since_ms = side.history.returned_ms.filter(|_| !self.regions.is_isolated(region, side))?;
+        let service = file(self.automations, name)?;
+        let is_back = |agent: &Agent| agent.live && is_agent_of(service, region, &agent.join.instance.agent);
+        (self.regions.agents.in_region(region).any(is_back)
+            && self.serving(name).any(|other| other != region))
+        .then_some(since_ms)
     }
 }
 
 impl State {
     /// The file and the record of a service.
     pub fn service(&self, name: &str) -> Option<(&Service, &ServiceState)> {
-        find(&self.automations, &self.services, name)
+        self.records().find(name)
+    }
+
+    pub(crate) fn records(&self) -> Records<'_> {
+        let State { automations, services, locks, .. } = self;
+        Records { automations, services, regions: self.regions(), locks, rules: self.rules() }
     }
 
     /// The names of all services, in order.
@@ -81,6 +172,11 @@ impl State {
 }
 
 impl Transition<'_> {
+    pub(crate) fn records(&self) -> Records<'_> {
+        let Transition { automations, services, locks, .. } = self;
+        Records { automations, services, regions: self.regions(), locks, rules: self.rules }
+    }
+
     pub(crate) fn regions(&self) -> Regions<'_> {
         let restored = self.reconciliation.began.index;
         Regions { lost: self.lost, contacts: self.contacts, agents: self.agents, restored }

@@ -4,55 +4,29 @@ use std::collections::BTreeMap;
 
 use baton_plan::Plan;
 use baton_plan::automation::Kind;
-use baton_plan::plan::{Action, Step};
-use baton_plan::service::{ServiceDefault, ServiceDefaults, lock_of_service};
-use baton_plan::size::MAX_NAME_BYTES;
+use baton_plan::service::ServiceDefaults;
 
-use crate::access::name_matching;
 use crate::log::{Moment, Rejection, Request};
 use crate::plans::kind::PlanKind;
 use crate::plans::versions::Plans;
 use crate::readiness::scenario::Scenario;
 use crate::run::start::Start;
 use crate::run::state::Run;
-use crate::run::{foresee, scope};
-use crate::services::state::{Activity, Move, Services};
-use crate::services::steps::{Change, can_change_services, changed_services};
+use crate::services::direction::Requested;
+use crate::services::intent::{Intent, Planned};
+use crate::services::state::{Move, Services};
+use crate::services::steps::{can_change_services, changed_services};
 use crate::state::State;
 use crate::triggers::fire::silent_region;
 
 /// The parameter that names the region which a plan leaves.
 const FROM: &str = "from";
 
-/// A change that a run is expected to make.
-struct Planned {
-    change: Change,
-    has_condition: bool,
-}
-
 impl State {
-    /// The values of `active` and `standby` of a service, as far as it has them. If a region is `lost`, the run leaves
-    /// that region, whatever the record says.
-    pub fn defaults_of_service(&self, name: &str, lost: Option<&str>) -> BTreeMap<String, String> {
-        let Some((_, record)) = self.service(name) else { return BTreeMap::new() };
-        let lost = lost.filter(|lost| record.sides.contains_key(*lost));
-        let (mut active, mut standby): (Vec<&str>, Vec<&str>) =
-            record.sides.keys().map(String::as_str).partition(|region| record.last_active.contains(*region));
-        if let Some(lost) = lost {
-            if standby.contains(&lost) {
-                standby = active;
-            }
-            active = vec![lost];
-        }
-        let sides = [(ServiceDefault::ACTIVE, active), (ServiceDefault::STANDBY, standby)];
-        let single = sides.into_iter().filter(|(_, regions)| regions.len() == 1);
-        single.map(|(side, regions)| (side.to_owned(), regions[0].to_owned())).collect()
-    }
-
     /// The defaults that a plan and its child plans take from services.
     pub fn service_defaults(&self, plan: &Plan, lost: Option<&str>) -> ServiceDefaults {
         let names = self.plan_and_children(plan).into_iter().flat_map(Plan::services_in_defaults);
-        names.map(|name| (name.to_owned(), self.defaults_of_service(name, lost))).collect()
+        names.map(|name| (name.to_owned(), self.services.defaults(name, lost))).collect()
     }
 
     pub(crate) fn plan_and_children<'a>(&'a self, plan: &'a Plan) -> Vec<&'a Plan> {
@@ -94,33 +68,22 @@ impl State {
         Ok(())
     }
 
-    /// The changes of a run's plans in its mode. The region is empty if it is not known yet.
-    fn planned_changes(&self, run: &Run) -> Vec<Planned> {
-        let mut planned = Vec::new();
-        let mode = scope::setting(run.mode);
-        let acts = |step: &Step| {
-            step.runs_in(mode, run.drill)
-                && step.variant_in(mode, run.drill).is_none_or(|variant| variant.work.action != Action::Noop)
-        };
-        if can_change_services(run, &self.plans) {
-            foresee::visit_steps(run, &self.plans, self.rules(), &acts, &mut |step, scope| {
-                for change in &step.service_changes.0 {
-                    let region = name_matching::normalize(
-                        &change.region.render_start(scope, MAX_NAME_BYTES).unwrap_or_default(),
-                    );
-                    let change =
-                        Change { service: change.service.clone(), region, activates: change.activates };
-                    planned.push(Planned { change, has_condition: step.when.is_some() });
-                }
-            });
-        }
-        planned
+    /// The request of a run, if its plans use services.
+    pub(crate) fn requested(
+        &self,
+        run: &Run,
+        given: &BTreeMap<String, String>,
+        lost: Option<&str>,
+    ) -> Option<Box<Requested>> {
+        let uses_services = || !run.service_defaults.is_empty() || can_change_services(run, &self.plans);
+        (self.rules().judges_serving() && uses_services())
+            .then(|| Box::new(Requested { given: given.clone(), lost: lost.map(str::to_owned) }))
     }
 
     /// Refuses a run that names a region which its service lacks, that activates a lost one, or that would begin now and change nothing.
     pub(crate) fn require_service_work(&self, run: &Run, is_delayed: bool) -> Result<(), Rejection> {
-        let planned = self.planned_changes(run);
-        for Planned { change, has_condition } in &planned {
+        let intent = Intent::of_run(run, &self.plans, self.rules());
+        for Planned { change, has_condition, .. } in &intent.changes {
             if !has_condition && !change.region.is_empty() {
                 self.require_side(&change.service, &change.region)?;
                 if change.activates
@@ -137,41 +100,16 @@ impl State {
                 }
             }
         }
-        let Some(first) = planned.iter().find(|one| !one.has_condition) else { return Ok(()) };
-        let activates = planned.iter().any(|one| one.change.activates);
-        let is_true = |Planned { change, .. }: &Planned| {
-            let Some(side) = self.services.side(&change.service, &change.region) else { return false };
-            // An isolation makes a second failover needless, but not the deactivation that outlasts it.
-            let activity =
-                if activates { self.regions().activity(&change.region, side) } else { &side.activity };
-            *activity == Activity::of(change.activates) && self.is_settled(&change.service)
-        };
-        if is_delayed || run.drill || run.kind() != PlanKind::Registered || !planned.iter().all(is_true) {
-            return Ok(());
-        }
-        let name = &first.change.service;
-        let active = self.service_status(name).into_iter().flat_map(|status| status.regions);
-        let active: Vec<String> =
-            active.filter(|one| one.is_active == Some(true)).map(|one| one.region).collect();
+        let records = self.records();
+        let begins_now = !is_delayed && !run.drill && run.kind() == PlanKind::Registered;
+        let Some(name) = records.find_unchanged(&intent, "").filter(|_| begins_now) else { return Ok(()) };
+        let active = Vec::from_iter(records.active(name));
         Err(Rejection::Refused(format!(
             "{name} is already active in {} only, so plan `{}` would change nothing; if the record is wrong, correct it with \
              `service set`",
             active.join(", "),
             run.plan
         )))
-    }
-
-    /// Whether no run holds the service, its last move has succeeded, and it is active in regions that answer.
-    fn is_settled(&self, name: &str) -> bool {
-        let is_complete = self
-            .service(name)
-            .is_some_and(|(_, record)| record.last_move.as_ref().is_none_or(|last| last.is_complete));
-        let regions = self.service_status(name).map(|status| status.regions).unwrap_or_default();
-        let mut active = regions.iter().filter(|one| one.is_active == Some(true)).peekable();
-        is_complete
-            && self.locks.holder(self.rules(), &lock_of_service(name)).is_none()
-            && active.peek().is_some()
-            && active.all(|one| !one.is_silent)
     }
 
     /// The run that would take a service out of a region if that region were lost: that of a trigger for the region, or else
@@ -197,7 +135,9 @@ impl State {
         let request = Request::new("", "");
         triggered.chain(by_people).find_map(|(plan, given)| {
             let start = Start { lost: Some(region), ..Start::new(&request, &plan.name, &given, "") };
-            let planned = self.planned_changes(&self.draft_run(Moment::default(), &start)?);
+            let planned =
+                Intent::of_run(&self.draft_run(Moment::default(), &start)?, &self.plans, self.rules())
+                    .changes;
             let changes = || planned.iter().map(|one| &one.change).filter(|change| change.service == name);
             let leaves =
                 changes().any(|change| if has_one_side { change.activates } else { change.region == region });

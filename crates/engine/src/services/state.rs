@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use baton_plan::plan::StepIndex;
+use baton_plan::stored::since_5;
 use serde::{Deserialize, Serialize};
 
 use crate::derived::Derived;
@@ -19,11 +20,38 @@ pub struct Services {
     /// The activations of the entry under way, which datasets have not followed yet.
     #[serde(skip)]
     pub(crate) activations: Derived<Vec<Activation>>,
+    /// The services whose facts have changed since their runs and triggers were last judged.
+    #[serde(skip)]
+    pub(crate) changed: Derived<BTreeSet<String>>,
 }
 
 impl Services {
     pub(crate) fn get_mut(&mut self, name: &str) -> Option<&mut ServiceState> {
+        self.changed.insert(name.to_owned());
         self.by_name.get_mut(name).map(Arc::make_mut)
+    }
+
+    pub(super) fn history_mut(&mut self, service: &str, region: &str) -> Option<&mut History> {
+        Some(&mut self.get_mut(service)?.sides.get_mut(region)?.history)
+    }
+
+    pub(super) fn set_outage(&mut self, name: &str, outage: Option<Outage>) {
+        if let Some(record) = self.by_name.get_mut(name).filter(|record| record.outage != outage) {
+            Arc::make_mut(record).outage = outage;
+        }
+    }
+
+    /// Forgets the given-up stops that can no longer act. `is_over` gets the token and the agent of each.
+    pub(crate) fn end_late_stops(&mut self, is_over: impl Fn(u64, &str) -> bool) {
+        for (name, record) in &mut self.by_name {
+            let mut stops = record.sides.values().flat_map(|side| &side.history.late_stops);
+            if stops.any(|(token, agent)| is_over(*token, agent)) {
+                self.changed.insert(name.clone());
+                for side in Arc::make_mut(record).sides.values_mut() {
+                    side.history.late_stops.retain(|token, agent| !is_over(*token, agent));
+                }
+            }
+        }
     }
 
     pub(crate) fn side(&self, service: &str, region: &str) -> Option<&Side> {
@@ -54,6 +82,18 @@ pub struct ServiceState {
     pub changed_by: Option<(String, i64)>,
     /// The last run that completed a change.
     pub(crate) last_move: Option<Move>,
+    #[serde(with = "since_5")]
+    pub(super) outage: Option<Outage>,
+}
+
+/// A time in which no side of a service is known to serve.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Outage {
+    pub(super) since_ms: u64,
+    /// A side serves by the record, but its check gives no answer.
+    pub(super) is_unchecked: bool,
+    /// A person has caused it on purpose, or was notified.
+    pub(super) is_known: bool,
 }
 
 /// A service in one region.
@@ -66,6 +106,48 @@ pub(crate) struct Side {
     pub(crate) is_isolated: bool,
     /// The log entry in which it was last activated. An earlier isolation or loss says nothing about it.
     pub(crate) activated: u64,
+    #[serde(with = "since_5")]
+    pub(crate) history: History,
+}
+
+/// How a side got its activity.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct History {
+    /// When a run or a person made it active, unless it was stopped since.
+    pub(crate) activation: Option<Activated>,
+    /// When its check last began to deny it while it was active, in cluster time.
+    pub(super) denied_ms: Option<u64>,
+    /// When its isolation or its manual fence lapsed, unless it was stopped or activated since.
+    pub(super) returned_ms: Option<u64>,
+    /// Only a manual step has stopped it.
+    pub(super) is_fenced_by_hand: bool,
+    /// A person has stopped it without activating another side.
+    pub(super) is_stopped_on_purpose: bool,
+    /// Why its check gives no answer.
+    pub(super) check_failure: Option<String>,
+    /// The agents of the stops that Baton has given up and that may still act, by token.
+    pub(crate) late_stops: BTreeMap<u64, String>,
+}
+
+/// The activation of a side that was not active before.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Activated {
+    pub(crate) at: Moment,
+    /// `None` if a person said so.
+    pub(crate) run: Option<String>,
+    /// That run has failed or was canceled, and no other has finished its move.
+    pub(crate) is_unfinished: bool,
+}
+
+impl History {
+    /// Notes that a run or a person has activated or stopped the side.
+    pub(super) fn note_change(&mut self, at: Moment, run: Option<&str>, before: &Activity, is_active: bool) {
+        (self.returned_ms, self.denied_ms, self.is_fenced_by_hand) = (None, None, false);
+        if !is_active || *before != Activity::Active {
+            self.activation =
+                is_active.then(|| Activated { at, run: run.map(str::to_owned), is_unfinished: false });
+        }
+    }
 }
 
 /// What steps, people and checks have said about a service in a region.
@@ -81,7 +163,7 @@ pub(crate) enum Activity {
 pub(crate) enum Doubt {
     /// A step has begun to change it, and has not succeeded.
     Attempt { run: String, step: StepIndex, may_act: bool },
-    /// The isolation of the region has ended, and nothing had deactivated the service there.
+    /// The isolation of the region or a manual fence has ended, and nothing had deactivated the service there.
     Returned,
     /// The check has contradicted the record.
     Drift { found_active: bool },
@@ -133,12 +215,28 @@ impl Activity {
 
 impl Side {
     pub(super) fn new(is_active: bool) -> Side {
-        Side { activity: Activity::of(is_active), isolated_by: None, is_isolated: false, activated: 0 }
+        Side {
+            activity: Activity::of(is_active),
+            isolated_by: None,
+            is_isolated: false,
+            activated: 0,
+            history: History::default(),
+        }
+    }
+
+    /// Whether nothing has stopped it for good.
+    pub(crate) fn may_be_active(&self) -> bool {
+        self.activity != Activity::Inactive
+    }
+
+    pub(crate) fn is_activated_by(&self, run: &str) -> bool {
+        self.history.activation.as_ref().is_some_and(|activation| activation.run.as_deref() == Some(run))
     }
 
     /// Notes that something activates it now.
     pub(super) fn activate(&mut self, at: Moment) {
         (self.activated, self.isolated_by, self.is_isolated) = (at.index, None, false);
+        (self.history.returned_ms, self.history.is_stopped_on_purpose) = (None, false);
     }
 }
 

@@ -57,6 +57,12 @@ impl State {
         let regions: Vec<RegionStatus> = service.regions.iter().filter_map(status).collect();
         let mut problems =
             Vec::from_iter(service.regions.iter().filter_map(|region| self.problem_of_side(name, region)));
+        for RegionStatus { region, .. } in regions.iter().filter(|one| !one.is_silent) {
+            problems.extend(record.sides[region].history.check_failure.as_ref().map(|why| {
+                let what = format!("the check of {name} in {region} gives no answer: {why}");
+                Problem { region: Some(region.clone()), ..Problem::new(what, "baton agent list") }
+            }));
+        }
         let named = |counts: fn(&RegionStatus) -> bool| {
             Vec::from_iter(regions.iter().filter(|one| counts(one)).map(|one| &*one.region))
         };
@@ -128,7 +134,7 @@ impl State {
 
     fn is_being_moved(&self, name: &str) -> bool {
         let holder = self.locks.holder(self.rules(), &lock_of_service(name));
-        holder.and_then(|lock| self.runs.get(&lock.owner.run)).is_some_and(|run| !run.needs_operator())
+        holder.and_then(|lock| self.runs.get(&lock.owner.run)).is_some_and(|run| !run.calls_person())
     }
 
     /// An unknown region is a problem, unless a step is changing it right now.
@@ -160,6 +166,9 @@ impl State {
                 let step =
                     known.map_or_else(|| "a step".to_owned(), |run| scope::name(run, &self.plans, *step));
                 format!("{step} of {run} has begun to change it, and has not succeeded")
+            }
+            Activity::Unknown(Doubt::Returned) if side.history.is_fenced_by_hand => {
+                "its agent has returned since a person stopped the service there".to_owned()
             }
             Activity::Unknown(Doubt::Returned) => {
                 "the region is no longer isolated or lost, and nothing has deactivated the service there"

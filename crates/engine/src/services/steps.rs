@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use baton_plan::plan::{Action, StepIndex};
+use baton_plan::service::lock_of_service;
 use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::access::name_matching;
@@ -14,6 +15,7 @@ use crate::run::schedule::transition::Transition;
 use crate::run::scope::{OuterScope, RunScope};
 use crate::run::state::Run;
 use crate::run::step::{Attempt, Status};
+use crate::services::intent::Intent;
 use crate::services::state::{Activation, Activity, Doubt, Move, Side};
 
 /// A change that a step makes in its current direction.
@@ -68,6 +70,7 @@ impl Transition<'_> {
         for index in isolating::listed_steps(self.run, self.plans, |version| &version.changing) {
             if !self.is_group(index) {
                 self.follow_step(index);
+                self.follow_late_stop(index);
             }
         }
         if self.run.drill {
@@ -104,8 +107,11 @@ impl Transition<'_> {
         let done = matches!(state.status, Status::Succeeded | Status::Undone).then_some(direction);
         let mut progress = self.run.service_progress.get(&index).cloned().unwrap_or_default();
         if done.is_some() && progress.done != done {
-            (progress.attempts, progress.before) = (state.attempts.len(), None);
-            self.service_changes(index).into_iter().for_each(|change| self.complete_change(index, change));
+            progress.attempts = state.attempts.len();
+            let mut earlier = progress.before.take().into_iter().flat_map(|(_, before)| before);
+            for change in self.service_changes(index) {
+                self.complete_change(index, change, earlier.next().flatten());
+            }
         } else if done.is_none() {
             match (
                 self.may_have_changed(index, progress.attempts, progress.before.is_some()),
@@ -121,6 +127,31 @@ impl Transition<'_> {
         if progress != Default::default() || self.run.service_progress.contains_key(&index) {
             self.run.service_progress.insert(index, progress);
             self.update_doubts(index);
+        }
+    }
+
+    /// Remembers a stop that this entry has given up, if its agent was allowed to begin it.
+    fn follow_late_stop(&mut self, index: StepIndex) {
+        let is_given_up = |attempt: &&Attempt| {
+            attempt.ended == Some(self.at)
+                && attempt.lapsed
+                && !attempt.gone
+                && attempt.begun.is_some_and(|begun| begun != attempt.granted)
+                && !matches!(attempt.cause().as_deref(), Some(Reason::ReportedLate(_)))
+        };
+        let attempt = self.run.steps[index].attempts.iter().rfind(is_given_up);
+        let Some(attempt) = attempt.filter(|_| self.rules.judges_serving() && !self.work(index).fenced)
+        else {
+            return;
+        };
+        let is_reversed = attempt.direction != self.direction(index);
+        for change in self.service_changes(index).iter().filter(|change| change.activates == is_reversed) {
+            let is_new = |side: &Side| !side.history.late_stops.contains_key(&attempt.token);
+            if self.services.side(&change.service, &change.region).is_some_and(is_new)
+                && let Some(history) = self.services.history_mut(&change.service, &change.region)
+            {
+                history.late_stops.insert(attempt.token, attempt.instance.agent.clone());
+            }
         }
     }
 
@@ -171,6 +202,16 @@ impl Transition<'_> {
             before
                 .push(self.services.side(&change.service, &change.region).map(|side| side.activity.clone()));
             self.set_activity(&change, self.doubt(index));
+            if self.rules.judges_serving() && !change.activates {
+                let is_intended = self.run.trigger().is_none()
+                    && Intent::of_run(self.run, self.plans, self.rules)
+                        .activations(&change.service)
+                        .next()
+                        .is_none();
+                if let Some(history) = self.services.history_mut(&change.service, &change.region) {
+                    history.is_stopped_on_purpose = is_intended;
+                }
+            }
             if let Some(record) = self.services.get_mut(&change.service).filter(|_| change.activates) {
                 record.change(self.at, &change.region, None, |side| side.activate(self.at));
             }
@@ -206,14 +247,26 @@ impl Transition<'_> {
             .is_some_and(|side| side.activity.awaits(&self.run.id, index))
     }
 
-    fn complete_change(&mut self, index: StepIndex, change: Change) {
-        if self.services.side(&change.service, &change.region).is_none() {
-            return;
+    fn complete_change(&mut self, index: StepIndex, change: Change, before: Option<Activity>) {
+        let Some(side) = self.services.side(&change.service, &change.region) else { return };
+        let before = before.unwrap_or_else(|| side.activity.clone());
+        let is_manual_stop = !change.activates && matches!(self.work(index).action, Action::Manual(_));
+        let is_fenced_by_hand =
+            is_manual_stop && (before != Activity::Inactive || side.history.is_fenced_by_hand);
+        if self.rules.judges_serving()
+            && let Some(history) = self.services.history_mut(&change.service, &change.region)
+        {
+            history.note_change(self.at, Some(&self.run.id), &before, change.activates);
+            history.is_fenced_by_hand = is_fenced_by_hand;
         }
+        // The stop of a side that has returned can go past the lock of a move.
+        let holder = self.locks.holder(self.rules, &lock_of_service(&change.service));
+        let is_aside =
+            self.rules.judges_serving() && holder.is_some_and(|lock| lock.owner.run != self.run.id);
         self.set_activity(&change, Activity::of(change.activates));
         let Change { service, region, activates } = change;
         if let Some(record) =
-            self.services.get_mut(&service).filter(|_| self.run.yields_to_real_run.is_none())
+            self.services.get_mut(&service).filter(|_| self.run.yields_to_real_run.is_none() && !is_aside)
         {
             let Run { id, number, .. } = &*self.run;
             record.last_move =
@@ -248,6 +301,21 @@ impl Transition<'_> {
                     last.is_complete = is_complete;
                 }
             }
+            let has_activated = self.run.steps[index].status == Status::Succeeded;
+            for change in
+                self.service_changes(index).iter().filter(|change| has_activated && change.activates)
+            {
+                let history = self.services.history_mut(&change.service, &change.region);
+                if let Some(activation) = history.and_then(|history| history.activation.as_mut()) {
+                    // In a parent plan, only the end of the service's own plan counts.
+                    let frame = self.run.frame(index);
+                    let is_finished = is_complete
+                        || frame.parent.is_some_and(|step| self.run.steps[step].status == Status::Succeeded);
+                    activation.is_unfinished = !is_finished
+                        && (activation.is_unfinished || activation.run.as_ref() == Some(&self.run.id));
+                }
+            }
         }
+        self.services.changed.extend(changed_services(self.run, self.plans).into_iter().map(str::to_owned));
     }
 }

@@ -1,4 +1,4 @@
-//! The question that a person is asked before a step breaks a limit of a service.
+//! The question that a person is asked before a step or a run could harm a service.
 //!
 //! The order of the variants is the format on disk: only append.
 
@@ -30,6 +30,65 @@ pub(crate) enum Breach {
     },
     /// The service is not registered, or lacks the region.
     NoSuchSide,
+    /// It is the last side that may serve. The successor is the region that the run would activate.
+    NoSuccessor {
+        serves: bool,
+        successor: Option<(String, Unfit)>,
+    },
+    /// The side is active, and the step must not be repeated.
+    AlreadyActive,
+    /// A stop on this agent may still act.
+    LateStop(String),
+    /// The service has moved since the run took these values from it.
+    Moved(String),
+    /// This run has activated the side, and did not finish.
+    Unfinished(String),
+    /// The record shows all changes of the plan already.
+    NoChange,
+    /// The plan would stop and activate the same side, because only one of its regions was given.
+    Circle,
+}
+
+/// Why a side cannot take over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Unfit {
+    Absent,
+    /// No agent in this region accepts the step.
+    NoAgent(String),
+    /// The copy of this dataset.
+    Copy(String),
+    /// The service may be active in these regions too.
+    NoRoom(Vec<String>),
+    /// A stop on this agent may still act.
+    LateStop(String),
+}
+
+impl LimitWarning {
+    pub(crate) fn new(service: &str, region: &str, breach: Breach) -> LimitWarning {
+        LimitWarning { service: service.to_owned(), region: region.to_owned(), breach }
+    }
+
+    /// Whether it says that no agent could activate the successor.
+    pub(crate) fn lacks_agent(&self) -> bool {
+        matches!(self.breach, Breach::NoSuccessor { successor: Some((_, Unfit::NoAgent(_))), .. })
+    }
+
+    /// Whether it only says that a side which is not known to serve lacks a successor.
+    pub(crate) fn is_about_outage(&self) -> bool {
+        matches!(self.breach, Breach::NoSuccessor { serves: false, .. })
+    }
+}
+
+impl fmt::Display for Unfit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Unfit::Absent => f.write_str("it is silent, isolated or lost"),
+            Unfit::NoAgent(region) => write!(f, "no agent in {region} accepts the step"),
+            Unfit::Copy(data) => write!(f, "its copy of {data} is not ready (`baton data show {data}`)"),
+            Unfit::NoRoom(others) => write!(f, "the service may be active in {} too", others.join(", ")),
+            Unfit::LateStop(agent) => write!(f, "an earlier stop on {agent} may still act"),
+        }
+    }
 }
 
 impl fmt::Display for LimitWarning {
@@ -62,6 +121,37 @@ impl fmt::Display for LimitWarning {
                     serving.join(", ")
                 )
             }
+            Breach::NoSuccessor { serves, successor } => {
+                let verb = if *serves { "serves" } else { "may serve" };
+                write!(f, "stopping {region}, the last side that {verb} {service}, would leave none: ")?;
+                match successor {
+                    Some((other, unfit)) => write!(f, "{other} cannot take over, because {unfit}"),
+                    None => f.write_str("no remaining step activates another"),
+                }
+            }
+            Breach::AlreadyActive => write!(
+                f,
+                "{service} is active in {region} already, and no probe confirms this step, which must not happen twice"
+            ),
+            Breach::LateStop(agent) => {
+                write!(f, "an earlier stop of {service} in {region} may still act on {agent}")
+            }
+            Breach::Moved(direction) => {
+                let now = if region.is_empty() { "no region" } else { region };
+                write!(
+                    f,
+                    "it has taken {direction} from {service}, which has moved since, and is active in {now}"
+                )
+            }
+            Breach::Unfinished(run) => write!(
+                f,
+                "it would take {service} out of {region}, where {run} has activated it without finishing; to finish that move \
+                 instead, give both regions with `--param`"
+            ),
+            Breach::NoChange => {
+                write!(f, "{service} is already active in {region} only, so its work is done")
+            }
+            Breach::Circle => write!(f, "its plan would move {service} from {region} to {region}"),
             Breach::NoSuchSide => write!(
                 f,
                 "no service `{service}` with a region `{region}` is registered, so its limits are unknown"

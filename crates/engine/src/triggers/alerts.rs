@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use baton_plan::stored::since_4;
+use baton_plan::stored::{since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::sabotage;
@@ -18,6 +18,8 @@ const REPEATED_WITHIN_MS: u64 = 24 * 3_600_000;
 const EVENT_LASTS_MS: u64 = 900_000;
 /// How long a resolved alert is remembered. A person's "no" is valid for as long.
 pub(crate) const REMEMBERED_MS: u64 = 600_000;
+/// A start that is held for no longer than this needs no second message.
+const FRESH_MS: u64 = 5000;
 /// A message about a resolved alert may be this late.
 const LATE_WITHIN_MS: u64 = 300_000;
 
@@ -49,6 +51,9 @@ pub(crate) struct Alert {
     /// Who sent its first message.
     #[serde(with = "since_4")]
     pub(crate) sender: Option<String>,
+    /// Its latest start, exactly as it was sent.
+    #[serde(with = "since_5")]
+    sent_start_ms: Option<i64>,
 }
 
 /// What a message says about an alert.
@@ -109,6 +114,38 @@ impl Alerts {
         let begins = alert.resolved_wall_ms.take().is_some() || sabotage::planted(Bug::RepeatedAlert);
         self.keep_until(number, now_ms + REPEATED_WITHIN_MS);
         if begins { AlertUpdate::Begins(number) } else { AlertUpdate::Repeated }
+    }
+
+    /// The number and the start of the alert with these labels, unless it is resolved.
+    pub(super) fn sent_start(&self, labels: &Labels) -> Option<(u64, i64)> {
+        let number = self.find_by_labels(&Arc::new(labels.clone()))?;
+        let alert = self.by_number.get(&number).filter(|alert| alert.resolved_wall_ms.is_none())?;
+        Some((number, alert.sent_start_ms?))
+    }
+
+    pub(super) fn note_sent_start(&mut self, labels: &Labels, start_ms: i64, update: AlertUpdate) {
+        let number = self.find_by_labels(&Arc::new(labels.clone()));
+        if let Some(alert) = number.and_then(|number| self.by_number.get_mut(&number)) {
+            alert.sent_start_ms =
+                alert.sent_start_ms.filter(|_| update == AlertUpdate::Repeated).or(Some(start_ms));
+        }
+    }
+
+    /// Ends an alert at its last message. Alertmanager does not report the end of an alert that is silenced.
+    pub(super) fn end_unresolved(&mut self, number: u64) {
+        if let Some(alert) = self.by_number.get_mut(&number) {
+            alert.resolved_wall_ms = Some(i64::MIN);
+            let until_ms = alert.heard_ms + REMEMBERED_MS;
+            self.keep_until(number, until_ms);
+        }
+    }
+
+    /// Whether an alert may have ended unreported, because it was not sent again, or not lately.
+    pub(super) fn may_be_over(&self, number: u64, now_ms: u64) -> bool {
+        self.firing(number, now_ms).is_none_or(|alert| {
+            let trusted_ms = if alert.began_ms == Some(alert.heard_ms) { FRESH_MS } else { LATE_WITHIN_MS };
+            alert.heard_ms + trusted_ms < now_ms
+        })
     }
 
     pub(super) fn set_beginning(

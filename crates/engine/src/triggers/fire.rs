@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use baton_plan::Automation;
-use baton_plan::automation::{Kind, NotificationEvent, Start as How, Trigger, TriggerLimits, When};
+use baton_plan::automation::{
+    Kind, NotificationEvent, ServiceEvent, Start as How, Trigger, TriggerLimits, When,
+};
 use baton_plan::duration::format;
 use baton_plan::plan::ParamKind;
+use baton_plan::service::lock_of_service;
 use baton_plan::shell::quoted;
 use baton_plan::signal_value::SignalValue;
 
@@ -104,7 +107,13 @@ impl State {
         // Labels are known only when a signal comes, so those parameters are checked then.
         let fixed = then.params.iter().filter(|(_, value)| !value.asks());
         let given = fixed.map(|(name, value)| (name.clone(), value.to_string())).collect();
-        let supplied = self.with_service_params(&version.plan, &given, silent_region(trigger));
+        let mut labels = BTreeMap::new();
+        if let When::Service(condition) = &trigger.when {
+            self.check_service_condition(condition)?;
+            let side = self.service(&condition.service).and_then(|(service, _)| service.regions.first());
+            labels.extend(side.map(|side| ("region".to_owned(), side.clone())));
+        }
+        let supplied = self.with_service_params(&version.plan, &given, lost_region(trigger, &labels));
         let is_open = |name: &str| {
             then.params.get(name).is_some_and(SignalValue::asks)
                 || supplied.contains_key(name)
@@ -138,6 +147,11 @@ impl State {
         let params = trigger
             .params(&cause.labels)
             .map_err(|label| Obstacle::lasting(format!("the signal has no label `{label}`")))?;
+        let draft = self.draft_for(at, trigger, cause);
+        if let Some(why) = draft.as_ref().and_then(|run| self.explain_needless(run)) {
+            return Err(Obstacle { needs_person: false, ..Obstacle::lasting(why) });
+        }
+        let urgent = draft.and_then(|run| self.urgent_stop(trigger, cause, &run));
         if trigger.then.start == How::Watch {
             return Ok(FiringResult::Watched);
         }
@@ -145,18 +159,26 @@ impl State {
             self.check_region_labels(trigger, &params)?;
         }
         match self.find_obstacle(at, trigger, one, &params) {
-            Some(obstacle) => Err(obstacle),
-            None => self.start_or_ask(at, trigger, cause, &params, asks),
+            Some(obstacle) if urgent.is_none() || obstacle.kind != ObstacleKind::Hold => Err(obstacle),
+            _ => self.start_or_ask(at, trigger, cause, &params, asks, urgent.map(lock_of_service)),
         }
+    }
+
+    /// The run that a trigger would start for a cause, if the records of services can tell about it.
+    pub(crate) fn draft_for(&self, at: Moment, trigger: &Trigger, cause: &Cause) -> Option<Run> {
+        let params = trigger.params(&cause.labels).ok().filter(|_| self.rules().judges_serving())?;
+        self.draft_run(at, &start_of(trigger, cause, &Request::new("", ""), &params, ""))
     }
 
     /// Records what a trigger did, and notifies people if it started nothing.
     pub(super) fn note_firing(&mut self, at: Moment, name: &str, cause: &Cause, result: FiringResult) {
         let Ok(one) = self.registered(Kind::Trigger, name).cloned() else { return };
         let Automation::Trigger(trigger) = &one.automation else { return };
+        let is_needless =
+            self.draft_for(at, trigger, cause).is_some_and(|run| self.explain_needless(&run).is_some());
         let (Cause { text: cause, labels, .. }, began_wall_ms) = (cause, cause.began_wall_ms);
-        let can_start =
-            trigger.params(labels).is_ok_and(|params| self.check_region_labels(trigger, &params).is_ok());
+        let can_start = !is_needless
+            && trigger.params(labels).is_ok_and(|params| self.check_region_labels(trigger, &params).is_ok());
         let command = if can_start || !self.rules().has_lasting_conditions() {
             self.command_of(trigger, labels)
         } else {
@@ -202,7 +224,7 @@ impl State {
         let value = |value: &SignalValue| value.render(labels).unwrap_or_else(|_| "…".into());
         let mut params = then.params.iter().map(|(param, text)| (param.clone(), value(text))).collect();
         if let Some(version) = self.newest_version(&then.plan) {
-            params = self.with_service_params(&version.plan, &params, silent_region(trigger));
+            params = self.with_service_params(&version.plan, &params, lost_region(trigger, labels));
         }
         let mode = if then.graceful { "graceful" } else { "ungraceful" };
         format!("baton run start {} --mode {mode}{}", quoted(&then.plan), param_flags(&params))
@@ -346,7 +368,11 @@ impl State {
         let began = cause
             .began_wall_ms
             .map(|wall_ms| Stamp { time_ms: cause.began_ms.unwrap_or(at.stamp.time_ms), wall_ms });
-        let doubt = self.doubt_about_work(at, trigger, &self.draft_run(at, start)?, began)?;
+        let run = self.draft_run(at, start)?;
+        if let Some(doubt) = self.doubt_about_side(at, trigger, &run, began) {
+            return Some(format!(", but {doubt}"));
+        }
+        let doubt = self.doubt_about_work(at, trigger, &run, began)?;
         Some(format!(", but {doubt}, so the work may be done"))
     }
 
@@ -357,17 +383,12 @@ impl State {
         cause: &Cause,
         params: &BTreeMap<String, String>,
         asks: bool,
+        passes_lock: Option<String>,
     ) -> Result<FiringResult, Obstacle> {
         let name = &trigger.about.name;
         let request = Request::new(&format!("trigger-{name}-{}", at.index), &operator(trigger));
         let salt = self.automations.salt(Kind::Trigger, name, at);
-        let mode = if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful };
-        let start = Start {
-            mode,
-            trigger: Some(name),
-            lost: silent_region(trigger),
-            ..Start::new(&request, &trigger.then.plan, params, &salt)
-        };
+        let start = Start { passes_lock, ..start_of(trigger, cause, &request, params, &salt) };
         if self.rules().has_lasting_conditions()
             && let Some(obstacle) =
                 self.draft_run(at, &start).and_then(|new| self.run_in_the_way(at, &new, trigger.then.start))
@@ -376,7 +397,7 @@ impl State {
         }
         let caveat = match &trigger.when {
             When::Region { region, witnesses, .. } => self.contacts.caveat(region, witnesses.0),
-            When::Signal { .. } | When::Probe { .. } | When::Returned { .. } => None,
+            When::Signal { .. } | When::Probe { .. } | When::Returned { .. } | When::Service(_) => None,
         };
         let but = self.earlier_work(at, trigger, cause, &start).or_else(|| match caveat {
             _ if asks => {
@@ -389,7 +410,11 @@ impl State {
         let asked = question.is_some();
         let start = Start { queue: asked, question, ..start };
         match self.start_run(at, &start) {
-            Ok(Answer::Started { run }) if asked => Ok(FiringResult::Asked(run)),
+            Ok(Answer::Started { run })
+                if asked || self.rules().judges_serving() && self.is_open_question(&run) =>
+            {
+                Ok(FiringResult::Asked(run))
+            }
             Ok(Answer::Started { run }) => Ok(FiringResult::Started(run)),
             Ok(_) => Err(Obstacle::lasting("the run did not begin".into())),
             Err(rejection) => Err(Obstacle::lasting(rejection.to_string())),
@@ -405,4 +430,29 @@ pub(crate) fn operator(trigger: &Trigger) -> String {
 /// The region for whose silence a trigger waits.
 pub(crate) fn silent_region(trigger: &Trigger) -> Option<&str> {
     if let When::Region { region, .. } = &trigger.when { Some(region) } else { None }
+}
+
+/// The region that a trigger's run leaves: the silent one, or the side that is down.
+fn lost_region<'a>(trigger: &'a Trigger, labels: &'a BTreeMap<String, String>) -> Option<&'a str> {
+    match &trigger.when {
+        When::Service(condition) if condition.event == ServiceEvent::Down => {
+            labels.get("region").map(String::as_str)
+        }
+        _ => silent_region(trigger),
+    }
+}
+
+fn start_of<'a>(
+    trigger: &'a Trigger,
+    cause: &'a Cause,
+    request: &'a Request,
+    params: &'a BTreeMap<String, String>,
+    salt: &'a str,
+) -> Start<'a> {
+    Start {
+        mode: if trigger.then.graceful { Mode::Graceful } else { Mode::Ungraceful },
+        trigger: Some(&trigger.about.name),
+        lost: lost_region(trigger, &cause.labels),
+        ..Start::new(request, &trigger.then.plan, params, salt)
+    }
 }

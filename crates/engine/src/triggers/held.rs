@@ -40,7 +40,7 @@ impl State {
         if obstacle.kind == ObstacleKind::Lasting || sabotage::planted(Bug::ForgottenStart) {
             return;
         }
-        let is_alert = condition != Condition::Silence;
+        let is_alert = matches!(condition, Condition::Alert(_));
         let under_way = obstacle.run.as_ref().filter(|run| is_alert && self.active.contains(*run));
         let again = match (&obstacle.again, under_way) {
             (Some(Again::At(_)), Some(run)) => Again::After(run.clone()),
@@ -59,7 +59,7 @@ impl State {
                 let alert = self.automations.alerts.firing(number, at.stamp.time_ms);
                 alert.is_some_and(|alert| alert.is_event)
             }
-            Condition::Silence => false,
+            Condition::Silence | Condition::Side(_) => false,
         };
         // What another run has done is judged when the start is tried again.
         let is_judged_later = self.rules().guards_steps() && obstacle.run.is_some();
@@ -96,7 +96,7 @@ impl State {
             let operator = self.runs.get(&run).map(|run| run.operator.as_str()).unwrap_or_default();
             let freed = [held.take_after(&run), held.take_after(operator)].concat();
             for (trigger, condition, start) in freed {
-                let is_alert = condition != Condition::Silence;
+                let is_alert = matches!(condition, Condition::Alert(_));
                 let may_be_solved = is_alert && self.may_have_solved(at, &trigger, condition, &run);
                 let again = Again::At(at.stamp.time_ms + if may_be_solved { RESOLVED_WITHIN_MS } else { 0 });
                 self.automations.held_starts.keep(&trigger, condition, HeldStart { again, ..start });
@@ -179,7 +179,7 @@ impl State {
     }
 
     /// Whether a run only asks whether to begin, and nobody has answered.
-    pub(super) fn is_open_question(&self, run: &str) -> bool {
+    pub fn is_open_question(&self, run: &str) -> bool {
         let is_question = |run: &Arc<Run>| run.queued && run.status == RunStatus::Paused && !run.has_begun(0);
         self.active.contains(run) && self.runs.get(run).is_some_and(is_question)
     }
@@ -222,7 +222,9 @@ impl State {
                 self.automations.held_starts.keep(&name, condition, HeldStart { again, ..start });
                 continue;
             }
-            match self.try_start(at, &one, trigger, &cause, start.asks) {
+            let may_be_over = self.rules().restarts_alerts()
+                && matches!(condition, Condition::Alert(number) if self.automations.alerts.may_be_over(number, at.stamp.time_ms));
+            match self.try_start(at, &one, trigger, &cause, start.asks || may_be_over) {
                 Ok(result) => {
                     self.note_acted(&name, condition, &result);
                     self.note_firing(at, &name, &cause, result);
@@ -272,6 +274,10 @@ impl State {
             {
                 Some(self.cause_of(at, one.automation.about().name.as_str(), region))
             }
+            (Condition::Side(side), When::Service(condition)) => {
+                let (since_ms, cause) = self.cause_on_side(at, condition, side)?;
+                (one.fired_sides.get(&side) == Some(&since_ms)).then_some(cause)
+            }
             (Condition::Alert(number), When::Signal { .. }) => {
                 let alert = self.automations.alerts.firing(number, at.stamp.time_ms)?;
                 let labels = (*alert.labels).clone();
@@ -287,11 +293,16 @@ impl State {
     }
 
     /// Whether a person has said "no" to what a trigger did in a silence that was over only a moment ago.
-    pub(super) fn is_silence_declined(&self, at: Moment, name: &str) -> bool {
+    pub(super) fn is_silence_declined(&self, at: Moment, name: &str, cause: &Cause) -> bool {
         let Ok(one) = self.registered(Kind::Trigger, name) else { return false };
         let is_recent = |heard_ms: u64| at.stamp.time_ms.saturating_sub(heard_ms) < REMEMBERED_MS;
         let last = one.last_run();
-        one.heard_again_ms.is_some_and(is_recent) && last.is_some_and(|run| self.is_declined(name, run))
+        one.heard_again_ms.is_some_and(is_recent)
+            && last.is_some_and(|run| self.is_declined(name, run))
+            && !one
+                .trigger()
+                .and_then(|trigger| self.draft_for(at, trigger, cause))
+                .is_some_and(|run| self.is_judged_by_record(&run))
     }
 
     /// Sends the summaries of held starts whose hour is over.

@@ -13,6 +13,8 @@ pub(crate) enum Condition {
     Silence,
     /// The alert of this number fires.
     Alert(u64),
+    /// The side with this position in its service's file is down, or has returned.
+    Side(usize),
 }
 
 /// When a start is tried again.

@@ -97,8 +97,8 @@ impl State {
             let Some(run) = self.runs.get(&id).filter(|run| !run.kind().is_unlisted()) else { continue };
             let mut notices = messages_for_new_events(run, at);
             let drilled = run.drilled.clone();
-            let needs = run.needs_operator();
-            if needs && !run.people_notified {
+            if self.take_new_call(&id) {
+                let run = &self.runs[&id];
                 let reason = self.why(run).unwrap_or_default();
                 let message = about(run, NotificationEvent::NeedsPerson, run.timeline.len() as u64);
                 let gate =
@@ -112,15 +112,28 @@ impl State {
                     },
                 });
             }
-            if let Some(run) = self.runs.get_mut(&id).filter(|run| run.people_notified != needs) {
-                Arc::make_mut(run).people_notified = needs;
-            }
             for notice in notices {
                 self.notify_selected(at, &notice, |one| {
                     drilled.iter().chain([&notice.plan]).any(|plan| one.concerns(plan))
                 });
             }
         }
+    }
+
+    /// Whether a run calls a person for a cause that people were not notified of. From now on, they were.
+    fn take_new_call(&mut self, id: &str) -> bool {
+        let rules = self.rules();
+        let Some(run) = self.runs.get_mut(id) else { return false };
+        let (calls, needs) = match rules.notifies_each_question() {
+            true => (run.calls(), false),
+            false => (BTreeSet::new(), run.needs_operator_under(rules)),
+        };
+        let is_new = !calls.is_subset(&run.notified) || needs && !run.people_notified;
+        if run.notified != calls || run.people_notified != needs {
+            let run = Arc::make_mut(run);
+            (run.notified, run.people_notified) = (calls, needs);
+        }
+        is_new
     }
 }
 

@@ -59,7 +59,7 @@ fn fits(trigger: &Trigger, received: &ReceivedSignal) -> bool {
             signal.name == REGION_SILENT && !signal.resolved && signal.labels.get("region") == Some(region)
         }
         // What a probe would have answered then is not known, and no signal tells of returns.
-        When::Probe { .. } | When::Returned { .. } => false,
+        When::Probe { .. } | When::Returned { .. } | When::Service(_) => false,
         When::Signal { .. } => !signal.resolved && matches_signal(&trigger.when, &signal.labels),
     }
 }

@@ -35,6 +35,20 @@ impl State {
         let cause = cause(signal);
         let began_ms = self.rules().guards_steps().then_some(now_ms);
         let sender = self.rules().counts_initiators().then(|| signal.source.clone());
+        let sent_wall_ms = since_wall_ms.filter(|_| self.rules().restarts_alerts());
+        match sent_wall_ms.zip(self.automations.alerts.sent_start(&signal.labels)) {
+            // This is the end of an earlier alert with the same labels.
+            Some((over_ms, (_, start_ms))) if signal.resolved && (1..start_ms).contains(&over_ms) => {
+                return Ok(Answer::Done);
+            }
+            Some((since_ms, (number, start_ms))) if !signal.resolved && since_ms > start_ms => {
+                for (_, run) in self.automations.alerts.runs_for(number) {
+                    self.withdraw_question(at, &run, "a later alert has replaced it");
+                }
+                self.automations.alerts.end_unresolved(number);
+            }
+            _ => {}
+        }
         let alerts = &mut self.automations.alerts;
         if signal.resolved {
             let over = alerts.resolve(now_ms, &signal.labels, &cause, since_wall_ms);
@@ -44,7 +58,11 @@ impl State {
             }
             return Ok(Answer::Done);
         }
-        match alerts.receive_firing(now_ms, &signal.labels, &cause, since_wall_ms) {
+        let update = alerts.receive_firing(now_ms, &signal.labels, &cause, since_wall_ms);
+        if let Some(start_ms) = sent_wall_ms {
+            alerts.note_sent_start(&signal.labels, start_ms, update);
+        }
+        match update {
             AlertUpdate::Repeated => {}
             AlertUpdate::Begins(number) => {
                 let now_wall_ms = at.stamp.wall_ms;
@@ -148,6 +166,9 @@ impl State {
                     one.has_fired = true;
                 }
                 vec![Condition::Silence]
+            }
+            When::Service(_) => {
+                self.take_new_conditions(at, name).into_iter().map(|(condition, _)| condition).collect()
             }
             When::Region { .. } | When::Probe { .. } | When::Returned { .. } => Vec::new(),
         };

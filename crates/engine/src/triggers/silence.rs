@@ -114,7 +114,7 @@ impl State {
         let cause = self.cause_of(at, trigger, region);
         if *holds && !lasts {
             self.fire(at, trigger, &cause);
-        } else if *holds && !self.is_silence_declined(at, trigger) {
+        } else if *holds && !self.is_silence_declined(at, trigger, &cause) {
             self.fire_or_hold(at, trigger, Condition::Silence, &cause);
         }
     }
@@ -145,7 +145,7 @@ impl State {
             When::Returned { region, .. } => {
                 !self.answers(region) && one.last_run().is_some_and(|run| self.is_open_question(run))
             }
-            When::Signal { .. } | When::Probe { .. } => false,
+            When::Signal { .. } | When::Probe { .. } | When::Service(_) => false,
         }
     }
 
@@ -186,7 +186,7 @@ impl State {
         match when {
             When::Region { region, .. } => when.region_loss().and_then(|loss| self.silent_from(region, loss)),
             When::Returned { region, after_ms } => self.returned_from(at, region, *after_ms),
-            When::Signal { .. } | When::Probe { .. } => None,
+            When::Signal { .. } | When::Probe { .. } | When::Service(_) => None,
         }
     }
 

@@ -64,30 +64,48 @@ async fn check_region(term: &LeaderTerm, service: &str, region: String) -> Optio
         let (file, record) = state.service(service).filter(|(_, record)| !record.is_changing())?;
         Some((file.check.clone()?, record.generation))
     })?;
-    let active = ask(term, &check, &region, 0).await?;
-    if term.cluster.read(|state| state.is_service_news(service, &region, active)) {
+    let first = ask(term, &check, &region, 0).await.ok();
+    let is_news = |state: &State| match first {
+        Some(active) => state.is_service_news(service, &region, active),
+        None => {
+            state.rules().judges_serving()
+                && !state.has_failed_check(service, &region)
+                && state.answers(&region)
+        }
+    };
+    if term.cluster.read(is_news) {
         sleep(CONFIRM_INTERVAL).await;
-        ask(term, &check, &region, 1).await.filter(|again| *again == active)?;
+        let service = service.to_owned();
+        let command = match ask(term, &check, &region, 1).await {
+            Ok(active) if first == Some(active) => {
+                Command::RecordServiceCheck { service, region, generation, active }
+            }
+            Err(reason) if first.is_none() => Command::RecordFailedCheck { service, region, reason },
+            _ => return None,
+        };
         // If this fails, the next answer is news too.
-        let command = Command::RecordServiceCheck { service: service.to_owned(), region, generation, active };
         term.proposer.propose(command).await.ok()?;
     }
     Some(())
 }
 
-/// Whether the service is active in the region, if an agent can tell. Each turn prefers another agent.
-async fn ask(term: &LeaderTerm, check: &ServiceCheck, region: &str, turn: usize) -> Option<bool> {
+/// Whether the service is active in the region, or why no agent can tell. Each turn prefers another agent.
+async fn ask(term: &LeaderTerm, check: &ServiceCheck, region: &str, turn: usize) -> Result<bool, String> {
     let params = BTreeMap::from([("region".to_owned(), region.to_owned())]);
-    let only = check.agent.as_ref().map(|agent| agent.render(&ParamScope(&params))).transpose().ok()?;
+    let only = check.agent.as_ref().map(|agent| agent.render(&ParamScope(&params))).transpose();
+    let only = only.map_err(|missing| missing.to_string())?;
     let agents = term.cluster.read(|state| live_agents(state, region, only.as_deref()));
-    let agent = agents.get(turn % agents.len().max(1))?;
+    let agent = agents.get(turn % agents.len().max(1)).ok_or("no agent that may run it is live")?;
     let query =
         Query::new(&check.command, Purpose::Ask, check.timeout_ms, |text| text.render(&ParamScope(&params)));
-    let mut query = query.ok()?.with_params(params);
+    let mut query = query.map_err(|missing| missing.to_string())?.with_params(params);
     query.environment.insert("BATON_REGION".to_owned(), region.to_owned());
-    match term.questions.query(agent, &query).await.ok()?.exit_code? {
-        0 => Some(true),
-        1 => Some(false),
-        _ => None,
+    let answer =
+        term.questions.query(agent, &query).await.map_err(|_| format!("agent {agent} did not answer"))?;
+    match answer.exit_code {
+        Some(0) => Ok(true),
+        Some(1) => Ok(false),
+        Some(code) => Err(format!("it exited with code {code} on {agent}, and only 0 and 1 are answers")),
+        None => Err(format!("it could not start on {agent}, or did not end in time")),
     }
 }

@@ -26,7 +26,7 @@ pub(crate) static TRIGGER_SPEC: Object = Object {
         required(
             "when",
             Shape::Object(&WHEN),
-            "What must happen: a region is silent or has returned, a signal arrives, or a probe holds.",
+            "What must happen: a region is silent or has returned, a side of a service is down or has returned, a signal arrives, or a probe holds.",
         ),
         required("then", Shape::Object(&THEN), "The plan that it starts."),
         key(
@@ -46,8 +46,14 @@ pub(crate) static WHEN: Object = Object {
         key(
             "returned",
             Duration,
-            "How long the region must have been reachable again after it was isolated or declared lost. The runs that isolated it must have ended.",
+            "How long the region must have been reachable again after it was isolated or declared lost. The runs that isolated it must have ended. With `service`: how long a side must have answered again that Baton left without stopping it on its host.",
         ),
+        key(
+            "service",
+            Name,
+            "The service whose side must be down, or have returned. `${signal.region}` is that side.",
+        ),
+        key("down", Duration, "How long the check of the service must have denied a side that was active."),
         key(
             "agree",
             Whole(1, 100),

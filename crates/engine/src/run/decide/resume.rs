@@ -11,7 +11,7 @@ use crate::state::State;
 impl State {
     /// Resumes a paused run. If a failure paused it, somebody must decide about that failure first: resuming would
     /// otherwise skip it without anybody saying so.
-    pub(super) fn resume_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
+    pub(crate) fn resume_run(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
         let run = self.run(id)?;
         // It continues already, or has succeeded: there is nothing to decide.
         if run.is_on_course() || run.status == RunStatus::Succeeded {

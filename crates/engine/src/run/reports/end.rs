@@ -44,6 +44,7 @@ impl State {
                 transition.handle_attempt_end(index, ending)
             });
         } else if state.attempts.iter().any(|attempt| attempt.token == key.token) {
+            self.services.end_late_stops(|token, _| token == key.token);
             self.transition_and_wake(at, &key.run, |transition| {
                 transition.record_late_report(index, instance, key, ending)
             });

@@ -56,6 +56,9 @@ impl Transition<'_> {
             self.fail(index, reason);
             return Ok(());
         }
+        if self.rules.judges_serving() && self.run.steps[index].probing.is_some() {
+            self.drop_probing(index);
+        }
         self.draw(index);
         self.assign(index, instance, region);
         self.follow_services();

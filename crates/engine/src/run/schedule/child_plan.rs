@@ -9,6 +9,7 @@ use baton_plan::size;
 use crate::effect::render::why_missing;
 use crate::log::Event;
 use crate::plans::size_limits::SizeLimits;
+use crate::run::schedule::blocker::Blocker;
 use crate::run::schedule::group::MAX_NODES;
 use crate::run::schedule::transition::Transition;
 use crate::run::scope::{OuterScope, RunScope};
@@ -16,6 +17,15 @@ use crate::run::state::Frame;
 use crate::run::step::Status;
 
 impl Transition<'_> {
+    /// Asks the guard about a child plan whose locks are free. True if it begins.
+    pub(super) fn admit_child(&mut self, index: StepIndex) -> Result<bool, Blocker> {
+        if self.run.requested.is_none() {
+            return Ok(true);
+        }
+        self.available().locks_to_take(index)?;
+        self.obey(index, self.guard(index))
+    }
+
     /// Begins the child plan of a step.
     pub(super) fn begin_child(&mut self, index: StepIndex, child: &Child) {
         match self.child_frame(index, child).and_then(|frame| self.require_room_for_frame(index, frame)) {
@@ -74,8 +84,10 @@ impl Transition<'_> {
         if self.run.steps.len() + plan.steps.len() > MAX_NODES {
             return Err(format!("the run would grow beyond {MAX_NODES} steps"));
         }
-        let params =
-            self.run.params_of_child(plan, &given, self.rules).map_err(|problems| problems.join("; "))?;
+        let params = self
+            .present_child_params(index)
+            .map_or_else(|| self.run.params_of_child(plan, &given, self.rules), Ok)
+            .map_err(|problems| problems.join("; "))?;
         let plan = child.plan.clone();
         let first = self.run.steps.len();
         Ok(Frame::new(plan, version, Some(index), first, params, self.now_ms()))

@@ -6,6 +6,7 @@
 use baton_plan::plan::{StepIndex, Work};
 use baton_plan::since::Rules;
 
+use crate::guard::fence;
 use crate::legacy::Worded;
 use crate::log::AgentInstance;
 use crate::log::{Direction, Event, Outcome, ProbeAnswer, Resolution};
@@ -33,12 +34,18 @@ pub(crate) enum Verdict {
 
 /// Decides about a current attempt whose agent's lease expired, or that ended without success. See rule
 /// R5 and the matrix's columns I, P and N.
-pub(crate) fn decide(work: &Work, state: &StepState, attempt: &Attempt, rules: Rules) -> Verdict {
+pub(crate) fn decide(
+    work: &Work,
+    is_strict: bool,
+    state: &StepState,
+    attempt: &Attempt,
+    rules: Rules,
+) -> Verdict {
     let can_act_no_more = attempt.gone || work.fenced;
     let agent = &attempt.instance.agent;
     let said_failed = attempt.outcome == Some(Outcome::Failed);
     if work.idempotent {
-        return if work.strict && !can_act_no_more {
+        return if is_strict && !can_act_no_more {
             Verdict::Park(format!("{agent} {}", Phrase::StrictRepeat.text(rules)))
         } else {
             Verdict::Again(format!("{agent} did not finish it, and repeating it is harmless"))
@@ -127,7 +134,8 @@ impl Transition<'_> {
         if !in_doubt || state.idle || state.awaiting_success.is_some() || !state.status.is_open() {
             return;
         }
-        let verdict = decide(self.work(index), state, attempt, self.rules);
+        let is_strict = fence::is_strict(self.run, self.plans, index, self.automations, self.rules);
+        let verdict = decide(self.work(index), is_strict, state, attempt, self.rules);
         // The machines may be on again since the probe was asked.
         if verdict == Verdict::Happened && !self.proves_isolation(index) {
             return self.ask_again_later(index);

@@ -43,6 +43,7 @@ impl<'a> Transition<'a> {
             }
             Action::Gate(gate) => self.pass_gate(index, gate)?,
             Action::Barrier(_) => self.succeed(index, None),
+            Action::Child(_) if !self.admit_child(index)? => {}
             Action::Child(child) => {
                 self.lock(index)?;
                 self.begin_child(index, child);

@@ -58,7 +58,7 @@ impl Transition<'_> {
             }
             return true;
         }
-        if going && self.ask_about_late_start() {
+        if going && self.hold_late_start() {
             return false;
         }
         // The undos of the runs that gave way may have lifted an isolation that went ahead, so its probe is asked again.

@@ -64,7 +64,7 @@ impl Transition<'_> {
     fn is_quiet(&self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
         if self.is_group(index) && !self.fans_out(index) {
-            return true;
+            return state.status != Status::AwaitingApproval;
         }
         let is_well = |attempt: &Attempt| attempt.is_under_way() && !attempt.lapsed;
         matches!(state.status, Status::Running | Status::Undoing)

@@ -190,7 +190,8 @@ impl Transition<'_> {
     }
 
     pub(super) fn begin_undo(&mut self, index: StepIndex) {
-        if self.stays_for_repetition(index) {
+        // An activation that the run only found is not its own to take back.
+        if self.stays_for_repetition(index) || self.run.steps[index].has_reason(&Reason::AlreadyActive) {
             self.end_undo(index);
             return;
         }

@@ -1,6 +1,7 @@
 //! Summarizes a run for people: whether it needs somebody, and what it waits for.
 
 use baton_plan::plan::StepIndex;
+use baton_plan::since::Rules;
 use baton_plan::stored::{since_2, since_4};
 use serde::{Deserialize, Serialize};
 
@@ -78,6 +79,19 @@ impl Run {
 
     /// Whether nothing moves until a person decides: the run is paused or stuck, or everything left waits for people.
     pub fn needs_operator(&self) -> bool {
+        self.is_halted_apart_from(StepState::is_holding)
+    }
+
+    /// The same as a cluster version judges it. Before version 5, a process with `lasts` counted as work.
+    pub(crate) fn needs_operator_under(&self, rules: Rules) -> bool {
+        if rules.notifies_each_question() {
+            self.needs_operator()
+        } else {
+            self.is_halted_apart_from(|_| false)
+        }
+    }
+
+    fn is_halted_apart_from(&self, is_left_out: fn(&StepState) -> bool) -> bool {
         if self.status.has_ended() {
             return false;
         }
@@ -85,10 +99,11 @@ impl Run {
             return true;
         }
         match self.status {
-            RunStatus::Paused | RunStatus::Stuck => !self.is_working(),
+            RunStatus::Paused | RunStatus::Stuck => !self.is_working_apart_from(is_left_out),
             _ => {
                 (self.has_open_question() || self.is_overdue())
-                    && !self.is_moving()
+                    && !self.is_working_apart_from(is_left_out)
+                    && !self.can_begin_step()
                     && !self.expects_isolation
             }
         }
@@ -107,7 +122,7 @@ impl Run {
     }
 
     /// Whether a step waits until a person has said whether machines were restored.
-    fn needs_data_confirmation(&self) -> bool {
+    pub(super) fn needs_data_confirmation(&self) -> bool {
         let mut left = self.open.iter().chain(self.runnable.iter().map(|(_, index)| index));
         // Only a new leader asks about the data, for the runs that it took over and for their `finally`.
         let may_wait = self.takeovers > 0 || self.follows_number.is_some();
@@ -115,7 +130,7 @@ impl Run {
     }
 
     /// Whether a step has waited for its region for so long that a person should know.
-    fn is_overdue(&self) -> bool {
+    pub(super) fn is_overdue(&self) -> bool {
         let runnable = self.runnable.iter().map(|(_, index)| index);
         runnable.chain(&self.open).any(|index| self.steps[*index].is_overdue())
     }
@@ -142,9 +157,13 @@ impl Run {
 
     /// Whether a step is under way, or could begin without a person.
     pub(crate) fn is_moving(&self) -> bool {
+        self.is_working() || self.can_begin_step()
+    }
+
+    fn can_begin_step(&self) -> bool {
         let through = |index: StepIndex| self.frame(index).heading == Heading::Through;
         let could = |index: StepIndex| through(index) && !self.steps[index].cannot_begin;
-        self.is_working() || !self.blocks_itself && self.runnable.iter().any(|(_, index)| could(*index))
+        !self.blocks_itself && self.runnable.iter().any(|(_, index)| could(*index))
     }
 
     /// Why the run has its status: its own reason, and what it waits for. [`State::why`] also says what steps lack now.

@@ -60,6 +60,10 @@ impl OperatorService {
             let refusal = "this cluster has no datasets yet: upgrade all members, then run `baton cluster upgrade finalize`";
             self.require_version(since::DATASETS, refusal)?;
         }
+        if automation.service_condition().is_some() {
+            let refusal = "triggers cannot watch a service in this cluster yet: upgrade all members, then run `baton cluster upgrade finalize`";
+            self.require_version(since::SERVING, refusal)?;
+        }
         if automation.has_matchers() {
             let refusal = "this cluster has no matchers yet: upgrade all members, then run `baton cluster upgrade finalize`";
             self.require_version(since::MATCHERS, refusal)?;
@@ -330,12 +334,12 @@ impl OperatorService {
             let awaited = match &trigger.when {
                 When::Region { region, .. } | When::Returned { region, .. } => vec![region.clone()],
                 When::Probe { from, .. } => from.clone(),
-                When::Signal { .. } => Vec::new(),
+                When::Signal { .. } | When::Service(_) => Vec::new(),
             };
             let named: BTreeSet<_> = awaited.into_iter().chain(given).collect();
             let alone = match &trigger.when {
                 When::Region { region, witnesses: Since(None), .. } => Some(region),
-                When::Region { .. } | When::Signal { .. } | When::Probe { .. } | When::Returned { .. } => None,
+                _ => None,
             };
             let alone =
                 alone.filter(|region| !members.contains(*region) && state.is_on_single_machine(region));

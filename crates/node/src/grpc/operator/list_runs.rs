@@ -59,7 +59,9 @@ pub(super) fn list(
         one && (request.statuses.is_empty() || request.statuses.iter().any(|word| word == status.word()))
     };
     let in_need = |run: &Run| {
-        !request.needs_person || run.needs_operator() || request.or_question && run.has_question()
+        !request.needs_person
+            || run.needs_operator()
+            || request.or_question && (run.has_question() || run.calls_person())
     };
     let archive = machine.archive();
     let now_ms = machine.read(|state| state.stamp.wall_ms);

@@ -77,6 +77,7 @@ impl OperatorService {
         match self.propose(command).await? {
             (revision, Answer::Started { run }) => {
                 let mut warnings = Vec::from_iter(self.check_start_time(&run, &request_id, not_before_ms)?);
+                warnings.extend(self.service_warnings(&run));
                 warnings.extend(self.region_warnings(&run));
                 warnings.extend(self.real_steps_warning(&run));
                 warnings.extend(self.isolation_warning(&run));
@@ -125,6 +126,21 @@ impl OperatorService {
         };
         let regions = state.run(run).map(|run| state.answering(run).into_iter().collect());
         Ok(AnsweringRegions { regions: regions.unwrap_or_default() })
+    }
+
+    /// Names the direction that a run has taken from its service, and says if the run asks before it begins.
+    fn service_warnings(&self, run: &str) -> Vec<String> {
+        let warnings = self.cluster.machine().read_run(run, |state, run| {
+            let direction = state
+                .direction_of(run)
+                .map(|direction| format!("the run takes {direction} from its service"));
+            let question = run.reason.as_ref().filter(|_| state.is_open_question(&run.id));
+            let question = question.map(|question| {
+                format!("{question}; answer with `baton run resume {0}` or `baton run cancel {0}`", run.id)
+            });
+            Vec::from_iter(direction.into_iter().chain(question))
+        });
+        warnings.ok().flatten().unwrap_or_default()
     }
 
     /// Warns of another run of the plan that waits for its time.

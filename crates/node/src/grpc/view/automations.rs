@@ -5,7 +5,7 @@ use baton_engine::State;
 use baton_engine::automations::{DisabledBy, Firing, FiringResult, Registered};
 use baton_engine::stamp::utc;
 use baton_plan::Automation;
-use baton_plan::automation::{Drill, Kind, When};
+use baton_plan::automation::{Drill, Kind, ServiceEvent, When};
 use baton_plan::duration::format;
 
 use super::datasets::dataset;
@@ -97,6 +97,10 @@ fn describe_automation(automation: &Automation) -> (String, String) {
                 }
                 When::Returned { region, after_ms } => {
                     format!("region {region} has returned for {}", format(*after_ms))
+                }
+                When::Service(condition) => {
+                    let fact = if condition.event == ServiceEvent::Down { "is down" } else { "has returned" };
+                    format!("a side of {} {fact} for {}", condition.service, format(condition.after_ms))
                 }
                 When::Probe { from, agree, .. } => {
                     let from = if from.is_empty() { "all regions".to_owned() } else { from.join(", ") };

@@ -22,7 +22,7 @@ pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
         problems: status.problems.into_iter().map(problem).collect(),
         plans: state.plans_changing(name),
         data: service.data.clone(),
-        defaults: state.defaults_of_service(name, None).into_iter().collect(),
+        defaults: state.services.defaults(name, None).into_iter().collect(),
     })
 }
 

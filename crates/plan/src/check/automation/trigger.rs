@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::automation::{About, Start, Then, Trigger, TriggerLimits, When};
+use crate::automation::{About, ServiceCondition, ServiceEvent, Start, Then, Trigger, TriggerLimits, When};
 use crate::check::field::{Field, all_valid};
 use crate::check::fields::Fields;
 use crate::check::isolation::witnesses;
@@ -40,13 +40,16 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
 
 /// The parameters that distinguish failures. Labels of a silent region are left out, because `since` always differs.
 fn params_from_labels(when: &When, then: &Then) -> Vec<String> {
-    let is_signal = matches!(when, When::Signal { .. });
+    let is_signal = matches!(when, When::Signal { .. } | When::Service(_));
     let params = then.params.iter().filter(|(_, value)| is_signal && value.asks());
     params.map(|(name, _)| name.clone()).collect()
 }
 
 fn read_when(field: Field<'_>, plan: Option<Plan>) -> Option<When> {
     let fields = field.fields(&WHEN)?;
+    if fields.has("service") || fields.has("down") {
+        return read_service_condition(field, &fields);
+    }
     let region = fields.get("region").map(region);
     let silent_ms = fields.get("silent").map(read_duration);
     let returned_ms = fields.get("returned").map(read_duration);
@@ -88,6 +91,21 @@ fn read_when(field: Field<'_>, plan: Option<Plan>) -> Option<When> {
             field.refuse(message, help)
         }
     }
+}
+
+fn read_service_condition(field: Field<'_>, fields: &Fields<'_>) -> Option<When> {
+    let events = [("down", ServiceEvent::Down), ("returned", ServiceEvent::Returned)];
+    let event = events.into_iter().find_map(|(key, event)| Some((fields.get(key)?, event)));
+    let keys = WHEN.keys.iter().filter(|key| fields.has(key.name)).count();
+    let (Some(service), Some((after, event)), 2) = (fields.get("service"), event, keys) else {
+        let help = "write `{service: shop, down: 5s}` or `{service: shop, returned: 1s}`";
+        return field.refuse(
+            "a trigger for a service needs `service`, either `down` or `returned`, and nothing else",
+            help,
+        );
+    };
+    let (service, after_ms) = (read_name(service), read_duration(after));
+    Some(When::Service(ServiceCondition { service: service?, event, after_ms: after_ms? }))
 }
 
 /// The plan that asks a probe: one step waits in each region until it holds.
@@ -197,6 +215,9 @@ fn signal_value(field: Field<'_>, when: Option<&When>) -> Option<SignalValue> {
         }
         (Some(When::Returned { .. }), _, Some(label)) => {
             field.refuse(format!("the return of a region has no label `{label}`"), "there is `region`")
+        }
+        (Some(When::Service(_)), _, Some(label)) => {
+            field.refuse(format!("a side of a service has no label `{label}`"), "there is `region`")
         }
         _ => Some(value),
     }

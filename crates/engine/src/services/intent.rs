@@ -1,0 +1,113 @@
+//! The changes of services that a run, or a part of it, is expected to make.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use baton_plan::Plan;
+use baton_plan::plan::{Action, Step};
+use baton_plan::reference::{Scope, Template};
+use baton_plan::since::Rules;
+use baton_plan::size::MAX_NAME_BYTES;
+
+use crate::access::name_matching;
+use crate::agents::wanted::WantedAgents;
+use crate::plans::versions::Plans;
+use crate::run::state::Run;
+use crate::run::{foresee, scope};
+use crate::services::steps::{Change, can_change_services};
+
+/// A change that a step is expected to make.
+pub(crate) struct Planned {
+    pub(crate) change: Change,
+    pub(crate) has_condition: bool,
+    /// The region of the agent that would make it, if that is known.
+    pub(crate) agent_region: Option<String>,
+    pub(crate) agents: Option<WantedAgents>,
+}
+
+/// The expected effects of some steps. A region is empty if it is not known yet.
+#[derive(Default)]
+pub(crate) struct Intent {
+    pub(crate) changes: Vec<Planned>,
+    pub(crate) isolations: Vec<String>,
+}
+
+impl Intent {
+    /// The intent of a whole run in its mode.
+    pub(crate) fn of_run(run: &Run, plans: &Plans, rules: Rules) -> Intent {
+        Intent::of_plan(
+            run,
+            plans,
+            rules,
+            (&scope::version(run, plans, 0).plan, &run.frames[0].params),
+            |_| true,
+        )
+    }
+
+    /// The intent of the steps that `count` in one plan of a run, and in its child plans.
+    pub(crate) fn of_plan(
+        run: &Run,
+        plans: &Plans,
+        rules: Rules,
+        plan: (&Plan, &BTreeMap<String, String>),
+        counts: fn(&Step) -> bool,
+    ) -> Intent {
+        let mut intent = Intent::default();
+        let mode = scope::setting(run.mode);
+        let acts = |step: &Step| {
+            counts(step)
+                && step.runs_in(mode, run.drill)
+                && step.variant_in(mode, run.drill).is_none_or(|variant| variant.work.action != Action::Noop)
+                && !(rules.judges_serving() && run.drill && step.has_stand_in())
+        };
+        if can_change_services(run, plans) {
+            foresee::visit_plan(run, plans, rules, plan, &acts, &mut |step, scope| intent.add(step, scope));
+        }
+        intent.isolations.retain(|_| !run.drill);
+        intent
+    }
+
+    pub(crate) fn add(&mut self, step: &Step, scope: &impl Scope) {
+        let render = |text: &Template| text.render_start(scope, MAX_NAME_BYTES).ok();
+        let region = |text: &Template| render(text).map(|name| name_matching::normalize(&name));
+        self.isolations.extend(step.isolates.0.as_deref().map(|text| region(text).unwrap_or_default()));
+        for change in &step.service_changes.0 {
+            let is_command = matches!(step.work.action, Action::Command(_));
+            let wanted = step.agents.0.as_deref();
+            self.changes.push(Planned {
+                change: Change {
+                    service: change.service.clone(),
+                    region: region(&change.region).unwrap_or_default(),
+                    activates: change.activates,
+                },
+                has_condition: step.when.is_some(),
+                agent_region: step.region.as_ref().filter(|_| is_command).and_then(region),
+                agents: wanted.and_then(|choice| WantedAgents::if_known(choice, render)),
+            });
+        }
+    }
+
+    /// Whether a change has no `when`. Otherwise the plan has other work, of which no record tells.
+    pub(crate) fn is_certain(&self) -> bool {
+        self.changes.iter().any(|one| !one.has_condition)
+    }
+
+    pub(crate) fn services(&self) -> BTreeSet<&str> {
+        self.changes.iter().map(|one| &*one.change.service).collect()
+    }
+
+    pub(crate) fn has_activation(&self) -> bool {
+        self.changes.iter().any(|one| one.change.activates)
+    }
+
+    pub(crate) fn activations<'a>(&'a self, service: &'a str) -> impl Iterator<Item = &'a Planned> + Clone {
+        self.changes.iter().filter(move |one| one.change.activates && one.change.service == service)
+    }
+
+    /// The regions in which it deactivates a service, or that it isolates in order to activate the service.
+    pub(crate) fn stops(&self, service: &str) -> BTreeSet<&str> {
+        let changes = self.changes.iter().map(|one| &one.change);
+        let own = changes.filter(|change| !change.activates && change.service == service);
+        let isolated = self.isolations.iter().filter(|_| self.activations(service).next().is_some());
+        own.map(|change| &change.region).chain(isolated).map(String::as_str).collect()
+    }
+}
