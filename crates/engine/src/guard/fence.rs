@@ -4,6 +4,7 @@ use baton_plan::plan::{Action, StepIndex};
 use baton_plan::since::Rules;
 
 use crate::automations::state::Automations;
+use crate::guard::protection::depends_on;
 use crate::guard::verdict::Verdict;
 use crate::log::{Direction, Event, Join, Moment};
 use crate::plans::versions::Plans;
@@ -14,6 +15,7 @@ use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::step::Status;
 use crate::services::standing;
+use crate::services::state::Side;
 use crate::services::steps::{Change, changed_services};
 use crate::services::warning::{Breach, LimitWarning};
 use crate::state::State;
@@ -43,13 +45,38 @@ impl State {
             self.lapse_fence(at, &service, &join.region);
             let stop = Change { service, region: join.region.clone(), activates: false };
             for id in self.active_ids(|run| changed_services(run, &self.plans).contains(&*stop.service)) {
-                self.transition_and_wake(at, &id, |transition| transition.repeat_fence(&stop));
+                self.transition_and_wake(at, &id, |transition| {
+                    // An answer to the open question could be about the time before the boot.
+                    if let Some(fence) = transition.find_fence(Status::AwaitingApproval, |own| *own == stop) {
+                        transition.repeat_fence(fence.0, &stop);
+                    }
+                });
             }
         }
     }
 }
 
 impl Transition<'_> {
+    /// Objects to the first activation of a service if a manual fence of the run has lapsed. Until then, the old side may serve.
+    pub(super) fn judge_fences(&self, index: StepIndex) -> Option<Verdict> {
+        let changes = self.service_changes(index);
+        let own = changes.iter().find(|change| change.activates && self.direction(index) == Direction::Do)?;
+        let has_lapsed = |stop: &Change| {
+            let side = self.services.side(&stop.service, &stop.region);
+            stop.service == own.service && stop.region != own.region && side.is_some_and(Side::may_be_active)
+        };
+        if let Some((fence, stop)) = self.find_fence(Status::Succeeded, has_lapsed) {
+            return Some(Verdict::RepeatFence(fence, stop));
+        }
+        // A step between them that cannot be repeated is still done.
+        let is_awaited =
+            |other: StepIndex| !self.run.steps[other].done && depends_on(self.run, self.plans, index, other);
+        let is_repeating =
+            self.run.timeline.iter().any(|entry| matches!(entry.event, Event::FenceLapsed { .. }));
+        let mut left = self.run.open.iter().copied().chain(self.run.runnable.iter().map(|(_, other)| *other));
+        (is_repeating && left.any(is_awaited)).then(|| Verdict::Wait(awaits_fence()))
+    }
+
     /// Objects to an activation while a stop of that side, which Baton has given up, may still act.
     pub(super) fn judge_late_stops(&self, index: StepIndex) -> Option<Verdict> {
         self.service_changes(index).iter().filter(|change| change.activates).find_map(
@@ -69,29 +96,33 @@ impl Transition<'_> {
         )
     }
 
-    /// Repeats a manual stop and the stops on the host that it has replaced, unless the activation has begun.
-    fn repeat_fence(&mut self, stop: &Change) {
+    /// A manual stop with this status that can be repeated: its plan goes on, and no activation of its service has begun.
+    fn find_fence(&self, status: Status, is_wanted: impl Fn(&Change) -> bool) -> Option<(StepIndex, Change)> {
         let changing = isolating::listed_steps(self.run, self.plans, |version| &version.changing);
-        let is_fence = |index: &&StepIndex| {
+        let is_manual = |index: &&StepIndex| {
             matches!(self.work(**index).action, Action::Manual(_))
-                && matches!(self.run.steps[**index].status, Status::Succeeded | Status::AwaitingApproval)
-                && self.run.steps[**index].origin.item.is_none()
-                && !self.is_group(**index)
-                && self.service_changes(**index).contains(stop)
+                && self.run.steps[**index].status == status
+                && self.step(**index).for_each.is_none()
+                && !self.run.frame(**index).ended
+                && self.is_going_forward(**index)
         };
-        let Some(&fence) = changing.iter().rfind(is_fence) else { return };
-        let activates = |index: StepIndex| {
-            self.service_changes(index)
-                .iter()
-                .any(|change| change.activates && change.service == stop.service)
-        };
-        if changing.iter().any(|index| activates(*index) && self.has_acted(*index))
-            || !self.services.side(&stop.service, &stop.region).is_some_and(|side| side.may_be_active())
-            || self.run.frame(fence).ended
-            || !self.is_going_forward(fence)
-        {
-            return;
-        }
+        changing.iter().rev().filter(is_manual).find_map(|fence| {
+            let stop = self
+                .service_changes(*fence)
+                .into_iter()
+                .find(|change| !change.activates && is_wanted(change))?;
+            let activates = |index: StepIndex| {
+                self.service_changes(index)
+                    .iter()
+                    .any(|change| change.activates && change.service == stop.service)
+            };
+            (!changing.iter().any(|index| activates(*index) && self.has_acted(*index)))
+                .then_some((*fence, stop))
+        })
+    }
+
+    /// Repeats a manual stop, the stops on the host that it has replaced, and the steps that have relied on it.
+    pub(super) fn repeat_fence(&mut self, fence: StepIndex, stop: &Change) {
         let origin = self.run.steps[fence].origin.clone();
         let (version, first) = (self.version(origin.frame), self.run.frames[origin.frame].first);
         let is_repeated = |index: &StepIndex| {
@@ -130,4 +161,8 @@ impl Transition<'_> {
             _ => state.done && (work.idempotent || !state.may_have_acted()),
         }
     }
+}
+
+pub(super) fn awaits_fence() -> Blocker {
+    Blocker::Guard("it waits until the old side is stopped again".into())
 }

@@ -3,6 +3,7 @@
 use baton_plan::plan::{Action, StepIndex};
 
 use crate::guard::destination::awaits_own_probe;
+use crate::guard::fence::awaits_fence;
 use crate::guard::verdict::Verdict;
 use crate::log::{Choice, Direction, Event, Rejection};
 use crate::run::decide::decision::StepDecision;
@@ -30,6 +31,10 @@ impl Transition<'_> {
             Verdict::Probe(asked) => {
                 self.send_probe(asked);
                 return Err(if asked == index { awaits_own_probe() } else { self.awaits_isolation(asked) });
+            }
+            Verdict::RepeatFence(fence, stop) => {
+                self.repeat_fence(fence, &stop);
+                return Err(awaits_fence());
             }
             Verdict::Restart(process) => {
                 let reason =

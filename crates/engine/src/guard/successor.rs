@@ -76,7 +76,9 @@ impl LastStop<'_> {
         {
             return Some(Unfit::NoAgent(place.clone()));
         }
-        if let Some(late) = side.history.late_stops.values().find(|late| !regions.is_live(late)) {
+        if let Some(late) =
+            side.history.late_stops.values().find(|late| self.serves || !regions.is_live(late))
+        {
             return Some(Unfit::LateStop(late.clone()));
         }
         let is_stopped =

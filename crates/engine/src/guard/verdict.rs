@@ -10,6 +10,7 @@ use crate::run::schedule::transition::Transition;
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::step::Status;
+use crate::services::steps::Change;
 
 /// What the guard says about a step.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,6 +29,8 @@ pub(crate) enum Verdict {
     Probe(StepIndex),
     /// The step waits until the process of this step runs again.
     Restart(StepIndex),
+    /// The step waits until this manual stop has been repeated.
+    RepeatFence(StepIndex, Change),
     /// A person decides. Their consent is kept with the step that the question is about.
     Ask { question: Reason, about: StepIndex },
 }
@@ -43,6 +46,7 @@ impl Transition<'_> {
                     Self::judge_isolation,
                     Self::judge_protection,
                     Self::judge_processes,
+                    Self::judge_fences,
                     Self::judge_limits,
                     Self::judge_late_stops,
                     Self::judge_repeated_activation,

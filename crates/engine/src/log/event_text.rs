@@ -241,7 +241,7 @@ impl Event {
             }
             Event::FenceLapsed { step, region } => {
                 format!(
-                    "an agent in {region} has returned, so {step} no longer holds, and the side is stopped again"
+                    "{region} may be active again, so {step} no longer holds, and the side is stopped again"
                 )
             }
             Event::QuestionWithdrawn { step, reason } => {

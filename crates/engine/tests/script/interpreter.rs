@@ -5,6 +5,8 @@ use baton_engine::access::{AccessChange, Grant};
 use baton_engine::command::{
     AgentChange, AutomationChange, Cause, Choice, Decision, LeaderDrill, Resolution, Signal, Subject,
 };
+use baton_engine::data::{CopyState, Measurement};
+use baton_plan::dataset::CopyMethod;
 use baton_plan::stored::FormatVersion;
 
 use super::commands::observed;
@@ -137,6 +139,34 @@ impl Script {
                 let (service, region, active) = (words[1].into(), words[2].into(), words[3] == "active");
                 Command::RecordServiceCheck { service, region, generation, active }
             }
+            // `unchecked SERVICE REGION REASON…`
+            "unchecked" => Command::RecordFailedCheck {
+                service: words[1].into(),
+                region: words[2].into(),
+                reason: rest(3),
+            },
+            // `measured DATASET REGION OUTPUT=VALUE…`; without outputs, the probe has failed.
+            "measured" => {
+                let outputs = Some(pairs(&words[3..]))
+                    .filter(|outputs| !outputs.is_empty())
+                    .ok_or_else(|| "no answer".to_owned());
+                let measurement = Measurement {
+                    wall_ms: self.state.stamp.wall_ms,
+                    outputs,
+                    home_error: None,
+                    home_heard_wall_ms: None,
+                };
+                let mut state = CopyState::default();
+                state.add(&measurement, CopyMethod::Log, None);
+                let generation = self.state.dataset(words[1]).expect("a dataset").1.generation;
+                Command::RecordCopy {
+                    data: words[1].into(),
+                    copy: words[2].into(),
+                    generation,
+                    state: state.into(),
+                }
+            }
+            "pages" => return self.pages(),
             "service" => return self.service(words[1]),
             "recovery-of" => {
                 let scenario = self.state.recovery_of(words[1], words[2]);

@@ -24,6 +24,13 @@ impl Script {
         std::iter::once(regions.join(", ")).chain(status.problems.into_iter().map(|one| one.what)).collect()
     }
 
+    /// The reasons of all notifications so far.
+    pub(super) fn pages(&self) -> Vec<String> {
+        let runs = self.state.by_start.values().map(|id| &self.state.runs[id]);
+        let pages = runs.filter(|run| run.plan.starts_with("notification:"));
+        pages.map(|run| run.frames[0].params["reason"].clone()).collect()
+    }
+
     pub(super) fn locks(&self) -> Vec<String> {
         let locks = self.state.locks.by_name.iter();
         let lines: Vec<_> = locks.map(|(name, lock)| lock.text_with_age(name, self.time_ms)).collect();

@@ -39,6 +39,13 @@ spec:
 
 const WAITING: &str = "spec: {steps: [{name: a, wait: 1h}]}";
 
+const RETURNED: &str = "
+apiVersion: baton/v1
+kind: Trigger
+metadata: {name: returned}
+spec: {when: {service: shop, returned: 1s}, then: {plan: move}}
+";
+
 const MATCHING: &str = "
 apiVersion: baton/v1
 kind: Trigger
@@ -466,6 +473,13 @@ fn write_log(version: u32) -> Writer {
             disturbances: Default::default(),
         };
         writer.apply(start).expect("one step changes the service, and the other one asks");
+        if version >= 5 {
+            writer.register_automation(RETURNED);
+            let (service, region, reason) = ("shop".into(), "west".into(), "no agent".into());
+            writer
+                .apply(Command::RecordFailedCheck { service, region, reason })
+                .expect("the failure is kept");
+        }
         for name in ["old", "drilled"] {
             writer.register(&format!("\nkind: Plan\nmetadata: {{name: {name}}}\n{WAITING}"));
         }
@@ -612,6 +626,9 @@ fn every_event(version: u32) -> Vec<Event> {
     if version >= 4 {
         events.push(event!(FinallyRefused, plan: s("finally:site"), reason));
         events.push(event!(ServiceChanged, service: s("shop"), region, active: true));
+    }
+    if version >= 5 {
+        events.push(event!(FenceLapsed, step, region));
     }
     events
 }

@@ -1,0 +1,6 @@
+apiVersion: baton/v1
+kind: Trigger
+metadata: {name: shop-down, owner: sre}
+spec:
+  when: {service: shop, down: 5s}
+  then: {plan: shop-move, params: {from: "${signal.region}"}}
