@@ -18,4 +18,5 @@ mod room;
 mod schedule;
 mod service_checks;
 mod sessions;
+pub(crate) mod successors;
 pub(crate) mod term;

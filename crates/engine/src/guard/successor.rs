@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use baton_plan::plan::{Action, StepIndex};
 
-use crate::agents::state::Agent;
 use crate::guard::stall::PATIENCE_MS;
 use crate::guard::verdict::Verdict;
-use crate::log::Direction;
+use crate::log::{AttemptKey, Direction};
 use crate::regions::isolating;
 use crate::run::reason::Reason;
 use crate::run::schedule::transition::Transition;
@@ -18,6 +17,7 @@ use crate::services::standing::{Records, Serves};
 use crate::services::state::{Activity, Side};
 use crate::services::steps::{Change, changed_services};
 use crate::services::warning::{Breach, LimitWarning, Unfit};
+use crate::state::State;
 
 /// The stop of the last side that may serve.
 pub(super) struct LastStop<'a> {
@@ -63,16 +63,11 @@ impl LastStop<'_> {
         if regions.is_silent(region) || regions.is_isolated(region, side) {
             return Some(Unfit::Absent);
         }
-        let accepts = |agent: &Agent| {
-            agent.live
-                && !agent.is_drained()
-                && planned.agents.as_ref().is_none_or(|wanted| wanted.fits(agent))
-        };
         // A step in a region that is left or lost is done elsewhere.
         let stays =
             |place: &&String| *place == region || *place != self.region && !regions.lost.contains_key(*place);
         if let Some(place) = planned.agent_region.as_ref().filter(stays)
-            && !regions.agents.in_region(place).any(accepts)
+            && planned.candidates(regions.agents).next().is_none()
         {
             return Some(Unfit::NoAgent(place.clone()));
         }
@@ -234,5 +229,28 @@ impl Transition<'_> {
             intent.changes.push(Planned { change, has_condition: false, agent_region: None, agents: None });
         }
         Some(intent)
+    }
+}
+
+impl State {
+    /// For an attempt that stops or isolates a side: the live agents that could activate each successor.
+    pub fn agents_of_successors(&self, key: &AttemptKey) -> Vec<BTreeSet<String>> {
+        let run = self.runs.get(&key.run).filter(|run| run.requested.is_some());
+        let Some((run, index)) = run.and_then(|run| Some((run, self.locate(key).ok()?))) else {
+            return Vec::new();
+        };
+        let (step, is_done) =
+            (scope::step(run, &self.plans, index), run.steps[index].direction == Direction::Do);
+        let stops = || step.service_changes.0.iter().filter(|change| change.activates != is_done);
+        let isolates = is_done && step.isolates.0.is_some();
+        if !isolates && stops().next().is_none() {
+            return Vec::new();
+        }
+        let changes = Intent::of_run(run, &self.plans, self.rules()).changes.into_iter();
+        let successors = changes.filter(|Planned { change, .. }| {
+            change.activates == is_done && (isolates || stops().any(|stop| stop.service == change.service))
+        });
+        let agents = successors.map(|planned| planned.candidates(&self.agents).cloned().collect());
+        agents.filter(|agents: &BTreeSet<String>| !agents.is_empty()).collect()
     }
 }

@@ -9,6 +9,7 @@ use baton_plan::since::Rules;
 use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::access::name_matching;
+use crate::agents::state::Agents;
 use crate::agents::wanted::WantedAgents;
 use crate::plans::versions::Plans;
 use crate::run::state::Run;
@@ -22,6 +23,15 @@ pub(crate) struct Planned {
     /// The region of the agent that would make it, if that is known.
     pub(crate) agent_region: Option<String>,
     pub(crate) agents: Option<WantedAgents>,
+}
+
+impl Planned {
+    /// The agents that would accept the step now.
+    pub(crate) fn candidates<'a>(&'a self, agents: &'a Agents) -> impl Iterator<Item = &'a String> {
+        let there = self.agent_region.iter().flat_map(|region| agents.in_region(region));
+        let fitting = there.filter(|agent| self.agents.as_ref().is_none_or(|wanted| wanted.fits(agent)));
+        fitting.filter(|agent| agent.live && !agent.is_drained()).map(|agent| &agent.join.instance.agent)
+    }
 }
 
 /// The expected effects of some steps. A region is empty if it is not known yet.

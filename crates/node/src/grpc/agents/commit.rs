@@ -13,6 +13,7 @@ use crate::grpc::convert;
 use crate::grpc::message_limits::shorten_report;
 use crate::leader::drills::hold_report;
 use crate::leader::propose::ProposeError;
+use crate::leader::successors::await_successors;
 use crate::tasks::spawn;
 
 /// Reports of attempts that took longer than this are late, for the planted bug that drops them.
@@ -32,6 +33,7 @@ impl Session {
             if early {
                 let _ = send(&outgoing, answer(true, String::new())).await;
             }
+            await_successors(&term, &convert::key(&key)).await;
             let (begun, reason) = match term.proposer.propose(command).await {
                 Ok(_) => (true, String::new()),
                 Err(ProposeError::Rejected(rejection)) => (false, rejection.to_string()),
