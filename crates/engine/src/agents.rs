@@ -1,13 +1,8 @@
-//! Agents: joining, leases, slots and draining.
+//! Agents: their state, their slots, and the choice of one.
 
-pub(crate) mod change;
-pub(crate) mod expire;
 pub(crate) mod free_slots;
 pub(crate) mod interner;
-pub(crate) mod join;
-pub mod leases;
 pub(crate) mod missing;
-pub mod session;
 pub(crate) mod state;
 pub(crate) mod wanted;
 

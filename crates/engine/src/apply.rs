@@ -1,9 +1,30 @@
 //! Applies a log entry: hands each command to its feature, and then lets the features react.
 
+pub(crate) mod access;
+pub(crate) mod agents;
+pub(crate) mod automations;
+pub(crate) mod capacity;
+pub(crate) mod cluster;
+pub(crate) mod data;
+pub(crate) mod decide;
+pub(crate) mod drills;
+pub(crate) mod finally;
+pub(crate) mod plans;
+pub(crate) mod record_forecast;
+pub(crate) mod record_readiness;
+pub(crate) mod regions;
+pub(crate) mod reports;
+pub(crate) mod restore;
+pub(crate) mod review;
+pub(crate) mod services;
+pub(crate) mod start;
+pub(crate) mod tick;
+pub(crate) mod triggers;
+
 use crate::access::name_matching;
-use crate::log::chain;
-use crate::log::{AdminAction, Answer, Batch, Command, Moment, Rejection, Reply, Stamp, Subject};
-use crate::run::start::Start;
+use crate::apply::start::Start;
+use crate::command::{Batch, Command};
+use crate::log::{AdminAction, Answer, Moment, Rejection, Reply, Stamp, Subject, chain};
 use crate::state::State;
 
 impl State {
@@ -70,7 +91,7 @@ impl State {
         self.free_held_starts(at);
         self.end_forbidden_faults(at);
         // A `finally` or an isolation may have changed a service after its review.
-        if !std::mem::take(&mut *self.services.changed).is_empty() && self.rules().judges_serving() {
+        if !self.services.take_changed().is_empty() && self.rules().judges_serving() {
             self.report_outages(at);
         }
     }

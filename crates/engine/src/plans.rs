@@ -1,12 +1,9 @@
 //! Registered plans and step templates: their versions, their limits, and how long they are kept.
 
-pub(crate) mod deletion;
 pub(crate) mod kind;
-pub(crate) mod proof;
-pub(crate) mod register;
+pub(crate) mod param_flags;
 pub mod retention;
 pub(crate) mod size_limits;
-mod unregister;
 pub(crate) mod versions;
 
 pub use self::kind::PlanKind;

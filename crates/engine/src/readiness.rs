@@ -11,15 +11,13 @@ pub(crate) mod judge;
 pub(crate) mod memory;
 pub(crate) mod obstacles;
 pub(crate) mod played;
-pub(crate) mod record;
 pub(crate) mod scenario;
 pub(crate) mod scope;
 pub(crate) mod services;
 pub(crate) mod stage;
-pub(crate) mod state;
 pub(crate) mod survey;
 
 pub use self::judge::Outlook;
 pub use self::scenario::{Scenario, Survey};
 pub use self::stage::Voter;
-pub use self::state::*;
+pub use crate::readiness_results::*;

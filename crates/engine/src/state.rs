@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use baton_plan::plan::StepIndex;
 use baton_plan::since::Rules;
-use baton_plan::stored::since_4;
-use baton_plan::stored::{FormatVersion, since_2, since_3};
+use baton_plan::stored::{FormatVersion, since_2, since_3, since_4};
 use serde::{Deserialize, Serialize};
 
 use crate::access::audit::Audit;
@@ -14,20 +13,23 @@ use crate::access::state::Access;
 use crate::agents::state::Agents;
 use crate::automations::state::Automations;
 use crate::cluster::requests::Requests;
+use crate::data::datasets::Datasets;
 use crate::derived::Derived;
 use crate::guard::recent_work::RecentWork;
+use crate::locks::Locks;
 use crate::log::{AttemptKey, Rejection, Stamp};
 use crate::plans::retention::Retention;
 use crate::plans::versions::{PlanVersion, Plans, TemplateVersion};
-use crate::readiness::state::Readiness;
+use crate::readiness_results::Readiness;
 use crate::regions::state::{Contacts, LostRegions};
 use crate::restore::state::Reconciliation;
 use crate::run::index::slot_waiters::SlotWaiters;
-use crate::run::locks::Locks;
 use crate::run::resources::Resources;
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::services::state::Services;
+use crate::triggers::alerts::Alerts;
+use crate::triggers::held_starts::HeldStarts;
 
 /// The leader, as recorded in the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,11 +65,11 @@ pub struct State {
     /// Runs that have not ended.
     pub active: BTreeSet<String>,
     /// Active runs that wait for something that others hold: a slot, a lock, units of a resource.
-    pub blocked: BTreeSet<String>,
+    pub(crate) blocked: BTreeSet<String>,
     /// When active runs must be looked at again, in cluster time.
-    pub alarms: BTreeSet<(u64, String)>,
+    pub(crate) alarms: BTreeSet<(u64, String)>,
     /// Active runs with an expression that the leader must evaluate.
-    pub awaiting_evaluation: BTreeSet<String>,
+    pub(crate) awaiting_evaluation: BTreeSet<String>,
     /// All agents.
     pub agents: Agents,
     /// Locks that are held.
@@ -93,6 +95,15 @@ pub struct State {
     /// Triggers, notifications, drills and datasets.
     #[serde(with = "since_2")]
     pub automations: Automations,
+    /// The alerts that fire.
+    #[serde(with = "since_3")]
+    pub(crate) alerts: Alerts,
+    /// Starts that were held back, and that are tried again.
+    #[serde(with = "since_3")]
+    pub(crate) held_starts: HeldStarts,
+    /// The home of each dataset, and what is known of its copies.
+    #[serde(with = "since_3")]
+    pub datasets: Datasets,
     /// Who may do what.
     #[serde(with = "since_2")]
     pub access: Access,
@@ -107,7 +118,7 @@ pub struct State {
     pub retention: Retention,
     /// What runs have done lately.
     #[serde(with = "since_4")]
-    pub recent_work: RecentWork,
+    pub(crate) recent_work: RecentWork,
     /// Where each service is active.
     #[serde(with = "since_4")]
     pub services: Services,
@@ -116,7 +127,7 @@ pub struct State {
     pub touched: Derived<BTreeSet<String>>,
     /// Runs that a free slot could help.
     #[serde(skip)]
-    pub slot_waiters: Derived<SlotWaiters>,
+    pub(crate) slot_waiters: Derived<SlotWaiters>,
 }
 
 impl State {
@@ -197,6 +208,6 @@ impl State {
     /// The cluster time at which the next `Tick` is due; `None` without a deadline.
     pub fn next_deadline_ms(&self) -> Option<u64> {
         let of_runs = self.alarms.first().map(|(time_ms, _)| *time_ms);
-        of_runs.into_iter().chain(self.automations.alarm_ms).min()
+        of_runs.into_iter().chain(self.automations.alarm_ms()).min()
     }
 }

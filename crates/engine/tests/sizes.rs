@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use baton_engine::agents::session::Dispatcher;
 use baton_engine::command::{AgentInstance, AttemptResult, Join, Mode, Request};
+use baton_engine::leader::session::Dispatcher;
 use baton_engine::run::Run;
 use baton_engine::step::{Outcome, Status};
 use baton_engine::{Batch, Command, Reply, Stamp, State};

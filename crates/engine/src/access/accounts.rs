@@ -38,7 +38,7 @@ impl Access {
     }
 
     /// Forgets the accounts at a provider that is replaced.
-    pub(super) fn forget_accounts(&mut self) {
+    pub(crate) fn forget_accounts(&mut self) {
         self.accounts.retain(|id, _| id.starts_with(INVITED_PREFIX));
     }
 

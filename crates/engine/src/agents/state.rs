@@ -64,7 +64,7 @@ impl Agent {
     }
 
     /// The steps of which it holds an attempt or a probe, by run.
-    pub(super) fn steps_by_run(&self) -> BTreeMap<String, BTreeSet<StepIndex>> {
+    pub(crate) fn steps_by_run(&self) -> BTreeMap<String, BTreeSet<StepIndex>> {
         let mut steps = BTreeMap::<_, BTreeSet<_>>::new();
         for (run, index) in self.open.values() {
             steps.entry(run.clone()).or_default().insert(*index);

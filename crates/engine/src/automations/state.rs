@@ -7,20 +7,15 @@ use std::sync::Arc;
 
 use baton_plan::Automation;
 use baton_plan::automation::{Drill, Kind, Trigger, When};
-use baton_plan::stored::since_3;
-use baton_plan::stored::{since_4, since_5};
+use baton_plan::dataset::Dataset;
 use serde::{Deserialize, Serialize};
-use strum::IntoStaticStr;
 
-use crate::data::state::DatasetState;
 use crate::log::{Moment, Signal};
 use crate::plans::kind::PlanKind;
-use crate::triggers::alerts::{Alerts, Labels};
-use crate::triggers::held_starts::Condition;
-use crate::triggers::held_starts::HeldStarts;
+use crate::triggers::alerts::Labels;
+use crate::triggers::state::TriggerState;
 
-/// How many firings of a trigger, and how many signals, are kept.
-const MAX_FIRINGS: usize = 100;
+/// How many signals are kept.
 const MAX_SIGNALS: usize = 2000;
 
 /// The name under which the silence of a region is kept among the signals.
@@ -37,22 +32,13 @@ pub(crate) fn matches_signal(when: &When, labels: &Labels) -> bool {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Automations {
     /// Set while a person has turned off everything that starts by itself.
-    pub off: Option<DisabledBy>,
+    off: Option<DisabledBy>,
     /// By kind and name.
-    pub by_name: BTreeMap<(Kind, String), Arc<Registered>>,
+    by_name: BTreeMap<(Kind, String), Arc<Registered>>,
     /// The newest signals, oldest first.
-    pub signals: VecDeque<Arc<ReceivedSignal>>,
+    signals: VecDeque<Arc<ReceivedSignal>>,
     /// When regions must be looked at again, in cluster time.
-    pub(crate) alarm_ms: Option<u64>,
-    /// The alerts that fire.
-    #[serde(with = "since_3")]
-    pub(crate) alerts: Alerts,
-    /// Starts that were held back, and that are tried again.
-    #[serde(with = "since_3")]
-    pub(crate) held_starts: HeldStarts,
-    /// The home of each dataset, and what is known of its copies.
-    #[serde(with = "since_3")]
-    pub datasets: BTreeMap<String, Arc<DatasetState>>,
+    alarm_ms: Option<u64>,
 }
 
 /// A person's decision about automation.
@@ -79,52 +65,8 @@ pub struct Registered {
     pub at: Moment,
     /// Set while a person has disabled it.
     pub disabled: Option<DisabledBy>,
-    /// A trigger for a silent region has fired, and the region was not heard since.
-    pub(crate) has_fired: bool,
-    /// The wall time at which a drill begins next; 0 if none does. Before cluster version 4, also the watch of a trigger.
-    pub due_wall_ms: i64,
-    /// What it did, oldest first.
-    pub firings: VecDeque<Firing>,
-    /// The random request with which it was registered. It makes the requests of its steps unique among clusters.
-    pub salt: String,
-    /// What people were told about starts that were held back.
-    #[serde(with = "since_3")]
-    pub(crate) held_reports: HeldReports,
-    /// When the region of a trigger was heard again last, in cluster time.
-    #[serde(with = "since_3")]
-    pub(crate) heard_again_ms: Option<u64>,
-    /// The call for a person that follows a held start.
-    #[serde(with = "since_4")]
-    pub(crate) held_page: Option<HeldPage>,
-    /// A person was called because its region does not answer and does not count as silent.
-    #[serde(with = "since_4")]
-    pub(crate) is_silence_reported: bool,
-    /// The cluster time at which the watch of a trigger begins next.
-    #[serde(with = "since_4")]
-    pub(crate) watch_from_ms: u64,
-    /// For a trigger that watches a service, by the position of a side: when the condition began on which it last fired.
-    #[serde(with = "since_5")]
-    pub(crate) fired_sides: BTreeMap<usize, u64>,
-}
-
-/// A call for a person, unless the start that was held back happens before.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HeldPage {
-    pub(crate) condition: Condition,
-    pub(crate) reason: String,
-    /// When it is sent, in cluster time.
-    pub(crate) due_ms: u64,
-}
-
-/// How many starts were held back within an hour.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HeldReports {
-    /// When the hour ends, in cluster time.
-    pub until_ms: u64,
-    /// How many were reported singly.
-    pub told: u32,
-    /// How many others will be reported as one number.
-    pub others: u32,
+    /// What it has done, and what it does next.
+    pub state: TriggerState,
 }
 
 impl Automations {
@@ -141,9 +83,74 @@ impl Automations {
         self.by_name.get(&(kind, name.to_owned()))
     }
 
-    /// The same, for changing it.
-    pub(crate) fn get_mut(&mut self, kind: Kind, name: &str) -> Option<&mut Registered> {
-        self.by_name.get_mut(&(kind, name.to_owned())).map(Arc::make_mut)
+    /// All of them, by kind and name.
+    pub fn by_name(&self) -> &BTreeMap<(Kind, String), Arc<Registered>> {
+        &self.by_name
+    }
+
+    /// The newest signals, oldest first.
+    pub fn signals(&self) -> &VecDeque<Arc<ReceivedSignal>> {
+        &self.signals
+    }
+
+    /// Who has turned off everything that starts by itself.
+    pub fn off(&self) -> Option<&DisabledBy> {
+        self.off.as_ref()
+    }
+
+    pub(crate) fn alarm_ms(&self) -> Option<u64> {
+        self.alarm_ms
+    }
+
+    /// The file of a dataset.
+    pub(crate) fn dataset(&self, name: &str) -> Option<&Dataset> {
+        if let Automation::Dataset(dataset) = &self.get(Kind::Dataset, name)?.automation {
+            Some(dataset)
+        } else {
+            None
+        }
+    }
+
+    pub(crate) fn add(&mut self, one: Arc<Registered>) {
+        self.by_name.insert((one.automation.kind(), one.automation.about().name.clone()), one);
+    }
+
+    /// Takes one of another register, if that has it.
+    pub(crate) fn copy_from(&mut self, other: &Automations, kind: Kind, name: &str) {
+        other.get(kind, name).into_iter().for_each(|one| self.add(Arc::clone(one)));
+    }
+
+    pub(crate) fn delete(&mut self, kind: Kind, name: &str) {
+        self.by_name.remove(&(kind, name.to_owned()));
+    }
+
+    /// Disables one, or enables it with `None`.
+    pub(crate) fn switch(&mut self, kind: Kind, name: &str, disabled: Option<DisabledBy>) {
+        if let Some(one) = self.by_name.get_mut(&(kind, name.to_owned())) {
+            Arc::make_mut(one).disabled = disabled;
+        }
+    }
+
+    pub(crate) fn switch_all(&mut self, off: Option<DisabledBy>) {
+        self.off = off;
+    }
+
+    /// The state of a trigger or a drill, for changing it.
+    pub(crate) fn state_mut(&mut self, kind: Kind, name: &str) -> Option<&mut TriggerState> {
+        Some(&mut Arc::make_mut(self.by_name.get_mut(&(kind, name.to_owned()))?).state)
+    }
+
+    /// Lets the triggers for the return of a region fire again.
+    pub(crate) fn forget_return(&mut self, region: &str) {
+        for one in self.by_name.values_mut() {
+            if one.state.has_fired() && one.automation.awaited_return() == Some(region) {
+                Arc::make_mut(one).state.set_fired(false);
+            }
+        }
+    }
+
+    pub(crate) fn reset_alarm(&mut self, time_ms: Option<u64>) {
+        self.alarm_ms = time_ms;
     }
 
     /// All of one kind that are enabled, by name.
@@ -190,7 +197,7 @@ impl Automations {
 
     /// The salt that makes the idempotency keys unique for a run that this automation starts now.
     pub(crate) fn salt(&self, kind: Kind, name: &str, at: Moment) -> String {
-        let own = self.get(kind, name).map_or("", |one| &one.salt);
+        let own = self.get(kind, name).map_or("", |one| one.state.salt());
         format!("{own}/{}", at.index)
     }
 }
@@ -204,112 +211,6 @@ impl Registered {
     /// The file, if it is a drill.
     pub(crate) fn drill(&self) -> Option<&Drill> {
         if let Automation::Drill(drill) = &self.automation { Some(drill) } else { None }
-    }
-
-    /// The run that it started last.
-    pub(crate) fn last_run(&self) -> Option<&str> {
-        self.firings.iter().rev().find_map(|firing| firing.result.run())
-    }
-
-    /// Records a firing, and drops the oldest one beyond the limit.
-    pub(crate) fn note(&mut self, firing: Firing) {
-        self.firings.push_back(firing);
-        if self.firings.len() > MAX_FIRINGS {
-            self.firings.pop_front();
-        }
-    }
-
-    /// How a run that it started has ended, if it has.
-    pub(crate) fn end_of(&self, run: &str) -> Option<FiringEnd> {
-        self.firings.iter().find(|firing| firing.result.run() == Some(run))?.ended
-    }
-
-    /// Records a firing. Firings without a run are limited separately, so that they do not displace those with one.
-    pub(crate) fn note_keeping_runs(&mut self, firing: Firing) {
-        let is_run = firing.result.run().is_some();
-        self.firings.push_back(firing);
-        let alike = |other: &Firing| other.result.run().is_some() == is_run;
-        let most = match &self.automation {
-            // They show how many runs it has started in a day.
-            Automation::Trigger(trigger) if is_run => MAX_FIRINGS.max(trigger.hold.per_day as usize),
-            _ => MAX_FIRINGS,
-        };
-        if self.firings.iter().filter(|other| alike(other)).count() > most {
-            let oldest = self.firings.iter().position(alike);
-            oldest.and_then(|oldest| self.firings.remove(oldest));
-        }
-    }
-}
-
-/// What a trigger did when its condition was met.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Firing {
-    /// When.
-    pub at: Moment,
-    /// What happened.
-    pub cause: String,
-    /// What followed.
-    pub result: FiringResult,
-    /// The parameters that the run got.
-    #[serde(with = "since_3")]
-    pub params: BTreeMap<String, String>,
-    /// The end of the run. The run itself is archived by then.
-    #[serde(with = "since_3")]
-    pub ended: Option<FiringEnd>,
-}
-
-impl Firing {
-    /// A firing without parameters, whose run has not ended.
-    pub(crate) fn new(at: Moment, cause: String, result: FiringResult) -> Firing {
-        Firing { at, cause, result, params: Default::default(), ended: Default::default() }
-    }
-}
-
-/// When and how the run of a trigger ended, cluster time in milliseconds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum FiringEnd {
-    /// It came to an end of its own.
-    Done(u64),
-    /// A person canceled it, or did not let it begin.
-    Declined(u64),
-    /// Nobody had answered its question when its reason was over.
-    Withdrawn(u64),
-}
-
-impl FiringEnd {
-    /// When it was.
-    pub fn at_ms(self) -> u64 {
-        let (FiringEnd::Done(at_ms) | FiringEnd::Declined(at_ms) | FiringEnd::Withdrawn(at_ms)) = self;
-        at_ms
-    }
-}
-
-/// What followed when a trigger's condition was met.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr)]
-#[strum(serialize_all = "snake_case")]
-pub enum FiringResult {
-    /// It started this run.
-    Started(String),
-    /// This run begins once a person agrees.
-    Asked(String),
-    /// It only watches, and would have started its plan.
-    Watched,
-    /// It was held back, for this reason.
-    Held(String),
-}
-
-impl FiringResult {
-    /// Its name in machine-readable output.
-    pub fn word(&self) -> &'static str {
-        self.into()
-    }
-
-    /// The run that it started.
-    pub fn run(&self) -> Option<&str> {
-        match self {
-            FiringResult::Started(run) | FiringResult::Asked(run) => Some(run),
-            FiringResult::Watched | FiringResult::Held(_) => None,
-        }
     }
 }
 

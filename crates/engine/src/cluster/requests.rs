@@ -9,8 +9,7 @@ use std::sync::Arc;
 use serde::ser::{SerializeSeq, SerializeStruct};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::log::Answer;
-use crate::log::chain;
+use crate::log::{Answer, chain};
 
 /// A receipt is dropped only when there are more than `MIN_RECEIPTS` and it is older than `MIN_RETENTION_MS`. A request that is repeated
 /// after that counts as new.

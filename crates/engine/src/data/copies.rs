@@ -1,19 +1,12 @@
 //! What the copies of datasets would lose now, and what is wrong with them.
 
-use std::collections::BTreeMap;
-
-use baton_plan::Automation;
-use baton_plan::automation::Kind;
-use baton_plan::dataset::{CopyMethod, DataCopy, Dataset, RecoveredData};
+use baton_plan::dataset::{CopyMethod, DataCopy, Dataset};
 use baton_plan::duration::format;
 use baton_plan::expression::CopyFacts;
-use baton_plan::plan::Plan;
 
 use crate::data::positions::{LAST_WRITE_MS, Positions};
 use crate::data::state::{Basis, CopyProblem, CopyState, DatasetState, HOUR_MS, Sample, Stop, elapsed_ms};
 use crate::log::Stamp;
-use crate::plans::kind::PlanKind;
-use crate::state::State;
 
 /// How much later than expected a value may arrive before it counts as old.
 const GRACE_MS: u64 = 90_000;
@@ -34,7 +27,7 @@ pub struct CopyRef<'a> {
     /// When the coordinators last heard the home's region, if it is silent.
     pub home_lost_wall_ms: Option<i64>,
     /// The same moment in cluster time.
-    home_lost_ms: Option<u64>,
+    pub(crate) home_lost_ms: Option<u64>,
 }
 
 /// What is known of a copy at one moment.
@@ -80,121 +73,6 @@ pub struct DataRisk {
     pub losses: Vec<DataLoss>,
     /// The problems.
     pub problems: Vec<CopyProblem>,
-}
-
-impl State {
-    /// The file and the state of a dataset.
-    pub fn dataset(&self, name: &str) -> Option<(&Dataset, &DatasetState)> {
-        let state = self.automations.datasets.get(name)?;
-        match &self.automations.get(Kind::Dataset, name)?.automation {
-            Automation::Dataset(dataset) => Some((dataset, state)),
-            _ => None,
-        }
-    }
-
-    /// The copies of a dataset outside of its current home.
-    pub fn copies(&self, name: &str) -> Vec<CopyRef<'_>> {
-        let Some((dataset, state)) = self.dataset(name) else { return Vec::new() };
-        let home_lost_wall_ms = self.lost_since_wall_ms(&state.home);
-        let silent_ms = self.contacts.by_region.get(&state.home).and_then(|contact| contact.last_answer_ms);
-        let home_lost_ms = silent_ms.or_else(|| Some(self.lost.get(&state.home)?.at.stamp.time_ms));
-        let copies = dataset.copies.iter().filter(|(region, _)| **region != state.home);
-        copies
-            .map(|(region, copy)| CopyRef { dataset, state, region, copy, home_lost_wall_ms, home_lost_ms })
-            .collect()
-    }
-
-    /// The copies of all datasets.
-    pub fn all_copies(&self) -> impl Iterator<Item = CopyRef<'_>> {
-        self.automations.datasets.keys().flat_map(|name| self.copies(name))
-    }
-
-    /// One copy of a dataset.
-    pub fn copy(&self, name: &str, region: &str) -> Option<CopyRef<'_>> {
-        self.copies(name).into_iter().find(|copy| copy.region == region)
-    }
-
-    /// The plans whose newest version recovers a dataset.
-    pub fn plans_recovering(&self, name: &str) -> Vec<String> {
-        let newest = self.plans.iter().filter_map(|(plan, history)| Some((plan, history.version(None)?)));
-        let recovering =
-            newest.filter(|(_, version)| version.plan.data.0.iter().any(|data| data.name == name));
-        recovering.map(|(plan, _)| plan.clone()).filter(|plan| !PlanKind::of(plan).is_internal()).collect()
-    }
-
-    /// When a region was last heard, if it is silent or was declared lost.
-    pub fn lost_since_wall_ms(&self, region: &str) -> Option<i64> {
-        let silent_ms = self.contacts.by_region.get(region).and_then(|contact| contact.last_answer_wall_ms);
-        silent_ms.or_else(|| Some(self.lost.get(region)?.at.stamp.wall_ms))
-    }
-
-    /// The datasets that a plan moves without listing them, because it activates their service.
-    pub(super) fn data_of_services(&self, plan: &Plan) -> Vec<RecoveredData> {
-        let mut found: Vec<RecoveredData> = Vec::new();
-        for (index, step) in plan.steps.iter().enumerate() {
-            let activated = step.service_changes.0.iter().filter(|change| change.activates);
-            for name in activated
-                .filter_map(|change| self.service(&change.service))
-                .flat_map(|(service, _)| &service.data)
-            {
-                if !plan.data.0.iter().chain(&found).any(|data| data.name == *name) {
-                    found.push(RecoveredData { name: name.clone(), step: Some(index) });
-                }
-            }
-        }
-        found
-    }
-
-    /// What a run of a plan with these parameters would lose if it started now, after the loss of the region `if_lost`.
-    pub fn data_risk(
-        &self,
-        plan: &Plan,
-        params: &BTreeMap<String, String>,
-        if_lost: Option<&str>,
-        now_wall_ms: i64,
-    ) -> DataRisk {
-        let mut risk = DataRisk::default();
-        for data in plan.data.0.iter().cloned().chain(self.data_of_services(plan)) {
-            let name = &data.name;
-            let Some((dataset, state)) = self.dataset(name) else {
-                let what = format!("dataset {name} is not registered");
-                risk.problems.push(CopyProblem { what, next: "baton data register FILE".into() });
-                continue;
-            };
-            let next = format!("baton data show {name}");
-            let Some(region) = dataset.target(&state.home, plan, data.step, params) else {
-                let what = format!("{name} has no copy in a region in which the plan acts");
-                risk.problems.push(CopyProblem { what, next });
-                continue;
-            };
-            let Some(copy) = self.copy(name, &region) else {
-                if let Some((run, _)) = state.moved_by.as_ref().filter(|_| state.home != dataset.home) {
-                    let what =
-                        format!("the plan promotes {region}, but run {run} has moved {name} there already");
-                    let next = format!(
-                        "if it was moved back by hand: baton data delete {name}, and register it again"
-                    );
-                    risk.problems.push(CopyProblem { what, next });
-                }
-                continue;
-            };
-            let status = copy.status(now_wall_ms);
-            let objective_ms = dataset.objective_ms(plan);
-            let is_lost_too = if_lost == Some(region.as_str());
-            let missed = objective_ms.filter(|objective_ms| status.loss_ms > Some(*objective_ms));
-            if is_lost_too {
-                let what = format!("the copy of {name} in {region} would be lost with its region");
-                risk.problems.push(CopyProblem { what, next });
-            } else if let Some(ms) = missed.filter(|_| status.problems.is_empty()) {
-                let what = format!("the copy of {name} in {region} would lose more than {}", format(ms));
-                risk.problems.push(CopyProblem { what, next });
-            }
-            risk.problems.extend(status.problems);
-            let ms = status.loss_ms.filter(|_| !is_lost_too);
-            risk.losses.push(DataLoss { data: name.clone(), copy: region, ms, objective_ms });
-        }
-        risk
-    }
 }
 
 impl CopyRef<'_> {
@@ -292,7 +170,7 @@ impl CopyRef<'_> {
     }
 
     /// What a promotion that begins at this time loses.
-    pub(super) fn promotion_loss_ms(&self, began_wall_ms: i64) -> Option<u64> {
+    pub(crate) fn promotion_loss_ms(&self, began_wall_ms: i64) -> Option<u64> {
         let known = self.recorded()?;
         if let Some(positions) = &known.positions {
             return self.compare(known, positions, began_wall_ms, FRESH_MS).loss_ms;

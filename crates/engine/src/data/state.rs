@@ -41,13 +41,13 @@ pub struct DatasetState {
 
 /// A server that a step has stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Stop {
-    pub(super) run: String,
-    pub(super) step: StepIndex,
-    pub(super) at: Stamp,
-    pub(super) lineage: String,
+pub(crate) struct Stop {
+    pub(crate) run: String,
+    pub(crate) step: StepIndex,
+    pub(crate) at: Stamp,
+    pub(crate) lineage: String,
     /// A copy with this position has every write. `None` if the server has crashed.
-    pub(super) position: Option<u64>,
+    pub(crate) position: Option<u64>,
 }
 
 impl Stop {

@@ -9,13 +9,13 @@ use crate::effect::environment::environment;
 use crate::effect::evaluation::success_for_agent;
 use crate::effect::orders::{AgentAction, Assignment, Effect};
 use crate::effect::render;
-use crate::guard::verdict;
 use crate::log::AttemptKey;
 use crate::plans::size_limits::MAX_BYTES_BEFORE_LIMITS;
-use crate::run::schedule::deadline::deadline_ms;
-use crate::run::scope;
-use crate::run::scope::RunScope;
-use crate::run::step::Attempt;
+use crate::plans::versions::Plans;
+use crate::run::isolating::isolating_steps;
+use crate::run::scope::{self, RunScope, deadline_ms};
+use crate::run::state::Run;
+use crate::run::step::{Attempt, Status};
 use crate::state::State;
 
 impl State {
@@ -97,8 +97,8 @@ impl State {
         if work.idempotent
             && action != AgentAction::Noop
             && self.rules().guards_steps()
-            && (verdict::can_change(run, &self.plans, index)
-                || self.contacts.inherited.contains_key(&run.id)
+            && (can_verdict_change(run, &self.plans, index)
+                || self.contacts.inherited().contains_key(&run.id)
                 || self.reconciliation.paused.contains(&run.id))
         {
             environment.insert("BATON_ASKS_TO_BEGIN".into(), "true".into());
@@ -165,4 +165,13 @@ fn probe_assignment(scope: &RunScope<'_>) -> Option<Assignment> {
         timeout_ms: scope::duration_ms(run, plans, index, probe.timeout_ms),
         begun: false,
     })
+}
+
+/// Whether the verdict about an attempt can change between its grant and its start. Its agent then asks to begin, even if
+/// the step is idempotent.
+fn can_verdict_change(run: &Run, plans: &Plans, index: StepIndex) -> bool {
+    let is_relied_on = |other: StepIndex| other == index || run.steps[other].status == Status::Succeeded;
+    scope::needed_processes(run, plans, index).next().is_some()
+        || !scope::step(run, plans, index).service_changes.0.is_empty()
+        || !run.drill && isolating_steps(run, plans).into_iter().any(is_relied_on)
 }

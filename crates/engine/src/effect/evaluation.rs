@@ -7,13 +7,13 @@ use baton_plan::plan::{Action, StepIndex};
 use baton_plan::since::Rules;
 use baton_plan::{reserved, size};
 
+use crate::command::Command;
 use crate::effect::orders::Evaluation;
-use crate::guard::precedence;
-use crate::log::{Command, RunStatus, Subject};
+use crate::log::{RunStatus, Subject};
 use crate::plans::versions::Plans;
-use crate::regions::isolating;
-use crate::run::scope;
-use crate::run::scope::{RunScope, mode, mode_word, step, version};
+use crate::run::foresee::leads_to_isolation;
+use crate::run::isolating;
+use crate::run::scope::{self, RunScope, mode, mode_word, step, version};
 use crate::run::state::Run;
 use crate::run::step::Status;
 use crate::state::State;
@@ -104,7 +104,7 @@ fn pending_expressions<'a>(
     rules: Rules,
 ) -> impl Iterator<Item = (StepIndex, Subject, Expression)> + 'a {
     let may_begin = move |index: &StepIndex| {
-        !run.queued || rules.guards_steps() && precedence::leads_to_isolation(run, plans, *index)
+        !run.queued || rules.guards_steps() && leads_to_isolation(run, plans, *index)
     };
     let runnable = run
         .dirty_steps

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::run::scope;
-use crate::run::scope::RunScope;
+use crate::run::scope::{self, RunScope};
 
 /// Their names, separated by spaces: all that the step names in any variant, its probes or its undo. A probe can rely
 /// on a variable that only the action names, and without it would wrongly say that nothing happened.

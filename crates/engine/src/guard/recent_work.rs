@@ -13,36 +13,36 @@ use crate::log::Moment;
 const MAX_RUNS: usize = 1000;
 
 /// The digests of the values of parameters, by name.
-pub(super) type Params = BTreeMap<String, u64>;
+pub(crate) type Params = BTreeMap<String, u64>;
 
 /// What a run works on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RunWork {
     pub(crate) run: String,
-    pub(super) number: u64,
-    pub(super) trigger: Option<String>,
+    pub(crate) number: u64,
+    pub(crate) trigger: Option<String>,
     /// Its own plan, and then those child plans that triggers start.
-    pub(super) plans: Vec<(String, Params)>,
+    pub(crate) plans: Vec<(String, Params)>,
     /// The names of all its child plans.
-    pub(super) children: BTreeSet<String>,
-    pub(super) locks: BTreeSet<String>,
+    pub(crate) children: BTreeSet<String>,
+    pub(crate) locks: BTreeSet<String>,
     /// The regions that it can isolate.
-    pub(super) old_sides: BTreeSet<String>,
-    pub(super) ended: Moment,
-    pub(super) is_undone: bool,
+    pub(crate) old_sides: BTreeSet<String>,
+    pub(crate) ended: Moment,
+    pub(crate) is_undone: bool,
 }
 
 impl RunWork {
-    pub(super) fn shares_lock(&self, other: &RunWork) -> bool {
+    pub(crate) fn shares_lock(&self, other: &RunWork) -> bool {
         !self.locks.is_disjoint(&other.locks)
     }
 
-    pub(super) fn shares_old_side(&self, other: &RunWork) -> bool {
+    pub(crate) fn shares_old_side(&self, other: &RunWork) -> bool {
         !self.old_sides.is_disjoint(&other.old_sides)
     }
 
     /// Whether the other run has carried out this one's plan with the same values of the parameters that `count`.
-    pub(super) fn shares_plan(&self, other: &RunWork, counts: impl Fn(&str) -> bool) -> bool {
+    pub(crate) fn shares_plan(&self, other: &RunWork, counts: impl Fn(&str) -> bool) -> bool {
         let (plan, params) = &self.plans[0];
         let agrees = |theirs: &Params| {
             params.iter().all(|(name, value)| !counts(name) || theirs.get(name) == Some(value))
@@ -51,7 +51,7 @@ impl RunWork {
     }
 
     /// Whether both work on the same thing. Their locks tell, or else their plans and the parameters that `count`.
-    pub(super) fn is_related(&self, other: &RunWork, counts: impl Fn(&str) -> bool) -> bool {
+    pub(crate) fn is_related(&self, other: &RunWork, counts: impl Fn(&str) -> bool) -> bool {
         if !self.locks.is_empty() && !other.locks.is_empty() {
             return self.shares_lock(other);
         }
@@ -60,27 +60,26 @@ impl RunWork {
     }
 
     /// Whether the other run makes this one unnecessary: it leaves the same region, or a trigger did exactly the same.
-    pub(super) fn repeats(&self, other: &RunWork) -> bool {
+    pub(crate) fn repeats(&self, other: &RunWork) -> bool {
         self.shares_old_side(other) || other.trigger.is_some() && self.shares_plan(other, |_| true)
     }
 }
 
 /// The runs that have ended last and have left an effect, as far as later runs could repeat them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct RecentWork(VecDeque<Arc<RunWork>>);
+pub(crate) struct RecentWork(VecDeque<Arc<RunWork>>);
 
 impl RecentWork {
     /// The newest first.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &RunWork> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &RunWork> {
         self.0.iter().rev().map(|work| &**work)
     }
 
-    pub(super) fn forget(&mut self, number: u64) {
+    pub(crate) fn forget(&mut self, number: u64) {
         self.0.retain(|work| work.number != number);
     }
 
-    pub(super) fn keep(&mut self, work: RunWork) {
+    pub(crate) fn keep(&mut self, work: RunWork) {
         self.0.push_back(Arc::new(work));
         if self.0.len() > MAX_RUNS {
             self.0.pop_front();

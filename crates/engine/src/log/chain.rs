@@ -1,7 +1,6 @@
 //! The digests of timelines, the audit and requests. FNV-1a finds accidents, and SHA-256 also finds forgery.
 
-use std::fmt;
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
 use std::hash::{Hash, Hasher};
 
 use serde::Serialize;

@@ -5,11 +5,11 @@
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-use crate::log::chain;
-use crate::log::command::{Cause, Choice, Subject};
 use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
+use crate::log::request::{Cause, Subject};
 use crate::log::run_status::RunStatus;
 use crate::log::stamp::{Moment, Stamp};
+use crate::log::{Choice, chain};
 
 /// One entry of a run's timeline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,9 +2,10 @@
 
 use baton_plan::duration::format;
 
-use crate::log::command::{Cause, Choice, Resolution, Subject};
 use crate::log::event::Event;
 use crate::log::outcome::{Direction, Outcome, ProbeAnswer};
+use crate::log::request::{Cause, Subject};
+use crate::log::{Choice, Resolution};
 
 impl Event {
     /// The event as one line for people. Some lines must not change: notifications store them in the state, and

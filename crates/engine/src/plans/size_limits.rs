@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use baton_plan::params;
 use baton_plan::plan::{Items, Plan, Step};
 use baton_plan::reference::{Reference, Template};
-use baton_plan::since::Rules;
-use baton_plan::size::{Lengths, MAX_NAME_BYTES, MAX_RUN_BYTES, MAX_STEP_BYTES, known_lengths};
-use baton_plan::{params, since, size};
+use baton_plan::since::{self, Rules};
+use baton_plan::size::{self, Lengths, MAX_NAME_BYTES, MAX_RUN_BYTES, MAX_STEP_BYTES, known_lengths};
 
 /// The limit of a step and of a run before [`since::SIZE_LIMITS`]. Older programs have none, and must get the same
 /// results wherever they can go on. They cannot with much more: a snapshot, and a run in the archive, hold 256 MiB.

@@ -130,10 +130,10 @@ pub struct PlanHistory {
     pub used_ms: BTreeMap<u32, u64>,
     /// By version: its last success.
     #[serde(with = "since_4")]
-    pub(super) proofs: BTreeMap<u32, Proof>,
+    pub(crate) proofs: BTreeMap<u32, Proof>,
     /// The cluster time at which the plan was deleted, until it is registered again. Its versions stay for its runs.
     #[serde(with = "since_4")]
-    pub(super) deleted_ms: Option<u64>,
+    pub(crate) deleted_ms: Option<u64>,
 }
 
 /// A run or a drill in which a version of a plan has succeeded.
@@ -144,7 +144,7 @@ pub struct Proof {
     /// When it ended, Unix milliseconds.
     pub wall_ms: i64,
     /// The versions of the child plans that it used.
-    pub(super) children: BTreeMap<String, u32>,
+    pub(crate) children: BTreeMap<String, u32>,
 }
 
 /// The assumed longest run. A version without a recorded last use counts as used for this long after it was replaced.
@@ -161,7 +161,7 @@ impl PlanHistory {
 
     /// Deletes the content of versions whose last run ended before this cluster time. The newest one stays, unless
     /// the plan is deleted.
-    pub(super) fn delete_old(&mut self, until_ms: u64, is_in_use: impl Fn(u32) -> bool) {
+    pub(crate) fn delete_old(&mut self, until_ms: u64, is_in_use: impl Fn(u32) -> bool) {
         let later: Vec<_> = self.versions.iter().skip(1).map(|next| next.registered.stamp.time_ms).collect();
         for (version, replaced_ms) in self.versions.iter_mut().zip(later.into_iter().chain(self.deleted_ms)) {
             let used_ms = self.used_ms.get(&version.version).copied();

@@ -16,11 +16,10 @@ use crate::readiness::inspection;
 use crate::readiness::played::{PlayedRun, steps_after};
 use crate::readiness::scenario::{StepCheck, Survey};
 use crate::readiness::scope::{CheckScope, is_known};
-use crate::readiness::state::{ChildWithData, Problem};
-use crate::regions::standing;
+use crate::readiness_results::{ChildWithData, Problem};
 use crate::run::forecast::kind;
 use crate::run::reason::Reason;
-use crate::run::scope;
+use crate::run::{scope, standing};
 use crate::state::State;
 
 impl Survey {

@@ -2,7 +2,7 @@
 
 use crate::data::copies::DataRisk;
 use crate::readiness::scenario::Survey;
-use crate::readiness::state::{ChildWithData, Problem};
+use crate::readiness_results::{ChildWithData, Problem};
 use crate::state::State;
 
 impl Survey {

@@ -7,7 +7,7 @@ use baton_plan::{duration, reserved};
 
 use crate::effect::query::{Query, QueryAnswer, Unanswered};
 use crate::readiness::scenario::{StepCheck, Survey};
-use crate::readiness::state::{CheckResult, Problem};
+use crate::readiness_results::{CheckResult, Problem};
 use crate::run::forecast::{DurationRange, kind};
 
 /// Results are replicated, so their size is limited.

@@ -7,14 +7,15 @@ use baton_plan::ready::ReadyCheck;
 
 use crate::access::name_matching::is_among;
 use crate::agents::wanted::WantedAgents;
+use crate::command::Command;
 use crate::effect::orders::Evaluation;
-use crate::log::{AgentInstance, Choice, Command, Join, RunStatus, Subject};
+use crate::log::{AgentInstance, Choice, Join, RunStatus, Subject};
 use crate::plans::kind::PlanKind;
 use crate::readiness::checks::candidates;
 use crate::readiness::played::PlayedRun;
 use crate::readiness::scenario::Survey;
 use crate::readiness::stage::request;
-use crate::readiness::state::Problem;
+use crate::readiness_results::Problem;
 use crate::run::forecast::kind;
 use crate::run::reason::Reason;
 use crate::run::scope::{self, OuterScope, RunScope};

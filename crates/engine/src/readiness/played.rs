@@ -12,7 +12,7 @@ use baton_plan::reference::Reference;
 use crate::agents::wanted::WantedAgents;
 use crate::plans::kind::PlanKind;
 use crate::readiness::scope::{CheckScope, UNKNOWN, is_known};
-use crate::readiness::state::Problem;
+use crate::readiness_results::Problem;
 use crate::run::forecast::kind;
 use crate::run::scope;
 use crate::run::state::Run;
@@ -56,7 +56,7 @@ impl<'a> PlayedRun<'a> {
         }
         // A default may depend on a value that is not known.
         let plan = &scope::version(self.run, &self.state.plans, number).plan;
-        let known = plan.with_service_defaults(&known, &self.run.service_defaults);
+        let known = plan.with_service_defaults(&known, self.run.services.defaults());
         let mut params =
             BTreeMap::from_iter(frame.params.keys().map(|name| (name.clone(), UNKNOWN.to_owned())));
         params.extend(plan.known_params(&known).unwrap_or(known).into_iter().chain(unknown));

@@ -6,12 +6,14 @@ use std::sync::Arc;
 use baton_plan::plan::Action;
 use baton_plan::shell::quoted;
 
+use crate::command::Command;
 use crate::effect::orders::Evaluation;
 use crate::effect::query::Query;
-use crate::log::{Command, Stamp};
+use crate::log::Stamp;
+use crate::plans::param_flags::param_flags;
 use crate::plans::versions::PlanVersion;
 use crate::readiness::memory::MemoryNeed;
-use crate::readiness::state::{ChildWithData, Problem, ServiceRevision};
+use crate::readiness_results::{ChildWithData, Problem, ServiceRevision};
 use crate::run::scope;
 use crate::run::step::Status;
 use crate::state::State;
@@ -52,10 +54,6 @@ impl Scenario {
         let region = self.if_lost.iter().map(|region| format!(" --if-lost {}", quoted(region)));
         param_flags(&self.params) + &region.collect::<String>()
     }
-}
-
-pub(crate) fn param_flags(params: &BTreeMap<String, String>) -> String {
-    params.iter().map(|(name, value)| format!(" --param {}", quoted(&format!("{name}={value}")))).collect()
 }
 
 /// What the state shows about a scenario, and what agents must be asked.
@@ -187,10 +185,10 @@ impl State {
                 .by_name
                 .values()
                 .map(|agent| (&agent.join, agent.live, agent.drained, agent.stopped_ms));
-            let files = automations.by_name.values().map(Arc::as_ptr);
+            let files = automations.by_name().values().map(Arc::as_ptr);
             (
                 (Vec::from_iter(runs), Vec::from_iter(agents), Vec::from_iter(files)),
-                (version, &locks.by_name, &resources.by_name, lost, &automations.off, services, contacts),
+                (version, &locks.by_name, &resources.by_name, lost, automations.off(), services, contacts),
                 (&state.reconciliation, &state.recent_work, &state.access),
             )
         }

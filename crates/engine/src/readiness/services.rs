@@ -6,12 +6,15 @@ use baton_plan::Plan;
 use baton_plan::automation::Kind;
 use baton_plan::ready::DEFAULT_INTERVAL_MS;
 
+use crate::apply::services::start::FROM;
+use crate::apply::start::Start;
+use crate::log::{Moment, Request};
 use crate::readiness::scenario::{Scenario, Survey};
-use crate::readiness::state::{CheckResult, Problem, ServiceRevision};
-
+use crate::readiness_results::{CheckResult, Problem, ServiceRevision};
+use crate::services::intent::Intent;
 use crate::services::state::Activity;
-
 use crate::state::State;
+use crate::triggers::firing::silent_region;
 
 /// A check can take longer than two short intervals.
 const MIN_LIFETIME_MS: u64 = 10_000;
@@ -78,7 +81,7 @@ impl State {
     }
 
     /// Whether no service has changed since a check.
-    pub(super) fn has_same_services(&self, result: &CheckResult) -> bool {
+    pub(crate) fn has_same_services(&self, result: &CheckResult) -> bool {
         result.services.iter().all(|(name, revision)| self.service_revision(name) == *revision)
     }
 
@@ -114,5 +117,45 @@ impl Survey {
                     .push(Problem::new(what, format!("baton service show {name}")));
             }
         }
+    }
+}
+
+impl State {
+    /// The run that would take a service out of a region if that region were lost: that of a trigger for the region, or else
+    /// of the first plan that can.
+    pub fn recovery_of(&self, name: &str, region: &str) -> Option<Scenario> {
+        let has_one_side = self.service(name)?.0.at_most.is_some();
+        let plans = self.plans_changing(name);
+        let labels =
+            BTreeMap::from([("region".to_owned(), region.to_owned()), ("since".to_owned(), "0".to_owned())]);
+        let triggers = self.automations.enabled(Kind::Trigger).filter_map(|(_, one)| one.trigger());
+        let triggered = triggers.filter_map(|trigger| {
+            let is_for_region = silent_region(trigger) == Some(region);
+            let plan = &self.newest_version(&trigger.then.plan).filter(|_| is_for_region)?.plan;
+            let is_related = plans.contains(&plan.name) || plan.children().next().is_some();
+            Some((plan, trigger.params(&labels).ok().filter(|_| is_related)?))
+        });
+        let by_people = plans.iter().filter_map(|plan| {
+            let plan = &self.newest_version(plan)?.plan;
+            let mut params = plan.ready.0.as_ref().map(|ready| ready.params.clone()).unwrap_or_default();
+            params.remove(FROM);
+            Some((plan, params))
+        });
+        let request = Request::new("", "");
+        triggered.chain(by_people).find_map(|(plan, given)| {
+            let start = Start { lost: Some(region), ..Start::new(&request, &plan.name, &given, "") };
+            let planned =
+                Intent::of_run(&self.draft_run(Moment::default(), &start)?, &self.plans, self.rules())
+                    .changes;
+            let changes = || planned.iter().map(|one| &one.change).filter(|change| change.service == name);
+            let leaves =
+                changes().any(|change| if has_one_side { change.activates } else { change.region == region });
+            let stays = changes().any(|change| change.activates && change.region == region);
+            (leaves && !stays).then(|| Scenario {
+                plan: plan.name.clone(),
+                params: self.with_service_params(plan, &given, Some(region)),
+                if_lost: Some(region.to_owned()),
+            })
+        })
     }
 }

@@ -2,19 +2,18 @@
 //! person would.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use baton_plan::automation::{self, Kind, Trigger, When};
 use baton_plan::shell::quoted;
 
-use crate::automations::state::FiringResult;
-use crate::guard::automations::Misfit;
-use crate::log::{Answer, Batch, Command, Decision, Mode, Moment, Reply, Request, Stamp};
+use crate::apply::automations::misfits::Misfit;
+use crate::apply::start::Start;
+use crate::command::{Batch, Command};
+use crate::log::{Answer, Decision, Mode, Moment, Reply, Request, Stamp};
 use crate::readiness::scenario::Survey;
-use crate::readiness::state::Problem;
-use crate::run::start::Start;
+use crate::readiness_results::Problem;
 use crate::state::State;
-use crate::triggers::fire::silent_region;
+use crate::triggers::firing::{FiringResult, silent_region};
 
 /// Entries of the copy come after all that its state refers to.
 const FIRST_INDEX: u64 = 1 << 47;
@@ -52,7 +51,7 @@ impl Stage {
     /// Lets time pass until the trigger acts.
     fn await_firing(&mut self, trigger: &str) -> Option<FiringResult> {
         for _ in 0..MAX_TICKS {
-            let last = self.state.automations.get(Kind::Trigger, trigger)?.firings.back();
+            let last = self.state.automations.get(Kind::Trigger, trigger)?.state.firings().back();
             if let Some(firing) = last.filter(|firing| firing.at.index > FIRST_INDEX) {
                 return Some(firing.result.clone());
             }
@@ -122,7 +121,7 @@ impl Survey {
         let misfits = state.misfits(&plan.name).into_iter();
         self.warnings.extend(misfits.map(|Misfit { what, next, .. }| Problem::new(what, next)));
         let mut starting = None;
-        for one in state.automations.by_name.values() {
+        for one in state.automations.by_name().values() {
             let Some(trigger) = one.trigger().filter(|trigger| trigger.then.plan == plan.name) else {
                 continue;
             };
@@ -136,11 +135,11 @@ impl Survey {
             if one.disabled.is_some() {
                 let next = format!("baton trigger enable {} --reason readiness", quoted(name));
                 self.warnings.push(Problem::new(format!("trigger {name} is disabled"), next));
-            } else if state.automations.off.is_some() {
+            } else if state.automations.off().is_some() {
                 let what = format!("automation is off, so trigger {name} would start nothing");
                 self.warnings.push(Problem::new(what, "baton automation on --reason readiness"));
             } else if let Some(region) = region
-                && !one.has_fired
+                && !one.state.has_fired()
                 && trigger.then.start != automation::Start::Watch
             {
                 let labels =
@@ -162,9 +161,9 @@ impl Survey {
         let others = state.active_runs().filter(|run| !run.queued && !run.kind().is_unlisted());
         let others: Vec<_> = others.map(|run| &**run).collect();
         let mut world = state.part(&others, &self.plans.keys().cloned().collect());
-        let key = trigger.map(|trigger| (Kind::Trigger, trigger.about.name.clone()));
-        let file = key.and_then(|key| state.automations.by_name.get_key_value(&key));
-        world.automations.by_name.extend(file.map(|(key, file)| (key.clone(), Arc::clone(file))));
+        if let Some(trigger) = trigger {
+            world.automations.copy_from(&state.automations, Kind::Trigger, &trigger.about.name);
+        }
         // What other runs hold stays held: that one of them times out in some hours does not make a plan ready.
         world.alarms.clear();
         world.reconciliation = state.reconciliation.clone();
@@ -182,7 +181,7 @@ impl Survey {
             Some(FiringResult::Asked(run)) => {
                 if trigger.then.start == automation::Start::Ask {
                     self.waits.push(Problem::new(format!("trigger {name} asks whether to begin"), show));
-                } else if !stage.state.runs[&run].start_warnings.resumes_itself() {
+                } else if !stage.state.runs[&run].guard.start_warnings().resumes_itself {
                     let question = stage.state.runs[&run].reason.clone().unwrap_or_default();
                     self.problems.push(Problem::new(format!("it would wait for a person: {question}"), show));
                 }
@@ -193,7 +192,7 @@ impl Survey {
         };
         self.warnings.push(Problem::new(format!("trigger {name} would start nothing: {why}"), show));
         self.is_passing = true;
-        stage.state.automations.by_name.remove(&(Kind::Trigger, name.clone()));
+        stage.state.automations.delete(Kind::Trigger, name);
         None
     }
 

@@ -9,9 +9,10 @@ use baton_plan::since;
 
 use crate::log::Rejection;
 use crate::plans::kind::PlanKind;
-use crate::readiness::scenario::{Scenario, Survey, param_flags};
+use crate::plans::param_flags::param_flags;
+use crate::readiness::scenario::{Scenario, Survey};
 use crate::readiness::scope::CheckScope;
-use crate::readiness::state::Problem;
+use crate::readiness_results::Problem;
 use crate::state::State;
 
 impl State {

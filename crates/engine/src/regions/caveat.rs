@@ -12,8 +12,7 @@ use crate::agents::state::Agent;
 use crate::legacy::Recorded;
 use crate::log::SilentCoordinators;
 use crate::regions::objection::CaveatCause;
-use crate::sabotage;
-use crate::sabotage::Bug;
+use crate::sabotage::{self, Bug};
 
 /// Agents that were heard this long before the last of their region say something about its silence. Those that were
 /// stopped, or are alone, are usually back within this time.

@@ -3,11 +3,11 @@
 //! Stored in the snapshot since cluster version 2: append only.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 
 use baton_plan::plan::RegionLoss;
 use baton_plan::since::Rules;
-use baton_plan::stored::{since_2, since_3};
-use baton_plan::stored::{since_4, since_5};
+use baton_plan::stored::{since_2, since_3, since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::legacy::Recorded;
@@ -122,7 +122,7 @@ pub struct Isolation {
 
 /// The return of a region.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Return {
+pub(crate) struct Return {
     /// The cluster time since when it has been heard; `None` while it is silent.
     pub since_ms: Option<u64>,
     /// The runs that had isolated it.
@@ -133,36 +133,36 @@ pub struct Return {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contacts {
     /// By region.
-    pub by_region: BTreeMap<String, Contact>,
+    pub(super) by_region: BTreeMap<String, Contact>,
     /// When the present leader began. Time without a leader is no silence.
     pub(super) led_since_ms: u64,
     /// By region: the log entry in which an agent there joined last. What a probe said before is no proof any more.
-    pub(crate) joined: BTreeMap<String, u64>,
+    pub(super) joined: BTreeMap<String, u64>,
     /// By region and run: regions in which nothing can act any more on what the run touches, until an agent there connects.
     #[serde(with = "since_3")]
-    pub isolated: BTreeMap<(String, String), Lost>,
+    pub(super) isolated: BTreeMap<(String, String), Lost>,
     /// Silent regions that a step was allowed to isolate, whatever came of it, until something there is heard again.
     #[serde(with = "since_3")]
-    pub(crate) isolating: BTreeSet<String>,
+    pub(super) isolating: BTreeSet<String>,
     /// Regions that were isolated or declared lost, and are not any more, until that happens to them again.
     #[serde(with = "since_3")]
-    pub returned: BTreeMap<String, Return>,
+    pub(super) returned: BTreeMap<String, Return>,
     /// By region: the log entry in which it was last heard after a silence.
     #[serde(with = "since_4")]
-    pub(crate) heard_again: BTreeMap<String, u64>,
+    pub(super) heard_again: BTreeMap<String, u64>,
     /// The silent regions that people were notified of, until they are heard again.
     #[serde(with = "since_4")]
-    pub(crate) reported_silent: BTreeSet<String>,
+    pub(super) reported_silent: BTreeSet<String>,
     /// By run of `finally`: the isolations of the plan that it follows.
     #[serde(with = "since_5")]
-    pub(crate) inherited: BTreeMap<String, Vec<InheritedIsolation>>,
+    pub(super) inherited: BTreeMap<String, Vec<InheritedIsolation>>,
     /// The region and the run of each isolation whose undo the command under way has begun.
     #[serde(skip)]
-    pub(crate) undone: Vec<(String, String)>,
+    pub(super) undone: Vec<(String, String)>,
     /// Isolations that the command under way has confirmed, and whether all machines of the region are off. No run has heard
     /// of them yet.
     #[serde(skip)]
-    pub(crate) confirmed: Vec<(Isolation, bool)>,
+    pub(super) confirmed: Vec<(Isolation, bool)>,
 }
 
 /// An isolation of a plan that has ended without a promotion.
@@ -176,20 +176,38 @@ pub(crate) struct InheritedIsolation {
 }
 
 impl Contacts {
-    /// Leaves out the time in which nobody led: until a leader is there, nobody can act on a silence.
-    pub(crate) fn exclude_leaderless_time(&mut self, from_ms: u64, until_ms: u64) {
-        self.led_since_ms = until_ms;
-        let gap_ms = until_ms.saturating_sub(from_ms);
-        for since_ms in self.by_region.values_mut().flat_map(|contact| contact.unanswered.values_mut()) {
-            *since_ms = since_ms.saturating_add(gap_ms).min(until_ms);
-        }
+    /// What coordinators say about each region.
+    pub fn by_region(&self) -> &BTreeMap<String, Contact> {
+        &self.by_region
     }
 
-    /// Notes that a region takes part again, which this run had isolated.
-    pub(super) fn note_return(&mut self, at: Moment, region: &str, run: Option<&str>) {
-        let known = self.returned.entry(region.to_owned()).or_default();
-        known.since_ms = Some(at.stamp.time_ms);
-        known.runs.extend(run.map(str::to_owned));
+    /// The isolations that hold for one run, by region and run.
+    pub fn isolated(&self) -> &BTreeMap<(String, String), Lost> {
+        &self.isolated
+    }
+
+    pub(crate) fn isolating(&self) -> &BTreeSet<String> {
+        &self.isolating
+    }
+
+    pub(crate) fn returned(&self) -> &BTreeMap<String, Return> {
+        &self.returned
+    }
+
+    pub(crate) fn confirmed(&self) -> &[(Isolation, bool)] {
+        &self.confirmed
+    }
+
+    pub(crate) fn inherited(&self) -> &BTreeMap<String, Vec<InheritedIsolation>> {
+        &self.inherited
+    }
+
+    pub(crate) fn joined_at(&self, region: &str) -> u64 {
+        self.joined.get(region).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn heard_again_at(&self, region: &str) -> u64 {
+        self.heard_again.get(region).copied().unwrap_or(0)
     }
 
     /// Whether a person has declared the region lost, and it has not come back from a silence since.
@@ -200,11 +218,6 @@ impl Contacts {
     /// Whether a coordinator hears the region.
     pub(crate) fn is_heard(&self, region: &str) -> bool {
         self.by_region.get(region).is_some_and(|contact| !contact.heard_by.is_empty())
-    }
-
-    /// Forgets all silences, because a backup does not know whether they have lasted.
-    pub(crate) fn forget_silences(&mut self) {
-        self.by_region.values_mut().for_each(|contact| contact.unanswered.clear());
     }
 
     /// Why a silent region might not be lost.
@@ -219,7 +232,16 @@ impl Contacts {
 }
 
 /// Lost regions by name.
-pub type LostRegions = BTreeMap<String, Lost>;
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostRegions(pub(super) BTreeMap<String, Lost>);
+
+impl Deref for LostRegions {
+    type Target = BTreeMap<String, Lost>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
 
 #[cfg(test)]
 mod tests {

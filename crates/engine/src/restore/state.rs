@@ -6,9 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_plan::stored::{since_3, since_4, since_5};
 use serde::{Deserialize, Serialize};
 
-use crate::log::Moment;
 use crate::log::stamp::utc;
-use crate::log::{AgentInstance, AttemptResult, Direction};
+use crate::log::{AgentInstance, AttemptResult, Direction, Moment};
 use crate::restore::epoch::base;
 use crate::run::reason::Reason;
 use crate::run::state::Run;
@@ -28,7 +27,7 @@ pub struct Reconciliation {
     /// Journals that have been reported in this epoch.
     pub(crate) reported: BTreeSet<AgentInstance>,
     /// Regions with an agent whose actions in the lost time will never be known, and that agent.
-    pub(super) blank: BTreeMap<String, AgentInstance>,
+    pub(crate) blank: BTreeMap<String, AgentInstance>,
     /// The newest attempt of the lost time at each step, by run and step. A run of `finally` may not have begun again yet.
     /// If its id does not tell which run it followed, `finally_id::plan_key` stands in its place.
     pub evidence: BTreeMap<(String, String), Evidence>,
@@ -105,7 +104,7 @@ impl Reconciliation {
     }
 
     /// Whether the run was under way when all machines may have been put back.
-    pub(super) fn is_unconfirmed(&self, run: &Run) -> bool {
+    pub(crate) fn is_unconfirmed(&self, run: &Run) -> bool {
         self.unconfirmed.as_ref().is_some_and(|unconfirmed| origin(run) <= unconfirmed.runs)
     }
 

@@ -19,14 +19,14 @@ impl Run {
     }
 
     /// How much of the run's time is missing from cluster time, up to this log index.
-    pub(super) fn outages_ms(&self, until_index: u64) -> u64 {
+    pub(crate) fn outages_ms(&self, until_index: u64) -> u64 {
         let RunClock { late_ms, gaps, .. } = &self.clock;
         let sum_ms = gaps.iter().rfind(|(index, _)| *index <= until_index).map_or(0, |(_, sum_ms)| *sum_ms);
         late_ms + u64::try_from(sum_ms).ok().filter(|sum_ms| *sum_ms >= MAX_CLOCK_SKEW_MS).unwrap_or(0)
     }
 
     /// Keeps the time from which a queued run counts in step with the wall clock, until that time has come.
-    pub(super) fn follow_start_time(&mut self, now: Stamp) {
+    pub(crate) fn follow_start_time(&mut self, now: Stamp) {
         if self.not_before_wall_ms > now.wall_ms {
             self.clock = RunClock { due_ms: Some(self.due_ms(now)), ..RunClock::default() };
         } else if self.counts_from_ms() > now.time_ms {

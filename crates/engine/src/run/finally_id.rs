@@ -6,8 +6,7 @@
 //! | `finally:shop-7.2` | its second end |
 //! | `finally:shop-7~move:db` | the first end of the child plan of its step `move/db` |
 
-use crate::log::Event;
-use crate::log::chain;
+use crate::log::{Event, chain};
 use crate::plans::kind::PlanKind;
 use crate::run::forecast;
 use crate::run::state::Run;
@@ -21,7 +20,7 @@ pub(crate) fn of_run(run: &Run, numbered: u64) -> String {
 }
 
 /// The id for this end of a step's child plan.
-pub(super) fn of_child(run: &Run, step: &str) -> String {
+pub(crate) fn of_child(run: &Run, step: &str) -> String {
     // An item can have any characters, and an id must fit into a URL and a command.
     let mut path = forecast::kind(step).replace('/', ":");
     if step.contains('[') {

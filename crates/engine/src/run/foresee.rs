@@ -10,7 +10,7 @@ use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::plans::size_limits::MAX_BYTES_BEFORE_LIMITS;
 use crate::plans::versions::Plans;
-use crate::regions::isolating;
+use crate::run::isolating;
 use crate::run::scope::{self, LockScope, RunScope};
 use crate::run::state::Run;
 use crate::run::step::Status;
@@ -156,4 +156,18 @@ impl Search<'_> {
         let params = self.run.params_of_child(plan, &given, self.rules).unwrap_or(given);
         self.visit(plan, &params);
     }
+}
+
+/// Whether a step of a run that waits for drills isolates a region, or is needed by one that does.
+pub(crate) fn leads_to_isolation(run: &Run, plans: &Plans, index: StepIndex) -> bool {
+    let isolates =
+        |step: &Step| step.runs_in(scope::mode_setting(run, index), false) && can_isolate(run, plans, step);
+    let is_needed = |step: StepIndex| {
+        let origin = &run.steps[step].origin;
+        let version = scope::version(run, plans, origin.frame);
+        let mut isolations = version.plan.steps.iter().enumerate().filter(|(_, other)| isolates(other));
+        isolations.any(|(isolation, _)| version.graph.is_upstream(origin.definition, isolation))
+    };
+    !run.precedence.awaited().is_empty()
+        && (isolates(scope::step(run, plans, index)) || run.chain(index).any(is_needed))
 }

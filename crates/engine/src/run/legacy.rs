@@ -6,9 +6,10 @@ use baton_plan::expression::Expression;
 use baton_plan::since::Rules;
 
 use crate::legacy::{Recorded, Worded};
-use crate::log::reason_suffix;
+use crate::log::{Event, reason_suffix};
 use crate::regions::objection::Objection;
 use crate::run::reason::Reason;
+use crate::run::state::{Run, Starter};
 
 const JOURNALS: &str = "it waits for the journals of agents that may have done it in the time that was lost";
 
@@ -65,10 +66,30 @@ fn read(sentence: &str) -> Reason {
 }
 
 /// Whether a condition reads `run.mode`.
-pub(super) fn reads_mode(condition: &Expression, rules: Rules) -> bool {
+pub(crate) fn reads_mode(condition: &Expression, rules: Rules) -> bool {
     if !rules.parses_conditions() {
         return condition.source().contains("run.mode");
     }
     // A plan that was registered earlier does not say what its conditions read. Another evaluation does no harm.
     condition.reads(&["run", "mode"]).unwrap_or_else(|| condition.source().contains("run"))
+}
+
+impl Run {
+    /// The trigger that started the run.
+    pub(crate) fn trigger(&self) -> Option<&str> {
+        match &self.starter {
+            Starter::Unrecorded => self.operator.strip_prefix("trigger "),
+            Starter::Trigger(name) => Some(name),
+            Starter::Other => None,
+        }
+    }
+
+    /// The question whether the run shall begin, without a `warning` that was added later.
+    pub(crate) fn plain_question(&self, warning: &str) -> &str {
+        let asked = self.timeline.iter().find_map(|entry| match &entry.event {
+            Event::RunPaused { reason } if self.starter != Starter::Unrecorded => Some(reason.as_str()),
+            _ => None,
+        });
+        asked.or_else(|| self.reason.as_deref()?.split(warning).next()).unwrap_or_default()
+    }
 }

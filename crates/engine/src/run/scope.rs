@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use baton_plan::dataset::RecoveredData;
-use baton_plan::expression::Expression;
-
-use baton_plan::expression::StepFacts;
+use baton_plan::expression::{Expression, StepFacts};
 use baton_plan::open_number::is_open_duration;
 use baton_plan::plan::{Action, Limits, Setting, Step, StepIndex, Work};
 use baton_plan::reference::{RunField, Scope};
@@ -199,12 +197,12 @@ pub fn is_optional(run: &Run, plans: &Plans, index: StepIndex) -> bool {
 }
 
 /// The key in `Run::follows` for the status of a step of the ended run. Names of steps have no dots.
-pub(super) fn ended_status(step: &str) -> String {
+pub(crate) fn ended_status(step: &str) -> String {
     format!("steps.{step}.status")
 }
 
 /// [`ended_status`] for an output.
-pub(super) fn ended_output(step: &str, key: &str) -> String {
+pub(crate) fn ended_output(step: &str, key: &str) -> String {
     format!("steps.{step}.outputs.{key}")
 }
 
@@ -355,4 +353,12 @@ impl Scope for LockScope<'_> {
     fn item(&self) -> Option<String> {
         None
     }
+}
+
+/// Cluster time at which the time for a step is over. It counts from its first attempt; an undo has no deadline.
+pub(crate) fn deadline_ms(run: &Run, plans: &Plans, index: StepIndex) -> Option<u64> {
+    let stored = step(run, plans, index).deadline_ms.0?;
+    let state = &run.steps[index];
+    let first_ms = state.first_ms.filter(|_| state.direction == Direction::Do)?;
+    Some(first_ms.saturating_add(duration_ms(run, plans, index, stored)))
 }

@@ -5,8 +5,7 @@ use baton_plan::since::Rules;
 use baton_plan::size::known_lengths;
 
 use crate::plans::size_limits::SizeLimits;
-use crate::run::scope;
-use crate::run::scope::RunScope;
+use crate::run::scope::{self, RunScope};
 
 impl RunScope<'_> {
     /// The size of the step's texts with the values that its references have now.
@@ -22,7 +21,7 @@ impl RunScope<'_> {
     }
 
     /// The size of the step's texts without outputs. It never changes.
-    pub(super) fn planned_size(&self) -> usize {
+    pub(crate) fn planned_size(&self) -> usize {
         let lengths = known_lengths(&self.run.frame(self.index).params, self.run.item(self.index));
         scope::step(self.run, self.plans, self.index).size(self.is_item(), &lengths)
     }

@@ -3,26 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::{Plan, StepIndex};
-use baton_plan::service::ServiceDefaults;
 use baton_plan::since::Rules;
 use baton_plan::stored::{since_2, since_3, since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::data::state::Promotion;
 use crate::derived::Derived;
-use crate::drills::state::DrillChecks;
-use crate::guard::beginning::StartWarnings;
+use crate::drills::state::{DrillChecks, Precedence};
+use crate::guard::state::GuardState;
+use crate::locks::Owner;
 use crate::log::{Disturbances, Event, LeaderDrill, Mode, Moment, RunStatus, TimelineEntry};
 use crate::plans::kind::PlanKind;
 use crate::run::forecast::{Forecast, Objective};
 use crate::run::index::dirty_steps::DirtySteps;
 use crate::run::index::queue::Rank;
-use crate::run::locks::Owner;
-use crate::run::step::Absence;
 use crate::run::step::{Status as StepStatus, StepState};
 use crate::run::view::calls::Call;
-use crate::services::direction::Requested;
-use crate::services::state::Progress;
+use crate::services::usage::ServiceUse;
 
 /// Which end the execution of a plan is heading for.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -170,13 +167,9 @@ pub struct Run {
     pub objective: Objective,
     /// It does nothing, and waits only for what it holds itself.
     #[serde(with = "since_3")]
-    pub(super) blocks_itself: bool,
-    /// Set in a drill, or another run that gives way to real runs: the regions that those runs isolate.
-    #[serde(with = "since_3")]
-    pub(crate) yields_to_real_run: Option<BTreeSet<String>>,
-    /// The locks of the runs that give way to it. It waits for them, and does not take them.
-    #[serde(with = "since_3")]
-    pub(crate) awaits_drills: BTreeSet<String>,
+    pub(crate) blocks_itself: bool,
+    /// Whether it gives way to real runs, or others give way to it.
+    pub(crate) precedence: Precedence,
     /// When the outage began, as far as the trigger that started the run knows.
     #[serde(with = "since_3")]
     pub outage_began_wall_ms: Option<i64>,
@@ -197,43 +190,20 @@ pub struct Run {
     pub(crate) starter: Starter,
     /// The steps whose child plan has done something since its `finally` last began.
     #[serde(with = "since_4")]
-    pub(super) owes_finally: BTreeSet<StepIndex>,
+    pub(crate) owes_finally: BTreeSet<StepIndex>,
     /// For a registered drill: the plan that it practises.
     #[serde(with = "since_4")]
     pub drilled: Option<String>,
-    /// The log entry in which a person confirmed its isolations, by starting or escalating it.
-    #[serde(with = "since_4")]
-    pub confirmed_at: Option<u64>,
-    /// The number of the alert for which a trigger started it.
-    #[serde(with = "since_4")]
-    pub(crate) alert: Option<u64>,
-    /// Who sent that alert. For a `finally`, the initiators of the run that it follows.
-    #[serde(with = "since_4")]
-    pub(crate) initiated_by: BTreeSet<String>,
-    /// The number of the run of which people were told that it may have done the work of this one.
-    #[serde(with = "since_4")]
-    pub(crate) warned_of: Option<u64>,
-    /// It is a recovery, and no step runs or can begin.
-    #[serde(with = "since_4")]
-    pub(crate) stall: Option<Absence>,
-    /// The defaults that services supplied when it was requested.
-    #[serde(with = "since_4")]
-    pub service_defaults: ServiceDefaults,
-    /// How much of each step's work the records of services reflect.
-    #[serde(with = "since_4")]
-    pub(crate) service_progress: BTreeMap<StepIndex, Progress>,
+    /// What the guard knows about it.
+    pub guard: GuardState,
+    /// What it has taken from services, and done to them.
+    pub services: ServiceUse,
     /// For a run of a leader drill: the result, once the drill has ended.
     #[serde(with = "since_4")]
     pub leader_drill: Option<Box<LeaderDrill>>,
     /// The ways in which Baton makes this drill harder.
     #[serde(with = "since_4")]
     pub disturbances: Disturbances,
-    /// Its request, if its plans use services.
-    #[serde(with = "since_5")]
-    pub(crate) requested: Option<Box<Requested>>,
-    /// The warnings with which it has asked whether to begin.
-    #[serde(with = "since_5")]
-    pub(crate) start_warnings: StartWarnings,
     /// The lasting causes for which people were called.
     #[serde(with = "since_5")]
     pub(crate) notified: BTreeSet<Call>,
@@ -251,7 +221,7 @@ impl Run {
     /// Notes the log entry in which a person confirmed its isolations, or that nobody has.
     pub(crate) fn set_confirmation(&mut self, index: Option<u64>, rules: Rules) {
         if rules.guards_steps() {
-            self.confirmed_at = index;
+            self.guard.confirm(index);
         } else {
             self.unattended = index.is_none();
         }
@@ -295,12 +265,7 @@ impl Run {
         given: &BTreeMap<String, String>,
         rules: Rules,
     ) -> Result<BTreeMap<String, String>, Vec<String>> {
-        child.resolve_params(&child.with_service_defaults(given, &self.service_defaults), rules.version())
-    }
-
-    /// The region whose loss it was started for, if its plans use services.
-    pub(crate) fn lost_region(&self) -> Option<&str> {
-        self.requested.as_ref()?.lost.as_deref()
+        child.resolve_params(&child.with_service_defaults(given, self.services.defaults()), rules.version())
     }
 
     /// What the run is for.
@@ -309,7 +274,7 @@ impl Run {
     }
 
     /// How long it was paused after `since_ms`, without a pause that has not ended.
-    pub(super) fn paused_ms(&self, since_ms: u64) -> u64 {
+    pub(crate) fn paused_ms(&self, since_ms: u64) -> u64 {
         let mut total_ms = 0;
         let mut resumed_ms = None;
         for record in self.timeline.iter().rev() {
@@ -331,7 +296,7 @@ impl Run {
 
     /// The locks that must be free before it begins.
     pub(crate) fn awaited_locks(&self) -> Vec<String> {
-        self.locks.iter().chain(&self.awaits_drills).cloned().collect()
+        self.locks.iter().chain(self.precedence.awaited()).cloned().collect()
     }
 
     /// Which end the run is heading for.
@@ -356,7 +321,7 @@ impl Run {
             Event::RunResumed { operator, .. } if counts => Some(operator),
             _ => None,
         });
-        self.initiated_by.iter().chain(resumers)
+        self.guard.initiated_by().iter().chain(resumers)
     }
 
     /// The status or, if the run heads for another end, "stopping (canceled by ana)". Used in rejections.
@@ -415,7 +380,7 @@ impl Run {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunClock {
     /// For a run that begins later: the cluster time from which it counts.
-    pub(super) due_ms: Option<u64>,
+    pub(crate) due_ms: Option<u64>,
     /// How long the time to begin had passed when a new leader found the run waiting.
     pub(super) late_ms: u64,
     /// For each takeover since then: its log index, and by how much the wall clocks were ahead of cluster time in all

@@ -210,7 +210,7 @@ pub struct Probing {
     /// The agent that asks it.
     pub instance: AgentInstance,
     /// Whether the attempt could act no more when the probe was asked. Only then does "did not happen" count.
-    pub(super) asked_after_end: bool,
+    pub(crate) asked_after_end: bool,
     /// The probe's answer.
     pub answer: Option<ProbeAnswer>,
     /// The log entry that asked it.
@@ -261,13 +261,13 @@ pub struct StepState {
     /// The setting whose variant it uses; chosen when it leaves `waiting`.
     pub variant: Option<Setting>,
     /// It was escalated on its own: ungraceful, whatever the run's mode is.
-    pub(super) escalated: bool,
+    pub(crate) escalated: bool,
     /// Its members, once it has begun as a group: the items of a fan-out, or the steps of a child plan.
     pub members: Range<usize>,
     /// It must be undone.
-    pub(super) unwind: bool,
+    pub(crate) unwind: bool,
     /// It could begin, but no agent is available, or only what its own run holds is in the way.
-    pub(super) cannot_begin: bool,
+    pub(crate) cannot_begin: bool,
     /// Between attempts, or before the first undo: the next attempt may be granted.
     pub idle: bool,
     /// The value of a gate's expression, once evaluated.
@@ -315,7 +315,7 @@ pub struct StepState {
     pub(crate) repeat_after_undo: bool,
     /// If it is a gate that does not hold: the comparisons that are false, with their values.
     #[serde(with = "since_4")]
-    pub(super) findings: MostlyEmpty<Vec<String>>,
+    pub(crate) findings: MostlyEmpty<Vec<String>>,
 }
 
 /// From when to when a step was under way.
@@ -327,7 +327,7 @@ pub struct Span {
     pub ended: Option<Stamp>,
 }
 
-/// A step waits because no available agent could do it, or a recovery because no step can begin.
+/// A step waits because no available agent could do it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Absence {
     /// Since which cluster time.

@@ -1,7 +1,6 @@
 //! What people are shown of a run.
 
 pub(crate) mod calls;
-pub mod choices;
 pub mod recovery;
 pub mod summary;
 pub mod trace;

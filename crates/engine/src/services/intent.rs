@@ -1,20 +1,14 @@
-//! The changes of services that a run, or a part of it, is expected to make.
+//! The changes of services that steps are expected to make.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use baton_plan::Plan;
 use baton_plan::plan::{Action, Step};
 use baton_plan::reference::{Scope, Template};
-use baton_plan::since::Rules;
 use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::access::name_matching;
 use crate::agents::state::Agents;
 use crate::agents::wanted::WantedAgents;
-use crate::plans::versions::Plans;
-use crate::run::state::Run;
-use crate::run::{foresee, scope};
-use crate::services::steps::{Change, can_change_services};
 
 /// A change that a step is expected to make.
 pub(crate) struct Planned {
@@ -42,40 +36,6 @@ pub(crate) struct Intent {
 }
 
 impl Intent {
-    /// The intent of a whole run in its mode.
-    pub(crate) fn of_run(run: &Run, plans: &Plans, rules: Rules) -> Intent {
-        Intent::of_plan(
-            run,
-            plans,
-            rules,
-            (&scope::version(run, plans, 0).plan, &run.frames[0].params),
-            |_| true,
-        )
-    }
-
-    /// The intent of the steps that `count` in one plan of a run, and in its child plans.
-    pub(crate) fn of_plan(
-        run: &Run,
-        plans: &Plans,
-        rules: Rules,
-        plan: (&Plan, &BTreeMap<String, String>),
-        counts: fn(&Step) -> bool,
-    ) -> Intent {
-        let mut intent = Intent::default();
-        let mode = scope::setting(run.mode);
-        let acts = |step: &Step| {
-            counts(step)
-                && step.runs_in(mode, run.drill)
-                && step.variant_in(mode, run.drill).is_none_or(|variant| variant.work.action != Action::Noop)
-                && !(rules.judges_serving() && run.drill && step.has_stand_in())
-        };
-        if can_change_services(run, plans) {
-            foresee::visit_plan(run, plans, rules, plan, &acts, &mut |step, scope| intent.add(step, scope));
-        }
-        intent.isolations.retain(|_| !run.drill);
-        intent
-    }
-
     pub(crate) fn add(&mut self, step: &Step, scope: &impl Scope) {
         let render = |text: &Template| text.render_start(scope, MAX_NAME_BYTES).ok();
         let region = |text: &Template| render(text).map(|name| name_matching::normalize(&name));
@@ -120,4 +80,13 @@ impl Intent {
         let isolated = self.isolations.iter().filter(|_| self.activations(service).next().is_some());
         own.map(|change| &change.region).chain(isolated).map(String::as_str).collect()
     }
+}
+
+/// A change that a step makes in its current direction.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Change {
+    pub(crate) service: String,
+    /// Empty if its references have no value.
+    pub(crate) region: String,
+    pub(crate) activates: bool,
 }

@@ -1,18 +1,11 @@
-//! Notices that no side of a service serves, and calls a person if that lasts.
+//! Notices that no side of a service serves.
 
-use baton_plan::automation::NotificationEvent;
-use baton_plan::service::lock_of_service;
-
-use crate::guard::stall::PATIENCE_MS;
-use crate::log::{Event, Moment};
 use crate::services::standing::{Regions, Serves};
 use crate::services::state::{Activity, Doubt, Outage, ServiceState};
-use crate::state::State;
-use crate::triggers::notify::NotificationMessage;
 
 impl ServiceState {
     /// The outage that the record shows, as if it were noticed now.
-    fn find_outage(&self, regions: &Regions<'_>, now_ms: u64) -> Option<Outage> {
+    pub(crate) fn find_outage(&self, regions: &Regions<'_>, now_ms: u64) -> Option<Outage> {
         let mut serving =
             self.sides.iter().filter(|(region, side)| regions.serves(region, side) == Serves::Yes).peekable();
         let is_unchecked = serving.peek().is_some();
@@ -26,58 +19,5 @@ impl ServiceState {
         });
         let since_ms = last().map(|(region, _)| regions.last_contact_ms(region).unwrap_or(now_ms)).max();
         Some(Outage { since_ms: since_ms.unwrap_or(now_ms), is_unchecked, is_known: is_intended })
-    }
-}
-
-impl State {
-    /// Calls a person for each service that has not served for too long.
-    pub(crate) fn report_outages(&mut self, at: Moment) {
-        let regions = self.regions();
-        let outages = self.services.by_name.iter().filter_map(|(name, record)| {
-            let outage = record.find_outage(&regions, at.stamp.time_ms).map(|found| {
-                record.outage.filter(|known| known.is_unchecked == found.is_unchecked).unwrap_or(found)
-            });
-            let is_open = outage.is_some_and(|outage| !outage.is_known);
-            (is_open || outage != record.outage).then(|| (name.clone(), outage))
-        });
-        for (name, mut outage) in Vec::from_iter(outages) {
-            if let Some(outage) = outage.as_mut().filter(|outage| !outage.is_known) {
-                let due_ms = outage.since_ms.max(self.last_progress_ms(&name).unwrap_or(0)) + PATIENCE_MS;
-                outage.is_known = due_ms <= at.stamp.time_ms;
-                if outage.is_known {
-                    self.report_outage(at, &name);
-                } else {
-                    self.automations.alarm_at(Some(due_ms));
-                }
-            }
-            self.services.set_outage(&name, outage);
-        }
-    }
-
-    /// When a step last ended in the run that changes a service.
-    fn last_progress_ms(&self, name: &str) -> Option<u64> {
-        let holder = self.locks.holder(self.rules(), &lock_of_service(name))?;
-        let mut entries = self.runs.get(&holder.owner.run)?.timeline.iter();
-        let last = entries
-            .rfind(|entry| matches!(entry.event, Event::StepSucceeded { .. } | Event::StepUndone { .. }));
-        Some(last?.at.stamp.time_ms)
-    }
-
-    fn report_outage(&mut self, at: Moment, name: &str) {
-        let regions = self.service_status(name).into_iter().flat_map(|status| status.regions);
-        let facts = regions.map(|one| {
-            let failure =
-                self.services.side(name, &one.region).and_then(|side| side.history.check_failure.as_ref());
-            match (one.reason, failure) {
-                _ if one.is_silent => format!("{} is silent", one.region),
-                (Some(reason), _) => format!("{} is {} ({reason})", one.region, one.state),
-                (None, Some(why)) => format!("its check in {} gives no answer ({why})", one.region),
-                (None, None) => format!("{} is {}", one.region, one.state),
-            }
-        });
-        let reason = format!("no region is known to serve {name}: {}", Vec::from_iter(facts).join("; "));
-        let message =
-            NotificationMessage::of(NotificationEvent::NeedsPerson, &format!("{name}/{}", at.index));
-        self.notify_about_service(at, name, NotificationMessage { reason, ..message });
     }
 }

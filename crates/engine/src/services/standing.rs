@@ -8,11 +8,10 @@ use baton_plan::since::Rules;
 
 use crate::agents::state::{Agent, Agents};
 use crate::automations::state::Automations;
+use crate::locks::Locks;
+use crate::log::Rejection;
 use crate::regions::state::{Contacts, Lost, LostRegions};
-use crate::run::locks::Locks;
-use crate::run::schedule::transition::Transition;
 use crate::services::state::{Activity, Doubt, ServiceState, Services, Side};
-use crate::state::State;
 
 /// Whether a side serves. This never permits an activation: only `atMost` does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,10 +24,10 @@ pub(crate) enum Serves {
 /// The facts about regions on which the count of a service depends.
 pub(crate) struct Regions<'a> {
     pub(crate) lost: &'a LostRegions,
-    contacts: &'a Contacts,
+    pub(crate) contacts: &'a Contacts,
     pub(crate) agents: &'a Agents,
     /// The log entry of the last restore.
-    restored: u64,
+    pub(crate) restored: u64,
 }
 
 impl Regions<'_> {
@@ -42,8 +41,8 @@ impl Regions<'_> {
             !has_lapsed && lost.at.index > side.activated
         };
         let is_isolated_by = |run: &String| {
-            self.contacts.isolated.get(&(region.to_owned(), run.clone())).is_some_and(holds)
-                || self.contacts.confirmed.iter().any(|(new, _)| new.region == region && new.run == *run)
+            self.contacts.isolated().get(&(region.to_owned(), run.clone())).is_some_and(holds)
+                || self.contacts.confirmed().iter().any(|(new, _)| new.region == region && new.run == *run)
         };
         self.lost.get(region).is_some_and(holds) || side.isolated_by.as_ref().is_some_and(is_isolated_by)
     }
@@ -68,7 +67,7 @@ impl Regions<'_> {
 
     /// When a silent region last answered a coordinator, in cluster time.
     pub(super) fn last_contact_ms(&self, region: &str) -> Option<u64> {
-        self.contacts.by_region.get(region)?.last_answer_ms.filter(|_| self.is_silent(region))
+        self.contacts.by_region().get(region)?.last_answer_ms.filter(|_| self.is_silent(region))
     }
 
     pub(crate) fn is_live(&self, agent: &str) -> bool {
@@ -78,7 +77,7 @@ impl Regions<'_> {
     /// Whether the region has stopped answering. A region without any process of Baton is never silent.
     pub(crate) fn is_silent(&self, region: &str) -> bool {
         let is_known =
-            self.contacts.by_region.contains_key(region) || self.agents.in_region(region).next().is_some();
+            self.contacts.by_region().contains_key(region) || self.agents.in_region(region).next().is_some();
         is_known && !self.contacts.is_heard(region) && !self.agents.has_live_in(region)
     }
 }
@@ -92,7 +91,7 @@ pub(crate) fn file<'a>(automations: &'a Automations, name: &str) -> Option<&'a S
 }
 
 /// Whether an agent of a region speaks for the service's host there. If the check names an agent, only that one does.
-pub(super) fn is_agent_of(service: &Service, region: &str, agent: &str) -> bool {
+pub(crate) fn is_agent_of(service: &Service, region: &str, agent: &str) -> bool {
     let named = service.check.as_ref().and_then(|check| check.agent.as_ref());
     let params = [("region".to_owned(), region.to_owned())].into();
     named.and_then(|name| name.render(&ParamScope(&params)).ok()).is_none_or(|name| name == agent)
@@ -100,7 +99,7 @@ pub(super) fn is_agent_of(service: &Service, region: &str, agent: &str) -> bool 
 
 /// All services, with the facts on which their records depend.
 pub(crate) struct Records<'a> {
-    automations: &'a Automations,
+    pub(crate) automations: &'a Automations,
     pub(crate) services: &'a Services,
     pub(crate) regions: Regions<'a>,
     pub(crate) locks: &'a Locks,
@@ -110,7 +109,7 @@ pub(crate) struct Records<'a> {
 impl<'a> Records<'a> {
     /// The file and the record of a service.
     pub(crate) fn find(&self, name: &str) -> Option<(&'a Service, &'a ServiceState)> {
-        let record = self.services.by_name.get(name)?;
+        let record = self.services.by_name().get(name)?;
         Some((file(self.automations, name)?, record))
     }
 
@@ -149,36 +148,60 @@ impl<'a> Records<'a> {
     }
 }
 
-impl State {
-    /// The file and the record of a service.
-    pub fn service(&self, name: &str) -> Option<(&Service, &ServiceState)> {
-        self.records().find(name)
+impl Records<'_> {
+    /// Refuses a new file that lacks a region in which its service may be active.
+    pub(crate) fn require_active_regions(&self, service: &Service) -> Result<(), Rejection> {
+        let name = &service.about.name;
+        let Some((_, record)) = self.find(name) else { return Ok(()) };
+        let is_dropped = |region: &String| !service.regions.contains(region);
+        let mut standing = record
+            .sides
+            .iter()
+            .filter(|(region, side)| *self.regions.activity(region, side) != Activity::Inactive);
+        if let Some((region, side)) = standing.find(|(region, _)| is_dropped(region)) {
+            return Err(Rejection::Refused(format!(
+                "service `{name}` cannot lose region {region}, where it is {}; deactivate it there with a run, or with \
+                 `baton service set {name} {region} inactive --reason \"…\"`",
+                side.activity.word()
+            )));
+        }
+        Ok(())
     }
 
-    pub(crate) fn records(&self) -> Records<'_> {
-        let State { automations, services, locks, .. } = self;
-        Records { automations, services, regions: self.regions(), locks, rules: self.rules() }
-    }
-
-    /// The names of all services, in order.
-    pub fn service_names(&self) -> impl Iterator<Item = &str> {
-        self.services.by_name.keys().map(String::as_str)
-    }
-
-    pub(crate) fn regions(&self) -> Regions<'_> {
-        let restored = self.reconciliation.began.index;
-        Regions { lost: &self.lost, contacts: &self.contacts, agents: &self.agents, restored }
-    }
-}
-
-impl Transition<'_> {
-    pub(crate) fn records(&self) -> Records<'_> {
-        let Transition { automations, services, locks, .. } = self;
-        Records { automations, services, regions: self.regions(), locks, rules: self.rules }
-    }
-
-    pub(crate) fn regions(&self) -> Regions<'_> {
-        let restored = self.reconciliation.began.index;
-        Regions { lost: self.lost, contacts: self.contacts, agents: self.agents, restored }
+    /// The new value after a check. A check never proves a region inactive, because a crashed server can start again.
+    pub(crate) fn activity_after_check(&self, name: &str, region: &str, is_active: bool) -> Option<Activity> {
+        let (service, record) = self.find(name).filter(|(_, record)| !record.is_changing())?;
+        let side = record.sides.get(region)?;
+        let drift = Activity::Unknown(Doubt::Drift { found_active: is_active });
+        let has_room = || {
+            let others = record.sides.iter().filter(|(other, _)| *other != region);
+            let standing =
+                others.filter(|(other, side)| *self.regions.activity(other, side) != Activity::Inactive);
+            service.at_most.is_none_or(|most| standing.count() < most as usize)
+        };
+        let next = match &side.activity {
+            known @ (Activity::Active | Activity::Inactive) if *known == Activity::of(is_active) => {
+                return None;
+            }
+            Activity::Active | Activity::Inactive => drift,
+            Activity::Unknown(Doubt::Drift { found_active: true }) => return None,
+            Activity::Unknown(Doubt::Restored { was_active: Some(was_active) })
+                if *was_active != is_active =>
+            {
+                drift
+            }
+            // Another side may have taken over since the backup.
+            Activity::Unknown(Doubt::Restored { was_active: Some(true) }) if !has_room() => return None,
+            Activity::Unknown(Doubt::Restored { was_active: Some(was_active) }) => Activity::of(*was_active),
+            Activity::Unknown(_) if !is_active => return None,
+            Activity::Unknown(_) => {
+                if has_room() {
+                    Activity::Active
+                } else {
+                    drift
+                }
+            }
+        };
+        Some(next)
     }
 }

@@ -16,42 +16,18 @@ use crate::log::{Direction, Moment};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Services {
-    pub(crate) by_name: BTreeMap<String, Arc<ServiceState>>,
+    pub(super) by_name: BTreeMap<String, Arc<ServiceState>>,
     /// The activations of the entry under way, which datasets have not followed yet.
     #[serde(skip)]
-    pub(crate) activations: Derived<Vec<Activation>>,
+    pub(super) activations: Derived<Vec<Activation>>,
     /// The services whose facts have changed since their runs and triggers were last judged.
     #[serde(skip)]
-    pub(crate) changed: Derived<BTreeSet<String>>,
+    pub(super) changed: Derived<BTreeSet<String>>,
 }
 
 impl Services {
-    pub(crate) fn get_mut(&mut self, name: &str) -> Option<&mut ServiceState> {
-        self.changed.insert(name.to_owned());
-        self.by_name.get_mut(name).map(Arc::make_mut)
-    }
-
-    pub(super) fn history_mut(&mut self, service: &str, region: &str) -> Option<&mut History> {
-        Some(&mut self.get_mut(service)?.sides.get_mut(region)?.history)
-    }
-
-    pub(super) fn set_outage(&mut self, name: &str, outage: Option<Outage>) {
-        if let Some(record) = self.by_name.get_mut(name).filter(|record| record.outage != outage) {
-            Arc::make_mut(record).outage = outage;
-        }
-    }
-
-    /// Forgets the given-up stops that can no longer act. `is_over` gets the token and the agent of each.
-    pub(crate) fn end_late_stops(&mut self, is_over: impl Fn(u64, &str) -> bool) {
-        for (name, record) in &mut self.by_name {
-            let mut stops = record.sides.values().flat_map(|side| &side.history.late_stops);
-            if stops.any(|(token, agent)| is_over(*token, agent)) {
-                self.changed.insert(name.clone());
-                for side in Arc::make_mut(record).sides.values_mut() {
-                    side.history.late_stops.retain(|token, agent| !is_over(*token, agent));
-                }
-            }
-        }
+    pub(crate) fn by_name(&self) -> &BTreeMap<String, Arc<ServiceState>> {
+        &self.by_name
     }
 
     pub(crate) fn side(&self, service: &str, region: &str) -> Option<&Side> {
@@ -83,17 +59,17 @@ pub struct ServiceState {
     /// The last run that completed a change.
     pub(crate) last_move: Option<Move>,
     #[serde(with = "since_5")]
-    pub(super) outage: Option<Outage>,
+    pub(crate) outage: Option<Outage>,
 }
 
 /// A time in which no side of a service is known to serve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Outage {
-    pub(super) since_ms: u64,
+pub(crate) struct Outage {
+    pub(crate) since_ms: u64,
     /// A side serves by the record, but its check gives no answer.
-    pub(super) is_unchecked: bool,
+    pub(crate) is_unchecked: bool,
     /// A person has caused it on purpose, or was notified.
-    pub(super) is_known: bool,
+    pub(crate) is_known: bool,
 }
 
 /// A service in one region.
@@ -120,11 +96,11 @@ pub(crate) struct History {
     /// When its isolation or its manual fence lapsed, unless it was stopped or activated since.
     pub(super) returned_ms: Option<u64>,
     /// Only a manual step has stopped it.
-    pub(super) is_fenced_by_hand: bool,
+    pub(crate) is_fenced_by_hand: bool,
     /// A person has stopped it without activating another side.
     pub(super) is_stopped_on_purpose: bool,
     /// Why its check gives no answer.
-    pub(super) check_failure: Option<String>,
+    pub(crate) check_failure: Option<String>,
     /// The agents of the stops that Baton has given up and that may still act, by token.
     pub(crate) late_stops: BTreeMap<u64, String>,
 }
@@ -186,9 +162,9 @@ pub(crate) struct Move {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Progress {
     /// The direction in which the step has succeeded.
-    pub(super) done: Option<Direction>,
+    pub(crate) done: Option<Direction>,
     /// How many attempts it had made at its last success.
-    pub(super) attempts: usize,
+    pub(crate) attempts: usize,
     /// While it keeps records unknown: its direction at the start, and the earlier value for each of its changes.
     pub(crate) before: Option<(Direction, Vec<Option<Activity>>)>,
 }
@@ -214,7 +190,7 @@ impl Activity {
 }
 
 impl Side {
-    pub(super) fn new(is_active: bool) -> Side {
+    pub(crate) fn new(is_active: bool) -> Side {
         Side {
             activity: Activity::of(is_active),
             isolated_by: None,
@@ -229,12 +205,16 @@ impl Side {
         self.activity != Activity::Inactive
     }
 
+    pub(super) fn is_only_fenced(&self) -> bool {
+        self.history.is_fenced_by_hand && !self.may_be_active()
+    }
+
     pub(crate) fn is_activated_by(&self, run: &str) -> bool {
         self.history.activation.as_ref().is_some_and(|activation| activation.run.as_deref() == Some(run))
     }
 
     /// Notes that something activates it now.
-    pub(super) fn activate(&mut self, at: Moment) {
+    pub(crate) fn activate(&mut self, at: Moment) {
         (self.activated, self.isolated_by, self.is_isolated) = (at.index, None, false);
         (self.history.returned_ms, self.history.is_stopped_on_purpose) = (None, false);
     }
@@ -242,7 +222,7 @@ impl Side {
 
 impl ServiceState {
     /// Changes one region. `by` is the run or the person that is responsible.
-    pub(super) fn change(
+    pub(crate) fn change(
         &mut self,
         at: Moment,
         region: &str,

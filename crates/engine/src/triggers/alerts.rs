@@ -8,8 +8,7 @@ use std::sync::Arc;
 use baton_plan::stored::{since_4, since_5};
 use serde::{Deserialize, Serialize};
 
-use crate::sabotage;
-use crate::sabotage::Bug;
+use crate::sabotage::{self, Bug};
 
 const MAX_ALERTS: usize = 10_000;
 /// An alert that nobody repeats for this long is over.
@@ -92,7 +91,7 @@ impl Alerts {
 
     /// Applies a message that an alert fires. `since_wall_ms` is its start by the sender's clock, and `None` for an
     /// event without an end.
-    pub(super) fn receive_firing(
+    pub(crate) fn receive_firing(
         &mut self,
         now_ms: u64,
         labels: &Labels,
@@ -117,13 +116,13 @@ impl Alerts {
     }
 
     /// The number and the start of the alert with these labels, unless it is resolved.
-    pub(super) fn sent_start(&self, labels: &Labels) -> Option<(u64, i64)> {
+    pub(crate) fn sent_start(&self, labels: &Labels) -> Option<(u64, i64)> {
         let number = self.find_by_labels(&Arc::new(labels.clone()))?;
         let alert = self.by_number.get(&number).filter(|alert| alert.resolved_wall_ms.is_none())?;
         Some((number, alert.sent_start_ms?))
     }
 
-    pub(super) fn note_sent_start(&mut self, labels: &Labels, start_ms: i64, update: AlertUpdate) {
+    pub(crate) fn note_sent_start(&mut self, labels: &Labels, start_ms: i64, update: AlertUpdate) {
         let number = self.find_by_labels(&Arc::new(labels.clone()));
         if let Some(alert) = number.and_then(|number| self.by_number.get_mut(&number)) {
             alert.sent_start_ms =
@@ -132,7 +131,7 @@ impl Alerts {
     }
 
     /// Ends an alert at its last message. Alertmanager does not report the end of an alert that is silenced.
-    pub(super) fn end_unresolved(&mut self, number: u64) {
+    pub(crate) fn end_unresolved(&mut self, number: u64) {
         if let Some(alert) = self.by_number.get_mut(&number) {
             alert.resolved_wall_ms = Some(i64::MIN);
             let until_ms = alert.heard_ms + REMEMBERED_MS;
@@ -141,14 +140,14 @@ impl Alerts {
     }
 
     /// Whether an alert may have ended unreported, because it was not sent again, or not lately.
-    pub(super) fn may_be_over(&self, number: u64, now_ms: u64) -> bool {
+    pub(crate) fn may_be_over(&self, number: u64, now_ms: u64) -> bool {
         self.firing(number, now_ms).is_none_or(|alert| {
             let trusted_ms = if alert.began_ms == Some(alert.heard_ms) { FRESH_MS } else { LATE_WITHIN_MS };
             alert.heard_ms + trusted_ms < now_ms
         })
     }
 
-    pub(super) fn set_beginning(
+    pub(crate) fn set_beginning(
         &mut self,
         number: u64,
         wall_ms: i64,
@@ -194,7 +193,7 @@ impl Alerts {
     }
 
     /// The triggers that have started or asked for a run because of an alert, each with the run.
-    pub(super) fn runs_for(&self, number: u64) -> Vec<(String, String)> {
+    pub(crate) fn runs_for(&self, number: u64) -> Vec<(String, String)> {
         let acted = self.by_number.get(&number).into_iter().flat_map(|alert| &alert.acted);
         acted.filter_map(|(trigger, run)| Some((trigger.clone(), run.clone()?))).collect()
     }
@@ -207,7 +206,7 @@ impl Alerts {
     }
 
     /// Forgets which triggers acted on an alert that fires anew, except for those in `except`.
-    pub(super) fn forget_actions(&mut self, number: u64, except: &BTreeSet<String>) {
+    pub(crate) fn forget_actions(&mut self, number: u64, except: &BTreeSet<String>) {
         if let Some(alert) = self.by_number.get_mut(&number) {
             alert.acted.retain(|trigger, _| except.contains(trigger));
         }

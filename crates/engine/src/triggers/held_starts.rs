@@ -67,18 +67,18 @@ impl HeldStarts {
     }
 
     /// Those that are due now. They are taken out.
-    pub(super) fn take_due(&mut self, now_ms: u64) -> Vec<(String, Condition, HeldStart)> {
+    pub(crate) fn take_due(&mut self, now_ms: u64) -> Vec<(String, Condition, HeldStart)> {
         self.take(&Again::At(0), &Again::At(now_ms))
     }
 
     /// Those that wait for the end of this run. They are taken out.
-    pub(super) fn take_after(&mut self, run: &str) -> Vec<(String, Condition, HeldStart)> {
+    pub(crate) fn take_after(&mut self, run: &str) -> Vec<(String, Condition, HeldStart)> {
         let after = Again::After(run.to_owned());
         self.take(&after, &after)
     }
 
     /// Those that wait until automation is turned on. They are taken out.
-    pub(super) fn take_for_automation(&mut self) -> Vec<(String, Condition, HeldStart)> {
+    pub(crate) fn take_for_automation(&mut self) -> Vec<(String, Condition, HeldStart)> {
         self.take(&Again::WithAutomation, &Again::WithAutomation)
     }
 

@@ -12,8 +12,8 @@ use super::{Script, place};
 impl Script {
     /// What a trigger has done.
     pub(super) fn trigger(&self, name: &str) -> Vec<String> {
-        let one = &self.state.automations.by_name[&(Kind::Trigger, name.to_owned())];
-        one.firings.iter().map(|firing| format!("{}: {:?}", firing.cause, firing.result)).collect()
+        let one = &self.state.automations.by_name()[&(Kind::Trigger, name.to_owned())];
+        one.state.firings().iter().map(|firing| format!("{}: {:?}", firing.cause, firing.result)).collect()
     }
 
     /// The regions of a service in one line, and then its problems.

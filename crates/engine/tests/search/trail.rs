@@ -66,7 +66,7 @@ impl Trail {
                     run.queued,
                     run.mode,
                     run.unattended,
-                    run.confirmed_at.is_some(),
+                    run.guard.confirmed_at().is_some(),
                     &run.reason,
                 )
                     .hash(hasher);
@@ -89,10 +89,13 @@ impl Trail {
                 }
             }
             state.next_deadline_ms().hash(hasher);
-            state.contacts.by_region.values().for_each(|contact| contact.silent_since(1).hash(hasher));
-            state.contacts.isolated.keys().for_each(|key| key.hash(hasher));
+            state.contacts.by_region().values().for_each(|contact| contact.silent_since(1).hash(hasher));
+            state.contacts.isolated().keys().for_each(|key| key.hash(hasher));
             state.service_facts("shop").hash(hasher);
-            state.automations.enabled(Kind::Trigger).for_each(|(_, one)| one.firings.len().hash(hasher));
+            state
+                .automations
+                .enabled(Kind::Trigger)
+                .for_each(|(_, one)| one.state.firings().len().hash(hasher));
         }
     }
 }

@@ -237,7 +237,7 @@ impl World {
     fn waits_in_silence(&self) -> bool {
         let state = &self.trail.script.state;
         let is_down = self.east != Link::Answers && self.writable.iter().all(|side| side == "east");
-        let silent_ms = state.contacts.by_region["east"].silent_since(1).unwrap_or_default();
+        let silent_ms = state.contacts.by_region()["east"].silent_since(1).unwrap_or_default();
         let is_quiet = AGENTS.iter().all(|(agent, _)| self.work_of(agent).is_empty())
             && self
                 .trail

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use baton_engine::regions::contacts::{CHECK_INTERVAL_MS, FIRST_CHECK_MS, next_command};
+use baton_engine::leader::contacts::{CHECK_INTERVAL_MS, FIRST_CHECK_MS, next_command};
 
 use crate::leader::term::LeaderTerm;
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use baton_engine::restore::outage;
+use baton_engine::leader::outage;
 use baton_engine::{Command, State};
 use baton_plan::stored;
 use tokio::sync::watch;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use baton_engine::Command;
 use baton_engine::access::{AccessChange, Administrator};
-use baton_engine::agents::leases::{LeaseConfig, Leases, Renewal, ReplacedLease};
 use baton_engine::command::SilentCoordinators;
 use baton_engine::command::{AdminAction, AgentChange, AgentInstance, Request};
+use baton_engine::leader::leases::{LeaseConfig, Leases, Renewal, ReplacedLease};
 use baton_storage::log::random_id;
 use tokio::sync::watch;
 
@@ -221,7 +221,7 @@ fn may_have_been_stopped(leader_term: &LeaderTerm, instance: &AgentInstance) -> 
             let contact = state
                 .agents
                 .instance(instance)
-                .and_then(|agent| state.contacts.by_region.get(&agent.join.region));
+                .and_then(|agent| state.contacts.by_region().get(&agent.join.region));
             state.rules().doubts_silence()
                 && contact.is_some_and(|contact| contact.coordinators == SilentCoordinators::default())
         })

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use anyhow::Context;
-use baton_engine::regions::contact_table::ContactTable;
+use baton_engine::leader::contact_table::ContactTable;
 use baton_engine::{Batch, Command, Reply, State};
 use baton_plan::stored::{FIRST, FormatVersion};
 use baton_storage::log::LogDisk;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use anyhow::Context;
-use baton_engine::regions::contact_table::ContactTable;
+use baton_engine::leader::contact_table::ContactTable;
 use baton_storage::advice::REPLACE;
 use baton_storage::peer_memory::PeerMemoryFile;
 use openraft::SnapshotPolicy;

@@ -83,7 +83,7 @@ pub(super) fn after_apply(world: &mut World, batch: &Batch) {
         world.hit(Mark::Shared);
     }
     let mut contacts =
-        world.applied_log.state.contacts.by_region.values().filter(|one| one.heard_by.is_empty());
+        world.applied_log.state.contacts.by_region().values().filter(|one| one.heard_by.is_empty());
     if contacts.any(|one| {
         one.caveat
             .as_ref()
@@ -125,7 +125,7 @@ fn acts_in_isolated_region(state: &State) -> bool {
             begun && step.region.as_ref() == Some(region)
         })
     };
-    let mut isolated = state.contacts.isolated.keys();
+    let mut isolated = state.contacts.isolated().keys();
     isolated.any(|(region, by)| state.active.iter().any(|id| id != by && acts(&state.runs[id], region)))
 }
 

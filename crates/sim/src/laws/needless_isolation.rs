@@ -10,7 +10,7 @@ pub(crate) fn check(world: &mut World, run: &str) {
     let only_restarts = world.script.entries.iter().all(|entry| is_harmless(&entry.act));
     let state = &world.applied_log.state;
     let by_itself = state.runs.get(run).is_some_and(|run| {
-        if state.rules().guards_steps() { run.confirmed_at.is_none() } else { run.unattended }
+        if state.rules().guards_steps() { run.guard.confirmed_at().is_none() } else { run.unattended }
     });
     if only_restarts && by_itself {
         let what = format!("{run} isolates a region in which only agents were restarted");

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use baton_engine::Command;
-use baton_engine::regions::contact_table::PollAnswer;
-use baton_engine::regions::contacts::next_command;
+use baton_engine::leader::contact_table::PollAnswer;
+use baton_engine::leader::contacts::next_command;
 
 use super::World;
 use crate::script::PlanSketch;

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use baton_engine::agents::leases::{LeaseConfig, Leases};
 use baton_engine::command::Subject;
-use baton_engine::regions::contacts::{CHECK_INTERVAL_MS, FIRST_CHECK_MS};
-use baton_engine::restore::outage;
+use baton_engine::leader::contacts::{CHECK_INTERVAL_MS, FIRST_CHECK_MS};
+use baton_engine::leader::leases::{LeaseConfig, Leases};
+use baton_engine::leader::outage;
 use baton_engine::{Answer, Batch, Command, Stamp, State};
 
 use super::proposal::{Caller, ProposalResult, Question};

@@ -1,7 +1,7 @@
 //! Who waits for a leader's proposal, and what can become of it.
 
-use baton_engine::agents::leases::ReplacedLease;
 use baton_engine::command::{AgentInstance, AttemptKey, Subject};
+use baton_engine::leader::leases::ReplacedLease;
 use baton_engine::{Answer, Rejection, Reply};
 
 /// Run, step and subject of an expression.

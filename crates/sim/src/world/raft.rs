@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use baton_engine::Batch;
-use baton_engine::regions::contact_table::ContactTable;
+use baton_engine::leader::contact_table::ContactTable;
 
 use super::leader_term::LeaderTerm;
 use super::timer::Timer;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use baton_agent::attempt::{Assignment, Key, Report};
-use baton_engine::agents::leases::{Renewal, ReplacedLease};
-use baton_engine::agents::session::{Dispatcher, join_command, stop_abandoned};
 use baton_engine::command::{AttemptKey, Join};
+use baton_engine::leader::leases::{Renewal, ReplacedLease};
+use baton_engine::leader::session::{Dispatcher, join_command, stop_abandoned};
 use baton_engine::{Command, Effect, Rejection};
 
 use super::convert::{assignment_down, key_down, key_up, recount_up, report_up};

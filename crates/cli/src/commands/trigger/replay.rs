@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use baton_client::Client;
 use baton_client::view::{Firing, Time, TriggerTest};
-use baton_engine::automations::{FiringResult, ReceivedSignal};
+use baton_engine::Stamp;
+use baton_engine::automations::{FiringResult, ReceivedSignal, would_fire};
 use baton_engine::command::Signal;
 use baton_engine::stamp::Moment;
-use baton_engine::{Stamp, State};
 use baton_plan::Automation;
 use baton_plan::automation::{Trigger, When};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
@@ -144,15 +144,15 @@ fn read_outages(file: &str, now: &Zoned) -> Result<Vec<Occurrence>, Failure> {
 
 /// Lets the engine decide about the alerts, as it does about recorded signals.
 fn replay_alerts(trigger: &Trigger, PastAlerts { alerts, data_ms }: PastAlerts) -> Replay {
-    let mut state = State::new(baton_plan::stored::NEWEST);
+    let mut signals = Vec::new();
     for ((at_ms, labels), index) in alerts.iter().zip(0..) {
         let at = Moment { index, stamp: Stamp { time_ms: at_ms.unsigned_abs(), wall_ms: *at_ms } };
         let name = labels.get("alertname").cloned().unwrap_or_default();
         let signal = Signal { name, labels: labels.clone(), source: "prometheus".into(), resolved: false };
-        state.automations.signals.push_back(Arc::new(ReceivedSignal { at, signal }));
+        signals.push(Arc::new(ReceivedSignal { at, signal }));
     }
     let (mut firings, mut warnings) = (Vec::new(), Vec::new());
-    for firing in state.would_fire(trigger, 0) {
+    for firing in would_fire(&signals, trigger, 0) {
         let (at_ms, labels) = &alerts[firing.at.index as usize];
         let (result, region) = (firing.result.word().to_owned(), labels.get("region"));
         let reason = if let FiringResult::Held(reason) = firing.result { Some(reason) } else { None };

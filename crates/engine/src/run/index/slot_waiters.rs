@@ -14,7 +14,7 @@ pub(crate) type Waiter = (u64, String, BTreeSet<SlotRegion>);
 
 /// The runs that wait for a slot; `None` until the index is needed.
 #[derive(Debug, Clone, Default)]
-pub struct SlotWaiters(Option<Box<WaiterIndex>>);
+pub(crate) struct SlotWaiters(Option<Box<WaiterIndex>>);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct WaiterIndex {

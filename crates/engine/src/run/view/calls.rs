@@ -61,7 +61,7 @@ impl Run {
         } else if self.needs_data_confirmation() || self.is_overdue() && !self.expects_isolation {
             calls.insert(Call::Wait);
         }
-        if calls.is_empty() && self.stall.is_some_and(|stall| stall.is_overdue) {
+        if calls.is_empty() && self.guard.stall().is_some_and(|stall| stall.is_overdue) {
             calls.insert(Call::Stall);
         }
         calls

@@ -10,9 +10,7 @@ use crate::plans::versions::Plans;
 use crate::run::reason::Reason;
 use crate::run::scope;
 use crate::run::state::{Heading, Run};
-use crate::run::step::Status;
-use crate::run::step::StepState;
-use crate::state::State;
+use crate::run::step::{Status, StepState};
 
 /// A run as one line of a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,7 +93,7 @@ impl Run {
         if self.status.has_ended() {
             return false;
         }
-        if self.needs_data_confirmation() || self.stall.is_some_and(|stall| stall.is_overdue) {
+        if self.needs_data_confirmation() || self.guard.stall().is_some_and(|stall| stall.is_overdue) {
             return true;
         }
         match self.status {
@@ -130,7 +128,7 @@ impl Run {
     }
 
     /// Whether a step has waited for its region for so long that a person should know.
-    pub(super) fn is_overdue(&self) -> bool {
+    pub(crate) fn is_overdue(&self) -> bool {
         let runnable = self.runnable.iter().map(|(_, index)| index);
         runnable.chain(&self.open).any(|index| self.steps[*index].is_overdue())
     }
@@ -172,7 +170,11 @@ impl Run {
     }
 
     /// The same, with the reasons of steps given by `reason`.
-    fn explain(&self, plans: &Plans, reason: impl Fn(StepIndex) -> Option<String>) -> Option<String> {
+    pub(crate) fn explain(
+        &self,
+        plans: &Plans,
+        reason: impl Fn(StepIndex) -> Option<String>,
+    ) -> Option<String> {
         if self.status.has_ended() {
             return self.reason.clone();
         }
@@ -208,7 +210,7 @@ impl Run {
 
     /// What keeps a run from moving at all, such as a missing agent, lock or resource. A run never waits silently (P7).
     fn waits_for(&self, plans: &Plans, reason: impl Fn(StepIndex) -> Option<String>) -> Option<String> {
-        if self.is_working() && !self.needs_data_confirmation() && self.stall.is_none() {
+        if self.is_working() && !self.needs_data_confirmation() && self.guard.stall().is_none() {
             return None;
         }
         let waits = |index: &StepIndex| {
@@ -225,20 +227,6 @@ impl Run {
         let more = (more > 0).then(|| format!("and {more} more"));
         let texts: Vec<_> = named.chain(more).collect();
         (!texts.is_empty()).then(|| format!("waiting: {}", texts.join("; ")))
-    }
-}
-
-impl State {
-    /// Why a run has its status: its own reason, and what it waits for now.
-    pub fn why(&self, run: &Run) -> Option<String> {
-        let why = run.explain(&self.plans, |index| self.reason(run, index));
-        let parts: Vec<_> = why.into_iter().chain(self.isolation_delay_reason(run)).collect();
-        (!parts.is_empty()).then(|| parts.join("; "))
-    }
-
-    /// The run as one line of a list, with what it waits for now.
-    pub fn summary(&self, run: &Run) -> Summary {
-        Summary { reason: self.why(run), ..run.summary(&self.plans) }
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use baton_api as api;
 use baton_api::{from_agent, to_agent};
 use baton_engine::State;
-use baton_engine::agents::session::{Dispatcher, join_command, stop_abandoned};
+use baton_engine::leader::session::{Dispatcher, join_command, stop_abandoned};
 use baton_identity::accept::Caller;
 use baton_storage::sabotage;
 use baton_storage::sabotage::Bug;

@@ -9,6 +9,7 @@ use baton_api::{
     TestTriggerRequest, TestTriggerResponse,
 };
 use baton_engine::access::covers;
+use baton_engine::automations::would_fire;
 use baton_engine::command::{AutomationChange, Signal};
 use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
@@ -169,7 +170,7 @@ impl OperatorService {
         let SetServiceRequest { request_id, operator, name, region, active, reason } = request;
         self.require_leader()?;
         let place = (Kind::Service, name.clone());
-        match self.cluster.read(|state| state.automations.by_name.get(&place).cloned()) {
+        match self.cluster.read(|state| state.automations.by_name().get(&place).cloned()) {
             Some(known) => self.require_role_for(caller, "operator", &known.automation)?,
             None => self.require_role(caller, "operator", Some(&name))?,
         }
@@ -211,7 +212,7 @@ impl OperatorService {
         name: &str,
     ) -> Result<(), Status> {
         let place = (kind, name.to_owned());
-        let known = self.cluster.read(|state| state.automations.by_name.get(&place).cloned());
+        let known = self.cluster.read(|state| state.automations.by_name().get(&place).cloned());
         match known {
             Some(known) => self.require_author(caller, &known.automation),
             None if self.cluster.read(|state| claims::is_reserved(&state.access, name)) => {
@@ -294,9 +295,12 @@ impl OperatorService {
         let revision = self.revision(false).await?;
         Ok(self.cluster.read(|state| {
             let since_wall_ms = state.stamp.wall_ms.saturating_sub(since_ms);
-            let signals = state.automations.signals.iter().map(|received| received.at.stamp.wall_ms);
+            let signals = state.automations.signals().iter().map(|received| received.at.stamp.wall_ms);
             TestTriggerResponse {
-                firings: state.would_fire(&trigger, since_wall_ms).iter().map(view::firing).collect(),
+                firings: would_fire(state.automations.signals(), &trigger, since_wall_ms)
+                    .iter()
+                    .map(view::firing)
+                    .collect(),
                 signals: signals.clone().filter(|at_ms| *at_ms >= since_wall_ms).count() as u64,
                 from_ms: signals.min().unwrap_or(0),
                 revision,

@@ -19,20 +19,20 @@ pub(crate) fn automations(
     name: Option<&str>,
     revision: u64,
 ) -> api::ListAutomationsResponse {
-    let all = state.automations.by_name.iter().filter(|((of, _), _)| *of == kind);
+    let all = state.automations.by_name().iter().filter(|((of, _), _)| *of == kind);
     let wanted = all.filter(|((_, found), _)| name.is_none_or(|name| name == found));
     api::ListAutomationsResponse {
         automations: wanted.map(|(_, one)| automation(state, one)).collect(),
-        off: state.automations.off.as_ref().map(disabled_by),
+        off: state.automations.off().map(disabled_by),
         revision,
     }
 }
 
 /// What each trigger did at this entry of the log.
 pub(crate) fn effects(state: &State, revision: u64) -> Vec<api::SignalEffect> {
-    let triggers = state.automations.by_name.iter();
+    let triggers = state.automations.by_name().iter();
     let effect = |((_, name), one): (&(Kind, String), &std::sync::Arc<Registered>)| {
-        let firing = one.firings.iter().rfind(|firing| firing.at.index == revision)?;
+        let firing = one.state.firings().iter().rfind(|firing| firing.at.index == revision)?;
         Some(api::SignalEffect { trigger: name.clone(), firing: Some(self::firing(firing)) })
     };
     triggers.filter_map(effect).collect()
@@ -65,7 +65,7 @@ fn automation(state: &State, one: &Registered) -> api::AutomationView {
         && (schedule.monthly.0.is_some() || !except.0.is_empty())
         && one.disabled.is_none()
     {
-        when = format!("{when}; next: {}", utc(one.due_wall_ms));
+        when = format!("{when}; next: {}", utc(one.state.due_wall_ms()));
     }
     api::AutomationView {
         dataset: if kind == Kind::Dataset { dataset(state, &about.name, wall_ms()) } else { None },
@@ -79,7 +79,7 @@ fn automation(state: &State, one: &Registered) -> api::AutomationView {
         disabled: one.disabled.as_ref().map(disabled_by),
         when,
         then,
-        firings: one.firings.iter().rev().map(firing).collect(),
+        firings: one.state.firings().iter().rev().map(firing).collect(),
         source: one.source.clone(),
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use baton_api as api;
-use baton_engine::regions::contact_table::ContactReport;
+use baton_engine::leader::contact_table::ContactReport;
 
 /// Marks the regions that nobody hears now as silent. Without a majority the log cannot say that they have fallen silent.
 pub(crate) fn mark_silent_regions(
@@ -32,7 +32,7 @@ pub(crate) fn mark_silent_regions(
 
 #[cfg(test)]
 mod tests {
-    use baton_engine::regions::contact_table::RegionContact;
+    use baton_engine::leader::contact_table::RegionContact;
 
     use super::*;
 

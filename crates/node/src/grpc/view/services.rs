@@ -1,8 +1,8 @@
 //! Services for people and programs.
 
 use baton_api as api;
+use baton_engine::RegionStatus;
 use baton_engine::State;
-use baton_engine::services::RegionStatus;
 
 use super::readiness::{problem, recoveries};
 use crate::clock::wall_ms;

@@ -62,7 +62,7 @@ pub(crate) fn regions(state: &State, members: &[(u64, String)], leader: Option<u
             region.agents_silent += 1;
         }
     }
-    for (name, lost) in &state.lost {
+    for (name, lost) in state.lost.iter() {
         let region = regions.entry(name.clone()).or_default();
         (region.lost, region.lost_since_ms) = (true, lost.at.stamp.wall_ms);
         (region.lost_by, region.reason) = (lost.operator.clone(), lost.reason.clone());
@@ -73,10 +73,10 @@ pub(crate) fn regions(state: &State, members: &[(u64, String)], leader: Option<u
 
 /// Adds whether the region is heard, and by whom.
 fn with_contact(state: &State, region: api::RegionView) -> api::RegionView {
-    let contact = state.contacts.by_region.get(&region.name).cloned().unwrap_or_default();
+    let contact = state.contacts.by_region().get(&region.name).cloned().unwrap_or_default();
     let since_ms = contact.silent_since(1).filter(|_| region.agents_live == 0);
     let for_all = state.lost.get(&region.name).is_some_and(|lost| lost.isolated_by.is_some());
-    let for_a_run = state.contacts.isolated.keys().any(|(isolated, _)| *isolated == region.name);
+    let for_a_run = state.contacts.isolated().keys().any(|(isolated, _)| *isolated == region.name);
     let status = match (region.lost, since_ms) {
         (true, _) if for_all => "isolated",
         (true, _) => "lost",

@@ -29,6 +29,6 @@ fn inputs(state: &State) -> Vec<u64> {
         .plans
         .values()
         .map(|history| history.version(None).map_or(0, |newest| u64::from(newest.version)));
-    let files = state.automations.by_name.values().filter(|one| one.disabled.is_none());
+    let files = state.automations.by_name().values().filter(|one| one.disabled.is_none());
     services.chain(plans).chain(files.map(|one| one.at.index)).collect()
 }

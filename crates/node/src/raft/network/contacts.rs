@@ -5,7 +5,7 @@ use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use baton_api::{IdentifyRequest, Identity, RegionContact as WireContact};
-use baton_engine::regions::contact_table::{
+use baton_engine::leader::contact_table::{
     ContactReport, ContactTable, POLL_INTERVAL, PollAnswer, RegionContact,
 };
 use tokio::time::Instant;

@@ -386,7 +386,7 @@ fn write_log(version: u32) -> Writer {
         let measurement =
             Measurement { wall_ms: 5, outputs, home_error: Some("e".into()), home_heard_wall_ms: Some(4) };
         state.add(&measurement, baton_plan::dataset::CopyMethod::Keys, None);
-        let generation = writer.state.automations.datasets["orders"].generation;
+        let generation = writer.state.datasets["orders"].generation;
         let record = Command::RecordCopy { data: "orders".into(), copy: "west".into(), generation, state };
         writer.apply(record).expect("it is kept");
         writer
@@ -443,7 +443,7 @@ fn write_log(version: u32) -> Writer {
             &Measurement { wall_ms: 5, outputs: Ok(outputs), home_error: None, home_heard_wall_ms: Some(4) },
             &comparison,
         );
-        let generation = writer.state.automations.datasets["orders"].generation;
+        let generation = writer.state.datasets["orders"].generation;
         let record = Command::RecordCopy { data: "orders".into(), copy: "west".into(), generation, state };
         writer.apply(record).expect("the positions are kept");
         writer.register_automation(SERVICE);

@@ -1,0 +1,4 @@
+//! Changes of roles, and the audit of commands.
+
+pub(crate) mod audited;
+pub(crate) mod change;

@@ -1,0 +1,31 @@
+//! Lets all automations act whose time has come, and sets their alarm.
+
+use crate::log::Moment;
+use crate::state::State;
+
+impl State {
+    /// Notifies people of silent regions, fires triggers, and begins drills and watches.
+    pub(crate) fn review_automations(&mut self, at: Moment) {
+        let (fell_silent, silence_ms) = self.contacts.mark_silent_regions(&self.agents, at.stamp.time_ms);
+        let (changes, condition_ms) = self.changed_conditions(at);
+        let alarms = [silence_ms, condition_ms, self.begin_due_drills(at), self.begin_watches(at)];
+        self.automations.reset_alarm(alarms.into_iter().flatten().min());
+        for region in fell_silent {
+            self.report_silence(at, region);
+        }
+        for change in &changes {
+            self.follow_condition(at, change);
+        }
+        if self.rules().has_lasting_conditions() {
+            self.report_held_starts(at);
+            self.try_held_starts(at);
+        }
+        if self.rules().guards_steps() {
+            self.report_stalled_triggers(at);
+        }
+        if self.rules().judges_serving() {
+            self.follow_service_conditions(at);
+            self.report_outages(at);
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Enables, disables and deletes automations, and switches all of them off or on.
+
+use baton_plan::automation::Kind;
+
+use crate::automations::state::DisabledBy;
+use crate::log::{Answer, AutomationChange, Moment, Rejection, Reply, Request};
+use crate::plans::kind::PlanKind;
+use crate::state::State;
+
+impl State {
+    /// Enables, disables or deletes a trigger or a notification.
+    pub(crate) fn change_automation(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        (kind, name): (Kind, &str),
+        change: AutomationChange,
+        reason: &str,
+    ) -> Reply {
+        self.registered(kind, name)?;
+        let lasts = self.rules().has_lasting_conditions();
+        if kind == Kind::Trigger {
+            self.end_watch(at, name);
+        }
+        if kind == Kind::Dataset && change == AutomationChange::Delete {
+            self.datasets.delete(name);
+        }
+        if kind == Kind::Drill && change == AutomationChange::Delete && self.rules().deletes_plans() {
+            self.mark_deleted(at.stamp.time_ms, &PlanKind::Drill.plan(name));
+        }
+        if kind == Kind::Service {
+            if change != AutomationChange::Delete {
+                return Err(Rejection::Invalid(
+                    "a service cannot be enabled or disabled; change its file, or delete it".into(),
+                ));
+            }
+            self.delete_service(name)?;
+        }
+        let disabled_by = DisabledBy { operator: request.operator.clone(), reason: reason.to_owned(), at };
+        match change {
+            AutomationChange::Delete => self.automations.delete(kind, name),
+            AutomationChange::Enable => self.automations.switch(kind, name, None),
+            AutomationChange::Disable => {
+                self.automations.switch(kind, name, Some(disabled_by));
+                if lasts && let Some(state) = self.automations.state_mut(kind, name) {
+                    state.drop_held_starts(name, &mut self.held_starts);
+                }
+            }
+        }
+        if lasts && kind == Kind::Trigger && change == AutomationChange::Enable {
+            self.ask_if_condition_holds(at, name);
+        }
+        self.review_automations(at);
+        Ok(Answer::Done)
+    }
+
+    /// Turns everything that starts by itself off, or on again.
+    pub(crate) fn switch_automation(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        off: bool,
+        reason: &str,
+    ) -> Reply {
+        if off && reason.trim().is_empty() {
+            return Err(Rejection::Invalid("others must know why; give the reason with `--reason`".into()));
+        }
+        let disabled_by = DisabledBy { operator: request.operator.clone(), reason: reason.to_owned(), at };
+        self.automations.switch_all(off.then_some(disabled_by));
+        if !off {
+            self.free_starts_for_automation(at);
+        }
+        Ok(Answer::Done)
+    }
+}

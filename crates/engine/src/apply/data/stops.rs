@@ -1,0 +1,64 @@
+//! Follows the steps that stop the home of a dataset. They end its writes, and can report its final position.
+
+use std::collections::BTreeSet;
+
+use baton_plan::plan::StepIndex;
+
+use crate::data::state::Stop;
+use crate::log::{Direction, Event, Moment};
+use crate::run::state::Run;
+use crate::run::step::Status;
+use crate::run::{isolating, scope};
+use crate::state::State;
+
+impl State {
+    /// Notes the stops of this entry, and forgets those after which the home may run again.
+    pub(crate) fn follow_stops(&mut self, at: Moment) {
+        if self.datasets.is_empty() || !self.rules().compares_positions() {
+            return;
+        }
+        for id in BTreeSet::clone(&self.touched) {
+            let Some(run) = self.runs.get(&id).filter(|run| !run.drill).cloned() else { continue };
+            let stops = self.new_stops(at, &run);
+            let recovered = if stops.is_empty() { BTreeSet::new() } else { self.data_of_run(&run) };
+            for (region, stop) in &stops {
+                recovered.iter().for_each(|name| self.datasets.note_stop(name, region, stop));
+            }
+            self.datasets.end_stops(|stop| stop.run == id && !holds(&run, stop.step));
+        }
+    }
+
+    /// The datasets that the plans of a run recover. A clone of a home has its lineage, so the stops of other runs prove nothing.
+    fn data_of_run(&self, run: &Run) -> BTreeSet<String> {
+        let plans = isolating::versions(run, &self.plans).map(|version| &version.plan);
+        let data = plans.flat_map(|plan| plan.data.0.iter().cloned().chain(self.data_of_services(plan)));
+        data.map(|data| data.name).collect()
+    }
+
+    /// The servers that steps of this run have stopped in this entry, each with its region.
+    fn new_stops(&self, at: Moment, run: &Run) -> Vec<(String, Stop)> {
+        let entries = run.timeline.iter().rev().take_while(|entry| entry.at.index == at.index);
+        let stop = |name: &str| {
+            let step = scope::find(run, &self.plans, name)?;
+            let outputs = &run.steps[step].outputs;
+            let stop = Stop {
+                run: run.id.clone(),
+                step,
+                at: at.stamp,
+                lineage: outputs.get("final_lineage").filter(|lineage| !lineage.is_empty())?.clone(),
+                position: outputs.get("final_position").and_then(|text| text.trim().parse().ok()),
+            };
+            Some((run.steps[step].region.clone()?, stop))
+        };
+        let stops = entries.filter_map(|entry| match &entry.event {
+            Event::StepSucceeded { step, .. } => stop(step),
+            _ => None,
+        });
+        stops.collect()
+    }
+}
+
+fn holds(run: &Run, step: StepIndex) -> bool {
+    let step = &run.steps[step];
+    !run.status.has_ended() && step.status == Status::Succeeded && step.direction == Direction::Do
+}

@@ -1,0 +1,71 @@
+//! Judges waiting runs again when a fact changes that the guard reads.
+
+use crate::command::Command;
+use crate::log::Moment;
+use crate::run::intent::{can_change_services, changed_services};
+use crate::run::isolating;
+use crate::run::state::Run;
+use crate::state::State;
+
+impl State {
+    /// Lets the runs that can isolate a region or change a service follow a command that changed a fact of the guard.
+    pub(crate) fn review_guards(&mut self, at: Moment, command: &Command) {
+        let changes_facts = command.properties().concerns_guard;
+        if changes_facts && self.rules().guards_steps() {
+            for id in self.active_ids(|run| {
+                isolating::can_isolate(run, &self.plans) || can_change_services(run, &self.plans)
+            }) {
+                self.transition_and_wake(at, &id, |_| ());
+            }
+            self.report_returns(at);
+        }
+        if changes_facts || matches!(command, Command::BeginTerm { .. } | Command::RaiseVersion { .. }) {
+            self.services.mark_all_changed();
+        }
+    }
+
+    /// Judges the runs and the triggers of the services whose facts have changed.
+    pub(crate) fn review_services(&mut self, at: Moment) {
+        loop {
+            let changed = self.services.take_changed();
+            if changed.is_empty() || !self.rules().judges_serving() {
+                return;
+            }
+            let is_concerned = |run: &Run| {
+                let read = run.services.defaults().keys().map(String::as_str);
+                read.chain(changed_services(run, &self.plans)).any(|name| changed.contains(name))
+            };
+            for id in self.active_ids(is_concerned) {
+                self.transition_and_wake(at, &id, |_| ());
+                if self.is_open_question(&id) {
+                    self.withdraw_if_needless(at, &id);
+                    self.resume_if_ready(at, &id);
+                }
+            }
+            self.follow_service_conditions(at);
+            self.report_outages(at);
+        }
+    }
+
+    /// Offers the locks of runs whose undo waits for a silent region to the queued runs and the held starts.
+    pub(crate) fn offer_locks(&mut self, at: Moment) {
+        if !self.rules().guards_steps()
+            || self.contacts.by_region().values().all(|contact| !contact.heard_by.is_empty())
+        {
+            return;
+        }
+        let waiting = self.active_ids(|run| {
+            !run.drill && !run.precedence.yields() && self.silent_regions_of_undos(run).next().is_some()
+        });
+        for holder in waiting {
+            let goes_first = |run: &Run| {
+                run.queued && run.is_due(at.stamp.wall_ms) && self.gives_way(&self.runs[&holder], run)
+            };
+            for id in self.active_ids(goes_first) {
+                self.clear_drills_for(at, &id);
+                self.transition_and_wake(at, &id, |_| ());
+            }
+            self.try_starts_held_by(at, &holder);
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! Follows people, checks and outages of services, and judges the starts that concern them.
+
+pub(crate) mod outage;
+pub(crate) mod record;
+pub(crate) mod start;

@@ -1,0 +1,189 @@
+//! Changes the records of services for files, people, checks and restores, and when an isolation begins or ends.
+
+use std::sync::Arc;
+
+use baton_plan::automation::{Kind, NotificationEvent};
+use baton_plan::params::is_region;
+use baton_plan::service::{Service, lock_of_service};
+
+use crate::log::{Answer, Join, Moment, Rejection, Reply, Request};
+use crate::services::standing::is_agent_of;
+use crate::services::state::{Activity, Doubt, ServiceState};
+use crate::state::State;
+use crate::triggers::message::NotificationMessage;
+
+impl State {
+    pub(crate) fn register_service(&mut self, service: &Service) -> Result<(), Rejection> {
+        for data in &service.data {
+            if let Some(other) = self.service_of(data).filter(|other| *other != service.about.name) {
+                return Err(Rejection::Refused(format!(
+                    "dataset `{data}` follows service `{other}` already; remove it from one of the two files"
+                )));
+            }
+        }
+        if self.service(&service.about.name).is_none_or(|(old, _)| old != service) {
+            self.records().require_active_regions(service)?;
+            self.services.register(service);
+        }
+        Ok(())
+    }
+
+    /// Forgets a service, unless a run is changing it.
+    pub(crate) fn delete_service(&mut self, name: &str) -> Result<(), Rejection> {
+        if let Some(lock) = self.locks.holder(self.rules(), &lock_of_service(name)) {
+            return Err(Rejection::Refused(format!(
+                "service `{name}` cannot be deleted while {0} changes it; wait for its end with `baton run wait {0}`",
+                lock.owner.run
+            )));
+        }
+        self.services.delete(name);
+        Ok(())
+    }
+
+    /// The service that a dataset follows.
+    pub fn service_of(&self, data: &str) -> Option<&str> {
+        let has_data = |name: &&str| {
+            self.service(name).is_some_and(|(service, _)| service.data.iter().any(|own| own == data))
+        };
+        self.service_names().find(has_data)
+    }
+
+    /// Takes a person's word on whether a service is active in a region.
+    pub(crate) fn set_service(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        (name, region): (&str, &str),
+        is_active: bool,
+        reason: &str,
+    ) -> Reply {
+        self.require_side(name, region)?;
+        if reason.trim().is_empty() {
+            return Err(Rejection::Invalid("a decision needs a reason; give it with `--reason`".into()));
+        }
+        if let Some(run) = self.run_acting_on(name, region) {
+            return Err(Rejection::Refused(format!(
+                "a step of {run} is changing {name} in {region} right now; wait for its end with `baton run wait {run}`"
+            )));
+        }
+        self.services.set_by_person(at, (name, region), &request.operator, is_active, self.rules());
+        Ok(Answer::Done)
+    }
+
+    /// The run whose attempt is changing a service in a region, on an agent that answers.
+    fn run_acting_on(&self, name: &str, region: &str) -> Option<&String> {
+        let Activity::Unknown(Doubt::Attempt { run, step, .. }) = &self.services.side(name, region)?.activity
+        else {
+            return None;
+        };
+        let attempt = self.runs.get(self.active.get(run)?)?.steps[*step].attempt()?;
+        (attempt.is_under_way() && !attempt.lapsed).then_some(run)
+    }
+
+    /// Refuses a service that is not registered, and a region that it does not have.
+    pub(crate) fn require_side(&self, name: &str, region: &str) -> Result<(), Rejection> {
+        self.registered(Kind::Service, name)?;
+        match self.service(name).filter(|(_, record)| !record.sides.contains_key(region)) {
+            None => Ok(()),
+            Some((service, _)) => Err(Rejection::Invalid(format!(
+                "service `{name}` has no {}; its regions are {}",
+                if is_region(region) { format!("region {region}") } else { "such region".to_owned() },
+                service.regions.join(", ")
+            ))),
+        }
+    }
+
+    /// Whether this answer of a service's check would change its record.
+    pub fn is_service_news(&self, name: &str, region: &str, is_active: bool) -> bool {
+        self.records().activity_after_check(name, region, is_active).is_some()
+            || self.has_failed_check(name, region)
+    }
+
+    /// Whether the log says that the check of a service gives no answer in a region.
+    pub fn has_failed_check(&self, name: &str, region: &str) -> bool {
+        self.services.side(name, region).is_some_and(|side| side.history.check_failure.is_some())
+    }
+
+    /// Notes why the check of a service gives no answer in a region, or that it answers again.
+    pub(crate) fn record_failed_check(
+        &mut self,
+        (name, region): (&str, &str),
+        reason: Option<&String>,
+    ) -> Reply {
+        if self.service(name).is_some_and(|(service, _)| service.check.is_some()) {
+            self.services.set_check_failure((name, region), reason.cloned());
+        }
+        Ok(Answer::Done)
+    }
+
+    /// Takes the confirmed answer of a service's check, unless the service has changed since the check began.
+    pub(crate) fn record_service_check(
+        &mut self,
+        at: Moment,
+        (name, region): (&str, &str),
+        generation: u64,
+        is_active: bool,
+    ) -> Reply {
+        let is_current = self.service(name).is_some_and(|(_, record)| record.generation == generation);
+        if let Some(next) =
+            self.records().activity_after_check(name, region, is_active).filter(|_| is_current)
+        {
+            let is_drift = matches!(next, Activity::Unknown(_));
+            self.services.set_by_check(at, (name, region), next, self.rules());
+            if is_drift {
+                self.report_drift(at, name, region);
+            }
+        }
+        self.record_failed_check((name, region), None)
+    }
+
+    /// The services for whose host an agent speaks.
+    pub(crate) fn services_of_agent(&self, join: &Join) -> Vec<String> {
+        let is_own = |name: &&str| {
+            self.service(name).is_some_and(|(service, record)| {
+                record.sides.contains_key(&join.region)
+                    && is_agent_of(service, &join.region, &join.instance.agent)
+            })
+        };
+        self.service_names().filter(is_own).map(str::to_owned).collect()
+    }
+
+    /// Notes the isolations that have begun or ended. A service that nothing has deactivated may act again afterwards.
+    pub(crate) fn follow_service_isolations(&mut self, at: Moment) {
+        let regions = self.regions();
+        let flipped = |(name, record): (&String, &Arc<ServiceState>)| {
+            let sides = record
+                .sides
+                .iter()
+                .filter(|(region, side)| regions.is_isolated(region, side) != side.is_isolated);
+            sides.map(|(region, _)| (name.clone(), region.clone())).collect::<Vec<_>>()
+        };
+        for (name, region) in Vec::from_iter(self.services.by_name().iter().flat_map(flipped)) {
+            if self.services.flip_isolation(at, (&name, &region), self.rules()) {
+                self.report_drift(at, &name, &region);
+            }
+        }
+    }
+
+    pub(crate) fn report_drift(&mut self, at: Moment, name: &str, region: &str) {
+        let Some(problem) = self.problem_of_side(name, region) else { return };
+        let message = NotificationMessage {
+            region: region.to_owned(),
+            reason: problem.what,
+            ..NotificationMessage::of(
+                NotificationEvent::ServiceDrift,
+                &format!("{name}/{region}/{}", at.index),
+            )
+        };
+        self.notify_about_service(at, name, message);
+    }
+
+    /// Notifies those who follow a service, or a plan that changes it.
+    pub(super) fn notify_about_service(&mut self, at: Moment, name: &str, mut message: NotificationMessage) {
+        let plans = self.plans_changing(name);
+        message.next = format!("baton service show {name}");
+        self.notify_selected(at, &message, |one| {
+            one.concerns(name) || plans.iter().any(|plan| one.concerns(plan))
+        });
+    }
+}

@@ -1,0 +1,113 @@
+//! What services mean for the start of a run: its defaults, and whether it is refused or asks.
+
+use std::collections::BTreeMap;
+
+use baton_plan::Plan;
+use baton_plan::service::ServiceDefaults;
+
+use crate::log::Rejection;
+use crate::plans::kind::PlanKind;
+use crate::run::intent::can_change_services;
+use crate::run::state::Run;
+use crate::services::direction::Requested;
+use crate::services::intent::{Intent, Planned};
+use crate::services::usage::ServiceUse;
+use crate::state::State;
+
+/// The parameter that names the region which a plan leaves.
+pub(crate) const FROM: &str = "from";
+
+impl State {
+    /// The defaults that a plan and its child plans take from services.
+    pub fn service_defaults(&self, plan: &Plan, lost: Option<&str>) -> ServiceDefaults {
+        let names = self.plan_and_children(plan).into_iter().flat_map(Plan::services_in_defaults);
+        names.map(|name| (name.to_owned(), self.services.defaults(name, lost))).collect()
+    }
+
+    pub(crate) fn plan_and_children<'a>(&'a self, plan: &'a Plan) -> Vec<&'a Plan> {
+        let pins = if self.services.by_name().is_empty() { None } else { self.pin_child_plans(plan).ok() };
+        let children =
+            pins.into_iter().flatten().filter_map(|(name, _)| Some(&self.newest_version(&name)?.plan));
+        children.chain([plan]).collect()
+    }
+
+    /// Adds the values that services supply. A plan that changes a service gets a `lost` region as `from`.
+    pub(crate) fn with_service_params(
+        &self,
+        plan: &Plan,
+        given: &BTreeMap<String, String>,
+        lost: Option<&str>,
+    ) -> BTreeMap<String, String> {
+        let mut params = plan.with_service_defaults(given, &self.service_defaults(plan, lost));
+        let changes_service =
+            || self.plan_and_children(plan).iter().any(|plan| !plan.changed_services().is_empty());
+        if let Some(lost) =
+            lost.filter(|_| plan.params.iter().any(|param| param.name == FROM) && changes_service())
+        {
+            params.entry(FROM.to_owned()).or_insert_with(|| lost.to_owned());
+        }
+        params
+    }
+
+    /// Refuses a plan that takes a default from a service, or changes one, that is not registered.
+    pub(crate) fn require_services(&self, plan: &Plan) -> Result<(), Rejection> {
+        for plan in self.plan_and_children(plan) {
+            let mut names = plan.services_in_defaults().chain(plan.changed_services());
+            if let Some(name) = names.find(|name| self.service(name).is_none()) {
+                return Err(Rejection::NotFound(format!(
+                    "plan `{}` needs service `{name}`, which is not registered; register it with `baton service register FILE`",
+                    plan.name
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// What a new run takes from services.
+    pub(crate) fn service_use(
+        &self,
+        run: &Run,
+        given: &BTreeMap<String, String>,
+        lost: Option<&str>,
+    ) -> ServiceUse {
+        let defaults = self.service_defaults(&self.version_of(run).plan, lost);
+        let is_judged =
+            self.rules().judges_serving() && (!defaults.is_empty() || can_change_services(run, &self.plans));
+        ServiceUse::new(
+            defaults,
+            is_judged.then(|| Requested { given: given.clone(), lost: lost.map(str::to_owned) }),
+        )
+    }
+
+    /// Refuses a run that names a region which its service lacks, that activates a lost one, or that would begin now and change nothing.
+    pub(crate) fn require_service_work(&self, run: &Run, is_delayed: bool) -> Result<(), Rejection> {
+        let intent = Intent::of_run(run, &self.plans, self.rules());
+        for Planned { change, has_condition, .. } in &intent.changes {
+            if !has_condition && !change.region.is_empty() {
+                self.require_side(&change.service, &change.region)?;
+                if change.activates
+                    && !is_delayed
+                    && self.lost.get(&change.region).is_some_and(|lost| lost.isolated_by.is_none())
+                {
+                    return Err(Rejection::Refused(format!(
+                        "plan `{}` would activate {} in {region}, which was declared lost; choose another region, or run \
+                         `baton region restore {region} --reason \"…\"` first",
+                        run.plan,
+                        change.service,
+                        region = change.region
+                    )));
+                }
+            }
+        }
+        let records = self.records();
+        let begins_now = !is_delayed && !run.drill && run.kind() == PlanKind::Registered;
+        let Some(name) = records.find_unchanged(&intent, "").filter(|_| begins_now) else { return Ok(()) };
+        let active = Vec::from_iter(records.active(name));
+        Err(Rejection::Refused(format!(
+            "{name} is already active in {} only, so plan `{}` would change nothing; if the record is wrong, correct it with \
+             `service set`",
+            active.join(", "),
+            run.plan
+        )))
+    }
+}

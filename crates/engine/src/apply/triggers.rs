@@ -1,0 +1,11 @@
+//! Fires triggers, and sends notifications.
+
+pub(crate) mod fire;
+pub(crate) mod held;
+pub(crate) mod legacy;
+pub(crate) mod notify;
+pub(crate) mod service;
+pub(crate) mod signal;
+pub(crate) mod silence;
+pub(crate) mod stall;
+pub(crate) mod watch;

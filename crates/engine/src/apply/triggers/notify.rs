@@ -1,0 +1,145 @@
+//! Sends notifications. Each message is a run with one step, so it blocks nothing and survives a change of leader.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use baton_plan::Automation;
+use baton_plan::automation::{Kind, Notification, NotificationEvent};
+
+use crate::apply::start::Start;
+use crate::log::{Event, Moment, Request, RunStatus, SYSTEM_OPERATOR, TimelineEntry};
+use crate::plans::kind::PlanKind;
+use crate::run::scope;
+use crate::run::state::Run;
+use crate::state::State;
+use crate::triggers::message::NotificationMessage;
+
+impl State {
+    /// Starts a run for each notification that subscribes to this message.
+    pub(crate) fn notify(&mut self, at: Moment, notice: &NotificationMessage) {
+        self.notify_selected(at, notice, |one| notice.plan.is_empty() || one.concerns(&notice.plan));
+    }
+
+    /// The same for the notifications that `selects` accepts, whatever the message's plan is.
+    pub(crate) fn notify_selected(
+        &mut self,
+        at: Moment,
+        notice: &NotificationMessage,
+        selects: impl Fn(&Notification) -> bool,
+    ) {
+        let subscribed =
+            self.automations.enabled(Kind::Notification).filter(|(_, one)| match &one.automation {
+                Automation::Notification(one) => one.on.contains(&notice.occasion) && selects(one),
+                _ => false,
+            });
+        let names: Vec<_> = subscribed.map(|(name, _)| name.clone()).collect();
+        for name in names {
+            let id = match notice.occasion {
+                NotificationEvent::RegionSilent => format!("{}/{}", notice.id, at.index),
+                _ => notice.id.clone(),
+            };
+            let params = [
+                ("event", notice.occasion.word().to_owned()),
+                ("id", id.clone()),
+                ("run", notice.run.clone()),
+                ("plan", notice.plan.clone()),
+                ("step", notice.step.clone()),
+                ("region", notice.region.clone()),
+                ("reason", notice.reason.clone()),
+                ("next", notice.next.clone()),
+            ];
+            let params = BTreeMap::from(params.map(|(name, value)| (name.to_owned(), value)));
+            let plan = PlanKind::Notification.plan(&name);
+            let request = Request::new(&format!("{name}/{id}"), SYSTEM_OPERATOR);
+            let salt = self.automations.salt(Kind::Notification, &name, at);
+            // A notification never holds anything up, so one that cannot start is left out.
+            let _ = self.start_run(at, &Start::new(&request, &plan, &params, &salt));
+        }
+    }
+
+    /// Notifies people of what this entry changed in runs.
+    pub(crate) fn notify_about_runs(&mut self, at: Moment) {
+        if self.automations.enabled(Kind::Notification).next().is_none() {
+            return;
+        }
+        for id in BTreeSet::clone(&self.touched) {
+            let Some(run) = self.runs.get(&id).filter(|run| !run.kind().is_unlisted()) else { continue };
+            let mut notices = messages_for_new_events(run, at);
+            let drilled = run.drilled.clone();
+            if self.take_new_call(&id) {
+                let run = &self.runs[&id];
+                let reason = self.why(run).unwrap_or_default();
+                let message = about(run, NotificationEvent::NeedsPerson, run.timeline.len() as u64);
+                let gate =
+                    run.open.iter().find_map(|index| Some((*index, run.gate_question(&self.plans, *index)?)));
+                notices.push(match gate {
+                    None => NotificationMessage { reason, ..message },
+                    Some((index, question)) => NotificationMessage {
+                        step: scope::name(run, &self.plans, index),
+                        reason: format!("{question} ({reason})"),
+                        ..message
+                    },
+                });
+            }
+            for notice in notices {
+                self.notify_selected(at, &notice, |one| {
+                    drilled.iter().chain([&notice.plan]).any(|plan| one.concerns(plan))
+                });
+            }
+        }
+    }
+
+    /// Whether a run calls a person for a cause that people were not notified of. From now on, they were.
+    fn take_new_call(&mut self, id: &str) -> bool {
+        let rules = self.rules();
+        let Some(run) = self.runs.get_mut(id) else { return false };
+        let (calls, needs) = match rules.notifies_each_question() {
+            true => (run.calls(), false),
+            false => (BTreeSet::new(), run.needs_operator_under(rules)),
+        };
+        let is_new = !calls.is_subset(&run.notified) || needs && !run.people_notified;
+        if run.notified != calls || run.people_notified != needs {
+            let run = Arc::make_mut(run);
+            (run.notified, run.people_notified) = (calls, needs);
+        }
+        is_new
+    }
+}
+
+fn about(run: &Run, occasion: NotificationEvent, sequence: u64) -> NotificationMessage {
+    NotificationMessage {
+        run: run.id.clone(),
+        plan: run.plan.clone(),
+        next: format!("baton run show {}", run.id),
+        ..NotificationMessage::of(occasion, &format!("{}/{sequence}", run.id))
+    }
+}
+
+/// The messages for the events that this entry added to a run.
+fn messages_for_new_events(run: &Run, at: Moment) -> Vec<NotificationMessage> {
+    let new = run.timeline.iter().rev().take_while(|record| record.at.index == at.index);
+    let mut notices: Vec<_> = new.filter_map(|record| message_for_event(run, record)).collect();
+    notices.reverse();
+    notices
+}
+
+fn message_for_event(run: &Run, record: &TimelineEntry) -> Option<NotificationMessage> {
+    let occasion = match &record.event {
+        Event::StepInDoubt { .. } => NotificationEvent::InDoubt,
+        Event::RunTakenOver { .. } => NotificationEvent::Takeover,
+        Event::RunEnded { status, .. } => match status {
+            RunStatus::Failed => NotificationEvent::Failed,
+            RunStatus::Succeeded if run.kind() != PlanKind::Finally => NotificationEvent::Succeeded,
+            RunStatus::Undone => NotificationEvent::Undone,
+            _ => return None,
+        },
+        Event::ObjectiveAtRisk { .. } => NotificationEvent::ObjectiveAtRisk,
+        Event::ObjectiveMissed { .. } => NotificationEvent::ObjectiveMissed,
+        Event::DataMoved { loss_ms: Some(loss_ms), objective_ms: Some(most_ms), .. } if loss_ms > most_ms => {
+            NotificationEvent::ObjectiveMissed
+        }
+        _ => return None,
+    };
+    let step = record.event.step().unwrap_or_default().to_owned();
+    Some(NotificationMessage { step, reason: record.event.text(), ..about(run, occasion, record.sequence) })
+}

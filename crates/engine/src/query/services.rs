@@ -1,0 +1,206 @@
+//! Describes a service and its problems for people.
+
+use std::collections::BTreeMap;
+
+use baton_plan::Plan;
+use baton_plan::service::{Service, lock_of_service};
+
+use crate::plans::kind::PlanKind;
+use crate::readiness_results::Problem;
+use crate::run::scope;
+use crate::services::standing::{Records, Regions};
+use crate::services::state::{Activity, Doubt, ServiceState, Side};
+use crate::state::State;
+
+/// A service as it is now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ServiceStatus {
+    /// In the order of its file.
+    pub regions: Vec<RegionStatus>,
+    /// What a person should look at.
+    pub problems: Vec<Problem>,
+}
+
+/// A service in one region.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RegionStatus {
+    /// The region.
+    pub region: String,
+    /// `active`, `inactive` or `unknown`.
+    pub state: &'static str,
+    /// Whether it is active, or `None` if that is unknown.
+    pub is_active: Option<bool>,
+    /// Why it is unknown, or inactive only for now.
+    pub reason: Option<String>,
+    /// Whether the region has stopped answering.
+    pub is_silent: bool,
+}
+
+impl State {
+    /// A service as it is now.
+    pub fn service_status(&self, name: &str) -> Option<ServiceStatus> {
+        let (service, record) = self.service(name)?;
+        let facts = self.regions();
+        let status = |region: &String| {
+            let side = record.sides.get(region)?;
+            let activity = facts.activity(region, side);
+            Some(RegionStatus {
+                region: region.clone(),
+                state: activity.word(),
+                is_active: (!matches!(activity, Activity::Unknown(_)))
+                    .then_some(*activity == Activity::Active),
+                reason: self.describe_side(region, side),
+                is_silent: facts.is_silent(region),
+            })
+        };
+        let regions: Vec<RegionStatus> = service.regions.iter().filter_map(status).collect();
+        let mut problems =
+            Vec::from_iter(service.regions.iter().filter_map(|region| self.problem_of_side(name, region)));
+        for RegionStatus { region, .. } in regions.iter().filter(|one| !one.is_silent) {
+            problems.extend(record.sides[region].history.check_failure.as_ref().map(|why| {
+                let what = format!("the check of {name} in {region} gives no answer: {why}");
+                Problem { region: Some(region.clone()), ..Problem::new(what, "baton agent list") }
+            }));
+        }
+        let named = |counts: fn(&RegionStatus) -> bool| {
+            Vec::from_iter(regions.iter().filter(|one| counts(one)).map(|one| &*one.region))
+        };
+        let (active, serving) = (
+            named(|one| one.is_active == Some(true)),
+            named(|one| one.is_active == Some(true) && !one.is_silent),
+        );
+        if let Some(most) = service.at_most.filter(|most| active.len() > *most as usize) {
+            let what = format!("{name} is active in {}, but its limit is {most}", active.join(", "));
+            problems
+                .push(Problem::new(what, format!("baton service set {name} REGION inactive --reason \"…\"")));
+        }
+        // While a run moves a service with one writer, it is expected to be active nowhere.
+        let least = service.at_least.or((!self.is_being_moved(name)).then_some(1));
+        if let Some(least) = least.filter(|least| serving.len() < *least as usize) {
+            let what = match &serving[..] {
+                [] => format!("{name} is not known to be active in any region that answers"),
+                some => format!("{name} serves only in {}, but needs {least} regions", some.join(", ")),
+            };
+            problems.push(Problem::new(what, "baton ready"));
+        }
+        Some(ServiceStatus { regions, problems })
+    }
+
+    /// The values that conditions read as `services.NAME.regions`.
+    pub fn service_facts(&self, name: &str) -> Option<BTreeMap<String, String>> {
+        let sides = self.service(name)?.1.sides.iter();
+        Some(
+            sides
+                .map(|(region, side)| {
+                    (region.clone(), self.regions().activity(region, side).word().to_owned())
+                })
+                .collect(),
+        )
+    }
+
+    /// What people must know when they delete a service.
+    pub fn service_deletion_warnings(&self, name: &str) -> Vec<String> {
+        let Some((service, record)) = self.service(name) else { return Vec::new() };
+        let uses =
+            |plan: &Plan| plan.services_in_defaults().chain(plan.changed_services()).any(|one| one == name);
+        let newest = self.plans.values().filter_map(|history| Some(&history.version(None)?.plan));
+        let users =
+            newest.filter(|plan| !PlanKind::of(&plan.name).is_internal() && plan.sections().any(uses));
+        let users = Vec::from_iter(users.map(|plan| plan.name.as_str())).join(", ");
+        let of_plans = (!users.is_empty())
+            .then(|| format!("these plans cannot run until it is registered again: {users}"));
+        let of_regions = record.sides.iter().filter_map(|(region, side)| {
+            let in_file = if service.active.contains(region) { Activity::Active } else { Activity::Inactive };
+            let recorded = self.regions().activity(region, side);
+            let advice = "correct `active` before you register the file again";
+            (*recorded != in_file)
+                .then(|| format!("it was {} in {region}, unlike in its file; {advice}", recorded.word()))
+        });
+        of_plans.into_iter().chain(of_regions).collect()
+    }
+
+    /// The plans whose newest version changes a service, also in `finally`.
+    pub fn plans_changing(&self, name: &str) -> Vec<String> {
+        let newest = self.plans.iter().filter_map(|(plan, history)| Some((plan, history.version(None)?)));
+        let changing = newest.filter(|(plan, version)| {
+            let finally = version.plan.finally.0.iter().flat_map(|finally| &finally.steps);
+            let steps = version.changing.iter().map(|index| &version.plan.steps[*index]).chain(finally);
+            steps.flat_map(|step| &step.service_changes.0).any(|change| change.service == name)
+                && !PlanKind::of(plan).is_internal()
+        });
+        changing.map(|(plan, _)| plan.clone()).collect()
+    }
+
+    fn is_being_moved(&self, name: &str) -> bool {
+        let holder = self.locks.holder(self.rules(), &lock_of_service(name));
+        holder.and_then(|lock| self.runs.get(&lock.owner.run)).is_some_and(|run| !run.calls_person())
+    }
+
+    /// An unknown region is a problem, unless a step is changing it right now.
+    pub(crate) fn problem_of_side(&self, name: &str, region: &str) -> Option<Problem> {
+        let side = self.services.side(name, region)?;
+        match self.regions().activity(region, side) {
+            Activity::Active | Activity::Inactive => return None,
+            Activity::Unknown(Doubt::Attempt { .. }) if self.is_being_moved(name) => return None,
+            Activity::Unknown(_) => {}
+        }
+        let what = format!(
+            "it is unknown whether {name} is active in {region}: {}",
+            self.describe_side(region, side)?
+        );
+        let next = format!("baton service set {name} {region} active|inactive --reason \"…\"");
+        Some(Problem { region: Some(region.to_owned()), ..Problem::new(what, next) })
+    }
+
+    fn describe_side(&self, region: &str, side: &Side) -> Option<String> {
+        Some(match &side.activity {
+            Activity::Inactive => return None,
+            _ if self.regions().is_isolated(region, side) => {
+                "only while the region is isolated or lost; nothing has deactivated the service there"
+                    .to_owned()
+            }
+            Activity::Active => return None,
+            Activity::Unknown(Doubt::Attempt { run, step, .. }) => {
+                let known = self.runs.get(run).filter(|_| self.active.contains(run));
+                let step =
+                    known.map_or_else(|| "a step".to_owned(), |run| scope::name(run, &self.plans, *step));
+                format!("{step} of {run} has begun to change it, and has not succeeded")
+            }
+            Activity::Unknown(Doubt::Returned) if side.history.is_fenced_by_hand => {
+                "its agent has returned since a person stopped the service there".to_owned()
+            }
+            Activity::Unknown(Doubt::Returned) => {
+                "the region is no longer isolated or lost, and nothing has deactivated the service there"
+                    .to_owned()
+            }
+            Activity::Unknown(Doubt::Drift { found_active }) => {
+                format!("its check found it {}, against the record", Activity::of(*found_active).word())
+            }
+            Activity::Unknown(Doubt::Restored { .. }) => "the cluster was restored from a backup".to_owned(),
+        })
+    }
+}
+
+impl State {
+    /// The file and the record of a service.
+    pub fn service(&self, name: &str) -> Option<(&Service, &ServiceState)> {
+        self.records().find(name)
+    }
+
+    pub(crate) fn records(&self) -> Records<'_> {
+        let State { automations, services, locks, .. } = self;
+        Records { automations, services, regions: self.regions(), locks, rules: self.rules() }
+    }
+
+    /// The names of all services, in order.
+    pub fn service_names(&self) -> impl Iterator<Item = &str> {
+        self.services.by_name().keys().map(String::as_str)
+    }
+
+    pub(crate) fn regions(&self) -> Regions<'_> {
+        let restored = self.reconciliation.began.index;
+        Regions { lost: &self.lost, contacts: &self.contacts, agents: &self.agents, restored }
+    }
+}

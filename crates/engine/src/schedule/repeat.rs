@@ -1,0 +1,144 @@
+//! Repeats a branch or a child plan from its first step. What must not happen twice is undone first, in reverse order of
+//! the graph; only then does the first step begin again.
+
+use baton_plan::plan::StepIndex;
+
+use crate::log::{Direction, Event};
+use crate::run::state::{Heading, Run};
+use crate::run::step::{Status, StepState};
+use crate::schedule::transition::Transition;
+
+impl StepState {
+    /// Notes that no effect of earlier attempts counts any more: they were undone, or a person knows that they happen
+    /// twice. After a failure, a probe is asked all the same.
+    fn forget_effects(&mut self) {
+        if matches!(self.status, Status::Undone | Status::Succeeded) {
+            for attempt in &mut self.attempts {
+                attempt.had_no_effect |= !attempt.idempotent;
+            }
+        }
+    }
+}
+
+impl Run {
+    /// Whether the step belonged to a group that has been repeated since: others have taken its place.
+    pub fn is_replaced(&self, index: StepIndex) -> bool {
+        let is_dropped =
+            |index| self.holder(index).is_some_and(|holder| !self.steps[holder].members.contains(&index));
+        self.chain(index).any(is_dropped)
+    }
+}
+
+impl Transition<'_> {
+    /// The step, and what was done for it alone.
+    pub(crate) fn branch(&self, index: StepIndex) -> Vec<StepIndex> {
+        let origin = &self.run.steps[index].origin;
+        if origin.item.is_some() {
+            return vec![index];
+        }
+        let first = self.run.frames[origin.frame].first;
+        let branch = self.version(origin.frame).graph.branch_of(origin.definition);
+        branch.into_iter().map(|definition| first + definition).collect()
+    }
+
+    /// Steps within these that have taken effect, must not do so twice, and cannot be undone.
+    pub(crate) fn irreversible(&self, steps: &[StepIndex]) -> Vec<StepIndex> {
+        let mut open = steps.to_vec();
+        let mut found = Vec::new();
+        while let Some(index) = open.pop() {
+            let state = &self.run.steps[index];
+            let acted = state.status == Status::Succeeded || state.may_have_acted();
+            let mut doings = state.attempts.iter().filter(|attempt| attempt.direction == Direction::Do);
+            let once = doings.any(|attempt| !attempt.idempotent);
+            if state.members.is_empty() && acted && once && self.step(index).undo.is_none() {
+                found.push(index);
+            }
+            open.extend(state.members.clone());
+        }
+        found.sort_unstable();
+        found
+    }
+
+    /// Lets these steps be undone where they must not happen twice, and then done again.
+    pub(crate) fn repeat(&mut self, steps: &[StepIndex]) {
+        for index in steps {
+            self.state(*index).repeat_after_undo = true;
+            self.mark_for_undo(*index);
+        }
+        self.run.repeats = true;
+    }
+
+    /// Whether the effect of the step may stay while its branch is repeated, because doing it twice is harmless. It does
+    /// not stay on top of something that will be undone.
+    pub(super) fn stays_for_repetition(&self, index: StepIndex) -> bool {
+        let state = &self.run.steps[index];
+        let around = self.run.chain(index).any(|index| self.run.steps[index].repeat_after_undo);
+        around
+            && state.members.is_empty()
+            && state.attempts.iter().all(|attempt| attempt.idempotent)
+            && !self.undoes_more()
+    }
+
+    /// Whether an effect that must not happen twice is still to be undone.
+    fn undoes_more(&self) -> bool {
+        let mut open: Vec<_> = self.run.undoing.iter().copied().collect();
+        while let Some(index) = open.pop() {
+            let state = &self.run.steps[index];
+            let once = state.attempts.iter().any(|attempt| !attempt.idempotent);
+            if state.status != Status::Undone && once && self.step(index).undo.is_some() {
+                return true;
+            }
+            open.extend(state.members.clone());
+        }
+        false
+    }
+
+    /// Begins the repetition once nothing of it is left to undo.
+    pub(super) fn begin_repetition(&mut self) {
+        if !self.run.repeats {
+            return;
+        }
+        let again: Vec<_> =
+            (0..self.run.steps.len()).filter(|index| self.run.steps[*index].repeat_after_undo).collect();
+        let goes_back = |index: &StepIndex| self.run.undoing.contains(index) || self.run.open.contains(index);
+        if again.iter().any(goes_back) {
+            return;
+        }
+        self.run.repeats = false;
+        // Meanwhile the run, or a plan in it, may have turned to another end.
+        let goes_on = |index: &StepIndex| {
+            self.run.chain(*index).all(|index| self.run.frame(index).heading == Heading::Through)
+        };
+        let (again, left): (Vec<_>, Vec<_>) = again.into_iter().partition(goes_on);
+        left.into_iter().for_each(|index| self.state(index).repeat_after_undo = false);
+        if again.is_empty() {
+            return;
+        }
+        // A person left an undo out: its effect stays, and the step is not repeated.
+        let stays = |index: &StepIndex| self.run.steps[*index].status == Status::UndoFailed;
+        let steps = again.iter().filter(|index| !stays(index)).map(|index| self.name(*index)).collect();
+        self.record(Event::RepetitionBegan { steps });
+        for index in again.into_iter().rev() {
+            self.state(index).repeat_after_undo = false;
+            if self.run.steps[index].status != Status::UndoFailed {
+                self.reset_to_waiting(index);
+            }
+        }
+    }
+
+    /// Gives a member of a repeated group the attempts of the one whose place it takes.
+    pub(crate) fn inherit(&mut self, index: StepIndex, before: StepIndex) {
+        self.state(before).forget_effects();
+        self.state(index).attempts = std::mem::take(&mut self.state(before).attempts);
+    }
+
+    /// Lets a step that is done or undone begin again.
+    pub(crate) fn reset_to_waiting(&mut self, index: StepIndex) {
+        self.mark_left_to_do(index);
+        let state = self.state(index);
+        state.forget_effects();
+        (state.direction, state.members, state.when) = (Direction::Do, 0..0, None);
+        state.outputs = Default::default();
+        self.start_over(index);
+    }
+}

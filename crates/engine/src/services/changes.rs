@@ -1,0 +1,288 @@
+//! All changes to the records of services.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use baton_plan::plan::StepIndex;
+use baton_plan::service::Service;
+use baton_plan::since::Rules;
+
+use crate::log::Moment;
+use crate::services::intent::Change;
+use crate::services::state::{
+    Activation, Activity, Doubt, History, Move, Outage, ServiceState, Services, Side,
+};
+
+/// A service and one of its regions.
+type Place<'a> = (&'a str, &'a str);
+
+impl Services {
+    /// Prepares for a new or changed file. `active` counts only at the first registration, so a later region is inactive.
+    pub(crate) fn register(&mut self, service: &Service) {
+        let is_new = !self.by_name.contains_key(&service.about.name);
+        let record = Arc::make_mut(self.by_name.entry(service.about.name.clone()).or_default());
+        let is_dropped = |region: &String| !service.regions.contains(region);
+        record.sides.retain(|region, _| !is_dropped(region));
+        record.last_active.retain(|region| !is_dropped(region));
+        if is_new {
+            record.last_active.clone_from(&service.active);
+        }
+        for region in &service.regions {
+            record
+                .sides
+                .entry(region.clone())
+                .or_insert(Side::new(is_new && service.active.contains(region)));
+        }
+        if service.check.is_none() {
+            record.sides.values_mut().for_each(|side| side.history.check_failure = None);
+        }
+        record.generation += 1;
+    }
+
+    pub(crate) fn delete(&mut self, name: &str) {
+        self.by_name.remove(name);
+    }
+
+    /// Takes the record of one service, if the others have it.
+    pub(crate) fn copy_from(&mut self, others: &Services, name: &str) {
+        self.by_name.extend(others.by_name.get(name).map(|record| (name.to_owned(), Arc::clone(record))));
+    }
+
+    pub(crate) fn set_by_person(
+        &mut self,
+        at: Moment,
+        place: Place<'_>,
+        person: &str,
+        is_active: bool,
+        rules: Rules,
+    ) {
+        if let Some(Side { history, activity, .. }) = self.side_mut(place).filter(|_| rules.judges_serving())
+        {
+            history.note_change(at, None, activity, is_active);
+            history.activation.iter_mut().for_each(|activation| activation.is_unfinished = false);
+            history.late_stops.clear();
+            history.is_stopped_on_purpose = !is_active;
+        }
+        self.set_without_run(at, place, person, Activity::of(is_active));
+    }
+
+    pub(crate) fn set_by_check(&mut self, at: Moment, place: Place<'_>, activity: Activity, rules: Rules) {
+        if let Some(side) = self.side_mut(place).filter(|_| rules.judges_serving()) {
+            side.history.denied_ms = (side.activity == Activity::Active).then_some(at.stamp.time_ms);
+            if side.is_only_fenced() {
+                side.history.returned_ms = Some(at.stamp.time_ms);
+            }
+        }
+        self.set_without_run(at, place, "its check", activity);
+    }
+
+    fn set_without_run(&mut self, at: Moment, place: Place<'_>, by: &str, activity: Activity) {
+        if activity == Activity::Active {
+            self.note_activation(place, None);
+        }
+        self.change(at, place, Some(by), |side| {
+            if activity == Activity::Active {
+                side.activate(at);
+            }
+            side.activity = activity;
+        });
+    }
+
+    pub(crate) fn set_check_failure(&mut self, (name, region): Place<'_>, reason: Option<String>) {
+        if let Some(history) = self.history_mut(name, region) {
+            history.check_failure = reason;
+        }
+    }
+
+    pub(crate) fn set_by_run(&mut self, at: Moment, change: &Change, run: &str, activity: Activity) {
+        self.change(at, (&change.service, &change.region), Some(run), |side| side.activity = activity);
+    }
+
+    pub(crate) fn begin_activation(&mut self, at: Moment, change: &Change) {
+        self.change(at, (&change.service, &change.region), None, |side| side.activate(at));
+    }
+
+    /// Notes whether a person means a stop to leave the service without a side.
+    pub(crate) fn note_purpose(&mut self, stop: &Change, is_intended: bool) {
+        if let Some(history) = self.history_mut(&stop.service, &stop.region) {
+            history.is_stopped_on_purpose = is_intended;
+        }
+    }
+
+    /// Notes how a run has changed a side. `before` is the activity before its attempts, if it made any.
+    pub(crate) fn note_success(
+        &mut self,
+        at: Moment,
+        change: &Change,
+        run: &str,
+        before: Option<Activity>,
+        is_manual: bool,
+    ) {
+        if let Some(Side { history, activity, .. }) = self.side_mut((&change.service, &change.region)) {
+            let before = before.as_ref().unwrap_or(activity);
+            let was_stopped = *before == Activity::Inactive && !history.is_fenced_by_hand;
+            history.note_change(at, Some(run), before, change.activates);
+            history.is_fenced_by_hand = is_manual && !change.activates && !was_stopped;
+        }
+    }
+
+    pub(crate) fn note_late_stop(&mut self, stop: &Change, token: u64, agent: &str) {
+        if self
+            .side(&stop.service, &stop.region)
+            .is_some_and(|side| !side.history.late_stops.contains_key(&token))
+            && let Some(history) = self.history_mut(&stop.service, &stop.region)
+        {
+            history.late_stops.insert(token, agent.to_owned());
+        }
+    }
+
+    pub(crate) fn note_move(&mut self, at: Moment, name: &str, run: &str, number: u64) {
+        if let Some(record) = self.get_mut(name) {
+            record.last_move =
+                Some(Move { run: run.to_owned(), number, index: at.index, is_complete: false });
+        }
+    }
+
+    pub(crate) fn end_move(&mut self, name: &str, run: &str, is_complete: bool) {
+        if let Some(last) =
+            self.get_mut(name).and_then(|record| record.last_move.as_mut()).filter(|last| last.run == run)
+        {
+            last.is_complete = is_complete;
+        }
+    }
+
+    /// Notes the end of a run that has activated a side, or has found it active.
+    pub(crate) fn end_activation(&mut self, change: &Change, run: &str, is_finished: bool) {
+        let history = self.history_mut(&change.service, &change.region);
+        if let Some(activation) = history.and_then(|history| history.activation.as_mut()) {
+            activation.is_unfinished =
+                !is_finished && (activation.is_unfinished || activation.run.as_deref() == Some(run));
+        }
+    }
+
+    /// Lets an isolation count whose probe was asked in the entry `confirmed`, unless the side was activated since.
+    pub(crate) fn note_isolation(&mut self, at: Moment, place: Place<'_>, run: &str, confirmed: u64) {
+        let is_new = |side: &Side| side.isolated_by.as_deref() != Some(run) && side.activated < confirmed;
+        if self.side(place.0, place.1).is_some_and(is_new) {
+            self.change(at, place, Some(run), |side| {
+                (side.isolated_by, side.is_isolated) = (Some(run.to_owned()), true)
+            });
+        }
+    }
+
+    /// Notes that the isolation of a side has begun or ended. True if the side may act again.
+    pub(crate) fn flip_isolation(&mut self, at: Moment, place: Place<'_>, rules: Rules) -> bool {
+        let mut has_returned = false;
+        self.change(at, place, None, |side| {
+            side.is_isolated = !side.is_isolated;
+            has_returned = !side.is_isolated && side.may_be_active();
+            if has_returned {
+                let is_known = side.isolated_by.is_some()
+                    || !matches!(side.activity, Activity::Unknown(Doubt::Restored { .. }));
+                side.history.returned_ms = (rules.judges_serving() && is_known).then_some(at.stamp.time_ms);
+                side.activity = Activity::Unknown(Doubt::Returned);
+            }
+        });
+        has_returned
+    }
+
+    /// Makes a side unknown that only a manual step has stopped. True if it did.
+    pub(crate) fn lapse_fence(&mut self, at: Moment, place: Place<'_>) -> bool {
+        let lapses = self.side(place.0, place.1).is_some_and(Side::is_only_fenced);
+        if lapses {
+            self.change(at, place, None, |side| {
+                (side.activity, side.history.returned_ms) =
+                    (Activity::Unknown(Doubt::Returned), Some(at.stamp.time_ms));
+            });
+        }
+        lapses
+    }
+
+    /// After a restore: the backup does not know what has happened to any service since.
+    pub(crate) fn doubt_all(&mut self, at: Moment) {
+        for record in self.by_name.values_mut().map(Arc::make_mut) {
+            record.outage = None;
+            for region in Vec::from_iter(record.sides.keys().cloned()) {
+                record.change(at, &region, None, |side| {
+                    let was_active = match side.activity {
+                        Activity::Active => (!side.is_isolated).then_some(true),
+                        Activity::Inactive => Some(false),
+                        Activity::Unknown(Doubt::Restored { was_active }) => was_active,
+                        Activity::Unknown(_) => None,
+                    };
+                    (side.activity, side.is_isolated) =
+                        (Activity::Unknown(Doubt::Restored { was_active }), false);
+                    side.history = History {
+                        activation: side.history.activation.take(),
+                        is_fenced_by_hand: side.history.is_fenced_by_hand,
+                        ..History::default()
+                    };
+                });
+            }
+        }
+    }
+
+    pub(crate) fn note_activation(&mut self, (service, region): Place<'_>, by: Option<(String, StepIndex)>) {
+        self.activations.push(Activation { service: service.to_owned(), region: region.to_owned(), by });
+    }
+
+    pub(crate) fn take_activations(&mut self) -> Vec<Activation> {
+        std::mem::take(&mut self.activations)
+    }
+
+    pub(crate) fn mark_changed(&mut self, names: impl IntoIterator<Item = String>) {
+        self.changed.extend(names);
+    }
+
+    pub(crate) fn mark_all_changed(&mut self) {
+        self.changed.extend(self.by_name.keys().cloned());
+    }
+
+    pub(crate) fn take_changed(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.changed)
+    }
+
+    fn change(
+        &mut self,
+        at: Moment,
+        (name, region): Place<'_>,
+        by: Option<&str>,
+        change: impl FnOnce(&mut Side),
+    ) {
+        if let Some(record) = self.get_mut(name) {
+            record.change(at, region, by, change);
+        }
+    }
+
+    fn side_mut(&mut self, (name, region): Place<'_>) -> Option<&mut Side> {
+        self.get_mut(name)?.sides.get_mut(region)
+    }
+
+    fn get_mut(&mut self, name: &str) -> Option<&mut ServiceState> {
+        self.changed.insert(name.to_owned());
+        self.by_name.get_mut(name).map(Arc::make_mut)
+    }
+
+    fn history_mut(&mut self, service: &str, region: &str) -> Option<&mut History> {
+        Some(&mut self.get_mut(service)?.sides.get_mut(region)?.history)
+    }
+
+    pub(crate) fn set_outage(&mut self, name: &str, outage: Option<Outage>) {
+        if let Some(record) = self.by_name.get_mut(name).filter(|record| record.outage != outage) {
+            Arc::make_mut(record).outage = outage;
+        }
+    }
+
+    /// Forgets the given-up stops that can no longer act. `is_over` gets the token and the agent of each.
+    pub(crate) fn end_late_stops(&mut self, is_over: impl Fn(u64, &str) -> bool) {
+        for (name, record) in &mut self.by_name {
+            let mut stops = record.sides.values().flat_map(|side| &side.history.late_stops);
+            if stops.any(|(token, agent)| is_over(*token, agent)) {
+                self.changed.insert(name.clone());
+                for side in Arc::make_mut(record).sides.values_mut() {
+                    side.history.late_stops.retain(|token, agent| !is_over(*token, agent));
+                }
+            }
+        }
+    }
+}

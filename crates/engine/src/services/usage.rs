@@ -1,0 +1,55 @@
+//! The part of a run that concerns services.
+//!
+//! Stored in the snapshot since cluster version 4: append only.
+
+use std::collections::BTreeMap;
+
+use baton_plan::plan::StepIndex;
+use baton_plan::service::ServiceDefaults;
+use baton_plan::stored::{since_4, since_5};
+use serde::{Deserialize, Serialize};
+
+use crate::services::direction::Requested;
+use crate::services::state::Progress;
+
+/// What a run has taken from services, and done to them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServiceUse {
+    /// The defaults that services supplied when it was requested.
+    #[serde(with = "since_4")]
+    defaults: ServiceDefaults,
+    /// How much of each step's work the records of services reflect.
+    #[serde(with = "since_4")]
+    progress: BTreeMap<StepIndex, Progress>,
+    /// Its request, if its plans use services.
+    #[serde(with = "since_5")]
+    requested: Option<Box<Requested>>,
+}
+
+impl ServiceUse {
+    pub(crate) fn new(defaults: ServiceDefaults, requested: Option<Requested>) -> ServiceUse {
+        ServiceUse { defaults, progress: BTreeMap::new(), requested: requested.map(Box::new) }
+    }
+
+    /// The defaults that services supplied when the run was requested.
+    pub fn defaults(&self) -> &ServiceDefaults {
+        &self.defaults
+    }
+
+    pub(crate) fn requested(&self) -> Option<&Requested> {
+        self.requested.as_deref()
+    }
+
+    /// The region whose loss the run was started for.
+    pub(crate) fn lost_region(&self) -> Option<&str> {
+        self.requested()?.lost.as_deref()
+    }
+
+    pub(crate) fn progress(&self) -> &BTreeMap<StepIndex, Progress> {
+        &self.progress
+    }
+
+    pub(crate) fn set_progress(&mut self, index: StepIndex, progress: Progress) {
+        self.progress.insert(index, progress);
+    }
+}
