@@ -278,7 +278,7 @@ impl State {
                 self.record_service_check(at, (service, region), *generation, *active)
             }
             Command::RecordFailedCheck { service, region, reason } => {
-                self.record_failed_check((service, region), Some(reason))
+                self.record_failed_check((service, region), reason)
             }
             Command::RecordForecast { run, forecast } => self.record_forecast(at, run, forecast),
             Command::RecordReadiness { plan, result } => self.record_readiness(at, plan, result),

@@ -93,8 +93,16 @@ pub fn needs_are_respected(run: &Run, plans: &Plans) -> Result<(), Violation> {
                 .iter()
                 .any(|attempt| attempt.is_ready() || lasts && attempt.outcome == Some(Outcome::Succeeded))
         };
-        let too_early = needs(run, plans, index)
-            .any(|need| !run.steps[need].done && !isolates(&need) && !was_runnable(need));
+        // A restore takes back the success of a step that may have been undone since the backup.
+        let is_taken_back = |need: usize| {
+            let name = scope::name(run, plans, need);
+            let mut events = run.timeline.iter().map(|entry| &entry.event);
+            events.any(|event| matches!(event, Event::StepSucceeded { step, .. } if *step == name))
+                && events.any(|event| matches!(event, Event::EpochBegan { .. }))
+        };
+        let too_early = needs(run, plans, index).any(|need| {
+            !run.steps[need].done && !isolates(&need) && !was_runnable(need) && !is_taken_back(need)
+        });
         // A fence that lapses is repeated, whatever has begun after it.
         let repeats_fence =
             || run.timeline.iter().any(|entry| matches!(entry.event, Event::FenceLapsed { .. }));

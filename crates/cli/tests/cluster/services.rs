@@ -1,12 +1,13 @@
 //! Services in the commands, the HTTP interface, the metrics and the console.
 
+use rustix::process::Signal;
 use serde_json::json;
 
 use crate::browser::READABILITY_CHECK;
 use crate::console::{get, post};
 use crate::monitoring::metrics;
-use crate::support::Cluster;
 use crate::support::chromium::Chromium;
+use crate::support::{Cluster, SHORT_LEASES};
 
 const MOVE_SPEC: &str = r#"  params:
     from: {type: region, default: "${services.shop.active}"}
@@ -138,4 +139,40 @@ fn the_console_asks_before_it_undoes_a_move_that_another_has_followed() {
     let checkbox = format!(r#"name="question" value="{}""#, later["question"]);
     assert!(warned.contains("move-2 has run since move-1 ended") && warned.contains(&checkbox), "{warned}");
     assert_eq!(post(&console, "/runs/move-1", &format!("{undo}&question={}", later["question"])).status, 303);
+}
+
+#[test]
+fn a_side_is_not_stopped_for_a_successor_that_has_just_fallen_silent() {
+    let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SHORT_LEASES);
+    cluster.register("service", "shop", &service_file("shop"));
+    let gated = "steps:\n    - {name: go, approval: {message: go}}\n    - {name: fence, needs: [go],";
+    let run = &cluster.run_plan("move", &MOVE_SPEC.replace("steps:\n    - {name: fence,", gated));
+    cluster.signal_agent("w1", Signal::STOP);
+    cluster.baton(&["run", "approve", run, "go"]).success();
+    cluster.wait_for_step(run, "fence", "awaiting_approval");
+    assert_eq!(cluster.json(&["service", "show", "shop"])["regions"]["east"], "active");
+    cluster.signal_agent("w1", Signal::CONT);
+    cluster.wait_for_run(run, "succeeded");
+}
+
+#[test]
+fn a_check_without_an_answer_is_a_problem_and_a_denial_fires_its_trigger() {
+    let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
+    let answer = cluster.write("answer", "2");
+    let check = format!(
+        "  check: {{every: 1s, command: '[ $BATON_REGION = east ] || exit 1; exit $(cat {answer})'}}\n"
+    );
+    cluster.register("service", "shop", &(service_file("shop") + &check));
+    cluster.plan("move", MOVE_SPEC);
+    let trigger = "apiVersion: baton/v1\nkind: Trigger\nmetadata: {name: down}\nspec: {when: {service: shop, down: 1s}, then: {plan: move}}\n";
+    cluster.register("trigger", "down", trigger);
+    let problems = || cluster.json(&["service", "show", "shop"])["problems"].to_string();
+    cluster.wait_until("the problem", || problems().contains("gives no answer: it exited with code 2"));
+    cluster.write("answer", "1");
+    cluster.wait_until("the question", || {
+        cluster.json(&["run", "list"]).to_string().contains("shop is down in east")
+    });
+    cluster.write("answer", "0");
+    cluster.wait_for_run("move-1", "canceled");
+    assert_eq!(problems(), "[]");
 }

@@ -18,7 +18,7 @@ pub(crate) struct LastStop<'a> {
 }
 
 impl LastStop<'_> {
-    /// Objects unless one of the activations can succeed. `judge_copies` says why the data of a region is unfit.
+    /// Objects unless the activations can succeed. `judge_copies` says why the data of a region is unfit.
     pub(crate) fn judge(
         &self,
         records: &Records<'_>,
@@ -29,14 +29,20 @@ impl LastStop<'_> {
         let activations = intent.activations(self.service);
         // The side succeeds itself only in a restart, and not on the way back from another side.
         let is_restart = activations.clone().all(|one| one.change.region == self.region);
-        let mut successor = None;
+        let (mut successor, mut has_fit) = (None, false);
         for planned in activations {
             let own = &planned.change.region;
             let regions = service.regions.iter().filter(|region| own.is_empty() || *region == own);
             for region in regions.filter(|region| is_restart || *region != self.region) {
-                let unfit = self.judge_side(records, planned, region).or_else(|| judge_copies(region))?;
-                successor.get_or_insert((region.clone(), unfit));
+                match self.judge_side(records, planned, region).or_else(|| judge_copies(region)) {
+                    Some(unfit) => successor = successor.or(Some((region.clone(), unfit))),
+                    None => has_fit = true,
+                }
             }
+        }
+        // Conditions and items choose among them only later. That risk is worth taking only in an outage.
+        if has_fit && (successor.is_none() || !self.serves) {
+            return None;
         }
         Some(LimitWarning::new(
             self.service,
@@ -58,6 +64,15 @@ impl LastStop<'_> {
             && planned.candidates(regions.agents).next().is_none()
         {
             return Some(Unfit::NoAgent(place.clone()));
+        }
+        let is_deserted = planned.change.region.is_empty()
+            && planned.agent_region.is_none()
+            && regions.agents.in_region(region).next().is_some()
+            && !regions.agents.has_live_in(region);
+        let absent =
+            planned.absent.iter().map(String::as_str).find(|other| self.serves && *other != self.region);
+        if let Some(place) = absent.or(is_deserted.then_some(region)) {
+            return Some(Unfit::NoAgent(place.to_owned()));
         }
         if let Some(late) =
             side.history.late_stops.values().find(|late| self.serves || !regions.is_live(late))

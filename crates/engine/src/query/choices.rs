@@ -414,11 +414,17 @@ impl StepAdvisor<'_> {
             } else {
                 "the probe of the isolation is asked again; if it confirms, the step begins"
             };
-            let choices = vec![
+            let mut choices = vec![
                 self.choice(Choice::Approve, format!("the step begins anyway. BEWARE: {warning}")),
                 self.choice(Choice::Retry, again),
                 self.choice(Choice::Decline, format!("the step fails: {no}")),
             ];
+            // A `finally` cannot ask the probe of the plan that it follows.
+            if matches!(warning, Reason::NotIsolated(_))
+                && self.state.contacts.inherited().contains_key(&self.run.id)
+            {
+                choices.remove(1);
+            }
             return (question, choices);
         }
         let until = self.step().deadline_ms.map(|deadline_ms| {

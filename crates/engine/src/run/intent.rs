@@ -6,6 +6,7 @@ use baton_plan::Plan;
 use baton_plan::plan::{Action, Step};
 use baton_plan::since::Rules;
 
+use crate::plans::kind::PlanKind;
 use crate::plans::versions::Plans;
 use crate::run::state::Run;
 use crate::run::{foresee, isolating, scope};
@@ -37,6 +38,14 @@ pub(crate) fn later_move<'a>(
 }
 
 impl Intent {
+    /// The intent of the `finally` of a frame's plan.
+    pub(crate) fn of_finally(run: &Run, plans: &Plans, rules: Rules, frame: usize) -> Intent {
+        let Some(finally) = &scope::version(run, plans, frame).plan.finally.0 else {
+            return Intent::default();
+        };
+        Intent::of_plan(run, plans, rules, (finally, &run.frames[frame].params), |_| true)
+    }
+
     /// The intent of a whole run in its mode.
     pub(crate) fn of_run(run: &Run, plans: &Plans, rules: Rules) -> Intent {
         Intent::of_plan(
@@ -70,4 +79,26 @@ impl Intent {
         intent.isolations.retain(|_| !run.drill);
         intent
     }
+}
+
+/// Whether any step of the run's plans activates a service, whatever its mode and condition. A plan and its `finally` count as one.
+pub(crate) fn can_activate(run: &Run, plans: &Plans, service: &str) -> bool {
+    let newest = |name: &str| Some(&plans.get(name)?.version(None)?.plan);
+    let mut open = Vec::from_iter(isolating::versions(run, plans).map(|version| &version.plan));
+    open.extend(PlanKind::Finally.file(&run.plan).and_then(newest));
+    let mut seen = BTreeSet::from_iter(open.iter().map(|plan| &plan.name));
+    while let Some(plan) = open.pop() {
+        let mut changes =
+            plan.sections().flat_map(|section| &section.steps).flat_map(|step| &step.service_changes.0);
+        if changes.any(|change| change.activates && change.service == service) {
+            return true;
+        }
+        open.extend(
+            plan.sections()
+                .flat_map(Plan::children)
+                .filter(|name| seen.insert(name))
+                .filter_map(|name| newest(name)),
+        );
+    }
+    false
 }

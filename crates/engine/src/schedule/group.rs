@@ -62,6 +62,20 @@ impl Transition<'_> {
         self.step(index).for_each.is_some() && self.run.steps[index].origin.item.is_none()
     }
 
+    /// Reopens the groups around a step that have succeeded, because the step is done again.
+    pub(crate) fn reopen_around(&mut self, index: StepIndex) {
+        let groups = self.run.chain(index).skip(1);
+        for group in Vec::from_iter(groups.filter(|group| self.run.steps[*group].status == Status::Succeeded))
+        {
+            self.mark_left_to_do(group);
+            self.set_status(group, Status::Waiting, None);
+            self.set_status(group, Status::Running, None);
+            if let Some(frame) = self.run.frame_of(group) {
+                self.reopen_frame(frame);
+            }
+        }
+    }
+
     /// Reopens a failed group. Members that are done stay so; failed and canceled ones start over.
     pub(crate) fn reopen_group(&mut self, index: StepIndex) {
         self.set_status(index, Status::Running, None);

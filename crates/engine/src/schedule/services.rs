@@ -6,13 +6,13 @@ use baton_plan::size::MAX_NAME_BYTES;
 
 use crate::access::name_matching;
 use crate::log::{Direction, Event, Outcome, RunStatus};
-use crate::run::intent::{can_change_services, changed_services};
+use crate::run::intent::{can_activate, can_change_services, changed_services};
 use crate::run::isolating;
 use crate::run::reason::Reason;
 use crate::run::scope::{OuterScope, RunScope};
 use crate::run::step::{Attempt, Status};
 use crate::schedule::transition::Transition;
-use crate::services::intent::{Change, Intent};
+use crate::services::intent::Change;
 use crate::services::standing::{Records, Regions};
 use crate::services::state::{Activity, Doubt};
 
@@ -167,11 +167,8 @@ impl Transition<'_> {
                 .push(self.services.side(&change.service, &change.region).map(|side| side.activity.clone()));
             self.services.set_by_run(self.at, &change, &self.run.id, self.doubt(index));
             if self.rules.judges_serving() && !change.activates {
-                let is_intended = self.run.trigger().is_none()
-                    && Intent::of_run(self.run, self.plans, self.rules)
-                        .activations(&change.service)
-                        .next()
-                        .is_none();
+                let is_intended =
+                    self.run.trigger().is_none() && !can_activate(self.run, self.plans, &change.service);
                 self.services.note_purpose(&change, is_intended);
             }
             if change.activates {

@@ -90,7 +90,7 @@ impl Services {
 
     pub(crate) fn set_check_failure(&mut self, (name, region): Place<'_>, reason: Option<String>) {
         if let Some(history) = self.history_mut(name, region) {
-            history.check_failure = reason;
+            (history.check_failure, history.check_due_ms) = (reason, None);
         }
     }
 
@@ -100,6 +100,15 @@ impl Services {
 
     pub(crate) fn begin_activation(&mut self, at: Moment, change: &Change) {
         self.change(at, (&change.service, &change.region), None, |side| side.activate(at));
+        let sides = self.get_mut(&change.service).into_iter().flat_map(|record| record.sides.values_mut());
+        sides.for_each(|side| side.history.is_stopped_on_purpose = false);
+    }
+
+    /// Notes that the agent of an active side has returned, so that its check must run.
+    pub(crate) fn expect_check(&mut self, at: Moment, place: Place<'_>) {
+        if let Some(side) = self.side_mut(place).filter(|side| side.activity == Activity::Active) {
+            side.history.check_due_ms = Some(at.stamp.time_ms);
+        }
     }
 
     /// Notes whether a person means a stop to leave the service without a side.
@@ -186,7 +195,7 @@ impl Services {
         has_returned
     }
 
-    /// Makes a side unknown that only a manual step has stopped. True if it did.
+    /// Notes the return of the agent of a side. True if only a manual step had stopped the side, which is unknown now.
     pub(crate) fn lapse_fence(&mut self, at: Moment, place: Place<'_>) -> bool {
         let lapses = self.side(place.0, place.1).is_some_and(Side::is_only_fenced);
         if lapses {
@@ -194,6 +203,11 @@ impl Services {
                 (side.activity, side.history.returned_ms) =
                     (Activity::Unknown(Doubt::Returned), Some(at.stamp.time_ms));
             });
+        }
+        if let Some(history) =
+            self.history_mut(place.0, place.1).filter(|history| history.returned_ms.is_some())
+        {
+            history.returned_ms = Some(at.stamp.time_ms);
         }
         lapses
     }

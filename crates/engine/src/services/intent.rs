@@ -17,6 +17,8 @@ pub(crate) struct Planned {
     /// The region of the agent that would make it, if that is known.
     pub(crate) agent_region: Option<String>,
     pub(crate) agents: Option<WantedAgents>,
+    /// The regions without a live agent in which steps must succeed before it.
+    pub(crate) absent: Vec<String>,
 }
 
 impl Planned {
@@ -49,6 +51,7 @@ impl Intent {
                     region: region(&change.region).unwrap_or_default(),
                     activates: change.activates,
                 },
+                absent: Vec::new(),
                 has_condition: step.when.is_some(),
                 agent_region: step.region.as_ref().filter(|_| is_command).and_then(region),
                 agents: wanted.and_then(|choice| WantedAgents::if_known(choice, render)),

@@ -1,23 +1,39 @@
 //! Notices that no side of a service serves.
 
 use crate::services::standing::{Regions, Serves};
-use crate::services::state::{Activity, Doubt, Outage, ServiceState};
+use crate::services::state::{Activity, Doubt, Outage, OutageKind, ServiceState};
 
 impl ServiceState {
-    /// The outage that the record shows, as if it were noticed now.
-    pub(crate) fn find_outage(&self, regions: &Regions<'_>, now_ms: u64) -> Option<Outage> {
+    /// The outage that the record shows. A stop on purpose begins none.
+    pub(crate) fn find_outage(
+        &self,
+        regions: &Regions<'_>,
+        at_most: Option<u32>,
+        now_ms: u64,
+    ) -> Option<Outage> {
         let mut serving =
             self.sides.iter().filter(|(region, side)| regions.serves(region, side) == Serves::Yes).peekable();
-        let is_unchecked = serving.peek().is_some();
-        if serving.any(|(_, side)| side.history.check_failure.is_none()) {
+        let active = self.sides.iter().filter(|(region, side)| {
+            let activity = regions.activity(region, side);
+            matches!(activity, Activity::Active | Activity::Unknown(Doubt::Drift { found_active: true }))
+                && !regions.is_silent(region)
+        });
+        let kind = if at_most.is_some_and(|most| active.count() > most as usize) {
+            OutageKind::TooMany
+        } else if serving.peek().is_none() {
+            OutageKind::NoSide
+        } else if serving.all(|(_, side)| side.history.check_failure.is_some()) {
+            OutageKind::Unchecked
+        } else {
             return None;
-        }
+        };
         let last = || self.sides.iter().filter(|(region, _)| self.last_active.contains(*region));
         let is_intended = last().all(|(_, side)| {
             side.history.is_stopped_on_purpose
                 && matches!(side.activity, Activity::Inactive | Activity::Unknown(Doubt::Attempt { .. }))
         });
         let since_ms = last().map(|(region, _)| regions.last_contact_ms(region).unwrap_or(now_ms)).max();
-        Some(Outage { since_ms: since_ms.unwrap_or(now_ms), is_unchecked, is_known: is_intended })
+        let found = Outage { since_ms: since_ms.unwrap_or(now_ms), kind, is_reported: false };
+        self.outage.filter(|known| known.kind == kind).or((!is_intended).then_some(found))
     }
 }

@@ -136,15 +136,20 @@ impl<'a> Records<'a> {
             .filter(|_| side.activity == Activity::Unknown(Doubt::Drift { found_active: false }))
     }
 
-    /// Since when a side that nothing has stopped on its host has had an agent again, if another side serves.
+    /// Since when a side that nothing has stopped on its host has had an agent again, if another side serves or is being activated.
     pub(crate) fn returned_since_ms(&self, name: &str, region: &str) -> Option<u64> {
         let side = self.services.side(name, region)?;
         let since_ms = side.history.returned_ms.filter(|_| !self.regions.is_isolated(region, side))?;
-        let service = file(self.automations, name)?;
+        let (service, record) = self.find(name)?;
+        let is_successor = |(other, state): (&String, &Side)| {
+            let is_being_activated = state.activated > side.activated
+                && state.history.activation.is_none()
+                && matches!(state.activity, Activity::Unknown(Doubt::Attempt { may_act: true, .. }));
+            other != region && (is_being_activated || self.regions.serves(other, state) == Serves::Yes)
+        };
         let is_back = |agent: &Agent| agent.live && is_agent_of(service, region, &agent.join.instance.agent);
-        (self.regions.agents.in_region(region).any(is_back)
-            && self.serving(name).any(|other| other != region))
-        .then_some(since_ms)
+        (self.regions.agents.in_region(region).any(is_back) && record.sides.iter().any(is_successor))
+            .then_some(since_ms)
     }
 }
 

@@ -62,14 +62,22 @@ pub struct ServiceState {
     pub(crate) outage: Option<Outage>,
 }
 
-/// A time in which no side of a service is known to serve.
+/// A time in which a service is not known to serve as it should.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Outage {
     pub(crate) since_ms: u64,
+    pub(crate) kind: OutageKind,
+    /// A person was notified.
+    pub(crate) is_reported: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum OutageKind {
+    NoSide,
     /// A side serves by the record, but its check gives no answer.
-    pub(crate) is_unchecked: bool,
-    /// A person has caused it on purpose, or was notified.
-    pub(crate) is_known: bool,
+    Unchecked,
+    /// More sides are active than `atMost` allows, by the record or by their checks.
+    TooMany,
 }
 
 /// A service in one region.
@@ -99,6 +107,8 @@ pub(crate) struct History {
     pub(crate) is_fenced_by_hand: bool,
     /// A person has stopped it without activating another side.
     pub(super) is_stopped_on_purpose: bool,
+    /// When its agent returned while it was active, unless its check has run since.
+    pub(crate) check_due_ms: Option<u64>,
     /// Why its check gives no answer.
     pub(crate) check_failure: Option<String>,
     /// The agents of the stops that Baton has given up and that may still act, by token.
@@ -216,7 +226,7 @@ impl Side {
     /// Notes that something activates it now.
     pub(crate) fn activate(&mut self, at: Moment) {
         (self.activated, self.isolated_by, self.is_isolated) = (at.index, None, false);
-        (self.history.returned_ms, self.history.is_stopped_on_purpose) = (None, false);
+        (self.history.returned_ms, self.history.check_due_ms) = (None, None);
     }
 }
 

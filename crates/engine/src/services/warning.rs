@@ -53,7 +53,7 @@ pub(crate) enum Breach {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Unfit {
     Absent,
-    /// No agent in this region accepts the step.
+    /// No agent in this region accepts a step that it needs.
     NoAgent(String),
     /// The copy of this dataset.
     Copy(String),
@@ -83,7 +83,7 @@ impl fmt::Display for Unfit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Unfit::Absent => f.write_str("it is silent, isolated or lost"),
-            Unfit::NoAgent(region) => write!(f, "no agent in {region} accepts the step"),
+            Unfit::NoAgent(region) => write!(f, "no agent in {region} accepts a step that it needs"),
             Unfit::Copy(data) => write!(f, "its copy of {data} is not ready (`baton data show {data}`)"),
             Unfit::NoRoom(others) => write!(f, "the service may be active in {} too", others.join(", ")),
             Unfit::LateStop(agent) => write!(
@@ -134,7 +134,7 @@ impl fmt::Display for LimitWarning {
             }
             Breach::AlreadyActive => write!(
                 f,
-                "{service} is active in {region} already, and no probe confirms this step, which must not happen twice"
+                "{service} may be active in {region} already, and no probe confirms this step, which must not happen twice"
             ),
             Breach::LateStop(agent) => {
                 write!(f, "an earlier stop of {service} in {region} may still act on {agent}")

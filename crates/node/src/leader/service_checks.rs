@@ -18,6 +18,8 @@ use crate::leader::term::LeaderTerm;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause before a surprising answer is confirmed.
 const CONFIRM_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval while the check of a side is awaited.
+const DUE_INTERVAL_MS: u64 = 1000;
 /// How many services are checked at once.
 const MAX_RUNNING: usize = 8;
 
@@ -53,7 +55,11 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
 
 fn regular_checks(state: &State) -> BTreeMap<String, RegularCheck> {
     let checks = state.service_names().filter_map(|name| {
-        let interval_ms = state.service(name)?.0.check.as_ref()?.interval_ms;
+        let (service, _) = state.service(name)?;
+        let usual_ms = service.check.as_ref()?.interval_ms;
+        let is_due =
+            service.regions.iter().any(|region| state.is_check_due(name, region) && state.answers(region));
+        let interval_ms = if is_due { usual_ms.min(DUE_INTERVAL_MS) } else { usual_ms };
         Some((name.to_owned(), RegularCheck { version: 0, first_ms: 0, interval_ms }))
     });
     checks.collect()
@@ -69,7 +75,7 @@ async fn check_region(term: &LeaderTerm, service: &str, region: String) -> Optio
         Some(active) => state.is_service_news(service, &region, active),
         None => {
             state.rules().judges_serving()
-                && !state.has_failed_check(service, &region)
+                && (!state.has_failed_check(service, &region) || state.is_check_due(service, &region))
                 && state.answers(&region)
         }
     };

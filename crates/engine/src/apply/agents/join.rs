@@ -48,6 +48,9 @@ impl State {
         let known = self.agents.by_name.get(&name);
         let has_booted = known.is_some_and(|known| known.join.boot != join.boot);
         let has_returned = has_booted || known.is_none_or(|known| !known.live);
+        if has_returned && known.is_some() && self.rules().judges_serving() {
+            self.expect_checks(at, join);
+        }
         if kind == JoinKind::NewJournal || kind == JoinKind::Returned && has_booted {
             self.services.end_late_stops(|_, agent| agent == name);
         }

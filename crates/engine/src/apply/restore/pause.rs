@@ -51,19 +51,11 @@ impl Transition<'_> {
 
     /// Takes back the success of a step that may have been undone. It adopts that attempt when the run continues.
     pub(super) fn take_back_success(&mut self, index: StepIndex) {
-        for step in Vec::from_iter(self.run.chain(index)) {
-            if self.run.steps[step].status != Status::Succeeded {
-                continue;
-            }
-            self.mark_left_to_do(step);
-            self.set_status(step, Status::Waiting, Some("it may have been undone after the backup".into()));
-            if step != index {
-                self.set_status(step, Status::Running, None);
-            }
-            if let Some(frame) = self.run.frame_of(step) {
-                self.reopen_frame(frame);
-            }
+        if self.run.steps[index].status == Status::Succeeded {
+            self.mark_left_to_do(index);
+            self.set_status(index, Status::Waiting, Some("it may have been undone after the backup".into()));
         }
+        self.reopen_around(index);
     }
 
     /// Why a step of a restored run must wait. `relies_on` says on which steps it depends.

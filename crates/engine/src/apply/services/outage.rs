@@ -5,6 +5,7 @@ use baton_plan::service::lock_of_service;
 
 use crate::log::{Event, Moment};
 use crate::schedule::guard::stall::PATIENCE_MS;
+use crate::services::state::OutageKind;
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
 
@@ -13,18 +14,16 @@ impl State {
     pub(crate) fn report_outages(&mut self, at: Moment) {
         let regions = self.regions();
         let outages = self.services.by_name().iter().filter_map(|(name, record)| {
-            let outage = record.find_outage(&regions, at.stamp.time_ms).map(|found| {
-                record.outage.filter(|known| known.is_unchecked == found.is_unchecked).unwrap_or(found)
-            });
-            let is_open = outage.is_some_and(|outage| !outage.is_known);
+            let outage = record.find_outage(&regions, self.service(name)?.0.at_most, at.stamp.time_ms);
+            let is_open = outage.is_some_and(|outage| !outage.is_reported);
             (is_open || outage != record.outage).then(|| (name.clone(), outage))
         });
         for (name, mut outage) in Vec::from_iter(outages) {
-            if let Some(outage) = outage.as_mut().filter(|outage| !outage.is_known) {
+            if let Some(outage) = outage.as_mut().filter(|outage| !outage.is_reported) {
                 let due_ms = outage.since_ms.max(self.last_progress_ms(&name).unwrap_or(0)) + PATIENCE_MS;
-                outage.is_known = due_ms <= at.stamp.time_ms;
-                if outage.is_known {
-                    self.report_outage(at, &name);
+                outage.is_reported = due_ms <= at.stamp.time_ms;
+                if outage.is_reported {
+                    self.report_outage(at, &name, outage.kind);
                 } else {
                     self.automations.alarm_at(Some(due_ms));
                 }
@@ -42,7 +41,7 @@ impl State {
         Some(last?.at.stamp.time_ms)
     }
 
-    fn report_outage(&mut self, at: Moment, name: &str) {
+    fn report_outage(&mut self, at: Moment, name: &str, kind: OutageKind) {
         let regions = self.service_status(name).into_iter().flat_map(|status| status.regions);
         let facts = regions.map(|one| {
             let failure =
@@ -54,7 +53,12 @@ impl State {
                 (None, None) => format!("{} is {}", one.region, one.state),
             }
         });
-        let reason = format!("no region is known to serve {name}: {}", Vec::from_iter(facts).join("; "));
+        let fact = if kind == OutageKind::TooMany {
+            "too many regions serve"
+        } else {
+            "no region is known to serve"
+        };
+        let reason = format!("{fact} {name}: {}", Vec::from_iter(facts).join("; "));
         let message =
             NotificationMessage::of(NotificationEvent::NeedsPerson, &format!("{name}/{}", at.index));
         self.notify_about_service(at, name, NotificationMessage { reason, ..message });

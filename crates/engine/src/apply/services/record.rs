@@ -97,6 +97,21 @@ impl State {
     pub fn is_service_news(&self, name: &str, region: &str, is_active: bool) -> bool {
         self.records().activity_after_check(name, region, is_active).is_some()
             || self.has_failed_check(name, region)
+            || self.is_check_due(name, region)
+    }
+
+    /// Whether a side has not been checked since its agent returned.
+    pub fn is_check_due(&self, name: &str, region: &str) -> bool {
+        self.services.side(name, region).is_some_and(|side| side.history.check_due_ms.is_some())
+    }
+
+    /// Calls for the checks of the sides whose agent returns.
+    pub(crate) fn expect_checks(&mut self, at: Moment, join: &Join) {
+        for name in self.services_of_agent(join) {
+            if self.service(&name).is_some_and(|(service, _)| service.check.is_some()) {
+                self.services.expect_check(at, (&name, &join.region));
+            }
+        }
     }
 
     /// Whether the log says that the check of a service gives no answer in a region.
@@ -104,14 +119,10 @@ impl State {
         self.services.side(name, region).is_some_and(|side| side.history.check_failure.is_some())
     }
 
-    /// Notes why the check of a service gives no answer in a region, or that it answers again.
-    pub(crate) fn record_failed_check(
-        &mut self,
-        (name, region): (&str, &str),
-        reason: Option<&String>,
-    ) -> Reply {
+    /// Notes why the check of a service gives no answer in a region.
+    pub(crate) fn record_failed_check(&mut self, (name, region): (&str, &str), reason: &str) -> Reply {
         if self.service(name).is_some_and(|(service, _)| service.check.is_some()) {
-            self.services.set_check_failure((name, region), reason.cloned());
+            self.services.set_check_failure((name, region), Some(reason.to_owned()));
         }
         Ok(Answer::Done)
     }
@@ -134,7 +145,10 @@ impl State {
                 self.report_drift(at, name, region);
             }
         }
-        self.record_failed_check((name, region), None)
+        if is_current {
+            self.services.set_check_failure((name, region), None);
+        }
+        Ok(Answer::Done)
     }
 
     /// The services for whose host an agent speaks.

@@ -162,10 +162,11 @@ impl State {
     pub(super) fn note_firing(&mut self, at: Moment, name: &str, cause: &Cause, result: FiringResult) {
         let Ok(one) = self.registered(Kind::Trigger, name).cloned() else { return };
         let Automation::Trigger(trigger) = &one.automation else { return };
-        let is_needless =
-            self.draft_for(at, trigger, cause).is_some_and(|run| self.explain_needless(&run).is_some());
+        let is_unwise = self.draft_for(at, trigger, cause).is_some_and(|run| {
+            self.explain_needless(&run).or_else(|| self.doubt_about_side(at, trigger, &run, None)).is_some()
+        });
         let (Cause { text: cause, labels, .. }, began_wall_ms) = (cause, cause.began_wall_ms);
-        let can_start = !is_needless
+        let can_start = !is_unwise
             && trigger.params(labels).is_ok_and(|params| self.check_region_labels(trigger, &params).is_ok());
         let command = if can_start || !self.rules().has_lasting_conditions() {
             self.command_of(trigger, labels)

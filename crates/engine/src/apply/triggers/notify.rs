@@ -11,6 +11,7 @@ use crate::log::{Event, Moment, Request, RunStatus, SYSTEM_OPERATOR, TimelineEnt
 use crate::plans::kind::PlanKind;
 use crate::run::scope;
 use crate::run::state::Run;
+use crate::run::view::calls::Call;
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
 
@@ -72,7 +73,13 @@ impl State {
                 let message = about(run, NotificationEvent::NeedsPerson, run.timeline.len() as u64);
                 let gate =
                     run.open.iter().find_map(|index| Some((*index, run.gate_question(&self.plans, *index)?)));
-                notices.push(match gate {
+                let objection = run.notified.iter().find_map(|call| match call {
+                    Call::Objection(index) | Call::FailedUndo(index) => {
+                        Some((*index, run.steps[*index].reason_text()?))
+                    }
+                    _ => None,
+                });
+                notices.push(match gate.or(objection) {
                     None => NotificationMessage { reason, ..message },
                     Some((index, question)) => NotificationMessage {
                         step: scope::name(run, &self.plans, index),

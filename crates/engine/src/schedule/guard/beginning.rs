@@ -12,6 +12,7 @@ use crate::log::{Event, Moment, Rejection, Request, SYSTEM_OPERATOR};
 use crate::plans::kind::PlanKind;
 use crate::plans::versions::Plans;
 use crate::run::foresee;
+use crate::run::intent::can_activate;
 use crate::run::lock_names::locks_of;
 use crate::run::scope::{self, RunScope};
 use crate::run::state::Run;
@@ -20,6 +21,7 @@ use crate::schedule::transition::Transition;
 use crate::services::direction::{find_collision, format_direction, inferred};
 use crate::services::intent::Intent;
 use crate::services::standing::{Records, Serves};
+use crate::services::state::Activity;
 use crate::services::warning::{Breach, LimitWarning};
 use crate::state::State;
 
@@ -77,15 +79,16 @@ impl<'a> PlanRequest<'a> {
         }
         let certain =
             Intent::of_plan(run, plans, records.rules, (self.plan, &self.params), |step| step.when.is_none());
-        let moved =
-            self.intent.services().into_iter().filter(|name| self.intent.activations(name).next().is_some());
+        let moved = self.intent.services().into_iter().filter(|name| can_activate(run, plans, name));
+        let finally = Intent::of_finally(run, plans, records.rules, 0);
         let lacks_successor = |service: &str| {
             let stops = certain.stops(service);
             if records.serving(service).any(|region| !stops.contains(region)) {
                 return None;
             }
             stops.into_iter().find_map(|region| {
-                let serves = records.regions.serves(region, records.services.side(service, region)?);
+                let activity = records.regions.activity(region, records.services.side(service, region)?);
+                let serves = records.regions.serves_as(region, activity);
                 let last = LastStop {
                     service,
                     region,
@@ -93,7 +96,9 @@ impl<'a> PlanRequest<'a> {
                     stops: self.intent.stops(service),
                 };
                 // The run may repair a copy before it stops anything.
-                last.judge(records, &self.intent, |_| None).filter(|_| serves != Serves::No)
+                let successors =
+                    if self.intent.activations(service).next().is_some() { &self.intent } else { &finally };
+                last.judge(records, successors, |_| None).filter(|_| *activity != Activity::Inactive)
             })
         };
         // One service without a successor must not hold up the others. Its own steps ask.

@@ -101,11 +101,17 @@ impl Transition<'_> {
     /// A manual stop with this status that can be repeated: its plan goes on, and no activation of its service has begun.
     fn find_fence(&self, status: Status, is_wanted: impl Fn(&Change) -> bool) -> Option<(StepIndex, Change)> {
         let changing = isolating::listed_steps(self.run, self.plans, |version| &version.changing);
+        // The end of a plan has started its `finally`, which must not be repeated.
+        let can_continue = |step: StepIndex| {
+            !self.run.frame(step).ended
+                || self.version(self.run.steps[step].origin.frame).plan.finally.0.is_none()
+        };
         let is_manual = |index: &&StepIndex| {
             matches!(self.work(**index).action, Action::Manual(_))
                 && self.run.steps[**index].status == status
-                && self.step(**index).for_each.is_none()
-                && !self.run.frame(**index).ended
+                && !self.is_group(**index)
+                && !self.run.is_replaced(**index)
+                && self.run.chain(**index).all(can_continue)
                 && self.is_going_forward(**index)
         };
         changing.iter().rev().filter(is_manual).find_map(|fence| {
@@ -125,15 +131,20 @@ impl Transition<'_> {
 
     /// Repeats a manual stop, the stops on the host that it has replaced, and the steps that have relied on it.
     pub(super) fn repeat_fence(&mut self, fence: StepIndex, stop: &Change) {
-        let origin = self.run.steps[fence].origin.clone();
-        let (version, first) = (self.version(origin.frame), self.run.frames[origin.frame].first);
+        self.reopen_around(fence);
         let is_repeated = |index: &StepIndex| {
             let is_stop = self.service_changes(*index).contains(stop);
-            let is_later = version.graph.is_upstream(origin.definition, index - first);
+            let is_later = || depends_on(self.run, self.plans, *index, fence);
             *index == fence
-                || self.can_repeat(*index) && (is_later || is_stop && self.run.steps[*index].is_passed_over())
+                || self
+                    .run
+                    .holder(*index)
+                    .is_none_or(|holder| self.run.steps[holder].status == Status::Running)
+                    && self.is_going_forward(*index)
+                    && self.can_repeat(*index)
+                    && (is_later() || is_stop && self.run.steps[*index].is_passed_over())
         };
-        let repeated = Vec::from_iter((first..first + version.plan.steps.len()).filter(is_repeated));
+        let repeated = Vec::from_iter((0..self.run.steps.len()).filter(is_repeated));
         self.record(Event::FenceLapsed { step: self.name(fence), region: stop.region.clone() });
         for index in repeated {
             let state = &self.run.steps[index];

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use baton_plan::plan::{Action, StepIndex};
 
 use crate::log::Direction;
+use crate::run::isolating;
 use crate::run::reason::Reason;
-use crate::run::step::{Signoff, Status};
+use crate::run::step::{Signoff, Status, StepState};
 use crate::schedule::blocker::Blocker;
+use crate::schedule::guard::protection::depends_on;
 use crate::schedule::guard::verdict::Verdict;
 use crate::schedule::transition::Transition;
 use crate::services::intent::Change;
@@ -27,7 +29,9 @@ impl Transition<'_> {
             let breach = self.breach(index, change, &changes);
             // Two attempts in one region could end in either order. One elsewhere may settle the question.
             let matters = |region: &str| breach.is_some() || region == change.region;
-            if let Some(other) = self.step_changing(&change.service, index, matters) {
+            let is_short = self.rules.judges_serving() && matches!(breach, Some(Breach::TooFew { .. }));
+            let coming = || is_short.then(|| self.coming_activation(index, change)).flatten();
+            if let Some(other) = self.step_changing(&change.service, index, matters).or_else(coming) {
                 let reason = format!("it waits until {} has changed {}", self.name(other), change.service);
                 return Some(Verdict::Wait(Blocker::Guard(reason.into())));
             }
@@ -111,6 +115,27 @@ impl Transition<'_> {
             .get(all.iter().position(|other| other == change)?)?
             .as_ref()
             .filter(|_| is_own && *direction == self.direction(index))
+    }
+
+    /// A step that will activate a side which is inactive now, and for which the run is working, as in a rolling restart.
+    fn coming_activation(&self, index: StepIndex, stop: &Change) -> Option<StepIndex> {
+        let is_coming = |other: &StepIndex| {
+            let restores = |change: &Change| {
+                let side = self.services.side(&change.service, &change.region);
+                change.activates
+                    && change.service == stop.service
+                    && side.is_some_and(|side| !side.may_be_active())
+            };
+            self.run.steps[*other].status == Status::Waiting
+                && self.service_changes(*other).iter().any(restores)
+                && !depends_on(self.run, self.plans, *other, index)
+        };
+        let can_begin = |other: StepIndex| other != index && !self.run.steps[other].cannot_begin;
+        let changing = isolating::listed_steps(self.run, self.plans, |version| &version.changing);
+        changing.into_iter().find(is_coming).filter(|_| {
+            self.run.is_working_apart_from(StepState::is_holding)
+                || self.run.runnable.iter().any(|(_, other)| can_begin(*other))
+        })
     }
 
     /// Another step of the run whose attempt is changing the service in a region that `matters`.

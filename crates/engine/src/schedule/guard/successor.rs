@@ -6,11 +6,12 @@ use baton_plan::plan::{Action, StepIndex};
 
 use crate::guard::successor::LastStop;
 use crate::log::{AttemptKey, Direction};
-use crate::run::intent::changed_services;
+use crate::run::intent::{can_activate, changed_services};
 use crate::run::isolating;
-use crate::run::reason::Reason;
 use crate::run::scope::{self, OuterScope, RunScope};
+use crate::run::standing;
 use crate::run::step::Status;
+use crate::schedule::guard::protection::depends_on;
 use crate::schedule::guard::stall::PATIENCE_MS;
 use crate::schedule::guard::verdict::Verdict;
 use crate::schedule::transition::Transition;
@@ -44,15 +45,22 @@ impl Transition<'_> {
     fn judge_stop(&self, index: StepIndex, stop: &Change, all: &[Change]) -> Option<Verdict> {
         let (records, Change { service, region, .. }) = (self.records(), stop);
         let side = self.services.side(service, region)?;
-        let serves = match self.earlier_activity(index, stop, all) {
-            Some(activity) => records.regions.serves_as(region, activity),
-            None => records.regions.serves(region, side),
-        };
+        let activity =
+            self.earlier_activity(index, stop, all).unwrap_or_else(|| records.regions.activity(region, side));
+        let serves = records.regions.serves_as(region, activity);
         let is_stopped = |other: &str| {
             all.iter().any(|one| !one.activates && one.service == *service && one.region == other)
         };
-        if serves == Serves::No || records.serving(service).any(|other| !is_stopped(other)) {
+        // A side that its check denies may start again by itself, and a stop would prevent that.
+        if *activity == Activity::Inactive {
             return None;
+        }
+        let others = Vec::from_iter(records.serving(service).filter(|other| !is_stopped(other)));
+        if !others.is_empty() {
+            return others
+                .into_iter()
+                .filter(|_| serves == Serves::Yes)
+                .find_map(|other| self.await_check(service, other));
         }
         let whole = Intent::of_run(self.run, self.plans, self.rules);
         let mut last =
@@ -63,8 +71,8 @@ impl Transition<'_> {
         if is_undo {
             last.stops = whole.activations(service).map(|one| &*one.change.region).collect();
         }
-        // A copy cannot be measured while its home is gone, or after the run has stopped it.
-        let needs_measurement = last.serves && !is_undo;
+        // A copy cannot be measured while its home is gone.
+        let needs_measurement = last.serves;
         let warning = last
             .judge(&records, &successors, |region| self.judge_copies(service, region, needs_measurement))?;
         if !last.serves
@@ -86,6 +94,14 @@ impl Transition<'_> {
         self.ask_unless_overridden(index, warning)
     }
 
+    /// Waits until the check has looked at a side whose agent has just returned. Its server may not have.
+    fn await_check(&self, service: &str, region: &str) -> Option<Verdict> {
+        let until_ms = self.services.side(service, region)?.history.check_due_ms? + PATIENCE_MS;
+        let reason =
+            format!("it waits for the check of {service} in {region}, whose agent has just returned");
+        (self.now_ms() < until_ms).then(|| Verdict::WaitUntil(until_ms, reason.into()))
+    }
+
     fn judge_copies(&self, service: &str, region: &str, needs_measurement: bool) -> Option<Unfit> {
         let is_broken = |data: &&String| {
             let copy = self.datasets.get(*data).and_then(|state| state.copies.get(region));
@@ -96,40 +112,68 @@ impl Transition<'_> {
 
     /// The activations that are left in the nearest plan that has any. `None` if the run is only meant to stop the service.
     fn successors(&self, index: StepIndex, last: &LastStop<'_>, side: &Side) -> Option<Intent> {
-        let mut over = Intent::default();
-        for frame in self.run.frames_around(self.run.steps[index].origin.frame) {
+        let frames = || self.run.frames_around(self.run.steps[index].origin.frame);
+        let of_steps = frames().map(|frame| {
             let (mut left, first) = (Intent::default(), self.run.frames[frame].first);
-            for step in first..first + self.version(frame).plan.steps.len() {
-                self.collect_intent(step, &mut left, &mut over);
-            }
-            if left.activations(last.service).next().is_some() {
-                return Some(left);
-            }
-        }
-        let has_moved_here = side.history.activation.as_ref().is_some_and(|activation| {
-            let is_own = activation.run.as_ref() == Some(&self.run.id);
-            activation.at.index > self.run.started.index && (!is_own || self.has_predecessor(last))
+            (first..first + self.version(frame).plan.steps.len())
+                .for_each(|step| self.collect_intent(step, &mut left));
+            left
         });
-        let has_lost_successor = over.activations(last.service).any(|one| one.change.region != last.region);
-        (has_moved_here || has_lost_successor).then(Intent::default)
+        let of_finally = frames().map(|frame| Intent::of_finally(self.run, self.plans, self.rules, frame));
+        let left = of_steps.chain(of_finally).find(|left| left.activations(last.service).next().is_some());
+        let needs_successor = match &side.history.activation {
+            // A plan may start a service for a while.
+            _ if side.is_activated_by(&self.run.id) => self.has_predecessor(last),
+            Some(activation) if activation.at.index > self.run.started.index => true,
+            _ => can_activate(self.run, self.plans, last.service),
+        };
+        left.or_else(|| needs_successor.then(Intent::default))
     }
 
-    fn collect_intent(&self, index: StepIndex, left: &mut Intent, over: &mut Intent) {
-        let (state, step) = (&self.run.steps[index], self.step(index));
-        if state.has_reason(&Reason::ConditionFalse)
-            || !scope::is_in_mode(self.run, self.plans, index, self.rules)
-        {
+    /// Adds the changes of a step that can still happen.
+    fn collect_intent(&self, index: StepIndex, left: &mut Intent) {
+        let state = &self.run.steps[index];
+        if state.status.is_settled() || !scope::is_in_mode(self.run, self.plans, index, self.rules) {
             return;
         }
         if !state.members.is_empty() {
-            return state.members.clone().for_each(|member| self.collect_intent(member, left, over));
+            return state.members.clone().for_each(|member| self.collect_intent(member, left));
         }
-        let intent = if state.status.is_settled() { over } else { left };
-        if let Some(child) = self.child_request(index) {
-            intent.changes.extend(child.intent.changes);
-        } else if !self.service_changes(index).is_empty() {
-            intent.add(step, &OuterScope(&RunScope { run: self.run, plans: self.plans, index }));
+        let mut own = self.child_request(index).map(|child| child.intent).unwrap_or_default();
+        if !self.service_changes(index).is_empty() {
+            own.add(self.step(index), &OuterScope(&RunScope { run: self.run, plans: self.plans, index }));
         }
+        let is_needed = |other: &StepIndex| depends_on(self.run, self.plans, index, *other);
+        let has_failed = |other: &StepIndex| {
+            !self.run.steps[*other].done && self.run.holder(*other) == self.run.holder(index)
+        };
+        if own.has_activation()
+            && !self.run.steps_in(Status::Failed).filter(has_failed).any(|other| is_needed(&other))
+        {
+            let stranded = self
+                .run
+                .steps_in(Status::Waiting)
+                .filter_map(|other| Some((other, self.lacks_agent_in(other)?)));
+            let absent =
+                Vec::from_iter(stranded.filter(|(other, _)| is_needed(other)).map(|(_, region)| region));
+            left.changes
+                .extend(own.changes.into_iter().map(|planned| Planned { absent: absent.clone(), ..planned }));
+        }
+    }
+
+    /// The region of a step that the run cannot leave out, if no agent is live there.
+    fn lacks_agent_in(&self, index: StepIndex) -> Option<String> {
+        let step = self.step(index);
+        let is_required = !step.optional
+            && step.when.is_none()
+            && !step.moves_on_silence.0
+            && matches!(
+                self.work(index).action,
+                Action::Command(_) | Action::WaitUntil { .. } | Action::WaitStable { .. }
+            )
+            && scope::is_in_mode(self.run, self.plans, index, self.rules);
+        let region = standing::region(self.run, self.plans, index).filter(|_| is_required)?;
+        (!self.agents.has_live_in(&region) && !self.lost.contains_key(&region)).then_some(region)
     }
 
     /// Whether the service was active in another region before the run activated this one.
@@ -163,14 +207,20 @@ impl Transition<'_> {
         intent.changes.iter_mut().for_each(|one| one.change.activates ^= true);
         for region in std::mem::take(&mut intent.isolations) {
             let change = Change { service: last.service.to_owned(), region, activates: true };
-            intent.changes.push(Planned { change, has_condition: false, agent_region: None, agents: None });
+            intent.changes.push(Planned {
+                change,
+                has_condition: false,
+                agent_region: None,
+                agents: None,
+                absent: Vec::new(),
+            });
         }
         Some(intent)
     }
 }
 
 impl State {
-    /// For an attempt that stops or isolates a side: the live agents that could activate each successor.
+    /// For an attempt that stops or isolates a side: the live agents that could activate each successor, and those of each side that serves.
     pub fn agents_of_successors(&self, key: &AttemptKey) -> Vec<BTreeSet<String>> {
         let run = self.runs.get(&key.run).filter(|run| run.services.requested().is_some());
         let Some((run, index)) = run.and_then(|run| Some((run, self.locate(key).ok()?))) else {
@@ -188,6 +238,11 @@ impl State {
             change.activates == is_done && (isolates || stops().any(|stop| stop.service == change.service))
         });
         let agents = successors.map(|planned| planned.candidates(&self.agents).cloned().collect());
-        agents.filter(|agents: &BTreeSet<String>| !agents.is_empty()).collect()
+        let records = self.records();
+        let of_others = stops().flat_map(|stop| records.serving(&stop.service)).map(|region| {
+            let live = self.agents.in_region(region).filter(|agent| agent.live);
+            live.map(|agent| agent.join.instance.agent.clone()).collect()
+        });
+        agents.chain(of_others).filter(|agents: &BTreeSet<String>| !agents.is_empty()).collect()
     }
 }
