@@ -29,7 +29,7 @@
 //!
 //! | question | where it is answered |
 //! |---|---|
-//! | Which commands exist, and from which cluster version? | `log/command`; `log/command_version` |
+//! | Which commands exist, with which cluster version, size and team? | `log/command`; `log/command_properties` |
 //! | From which cluster version does a rule apply? | [`baton_plan::since`] |
 //! | Which changes can a run make, and when? | `run/schedule/transition`; `settle` applies them after every command |
 //! | When are a step's `needs` met? | `mark_done` in `run/schedule/transition` |

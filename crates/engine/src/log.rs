@@ -2,8 +2,8 @@
 
 pub mod chain;
 pub mod command;
+pub(crate) mod command_properties;
 mod command_size;
-mod command_version;
 pub mod event;
 mod event_fields;
 mod event_text;

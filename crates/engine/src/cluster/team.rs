@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 
 use baton_plan::Automation;
-use baton_plan::automation::Kind;
 
 use crate::cluster::requests::ALL_PLANS;
 use crate::log::Command;
+use crate::log::command_properties::TeamOf;
 use crate::state::State;
 
 impl State {
@@ -24,18 +24,15 @@ impl State {
 
     /// A plan for which the sender of a command needs a role.
     fn plan_of_command(&self, command: &Command) -> Option<String> {
-        let of_registered =
-            |kind, name| self.plans_of_automation(&self.automations.get(kind, name)?.automation).pop();
-        match command {
-            Command::RegisterPlan { plan, .. } => Some(plan.name.clone()),
-            Command::StartRun { plan, .. } | Command::DeletePlan { plan, .. } => {
-                self.automations.plan_behind(plan)
+        match command.properties().team {
+            TeamOf::All => None,
+            TeamOf::Plan(plan) => Some(plan.to_owned()),
+            TeamOf::PlanBehind(plan) => self.automations.plan_behind(plan),
+            TeamOf::Run(run) => self.automations.plan_behind(&self.runs.get(run)?.plan),
+            TeamOf::File(automation) => self.plans_of_automation(automation).pop(),
+            TeamOf::Registered(kind, name) => {
+                self.plans_of_automation(&self.automations.get(kind, name)?.automation).pop()
             }
-            Command::Decide { run, .. } => self.automations.plan_behind(&self.runs.get(run)?.plan),
-            Command::RegisterAutomation { automation, .. } => self.plans_of_automation(automation).pop(),
-            Command::ChangeAutomation { kind, name, .. } => of_registered(*kind, name),
-            Command::SetService { service, .. } => of_registered(Kind::Service, service),
-            _ => None,
         }
     }
 

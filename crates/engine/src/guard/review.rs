@@ -9,21 +9,7 @@ use crate::state::State;
 impl State {
     /// Lets the runs that can isolate a region or change a service follow a command that changed a fact of the guard.
     pub(crate) fn review_guards(&mut self, at: Moment, command: &Command) {
-        let changes_facts = matches!(
-            command,
-            Command::ObserveRegions { .. }
-                | Command::JoinAgent(_)
-                | Command::ExpireAgent { .. }
-                | Command::StopAgent { .. }
-                | Command::ChangeAgent { .. }
-                | Command::SwitchAutomation { .. }
-                | Command::ReceiveSignal { .. }
-                | Command::DeclareLost { .. }
-                | Command::RestoreRegion { .. }
-                | Command::RegisterAutomation { .. }
-                | Command::SetService { .. }
-                | Command::RecordServiceCheck { .. }
-        );
+        let changes_facts = command.properties().concerns_guard;
         if changes_facts && self.rules().guards_steps() {
             for id in self.active_ids(|run| {
                 isolating::can_isolate(run, &self.plans) || can_change_services(run, &self.plans)
