@@ -60,7 +60,9 @@ impl Opening {
             )
         };
         let mut script = format!("> version {version}\n> office 1 1\n> join north north\n");
-        let mut service = "regions: [east, west], active: [east], limits: {atMost: 1}".to_owned();
+        let mut service =
+            "regions: [east, west], active: [east], limits: {atMost: 1}, check: {command: [is-writable]}"
+                .to_owned();
         if self == Opening::MoveWithData {
             let copy = "{by: log, behind: {command: [lag]}}";
             script +=
@@ -103,6 +105,8 @@ struct Side {
     is_writable: bool,
     is_drained: bool,
     has_copy: bool,
+    /// The check finds that out when the side returns.
+    was_switched_off: bool,
 }
 
 impl Side {
@@ -122,14 +126,20 @@ pub(crate) struct ServiceWorld {
     confirmed_runs: BTreeSet<String>,
     /// When a side last served, or a step last ended.
     progress_ms: u64,
-    /// Whether a person was notified since a side last served.
+    /// Whether a person was notified since a side last served, or of a question that is still open.
     is_paged: bool,
     harm: Option<Harm>,
 }
 
 impl ServiceWorld {
     pub(crate) fn new(version: u32, opening: Opening) -> ServiceWorld {
-        let side = |is_writable| Side { link: Link::Answers, is_writable, is_drained: false, has_copy: true };
+        let side = |is_writable| Side {
+            link: Link::Answers,
+            is_writable,
+            is_drained: false,
+            has_copy: true,
+            was_switched_off: false,
+        };
         let mut world = ServiceWorld {
             trail: Trail::new(&opening.preparation(version)),
             sides: BTreeMap::from([("east", side(true)), ("west", side(false))]),
@@ -225,6 +235,7 @@ impl ServiceWorld {
         let activates = matches!(program, "promote" | "start");
         self.side(region).is_writable = activates;
         if program == "power-off" {
+            self.side(region).was_switched_off = true;
             self.set_link(region, Link::Off);
         }
         let other = self.sides.iter().find(|(name, _)| **name != region)?.1;
@@ -237,12 +248,17 @@ impl ServiceWorld {
         }
     }
 
-    /// Does what takes no time and has no order: measurements, conditions and notifications.
+    /// Does what takes no time and has no order: measurements, checks, conditions and notifications.
     fn follow(&mut self) {
         for (region, side) in &self.sides {
             if side.link == Link::Answers && self.trail.script.state.copy("orders", region).is_some() {
                 self.trail
                     .say(format!("copy orders {region}{}", if side.has_copy { " behind_ms=0" } else { "" }));
+            }
+        }
+        for (region, side) in &mut self.sides {
+            if side.link == Link::Answers && std::mem::take(&mut side.was_switched_off) {
+                self.trail.say(format!("checked shop {region} inactive"));
             }
         }
         while !self.trail.script.state.evaluations().is_empty() {
@@ -255,7 +271,8 @@ impl ServiceWorld {
             self.carry_out(agent, effect, Fate::Succeeds);
         }
         if self.is_served() {
-            (self.progress_ms, self.is_paged) = (self.trail.script.time_ms, false);
+            self.progress_ms = self.trail.script.time_ms;
+            self.is_paged &= self.trail.script.state.runs.values().any(|run| run.has_question());
         }
     }
 
