@@ -75,13 +75,14 @@ async fn an_older_leader_is_not_followed_again() {
         script.renews = false;
     });
     bench.leader.hello(2).await;
-    bench.leader.script(|script| script.term = 4);
-    // The agent connects again and again, and leaves each time.
-    bench.leader.hello(5).await;
-    bench.leader.script(|script| {
-        script.term = 5;
-        script.renews = true;
+    let hellos = bench.leader.script(|script| {
+        (script.term, script.renews) = (4, true);
+        script.hellos.len()
     });
+    bench.leader.close_session();
+    // This leader renews leases, so an agent that followed it would not connect again.
+    bench.leader.hello(hellos + 3).await;
+    bench.leader.script(|script| script.term = 5);
     wait_for("the step runs", || {
         bench.leader.assign(bench.script(7, "true"));
         bench.leader.find_report(7)
