@@ -19,7 +19,9 @@ mod status;
 mod step;
 mod time;
 
-pub use access::{Access, Administrator, Audit, AuditRecord, Grant, IdentityProvider, Invited, Revoked};
+pub use access::{
+    Access, Administrator, Audit, AuditRecord, Grant, IdentityProvider, Invited, Permit, Revoked,
+};
 pub use automation::{
     Automation, AutomationChanged, AutomationList, DisabledBy, Firing, SignalEffect, SignalSent, TriggerTest,
 };

@@ -4,6 +4,7 @@
 
 pub(crate) mod claims;
 pub(crate) mod layer;
+pub(crate) mod permits;
 pub(crate) mod refusals;
 pub(crate) mod requirement;
 pub(crate) mod roles;

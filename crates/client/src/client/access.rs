@@ -9,7 +9,7 @@ use baton_identity::connect::Tls;
 use baton_identity::credentials::Credentials;
 use baton_identity::folder::{Folder, SERVERS};
 
-use crate::view::{Access, Audit, ChangeResult, Grant, IdentityProvider, Time};
+use crate::view::{Access, Audit, ChangeResult, Grant, IdentityProvider, Permit, Time};
 use crate::{Client, Error, Origin, convert};
 
 /// A change of who may do what. People, programs, groups and agents are named as in certificates: `person/ana`,
@@ -122,6 +122,14 @@ impl Client {
     pub async fn audit(&self, after: u64, stale: bool) -> Result<Audit, Error> {
         let request = api::GetAuditRequest { after, limit: 0, stale };
         self.ask(None, request, rpc!(get_audit)).await.map(convert::view)
+    }
+
+    /// What the caller may do. Permits add up. Empty if the cluster has no certificates, or the coordinator is too old to say.
+    ///
+    /// # Errors
+    /// As for every read.
+    pub async fn permits(&self, stale: bool) -> Result<Vec<Permit>, Error> {
+        Ok(convert::view(self.ask(None, api::GetAccessRequest { stale }, rpc!(get_access)).await?.permits))
     }
 
     /// Who has which role, who is invited, and whose certificates are refused.

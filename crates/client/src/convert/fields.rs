@@ -139,6 +139,7 @@ views! {
     DataLoss => DataLoss { data, copy, ms, objective_ms }
 
     // Access
+    PermitView => Permit { plans, roles, decisions, approves_as, when_asked, when_not_asked }
     AccessView => Access { grants, invited = invitations, revoked, provider, administrators, revision }
     GrantView => Grant { to, role, plans }
     InvitationView => Invited { name, until = until_ms, by }

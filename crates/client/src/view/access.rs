@@ -101,3 +101,37 @@ pub struct AuditRecord {
     /// The digest of this record and all before it.
     pub digest: String,
 }
+
+/// What a caller may do with some plans. Decisions have the names of [`DecisionKind`](crate::DecisionKind).
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Permit {
+    /// The name of a plan, or the start of names and `*`.
+    pub plans: String,
+    /// The built-in roles that the caller's roles include.
+    pub roles: Vec<String>,
+    /// The decisions about runs, and about steps that ask for no role.
+    pub decisions: Vec<String>,
+    /// The roles that count in approvals.
+    pub approves_as: Vec<String>,
+    /// The decisions about an approval that asks for one of these roles.
+    pub when_asked: Vec<String>,
+    /// The decisions about an approval that asks only for other roles.
+    pub when_not_asked: Vec<String>,
+}
+
+impl Permit {
+    /// Whether it is for this plan.
+    pub fn covers(&self, plan: &str) -> bool {
+        self.plans.strip_suffix('*').map_or(self.plans == plan, |start| plan.starts_with(start))
+    }
+
+    /// The decisions about something that asks for one of these roles, or for none.
+    pub fn decisions_for(&self, asked: &[String]) -> &[String] {
+        match asked {
+            [] => &self.decisions,
+            _ if asked.iter().any(|role| self.approves_as.contains(role)) => &self.when_asked,
+            _ => &self.when_not_asked,
+        }
+    }
+}

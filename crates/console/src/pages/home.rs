@@ -18,6 +18,7 @@ use super::form::FormOptions;
 use super::layout::{Card, render_risk, stale_warning};
 use super::outlook::Outlook;
 use super::page_clock::{PageClock, date_time, system_time_ms, time};
+use super::plans::is_generated;
 use super::question;
 use super::readiness;
 use super::run::paused_offers;
@@ -32,7 +33,6 @@ use crate::forecast::RunForecast;
 use crate::format::{self, duration, optional_duration};
 use crate::questions::{MAX_QUESTIONS, Question, open_questions};
 use crate::rendered_page::{Part, RenderedPage};
-use crate::rights::is_generated;
 use crate::text::prose;
 
 /// This many active runs are read in full, for their questions and their time left.

@@ -13,7 +13,6 @@ use super::track_record::{TrackRecord, last_success};
 use crate::address;
 use crate::format::optional_duration;
 use crate::rendered_page::RenderedPage;
-use crate::rights::is_generated;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Data {
@@ -65,6 +64,11 @@ fn row(plan: &PlanSummary) -> [Markup; 7] {
         html! { (optional_duration(plan.objective_ms)) },
         html! { (plan.steps) },
     ]
+}
+
+/// Whether Baton made this plan from another file, such as `drill:weekly`.
+pub(super) fn is_generated(plan: &str) -> bool {
+    plan.contains(':')
 }
 
 #[cfg(test)]

@@ -10,13 +10,13 @@ use serde::Deserialize;
 use super::form::FormOptions;
 use super::layout::Card;
 use super::page_clock::{PageClock, date_time};
+use super::plans::is_generated;
 use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::address::{self, encode};
 use crate::badge::summary_badge;
 use crate::format::{optional_duration, shorten};
 use crate::rendered_page::{Part, RenderedPage};
-use crate::rights::is_generated;
 use crate::text::prose;
 
 const RUNS_PER_PAGE: usize = 50;

@@ -10,6 +10,9 @@ use tonic::{Code, Extensions, Status};
 
 use super::roles::{describe_missing, has_role, names, roles_of};
 
+/// The decisions that answer an approval.
+pub(super) const ANSWERS: [&str; 2] = ["approve", "decline"];
+
 /// The fields in which a request says who sends it.
 pub(crate) struct Claims {
     pub(crate) operator: String,
@@ -110,7 +113,7 @@ pub(crate) fn authorize_decision(
         return refused(format!("only a person can approve, and this is {name}"));
     }
     let roles = request.roles.iter().map(String::as_str).collect();
-    let answers = ["approve", "decline"].contains(&request.decision.as_str());
+    let answers = ANSWERS.contains(&request.decision.as_str());
     let is_asked = request.roles.iter().any(|role| asked_for.contains(role));
     // A caller who may not answer an approval may not bypass it either.
     if !answers && !asked_for.is_empty() && !is_asked && !has_role(&roles, "admin") {

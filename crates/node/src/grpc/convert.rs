@@ -4,7 +4,7 @@ mod decision;
 pub(crate) mod footprint;
 pub(crate) mod legacy;
 
-pub(crate) use decision::{decision, decision_name, mode};
+pub(crate) use decision::{decision, decision_name, decision_names, mode};
 
 use baton_api as api;
 use baton_api::{action, to_agent};

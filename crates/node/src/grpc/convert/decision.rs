@@ -1,5 +1,7 @@
 //! Reads decisions of people.
 
+use std::collections::BTreeSet;
+
 use baton_engine::command::{Choice, Decision, Mode, Resolution};
 
 /// Reads how the old side should be treated. `Err` has a message about an unknown word.
@@ -39,6 +41,11 @@ fn decisions(step: &str) -> Vec<(&'static str, Decision)> {
             ("escalate", Decision::Escalate { step: Some(step.to_owned()) }),
         ],
     }
+}
+
+/// The names of all decisions.
+pub(crate) fn decision_names() -> BTreeSet<&'static str> {
+    ["", "any"].into_iter().flat_map(decisions).map(|(name, _)| name).collect()
 }
 
 /// Reads a decision about a run, or about `step` if it is not empty.

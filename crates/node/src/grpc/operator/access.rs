@@ -18,6 +18,7 @@ use time::Duration;
 use tonic::{Code, Status};
 
 use super::{Handled, OperatorService, unexpected, without_roles};
+use crate::access::permits::permits;
 use crate::access::roles::names;
 use crate::clock::wall_ms;
 
@@ -52,7 +53,10 @@ impl OperatorService {
         caller: &Caller,
     ) -> Handled<api::AccessView> {
         let revision = self.revision(request.stale).await?;
-        let mut answer = self.cluster.read(|state| view(&state.access, revision));
+        let mut answer = self.cluster.read(|state| api::AccessView {
+            permits: permits(caller, state),
+            ..view(&state.access, revision)
+        });
         if let Caller::Proven(proven) = caller
             && self.require_role(caller, "admin", None).is_err()
         {
@@ -299,5 +303,6 @@ fn view(access: &Access, revision: u64) -> api::AccessView {
         revoked: revoked.collect(),
         revision,
         provider: access.provider.clone().map(provider),
+        permits: Vec::new(),
     }
 }
