@@ -10,8 +10,8 @@
 //! | How is text from elsewhere kept from controlling the terminal? | `output::terminal` |
 //! | Which cluster is asked, and in whose name? | `arguments::connection`, `arguments::operator` |
 //! | Is an argument a file or a registered plan? Where do its step templates come from? | `plans::plan_file`, `plans::templates` |
-//! | What does a printed runbook say? | `commands::plan::runbook` |
-//! | What do reports say? How long did steps take before? | `report`, `plans::history` |
+//! | What do reports and runbooks say? | the crate `report` |
+//! | How are reviews read? How long did steps take before? | `report`, `plans::history` |
 //! | How does a cluster run on this machine? | `local`, for `baton dev` and `demo` |
 //! | What do the agents of a practice answer, and what counts as harm? | `practice::script`, `practice::world` |
 //! | How is a trigger scored against outages? | `prediction::score`; `prediction::rules` finds past alerts |
@@ -19,7 +19,7 @@
 //! | What does the report of a drill say? | `drills::verdict`; the client decides the verdict |
 //! | Which decisions ask for confirmation? Which runs does a filter select? | `commands::run::decide`, `commands::run::selection`; `output::prompt` asks |
 //! | How do flags become the configuration of a coordinator or an agent? | `commands::server`, `commands::agent` |
-//! | Where do the console's forecasts and reports come from? | `commands::plan::forecaster`, `commands::run::report` |
+//! | Where do the console's forecasts come from? | `commands::plan::forecaster` |
 //! | Which certificates does a new cluster get? | `local::certs` |
 //! | Which forms of time do `--at` and `--since` accept? | `arguments::point_in_time` |
 //! | What do coordinators and agents log? | `process::logging` |

@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use tokio::sync::Semaphore;
 
 use crate::feeds::{Feeds, PageVersion};
-use crate::forecaster::{Forecaster, Reporter};
+use crate::forecaster::Forecaster;
 use crate::pages::PageId;
 use crate::pages::form::{Draft, FormOptions};
 use crate::pages::layout::{self, Head};
@@ -35,8 +35,6 @@ pub struct Console {
     pub key: Option<String>,
     /// Forecasts how long plans take; `None` hides the forecasts.
     pub forecaster: Option<Forecaster>,
-    /// Writes reports of runs.
-    pub reporter: Reporter,
 }
 
 pub(crate) struct App {

@@ -1,5 +1,4 @@
-//! Forecasts of plans and reports of runs. The program that starts the console provides them, because its commands use the
-//! same code.
+//! Forecasts of plans. The program that starts the console provides them, because its commands use the same code.
 
 use std::sync::Arc;
 
@@ -8,9 +7,6 @@ use futures::future::BoxFuture;
 /// Simulates a plan under assumptions such as `step.restore=2x`. An error is a sentence for people.
 pub type Forecaster =
     Arc<dyn Fn(String, Vec<String>) -> BoxFuture<'static, Result<PlanForecast, String>> + Send + Sync>;
-
-/// Writes the report of an ended run as one HTML file. An error is a sentence for people.
-pub type Reporter = Arc<dyn Fn(String) -> BoxFuture<'static, Result<String, String>> + Send + Sync>;
 
 /// The result of simulating a plan.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -58,7 +58,7 @@ use baton_client::view::RunView;
 use tokio::net::TcpListener;
 
 pub use app::Console;
-pub use forecaster::{Forecaster, PlanForecast, Reporter, StepOutlook};
+pub use forecaster::{Forecaster, PlanForecast, StepOutlook};
 pub use pages::layout::mark_as_practice;
 
 /// The graph of a run as an SVG file, with the state of each step.

@@ -8,6 +8,7 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{MethodRouter, get};
 use axum::{Router, middleware};
 use baton_client::Error;
+use baton_report::fetch_report;
 use maud::Markup;
 use serde::Deserialize;
 
@@ -155,9 +156,12 @@ async fn render_forecast(app: &App, plan: &str, fields: &[(String, String)]) -> 
 async fn report(State(app): AppState, Path(id): Path<String>) -> Response {
     let content_type = (header::CONTENT_TYPE, "text/html; charset=utf-8");
     let disposition = (header::CONTENT_DISPOSITION, "attachment; filename=\"report.html\"");
-    match (app.console.reporter)(id).await {
-        Ok(report) => ([content_type, disposition], replace_controls(report)).into_response(),
-        Err(why) => error_page(&Error::NotFound(why)),
+    match fetch_report(&app.console.client, &id, false).await {
+        Ok((run, report)) => {
+            let page = baton_report::html::page(&report, &crate::graph_of(&run));
+            ([content_type, disposition], replace_controls(page)).into_response()
+        }
+        Err(error) => error_page(&Error::NotFound(error.to_string())),
     }
 }
 

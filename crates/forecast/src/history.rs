@@ -7,9 +7,11 @@ use baton_engine::event::Event;
 use baton_engine::forecast::{DurationRange, kind};
 use baton_engine::plans::PlanVersion;
 use baton_engine::run::Run;
-use baton_engine::step::{Attempt, Origin, Status};
+use baton_engine::step::{Attempt, Status};
 use baton_engine::{State, scope};
 use baton_plan::plan::Action;
+
+use crate::workload::Workload;
 
 /// How long the steps of one run took.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -56,37 +58,31 @@ impl PastRun {
             past.whole_ms = Some(run.recovery(&state.plans, state.stamp.time_ms).elapsed_ms);
         }
         let before = state.version_of(run);
-        let is_same = |origin: &Origin| {
-            let step = &scope::version(run, &state.plans, origin.frame).plan.steps[origin.definition];
-            let same_work = || {
-                let same = now.step(&step.name).map(|index| &now.plan.steps[index]);
-                same.is_some_and(|same| same.work == step.work && same.variants == step.variants)
-            };
-            (step.variants.is_empty() || is_alike)
-                && (origin.frame > 0 || before.version == now.version || same_work())
-        };
-        let done = run.steps.iter().enumerate();
-        for (index, step) in
-            done.filter(|(_, step)| step.status == Status::Succeeded && is_same(&step.origin))
+        let child = |name: &String, version| Some(&state.plans.get(name)?.version(version)?.plan);
+        let pinned = run.pins.iter().filter_map(|(name, version)| child(name, Some(*version)));
+        let earlier = Workload::new(&before.plan, pinned, run.mode, run.drill);
+        let next =
+            Workload::new(&now.plan, run.pins.keys().filter_map(|name| child(name, None)), mode, drill);
+        for (index, step) in run.steps.iter().enumerate().filter(|(_, step)| step.status == Status::Succeeded)
         {
-            let name = || scope::name(run, &state.plans, index);
+            let name = scope::name(run, &state.plans, index);
             match (&scope::work(run, &state.plans, index).action, step.times(), step.attempt()) {
-                _ if !step.members.is_empty() => {}
+                _ if !step.members.is_empty() || !earlier.has_same_step(&next, &name) => {}
                 (Action::Approval(_) | Action::Manual(_), (Some(began), Some(ended)), _) => {
-                    past.add_wait(&name(), ended.time_ms.saturating_sub(began.time_ms));
+                    past.add_wait(&name, ended.time_ms.saturating_sub(began.time_ms));
                 }
                 (Action::Gate(_), (Some(began), Some(ended)), _) if step.reason.is_none() => {
-                    past.add(&name(), ended.time_ms.saturating_sub(began.time_ms));
+                    past.add(&name, ended.time_ms.saturating_sub(began.time_ms));
                 }
                 // How long others needed a step with `lasts` says nothing about it.
                 (_, _, Some(Attempt { ready_ms: Some(ready_ms), granted, .. })) => {
-                    past.add(&name(), ready_ms.saturating_sub(granted.stamp.time_ms));
+                    past.add(&name, ready_ms.saturating_sub(granted.stamp.time_ms));
                 }
                 // With a reason, a person or a probe has decided, and the end of the attempt says nothing about the work.
                 (_, (_, Some(ended)), Some(attempt))
                     if step.reason.is_none() || attempt.exit_code == Some(0) =>
                 {
-                    past.add(&name(), ended.time_ms.saturating_sub(attempt.granted.stamp.time_ms));
+                    past.add(&name, ended.time_ms.saturating_sub(attempt.granted.stamp.time_ms));
                 }
                 _ => {}
             }

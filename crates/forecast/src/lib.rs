@@ -24,6 +24,7 @@ mod play;
 mod readiness;
 mod running;
 mod summary;
+mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,6 +40,7 @@ pub use peaks::{Peak, StepMemory, peaks};
 pub use readiness::{Rehearsal, past_run, rehearse};
 pub use running::{can_forecast, forecast_run, remaining};
 pub use summary::{BarrierCost, Failing, Forecast, StepForecast, SweepPoint, Tasks, forecast};
+pub use workload::Workload;
 
 /// How long people take to answer, if the plan has no estimate, milliseconds.
 pub const PEOPLE_MS: u64 = 5 * 60_000;

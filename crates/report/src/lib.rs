@@ -1,13 +1,26 @@
-//! The facts in the report of a run. The command line and the HTTP interface both take them from here.
+//! Reports and runbooks. The command line, the console and the HTTP interface take them from here.
 //!
 //! | question | where it is answered |
 //! |---|---|
 //! | What does a report contain? | [`Report`] |
 //! | Which requests does it take? | `fetch` |
 //! | How much data did a run lose? | `data_loss` |
+//! | What does a report say to people? | `facts`; [`html`], [`markdown`] |
+//! | Does a plan meet its objectives? | `practice`, `trend`; `status` |
+//! | What does a printed runbook say? | [`runbook`] |
+//! | How are times and sizes written? | [`mod@format`], [`footprint`] |
 
 mod data_loss;
+mod facts;
 mod fetch;
+pub mod footprint;
+pub mod format;
+pub mod html;
+pub mod markdown;
+mod practice;
+pub mod runbook;
+mod status;
+mod trend;
 
 use baton_client::view::{
     Direction, Event, EventKind, Footprint, Forecast, Mode, RunStatus, RunView, StepKind, StepStatus,
@@ -18,7 +31,10 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use data_loss::{DataLoss, loss_ms, measures_loss};
+pub use facts::QUESTIONS;
 pub use fetch::{fetch_report, parse_plan};
+pub use practice::{Forecasts, Practice, StepHistory};
+pub use status::{day, status_page};
 
 /// The facts about one run.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

@@ -10,7 +10,6 @@ use crate::arguments::address::parse_listen_address;
 use crate::arguments::connection::{Connection, split_list};
 use crate::arguments::operator::Person;
 use crate::commands::plan::forecaster;
-use crate::commands::run::report::reporter;
 use crate::commands::shutdown_signal;
 use crate::failure::{Exit, Failure, io};
 use crate::output;
@@ -58,7 +57,6 @@ pub(super) fn open_console(client: Client, threads: usize) -> Console {
         roles: Vec::new(),
         key: None,
         forecaster: Some(forecaster::console_forecaster(&client, threads)),
-        reporter: reporter(&client),
         client,
     }
 }

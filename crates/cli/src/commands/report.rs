@@ -10,6 +10,7 @@ use std::time::Duration;
 use baton_client::Client;
 use baton_client::view::{RunStatus, Time};
 use baton_plan::Plan;
+use baton_report::{Practice, day, status_page};
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -23,7 +24,6 @@ use crate::plans::history::{ended_runs, past_run};
 use crate::plans::plan_file::{executable_plan, read_text};
 use crate::render::{Table, or_dash, percent, span};
 use crate::report::inventory::services;
-use crate::report::{Practice, day, status_page};
 
 /// The label by which a plan says which services it recovers.
 const SERVICE_LABEL: &str = "service";

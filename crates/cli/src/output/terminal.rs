@@ -4,6 +4,8 @@
 use std::borrow::Cow;
 
 pub(crate) use baton_client::is_terminal_control;
+use baton_report::format::is_shown;
+pub(crate) use baton_report::format::sanitize;
 
 /// The codes for colours and weights that owo-colors, clap and the log write. Other codes could hide text.
 const STYLE_CODES: [&str; 15] =
@@ -15,19 +17,9 @@ pub(crate) fn width() -> Option<usize> {
     (size.ws_col > 0).then_some(size.ws_col.into())
 }
 
-fn is_shown(letter: char) -> bool {
-    matches!(letter, '\n' | '\t') || !is_terminal_control(letter)
-}
-
 /// Whether a text needs no filter.
 pub(super) fn is_plain(text: &str) -> bool {
     text.chars().all(is_shown)
-}
-
-/// Filters foreign text with several lines. Removes colours as well.
-pub(crate) fn sanitize(text: &str) -> String {
-    let shown = |letter| if is_shown(letter) { letter } else { '·' };
-    text.chars().map(shown).collect()
 }
 
 /// Filters a page that this program formatted. Keeps line breaks, tabs and its own colours. Other control

@@ -1,18 +1,18 @@
 //! How long the steps of a plan took in earlier runs and drills.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use baton_client::view::{
-    AttemptView, Direction, Footprint, Outcome, RunKind, RunStatus, RunView, StepKind, StepStatus, StepView,
-    Time,
+    AttemptView, Direction, Footprint, Mode as ModeView, Outcome, RunKind, RunStatus, RunView, StepKind,
+    StepStatus, StepView, Time,
 };
 use baton_client::{Client, Error, Filter, Search};
-use baton_forecast::{History, PastRun};
+use baton_engine::command::Mode;
+use baton_forecast::{History, PastRun, Setup, Workload};
 use baton_plan::automation::Drill;
-use baton_plan::plan::Plan;
-
+use baton_report::parse_plan;
 use serde::Serialize;
 
 use crate::failure::Failure;
@@ -213,22 +213,29 @@ fn idle_ms(run: &RunView, step: &StepView) -> Option<u64> {
     u64::try_from(step.started_at?.as_ms() - runnable_ms).ok()
 }
 
-/// The samples that tell something about the next run of a plan. A step that drills replace by another action is learned
-/// only from runs of the same kind.
-pub(crate) async fn comparable_samples(
-    client: &Client,
-    plan: &Plan,
-    drill: bool,
-) -> Result<Vec<Sample>, Failure> {
-    let mut samples = samples(client, &plan.name, None).await?;
-    remove_stand_ins(&mut samples, plan, drill);
+/// The samples of steps that the next run does in the same way.
+pub(crate) async fn comparable_samples(client: &Client, setup: &Setup) -> Result<Vec<Sample>, Failure> {
+    let name = &setup.plan.name;
+    let next = Workload::new(&setup.plan, &setup.children, setup.mode, setup.drill);
+    let (mut plans, mut samples) = (BTreeMap::new(), Vec::new());
+    for run in client.find_runs(&ended_runs(name, None), false).await?.runs {
+        let Some(run) = past_run(client, name, &run.run).await? else { continue };
+        let used = Vec::from_iter([(name.clone(), run.plan_version)].into_iter().chain(run.children.clone()));
+        for key in &used {
+            if !plans.contains_key(key) {
+                let plan = match client.get_plan(&key.0, Some(key.1), false).await {
+                    Err(Error::NotFound(_)) => None,
+                    found => Some(parse_plan(&found?)?),
+                };
+                plans.insert(key.clone(), plan);
+            }
+        }
+        let Some(plan) = &plans[&used[0]] else { continue };
+        let mode = if run.mode() == ModeView::Graceful { Mode::Graceful } else { Mode::Ungraceful };
+        let earlier = Workload::new(plan, used[1..].iter().flat_map(|key| &plans[key]), mode, run.drill);
+        samples.extend(run_samples(&run).filter(|sample| earlier.has_same_step(&next, &sample.step)));
+    }
     Ok(samples)
-}
-
-fn remove_stand_ins(samples: &mut Vec<Sample>, plan: &Plan, drill: bool) {
-    let replaced = plan.steps.iter().filter(|step| step.has_stand_in());
-    let replaced: BTreeSet<&str> = replaced.map(|step| step.name.as_str()).collect();
-    samples.retain(|sample| sample.drill == drill || !replaced.contains(sample.plan_step()));
 }
 
 /// What the successful steps of earlier runs tell about the next one, which has these parameters.
@@ -291,24 +298,6 @@ pub(crate) fn disk_limits(samples: &[Sample]) -> Vec<DiskLimit> {
 mod tests {
     use super::*;
     use crate::render::samples::{running, step};
-
-    #[test]
-    fn a_stand_in_of_a_drill_says_nothing_about_the_real_step() {
-        let source = "{apiVersion: baton/v1, kind: Plan, metadata: {name: p}, spec: {steps: [
-            {name: a, region: w, idempotent: true, command: [a], inMode: {drill: {command: [b], idempotent: true}}},
-            {name: b, region: w, idempotent: true, command: [a], inMode: {drill: {timeout: 1s}}}]}}";
-        let plan = baton_plan::check(source).unwrap().plan;
-        let drill = RunView { drill: true, ..running() };
-        let kept = |is_drill: bool| {
-            let mut samples = Vec::from(
-                ["a", "a[1]", "b"].map(|name| sample(&drill, &step(name, "succeeded", "w", vec![]))),
-            );
-            remove_stand_ins(&mut samples, &plan, is_drill);
-            samples.into_iter().map(|sample| sample.step).collect::<Vec<_>>()
-        };
-        assert_eq!(kept(false), ["b"]);
-        assert_eq!(kept(true), ["a", "a[1]", "b"]);
-    }
 
     #[test]
     fn the_disk_limits_a_step_that_mostly_waits_for_it() {

@@ -1,10 +1,11 @@
 //! The head of the report of a practice or a tabletop exercise. `baton report practice` reads it again.
 
+use baton_report::markdown::escape_markdown;
 use jiff::Zoned;
 use jiff::civil::Date;
 
 use crate::arguments::point_in_time::date;
-use crate::report::{cells, escape_markdown};
+use crate::report::cells;
 
 /// The result of an exercise that counts for nobody.
 pub(crate) const ABANDONED: &str = "abandoned";

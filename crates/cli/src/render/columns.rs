@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use owo_colors::{OwoColorize, Style};
 
-use super::status::printable;
+use super::printable;
 use crate::output::terminal;
 
 /// The blanks between two columns.
@@ -32,11 +32,6 @@ impl<T: AsRef<str>> From<T> for Cell {
     fn from(text: T) -> Self {
         Self::new(text, Style::new())
     }
-}
-
-/// The value, or a dash if there is none.
-pub(crate) fn or_dash(value: Option<impl Display>) -> String {
-    value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
 /// The joined texts, or a dash if there are none.

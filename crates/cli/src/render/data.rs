@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use baton_client::view::{DataCopy, Dataset, DatasetList, Promotion};
+use baton_client::view::{DataCopy, Dataset, DatasetList};
 use baton_plan::duration::format;
 use owo_colors::Style;
 use serde::Serialize;
@@ -120,28 +120,4 @@ fn format_loss(loss_ms: Option<u64>) -> String {
         Some(0) => "nothing".to_owned(),
         Some(ms) => span(ms),
     }
-}
-
-/// Where a run has moved a dataset, and what it lost.
-pub(crate) fn format_promotion(promotion: &Promotion) -> String {
-    let Promotion { data, from, to, loss_ms, objective_ms, loss_if_writing_ms } = promotion;
-    let loss = match *loss_ms {
-        None => "the loss is unknown".to_owned(),
-        Some(0) => "lost nothing".to_owned(),
-        Some(ms) => format!("lost up to {}", span(ms)),
-    };
-    let verdict = |ms: Option<u64>| match ms.zip(*objective_ms) {
-        Some((ms, most_ms)) => {
-            format!(" (objective {}: {})", format(most_ms), if ms <= most_ms { "kept" } else { "missed" })
-        }
-        None => String::new(),
-    };
-    let more = match *loss_if_writing_ms {
-        Some(ms) if Some(ms) > *loss_ms => {
-            format!("; if {from} kept writing until its fence, up to {}{}", span(ms), verdict(Some(ms)))
-        }
-        None if loss_ms.is_some() => format!("; more if {from} kept writing, because no fence was confirmed"),
-        _ => String::new(),
-    };
-    format!("{data} moved from {from} to {to}, {loss}{}{more}", verdict(*loss_ms))
 }

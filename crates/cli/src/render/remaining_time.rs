@@ -3,7 +3,7 @@
 use baton_client::view::{ObjectiveStatus, RunView};
 use baton_plan::duration::format;
 
-use super::span;
+use super::{percentiles, span};
 
 /// What was expected when the run began.
 pub(crate) fn forecast(run: &RunView) -> Option<String> {
@@ -37,10 +37,6 @@ pub(crate) fn objective_warning(run: &RunView) -> Option<String> {
         ObjectiveStatus::Unlikely => Some(format!("the objective of {objective} will probably be missed")),
         ObjectiveStatus::Missed => Some(format!("the objective of {objective} is missed")),
     }
-}
-
-pub(crate) fn percentiles(p50_ms: u64, p90_ms: u64) -> String {
-    format!("median {}, 90 % within {}", span(p50_ms), span(p90_ms))
 }
 
 #[cfg(test)]

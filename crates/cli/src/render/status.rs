@@ -3,7 +3,7 @@
 use baton_client::view::{RunStatus, StepStatus};
 use owo_colors::Style;
 
-use crate::output::terminal::is_terminal_control;
+use super::printable;
 
 /// How a status is shown: a glyph for terminals without colour, and a colour.
 pub(crate) trait StatusStyle: Copy {
@@ -47,11 +47,6 @@ impl StatusStyle for RunStatus {
         };
         like.glyph_and_colour()
     }
-}
-
-/// Makes foreign text safe for one line: replaces characters that could control the terminal by a dot.
-pub(crate) fn printable(text: &str) -> String {
-    text.trim_end().chars().map(|letter| if is_terminal_control(letter) { '·' } else { letter }).collect()
 }
 
 /// The verb that fits before the status of a run or a step.

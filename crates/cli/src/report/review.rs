@@ -2,10 +2,10 @@
 
 use std::fmt;
 
+use baton_report::QUESTIONS;
 use jiff::civil::Date;
 use serde::Serialize;
 
-use super::QUESTIONS;
 use crate::arguments::point_in_time::date;
 
 /// The columns of the table of actions, each with the titles that people give it.

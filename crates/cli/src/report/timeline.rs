@@ -6,10 +6,9 @@ use std::collections::BTreeMap;
 use baton_client::view::{EventKind, StepStatus, Time};
 use baton_engine::event::{Event, TimelineEntry};
 use baton_engine::stamp::Moment;
+use baton_report::{ReportEvent, is_trouble};
 use serde::Deserialize;
 use serde_json::{Value, json};
-
-use super::ReportEvent;
 
 /// A timeline without a gap, and the digest of its last record.
 #[derive(Debug)]
@@ -174,7 +173,7 @@ fn is_decision(event: &Event) -> bool {
 }
 
 fn is_trouble(event: &Event) -> bool {
-    super::is_trouble(EventKind::from_name(event.kind()))
+    is_trouble(EventKind::from_name(event.kind()))
 }
 
 /// The lines of the timeline in a report that was written as JSON.

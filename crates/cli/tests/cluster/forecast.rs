@@ -43,6 +43,30 @@ fn a_forecast_uses_what_steps_took_in_earlier_runs() {
 }
 
 #[test]
+fn readiness_and_simulations_forget_the_times_of_a_changed_step() {
+    let cluster = Cluster::start(&[("w1", "west")], "");
+    let register = |command: &str| {
+        let step = format!(
+            "name: a, region: west, idempotent: true, estimate: 1h, timeout: 9h, command: '{command}'"
+        );
+        cluster.plan("shop", &format!("  objectives: {{rto: 10m}}\n  steps: [{{{step}}}]\n"))
+    };
+    let are_quick = || {
+        let simulated = cluster.json(&["plan", "simulate", "shop", "--draws", "20"]);
+        let ready = cluster.json(&["ready", "shop"]);
+        [&simulated["p50_ms"], &ready["plans"][0]["p50_ms"]]
+            .map(|ms| ms.as_u64().unwrap_or_else(|| panic!("{ready}")) < 600_000)
+    };
+    let plan = register("true");
+    for _ in 0..8 {
+        cluster.run_to_end(&plan, 0);
+    }
+    assert_eq!(are_quick(), [true, true]);
+    register("sleep 3600");
+    assert_eq!(are_quick(), [false, false]);
+}
+
+#[test]
 fn a_run_knows_how_long_it_takes_and_that_its_objective_is_missed() {
     let cluster = Cluster::start(&[("w1", "west")], "");
     let go = cluster.file("go");

@@ -4,6 +4,7 @@ use baton_client::view::RunStatus;
 use baton_client::{Client, Filter, Search};
 use baton_forecast::{Setup, Tasks};
 use baton_plan::Plan;
+use baton_report::{loss_ms, measures_loss};
 use serde::Serialize;
 
 use super::progress::forecast;
@@ -17,7 +18,6 @@ use crate::plans::history::{past_run, summarize};
 use crate::plans::plan_file::load_plan;
 use crate::plans::service_defaults::cluster_of;
 use crate::render::{Table, or_dash, percent, span};
-use crate::report::{loss_ms, measures_loss};
 
 const DRAWS: u32 = 500;
 const SEED: u64 = 1;
@@ -82,8 +82,8 @@ pub(crate) async fn run(arguments: CompareArgs) -> Result<Exit, Failure> {
             Some(client) => data_loss_ms(client, &plan).await,
             None => None,
         };
-        let samples = fetch_earlier_samples(&plan, false, cluster.as_ref()).await;
         let mut setup = Setup { params, ..default_setup(plan.clone(), cluster.as_ref()).await? };
+        let samples = fetch_earlier_samples(&setup, cluster.as_ref()).await;
         setup.history = summarize(&samples, &setup.all_params());
         let only_times = Tasks { only_times: true, ..Tasks::default() };
         let prediction = forecast(&setup, Some(DRAWS), SEED, &only_times);

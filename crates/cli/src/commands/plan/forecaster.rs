@@ -38,7 +38,7 @@ async fn forecast(
     let assumed: Result<Vec<_>, _> = assumed.iter().map(|one| parse_what_if(one)).collect();
     let changes = changes(&plan, assumed.map_err(Failure::usage)?)?;
     let mut setup = Setup { changes, ..default_setup(plan, Some(client)).await? };
-    setup.history = summarize(&comparable_samples(client, &setup.plan, false).await?, &setup.all_params());
+    setup.history = summarize(&comparable_samples(client, &setup).await?, &setup.all_params());
     // If the visitor leaves the page, this future is dropped together with `reader`, which stops the simulation.
     let reader = Arc::new(());
     let waiting = Arc::downgrade(&reader);

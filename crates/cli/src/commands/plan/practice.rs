@@ -8,6 +8,7 @@ use std::time::Duration;
 use baton_client::view::{Event, EventKind, RunView};
 use baton_client::{Client, Search, Start, StartOptions};
 use baton_plan::plan::Setting;
+use baton_report::markdown::{escape_markdown, text};
 use tokio::time::{sleep, timeout};
 
 use crate::arguments::connection::Connection;
@@ -27,7 +28,6 @@ use crate::practice::record::{ABANDONED, PeopleArgs, Record};
 use crate::practice::script::Script;
 use crate::practice::world::World;
 use crate::render::{advice, span};
-use crate::report::{escape_markdown, text};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Lets consoles and waiting commands see the end of the run before the cluster stops.

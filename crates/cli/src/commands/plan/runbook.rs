@@ -1,23 +1,12 @@
-//! `baton plan runbook`: the plan for people who carry it out by hand. `content` and `instruction` decide what it says,
-//! `native` and `shell` write its commands, and `markdown`, `html` and `text` format it. `tabletop` walks people
-//! through it.
+//! `baton plan runbook`: the plan for people who carry it out by hand. `tabletop` walks people through it.
 
-mod content;
-mod html;
-mod instruction;
-mod markdown;
-mod native;
-mod shell;
 pub(super) mod tabletop;
-pub(super) mod text;
-mod values;
 
+use baton_engine::chain;
 use baton_plan::plan::{Plan, Setting};
+use baton_report::runbook::{Datasets, Runbook, html, markdown};
 use clap::ValueEnum;
 
-pub(super) use content::Runbook;
-
-use self::values::Datasets;
 use super::check::fetch_dataset;
 use crate::arguments::connection::Connection;
 use crate::arguments::file_name;
@@ -100,7 +89,9 @@ impl ScenarioArgs {
             Some(Mode::Ungraceful) => &[Setting::Ungraceful],
             Some(Mode::Graceful) => &[Setting::Graceful],
         };
-        Ok(Runbook::new(plan, version, &params, &self.datasets, modes, self.drill))
+        // The same plan has the same checksum, so a printed page can be compared with what is registered.
+        let checksum = serde_json::to_string(plan).map(|text| format!("{:016x}", chain::digest(&text))).ok();
+        Ok(Runbook::new(plan, version, checksum, &params, &self.datasets, modes, self.drill))
     }
 }
 
@@ -124,6 +115,3 @@ pub(crate) async fn run(mut arguments: RunbookArgs) -> Result<Exit, Failure> {
         Format::Html => html::page(&runbook),
     })
 }
-
-#[cfg(test)]
-mod tests;

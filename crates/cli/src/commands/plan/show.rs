@@ -3,9 +3,10 @@
 use std::fmt::Write;
 
 use baton_plan::plan::{Action, Plan, RecoveredData, Step, Work};
+use baton_report::runbook::{Runbook, text};
 use serde::Serialize;
 
-use super::runbook::{Runbook, ScenarioArgs, text};
+use super::runbook::ScenarioArgs;
 use crate::arguments::file_name;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};

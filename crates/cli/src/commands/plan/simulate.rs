@@ -91,9 +91,9 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
         Mode::Ungraceful => EngineMode::Ungraceful,
     };
     let (changes, params) = (changes(&plan, arguments.what_if)?, collect_params(&arguments.params)?);
-    let samples = fetch_earlier_samples(&plan, drill, cluster.as_ref()).await;
     let setup = default_setup(plan, cluster.as_ref()).await?;
     let mut setup = Setup { params, mode, drill, slots, changes, ..setup };
+    let samples = fetch_earlier_samples(&setup, cluster.as_ref()).await;
     setup.history = summarize(&samples, &setup.all_params());
     let tasks = Tasks {
         fail_each: arguments.fail_each,
@@ -147,10 +147,10 @@ pub(super) async fn default_setup(plan: Plan, cluster: Option<&Client>) -> Resul
     Ok(setup)
 }
 
-pub(super) async fn fetch_earlier_samples(plan: &Plan, drill: bool, cluster: Option<&Client>) -> Vec<Sample> {
+pub(super) async fn fetch_earlier_samples(setup: &Setup, cluster: Option<&Client>) -> Vec<Sample> {
     match cluster {
         // A plan from a file may not be registered yet.
-        Some(client) => comparable_samples(client, plan, drill).await.unwrap_or_default(),
+        Some(client) => comparable_samples(client, setup).await.unwrap_or_default(),
         None => Vec::new(),
     }
 }

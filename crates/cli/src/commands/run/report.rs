@@ -1,16 +1,12 @@
 //! `baton run report`: what happened in a run, for those who review it.
 
-use std::sync::Arc;
-
-use baton_client::Client;
-use baton_console::{Reporter, graph_of};
-use baton_report::fetch_report;
+use baton_console::graph_of;
+use baton_report::{Report, fetch_report, html, markdown};
 use clap::ValueEnum;
 
 use crate::arguments::connection::Connection;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Data, Format, Output};
-use crate::report::{Report, page, text};
 
 /// Flags of `baton run report`.
 #[derive(Debug, clap::Args)]
@@ -44,24 +40,12 @@ enum Document {
 
 impl Data for Report {
     fn table(&self) -> String {
-        text(self)
+        markdown::text(self)
     }
 
     fn names(&self) -> Vec<String> {
         vec![self.run.clone()]
     }
-}
-
-/// Creates the function by which the console gets the HTML report of a run.
-pub(crate) fn reporter(client: &Client) -> Reporter {
-    let client = client.clone();
-    Arc::new(move |run| {
-        let client = client.clone();
-        Box::pin(async move {
-            let seen = fetch_report(&client, &run, false).await;
-            seen.map(|(run, report)| page(&report, &graph_of(&run))).map_err(|error| error.to_string())
-        })
-    })
 }
 
 pub(crate) async fn run(arguments: ReportArgs) -> Result<Exit, Failure> {
@@ -70,7 +54,7 @@ pub(crate) async fn run(arguments: ReportArgs) -> Result<Exit, Failure> {
     let format = if document == Document::Json { Format::Json } else { output.format };
     let (seen, report) = fetch_report(&client, &run, matches!(format, Format::Json | Format::Yaml)).await?;
     if document == Document::Html {
-        return output::print_text(&page(&report, &graph_of(&seen)));
+        return output::print_text(&html::page(&report, &graph_of(&seen)));
     }
     output::print(&report, Output { format })
 }

@@ -5,9 +5,10 @@ use std::fmt::Write as _;
 use std::io::BufRead;
 use std::time::{Duration, Instant};
 
-use super::content::FINALLY;
-use super::instruction::Instruction;
-use super::{ScenarioArgs, text};
+use baton_report::markdown::escape_markdown;
+use baton_report::runbook::{FINALLY, Instruction, text};
+
+use super::ScenarioArgs;
 use crate::arguments::connection::Connection;
 use crate::arguments::file_name;
 use crate::failure::{Exit, Failure, io};
@@ -15,7 +16,6 @@ use crate::output::{self, Format, stderr};
 use crate::plans::plan_file::load_plan;
 use crate::practice::record::{ABANDONED, PeopleArgs, Record};
 use crate::render::{join_or_dash, or_dash, span};
-use crate::report::escape_markdown;
 
 /// Flags of `baton plan tabletop`.
 #[derive(Debug, clap::Args)]

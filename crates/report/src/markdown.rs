@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
-use super::facts::facts;
-use super::{Line, QUESTIONS, Report, event_lists, footprints};
-use crate::render::{or_dash, span};
+use crate::facts::{QUESTIONS, event_lists, facts, footprints};
+use crate::format::{or_dash, span};
+use crate::{Line, Report};
 
 /// Renders the report.
-pub(crate) fn text(report: &Report) -> String {
+pub fn text(report: &Report) -> String {
     let mut page = format!("# Report of {}\n\n| | |\n|---|---|\n", escape_markdown(&report.run));
     for (name, value) in facts(report) {
         let _ = writeln!(page, "| {name} | {} |", escape_markdown(&value));
@@ -41,7 +41,7 @@ pub(crate) fn text(report: &Report) -> String {
 }
 
 /// Escapes text from plans and people for one line of Markdown.
-pub(crate) fn escape_markdown(text: &str) -> String {
+pub fn escape_markdown(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for letter in text.chars() {
         match letter {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use baton_engine::chain;
 use baton_plan::duration;
 use baton_plan::plan::{Plan, Setting};
 
@@ -12,7 +11,7 @@ use super::values::{Datasets, Scenario, param_variable};
 
 /// A plan for people who carry it out by hand.
 #[derive(Debug)]
-pub(in crate::commands::plan) struct Runbook {
+pub struct Runbook {
     pub(super) name: String,
     pub(super) description: Option<String>,
     /// Version, owner and objectives, by name.
@@ -20,36 +19,39 @@ pub(in crate::commands::plan) struct Runbook {
     /// The name, value and description of each parameter.
     pub(super) params: Vec<[String; 3]>,
     /// One for each mode, unless the modes do the same.
-    pub(super) procedures: Vec<Procedure>,
+    pub procedures: Vec<Procedure>,
 }
 
 /// Everything that is done in one mode.
 #[derive(Debug, PartialEq)]
-pub(super) struct Procedure {
-    pub(super) title: String,
+#[non_exhaustive]
+pub struct Procedure {
+    /// Its heading.
+    pub title: String,
     /// What to do before the first step.
-    pub(super) preparation: Option<Line>,
+    pub preparation: Option<Line>,
     /// In an order in which they can be done.
-    pub(super) steps: Vec<Instruction>,
-    pub(super) finally: Vec<Instruction>,
+    pub steps: Vec<Instruction>,
+    /// The steps that follow, whatever the result.
+    pub finally: Vec<Instruction>,
 }
 
 pub(super) const INTRODUCTION: &str = "Make sure that no run of this plan is active. Follow one list of steps, from top \
     to bottom. A step that does not come after another may be done at the same time as that one.";
-pub(super) const FINALLY: &str = "Finally, whatever the result";
+/// The heading of the steps of `finally`.
+pub const FINALLY: &str = "Finally, whatever the result";
 
 impl Runbook {
     /// The runbook for these modes, with these values of parameters.
-    pub(super) fn new(
+    pub fn new(
         plan: &Plan,
         version: Option<u32>,
+        checksum: Option<String>,
         params: &BTreeMap<String, String>,
         datasets: &Datasets,
         modes: &[Setting],
         drill: bool,
     ) -> Runbook {
-        // The same plan has the same checksum, so a printed page can be compared with what is registered.
-        let checksum = serde_json::to_string(plan).map(|text| format!("{:016x}", chain::digest(&text))).ok();
         let facts = [
             ("Version", version.map(|version| version.to_string())),
             ("Checksum", checksum),

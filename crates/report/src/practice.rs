@@ -4,76 +4,88 @@
 use baton_client::view::{
     Direction, Outcome, RunStatus, RunView, StepKind, StepStatus, StepView, Time, Verdict,
 };
-use baton_engine::scope::is_part_of;
 use baton_plan::plan::Plan;
 use serde::Serialize;
 
 use super::loss_ms;
 use super::trend::growth;
-use crate::render::span;
+use crate::format::span;
 
 const DAY_MS: f64 = 86_400_000.0;
 
 /// The statistics of a plan.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Practice {
+#[non_exhaustive]
+pub struct Practice {
     /// The plan's newest version, unless that has succeeded.
-    pub(crate) unproven_version: Option<u32>,
-    pub(crate) objective_ms: Option<u64>,
-    /// The median and the longest recovery time of the runs and drills that succeeded.
-    pub(crate) median_ms: Option<u64>,
-    pub(crate) worst_ms: Option<u64>,
+    pub unproven_version: Option<u32>,
+    /// The recovery time objective.
+    pub objective_ms: Option<u64>,
+    /// The median recovery time of the runs and drills that succeeded.
+    pub median_ms: Option<u64>,
+    /// The longest of these times.
+    pub worst_ms: Option<u64>,
     /// The recovery point objective: the plan's, or else the strictest of the datasets that its runs promoted.
-    pub(crate) rpo_ms: Option<u64>,
+    pub rpo_ms: Option<u64>,
     /// The largest loss that a run has measured.
-    pub(crate) worst_loss_ms: Option<u64>,
+    pub worst_loss_ms: Option<u64>,
     /// The largest loss if an old home that was cut off kept writing until its fence.
-    pub(crate) worst_loss_if_writing_ms: Option<u64>,
+    pub worst_loss_if_writing_ms: Option<u64>,
     /// How many runs promoted a copy without knowing the loss.
-    pub(crate) unknown_losses: usize,
+    pub unknown_losses: usize,
     /// The share of `runs` that met both objectives.
-    pub(crate) met: Option<f64>,
-    pub(crate) runs_met: usize,
+    pub met: Option<f64>,
+    /// Their number.
+    pub runs_met: usize,
     /// The runs and drills that either recovered or failed.
-    pub(crate) runs: usize,
+    pub runs: usize,
     /// Whether the latest of them met both objectives; false if there is none.
-    pub(crate) latest_met: bool,
+    pub latest_met: bool,
     /// The mean time from the start of the outage to the end of the recovery, in the runs that a trigger started.
-    pub(crate) mean_since_outage_ms: Option<u64>,
-    pub(crate) last_run: Option<Time>,
-    pub(crate) last_drill: Option<Time>,
+    pub mean_since_outage_ms: Option<u64>,
+    /// When a real run last succeeded.
+    pub last_run: Option<Time>,
+    /// The same for drills.
+    pub last_drill: Option<Time>,
     /// How many runs ended within the 90th percentile of their forecast, and how many had a forecast.
-    pub(crate) forecasts: Forecasts,
+    pub forecasts: Forecasts,
     /// The share of the time in which people worked or were waited for.
-    pub(crate) manual: Option<f64>,
+    pub manual: Option<f64>,
     /// When the recovery will take longer than the objective, if the trend continues.
-    pub(crate) misses_from: Option<Time>,
-    pub(crate) steps: Vec<StepHistory>,
+    pub misses_from: Option<Time>,
+    /// The steps of the newest version.
+    pub steps: Vec<StepHistory>,
 }
 
 /// How many forecasts were made, and how many of them held.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-pub(crate) struct Forecasts {
-    pub(crate) kept: usize,
-    pub(crate) made: usize,
+#[non_exhaustive]
+pub struct Forecasts {
+    /// The runs that ended within their forecast.
+    pub kept: usize,
+    /// The runs that had one.
+    pub made: usize,
 }
 
 /// The statistics of a step.
 #[derive(Debug, Serialize)]
-pub(crate) struct StepHistory {
-    pub(crate) step: String,
+#[non_exhaustive]
+pub struct StepHistory {
+    /// Its name.
+    pub step: String,
     /// When it last succeeded.
-    pub(crate) last_run: Option<Time>,
-    pub(crate) last_drill: Option<Time>,
+    pub last_run: Option<Time>,
+    /// The same for drills.
+    pub last_drill: Option<Time>,
     /// The run in which it failed, if neither a success of the step nor of a newer version has followed.
-    pub(crate) failed_in: Option<String>,
+    pub failed_in: Option<String>,
     /// How much longer it takes each month, if it clearly does.
-    pub(crate) slower_ms_a_month: Option<f64>,
+    pub slower_ms_a_month: Option<f64>,
 }
 
 impl Practice {
     /// Computes the statistics from ended runs, which must be sorted newest first.
-    pub(crate) fn of(plan: &Plan, runs: &[RunView], now: Time) -> Practice {
+    pub fn of(plan: &Plan, runs: &[RunView], now: Time) -> Practice {
         let counted = runs.iter().filter(|run| run.missed_fault.is_none());
         let succeeded: Vec<_> = counted.clone().filter(|run| is_success(run)).collect();
         let mut took: Vec<_> = succeeded.iter().map(|run| run.recovery.elapsed_ms).collect();
@@ -133,16 +145,17 @@ impl Practice {
     }
 
     /// How often the objective was met, such as "0 of 1"; `None` without an objective.
-    pub(crate) fn met_count(&self) -> Option<String> {
+    pub fn met_count(&self) -> Option<String> {
         self.has_objective().then(|| format!("{} of {}", self.runs_met, self.runs))
     }
 
-    pub(crate) fn has_objective(&self) -> bool {
+    /// Whether it has an objective for the time or for the loss.
+    pub fn has_objective(&self) -> bool {
         self.objective_ms.or(self.rpo_ms).is_some()
     }
 
     /// The largest loss for people.
-    pub(crate) fn worst_loss(&self) -> Option<String> {
+    pub fn worst_loss(&self) -> Option<String> {
         match self.worst_loss_ms {
             _ if self.unknown_losses > 0 => Some("unknown".to_owned()),
             Some(0) => Some("nothing".to_owned()),
@@ -152,7 +165,7 @@ impl Practice {
     }
 
     /// The steps that no run and no drill has ever done.
-    pub(crate) fn unexercised_steps(&self) -> impl Iterator<Item = &StepHistory> {
+    pub fn unexercised_steps(&self) -> impl Iterator<Item = &StepHistory> {
         self.steps.iter().filter(|step| step.last_run.is_none() && step.last_drill.is_none())
     }
 }
@@ -217,7 +230,8 @@ fn step_history(step: &baton_plan::plan::Step, runs: &[RunView]) -> StepHistory 
         };
         // A fan-out or a child plan succeeds even if all of its members were skipped.
         let is_group = |step: &StepView| matches!(step.kind(), StepKind::ForEach | StepKind::Plan);
-        let mut parts = run.steps.iter().filter(|step| is_part_of(&step.step, name) && !is_group(step));
+        let is_part = |step: &StepView| step.step.split(['[', '/']).next() == Some(name);
+        let mut parts = run.steps.iter().filter(|step| is_part(step) && !is_group(step));
         run.step(name).is_some_and(has_run) && parts.any(has_run)
     };
     let done: Vec<_> = runs.iter().filter(|run| !(run.drill && step.has_stand_in())).filter(done).collect();
@@ -245,10 +259,28 @@ fn share(some: u64, all: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use baton_client::view::{Promotion, Recovery};
+    use baton_client::view::{Forecast, Promotion, Recovery};
 
     use super::*;
-    use crate::render::samples::{running, step, time};
+
+    fn time(ms: i64) -> Option<Time> {
+        Some(Time::from_ms(ms))
+    }
+
+    fn running() -> RunView {
+        let forecast = Some(Forecast { p50_ms: 24_000, p90_ms: 31_000, chance_met: None, runs: 7 });
+        RunView { plan: "shop".into(), status: "running".into(), drill: true, forecast, ..RunView::default() }
+    }
+
+    fn step(name: &str, status: &str) -> StepView {
+        StepView {
+            step: name.into(),
+            status: status.into(),
+            kind: "command".into(),
+            direction: "do".into(),
+            ..StepView::default()
+        }
+    }
 
     #[test]
     fn a_failed_run_has_not_met_the_objective() {
@@ -322,8 +354,8 @@ mod tests {
         let plan = "{apiVersion: baton/v1, kind: Plan, metadata: {name: shop}, spec: {steps: [{name: db, plan: {name: db}}]}}";
         let plan = baton_plan::check(plan).unwrap().plan;
         let unexercised = |status| {
-            let group = StepView { kind: "plan".into(), ..step("db", "succeeded", "west", vec![]) };
-            let steps = vec![group, step("db/promote", status, "west", vec![])];
+            let group = StepView { kind: "plan".into(), ..step("db", "succeeded") };
+            let steps = vec![group, step("db/promote", status)];
             let run = RunView { status: "succeeded".into(), ended_at: time(0), steps, ..running() };
             Practice::of(&plan, &[run], Time::from_ms(0)).unexercised_steps().count()
         };
@@ -344,7 +376,7 @@ mod tests {
                 over: true,
                 stop: None,
             },
-            steps: vec![step("a", "succeeded", "west", vec![]), step("b", "skipped", "west", vec![])],
+            steps: vec![step("a", "succeeded"), step("b", "skipped")],
             ..running()
         };
         let runs: Vec<_> = (0..12).rev().map(run).collect();

@@ -4,11 +4,11 @@ use std::fmt::Write as _;
 
 use super::content::{FINALLY, INTRODUCTION, Runbook};
 use super::instruction::{Instruction, Line};
-use crate::output::terminal;
-use crate::report::escape_markdown;
+use crate::format::sanitize;
+use crate::markdown::escape_markdown;
 
 /// The whole page.
-pub(super) fn page(runbook: &Runbook) -> String {
+pub fn page(runbook: &Runbook) -> String {
     let mut page = format!("# {}\n\n", escape_markdown(&runbook.name));
     if let Some(description) = &runbook.description {
         let _ = write!(page, "{}\n\n", escape_markdown(description));
@@ -48,7 +48,7 @@ fn line(Line { label, text, code }: &Line) -> String {
     let block = code.as_ref().map(|code| {
         let longest = code.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
         let fence = "`".repeat(longest.max(2) + 1);
-        format!("\n{fence}\n{}\n{fence}\n", terminal::sanitize(code))
+        format!("\n{fence}\n{}\n{fence}\n", sanitize(code))
     });
     let text = format!("**{label}** {}", escape_markdown(text));
     format!("\n{}\n{}", text.trim_end(), block.unwrap_or_default())

@@ -2,13 +2,13 @@
 
 use baton_client::view::Footprint;
 
-use super::span;
+use crate::format::span;
 
 /// The headings of [`cells`].
-pub(crate) const HEADINGS: [&str; 6] = ["TIME", "CPU", "MEMORY", "READ", "WRITTEN", "WAITED FOR"];
+pub const HEADINGS: [&str; 6] = ["TIME", "CPU", "MEMORY", "READ", "WRITTEN", "WAITED FOR"];
 
 /// The footprint of an attempt that took this long.
-pub(crate) fn cells(footprint: &Footprint, elapsed_ms: u64) -> [String; 6] {
+pub fn cells(footprint: &Footprint, elapsed_ms: u64) -> [String; 6] {
     let timeout = footprint.timeout_ms.map(|ms| format!(" of {}", baton_plan::duration::format(ms)));
     let cpus = footprint.cpus.map(|cpus| format!(" on {cpus} CPU{}", if cpus == 1 { "" } else { "s" }));
     let memory = footprint.memory_limit_bytes.map(|bytes| format!(" of {}", format_size(bytes)));
@@ -34,7 +34,8 @@ fn format_waits(footprint: &Footprint) -> String {
     }
 }
 
-pub(super) fn format_size(bytes: u64) -> String {
+/// Bytes with two or three digits, as in `48 MiB`.
+pub fn format_size(bytes: u64) -> String {
     let units = [("TiB", 40), ("GiB", 30), ("MiB", 20), ("KiB", 10)];
     let Some((unit, shift)) = units.into_iter().find(|(_, shift)| bytes >> shift > 0) else {
         return format!("{bytes} B");

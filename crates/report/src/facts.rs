@@ -1,10 +1,9 @@
-//! The summary at the top of a report, in every format.
+//! What a report says, in every format.
 
 use baton_client::view::Forecast;
-use baton_report::DataLoss;
 
-use super::Report;
-use crate::render::{format_promotion, or_dash, percentiles, span};
+use crate::format::{format_promotion, or_dash, percentiles, span};
+use crate::{DataLoss, Line, Report, ReportEvent, footprint};
 
 /// The names of the facts and their values, in the order people read them.
 pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
@@ -61,3 +60,35 @@ fn data_loss(DataLoss { objective_ms, measured_ms, accepted_by, .. }: &DataLoss)
     };
     if accepted_by.is_empty() { loss } else { format!("{loss}; accepted by {}", accepted_by.join(", ")) }
 }
+
+fn render_event(event: &ReportEvent) -> String {
+    let reason = event.reason.as_ref().filter(|reason| !event.text.contains(*reason));
+    let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
+    format!("after {}: {}{reason}", span(event.after_ms), event.text)
+}
+
+/// The steps that have a footprint, each with its cells.
+pub(super) fn footprints(report: &Report) -> Vec<(&str, [String; 6])> {
+    let cells = |line: &Line| Some(footprint::cells(&line.footprint?, line.last_attempt_ms));
+    report.steps.iter().filter_map(|line| Some((line.step.as_str(), cells(line)?))).collect()
+}
+
+/// The lists of events, each with its heading. Each event is one sentence.
+pub(super) fn event_lists(report: &Report) -> Vec<(&'static str, Vec<String>)> {
+    let render = |events: &[ReportEvent]| events.iter().map(render_event).collect();
+    let mut lists =
+        vec![("Decisions", render(&report.decisions)), ("Delays and problems", render(&report.troubles))];
+    if !report.alarms.is_empty() {
+        lists.push(("Steps that took effect after the run continued without them", render(&report.alarms)));
+    }
+    lists
+}
+
+/// The questions of the review. It asks about the system, and not about people.
+pub const QUESTIONS: [&str; 5] = [
+    "What went well, and should stay as it is?",
+    "What made the recovery slower than necessary?",
+    "Where did somebody have to guess, or to wait for somebody?",
+    "What was done by hand that the plan could do?",
+    "What would have happened if one more thing had failed?",
+];

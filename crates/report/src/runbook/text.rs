@@ -2,11 +2,10 @@
 
 use super::content::{FINALLY, Runbook};
 use super::instruction::{Instruction, Line};
-use crate::output::terminal;
-use crate::render::printable;
+use crate::format::{printable, sanitize};
 
 /// The steps of every mode.
-pub(in crate::commands::plan) fn procedures(runbook: &Runbook) -> String {
+pub fn procedures(runbook: &Runbook) -> String {
     let mut text = String::new();
     for procedure in &runbook.procedures {
         text += &format!("\n{}\n", procedure.title);
@@ -18,7 +17,8 @@ pub(in crate::commands::plan) fn procedures(runbook: &Runbook) -> String {
     text
 }
 
-pub(super) fn step(Instruction { number, name, description, lines, .. }: &Instruction) -> String {
+/// One step.
+pub fn step(Instruction { number, name, description, lines, .. }: &Instruction) -> String {
     let mut text = format!("\n{number}. {}\n", printable(name));
     text.extend(description.iter().map(|description| format!("  {}\n", printable(description.trim()))));
     text.extend(lines.iter().map(line));
@@ -26,8 +26,8 @@ pub(super) fn step(Instruction { number, name, description, lines, .. }: &Instru
 }
 
 /// Only the first line of code is indented, because blanks inside of quotes would change it.
-pub(super) fn line(Line { label, text, code }: &Line) -> String {
-    let block = code.as_ref().map(|code| format!("      {}\n", terminal::sanitize(code)));
-    let text = format!("  {label}: {}", terminal::sanitize(text.trim()).replace('\n', "\n    "));
+pub fn line(Line { label, text, code }: &Line) -> String {
+    let block = code.as_ref().map(|code| format!("      {}\n", sanitize(code)));
+    let text = format!("  {label}: {}", sanitize(text.trim()).replace('\n', "\n    "));
     format!("{}\n{}", text.trim_end(), block.unwrap_or_default())
 }

@@ -1,39 +1,34 @@
 //! The page that tells others which recovery objectives there are, and whether they are met. It names no steps and no people.
 
-use std::fmt::Write as _;
-
 use baton_client::view::Time;
+use maud::html;
 
-use super::{Practice, escape_html, html_head};
-use crate::render::{or_dash, span};
+use crate::Practice;
+use crate::format::{or_dash, span};
+use crate::html::{document, headings};
 
 /// The page, with the name and the record of each plan.
-pub(crate) fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice)>, now: Time) -> String {
+pub fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice)>, now: Time) -> String {
     let title = "Recovery objectives";
-    let mut page = html_head(title, title);
-    let _ = write!(
-        page,
-        "<p>How long recoveries may take, and how long they took, in real runs and in drills. As of {}.\n<table>\n\
-         <tr><th>plan<th>objective<th>median<th>longest<th>allowed loss<th>worst loss<th>last proven<th>state\n",
-        day(Some(now))
-    );
-    for (name, practice) in plans {
-        let time = |ms: Option<u64>| or_dash(ms.map(span));
-        let proven = practice.last_run.max(practice.last_drill);
-        let _ = writeln!(
-            page,
-            "<tr><th scope=\"row\">{}<td>{}<td>{}<td>{}<td>{}<td>{}<td class=\"day\">{}<td>{}",
-            escape_html(name),
-            time(practice.objective_ms),
-            time(practice.median_ms),
-            time(practice.worst_ms),
-            time(practice.rpo_ms),
-            or_dash(practice.worst_loss()),
-            day(proven),
-            state(practice)
-        );
-    }
-    page + "</table>\n</html>\n"
+    let content = html! {
+        h1 { (title) }
+        p { "How long recoveries may take, and how long they took, in real runs and in drills. As of " (day(Some(now))) "." }
+        table {
+            (headings(&["plan", "objective", "median", "longest", "allowed loss", "worst loss", "last proven", "state"]))
+            @for (name, practice) in plans {
+                tr {
+                    th scope="row" { (name) }
+                    @for ms in [practice.objective_ms, practice.median_ms, practice.worst_ms, practice.rpo_ms] {
+                        td { (or_dash(ms.map(span))) }
+                    }
+                    td { (or_dash(practice.worst_loss())) }
+                    td.day { (day(practice.last_run.max(practice.last_drill))) }
+                    td { (state(practice)) }
+                }
+            }
+        }
+    };
+    document(title, &content)
 }
 
 fn state(practice: &Practice) -> String {
@@ -56,14 +51,14 @@ fn state(practice: &Practice) -> String {
 }
 
 /// Formats the date, or `never`.
-pub(crate) fn day(at: Option<Time>) -> String {
+pub fn day(at: Option<Time>) -> String {
     at.map_or("never".to_owned(), |at| at.to_string().chars().take(10).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::practice::StepHistory;
+    use crate::practice::StepHistory;
 
     #[test]
     fn a_plan_is_never_called_better_than_it_is() {
@@ -97,7 +92,8 @@ mod tests {
         let good = practice(1, 1, None);
         let page = status_page([("<b>shop</b>", &good)].into_iter(), Time::from_ms(0));
         assert!(
-            page.contains("&lt;b&gt;shop") && page.contains("<td class=\"day\">1970-01-01<td>met in 1 of 1"),
+            page.contains("&lt;b&gt;shop")
+                && page.contains("<td class=\"day\">1970-01-01</td><td>met in 1 of 1"),
             "{page}"
         );
     }

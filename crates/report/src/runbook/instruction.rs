@@ -22,19 +22,24 @@ const MEASURE: &str = "Measure";
 
 /// One step.
 #[derive(Debug, PartialEq)]
-pub(super) struct Instruction {
-    pub(super) number: usize,
-    pub(super) name: String,
+#[non_exhaustive]
+pub struct Instruction {
+    /// Its position, from 1.
+    pub number: usize,
+    /// The step's name.
+    pub name: String,
     pub(super) description: Option<String>,
     pub(super) lines: Vec<Line>,
-    pub(super) estimate_ms: Option<u64>,
+    /// The plan's estimate.
+    pub estimate_ms: Option<u64>,
     /// It starts a program of the plan's author, which may read any variable.
     runs_own_program: bool,
 }
 
 /// One part of an instruction.
 #[derive(Debug, PartialEq)]
-pub(super) struct Line {
+#[non_exhaustive]
+pub struct Line {
     pub(super) label: &'static str,
     pub(super) text: String,
     /// A script or a condition that follows the text, and must be shown exactly.

@@ -10,7 +10,7 @@ use baton_plan::reference::{RunField, Scope, Template};
 use super::shell::variable;
 
 /// The registered datasets of a plan, by name.
-pub(super) type Datasets = BTreeMap<String, Dataset>;
+pub type Datasets = BTreeMap<String, Dataset>;
 
 /// A plan with the parameters and the mode for which its runbook is written.
 #[derive(Clone, Copy)]

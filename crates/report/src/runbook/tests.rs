@@ -17,7 +17,7 @@ fn runbook(spec: &str, given: &[(&str, &str)], modes: &[Setting], drill: bool) -
         format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: shop, owner: sre}}\nspec:{spec}");
     let plan = baton_plan::check(&source).unwrap().plan;
     let given: BTreeMap<_, _> = given.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
-    Runbook::new(&plan, Some(3), &plan.known_params(&given).unwrap(), &datasets(), modes, drill)
+    Runbook::new(&plan, Some(3), None, &plan.known_params(&given).unwrap(), &datasets(), modes, drill)
 }
 
 fn datasets() -> Datasets {
