@@ -3,7 +3,7 @@
 use baton_client::view::{ObjectiveStatus, RunView};
 use baton_plan::duration::format;
 
-use super::{percentiles, span};
+use super::percentiles;
 
 /// What was expected when the run began.
 pub(crate) fn forecast(run: &RunView) -> Option<String> {

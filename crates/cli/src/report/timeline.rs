@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use baton_client::view::{EventKind, StepStatus, Time};
 use baton_engine::event::{Event, TimelineEntry};
 use baton_engine::stamp::Moment;
-use baton_report::{ReportEvent, is_trouble};
+use baton_report::ReportEvent;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -173,7 +173,7 @@ fn is_decision(event: &Event) -> bool {
 }
 
 fn is_trouble(event: &Event) -> bool {
-    is_trouble(EventKind::from_name(event.kind()))
+    baton_report::is_trouble(EventKind::from_name(event.kind()))
 }
 
 /// The lines of the timeline in a report that was written as JSON.
