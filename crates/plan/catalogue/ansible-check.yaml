@@ -32,24 +32,7 @@ spec:
   command:
     - sh
     - -uc
-    - |
-      play() { ANSIBLE_STDOUT_CALLBACK=json ANSIBLE_NOCOLOR=1 ansible-playbook "$@"; }
-      nothing() { echo "$1" >&2; exit 75; }
-      said=$(play --check -i "$2" -e "$3" -l "$4" "$1")
-      status=$?
-      printf '%s\n' "$said"
-      # The last object of the answer holds, for each host, the counts.
-      stats=$(printf '%s' "$said" | tr -d ' \n' | sed -n 's/.*"stats":{\(".*\)}.*/\1/p')
-      if [ -z "$stats" ]; then
-        [ "$status" != 0 ] || nothing "no host was found"
-        play --syntax-check -i "$2" -e "$3" -l "$4" "$1" >/dev/null 2>&1 ||
-          nothing "the playbook, the inventory or the variables cannot be read"
-        exit "$status"
-      fi
-      sum() { printf '%s' "$stats" | tr ',{}' '\n\n\n' | sed -n "s/^\"$1\":\([0-9]*\)$/\1/p" |
-        { total=0; while read -r count; do total=$((total + count)); done; echo "$total"; }; }
-      for key in ok changed failures unreachable; do echo "$key=$(sum "$key")" >>"$BATON_OUTPUT"; done
-      exit "$status"
+    - !include ansible-check.sh
     - ansible-check
     - ${params.playbook}
     - ${params.inventory}
@@ -60,9 +43,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        ansible-playbook --syntax-check --inventory "$2" --extra-vars "$3" "$1"
-        echo baton_checked=part >>"$BATON_OUTPUT"
+      - !include ansible-check.ready.sh
       - ansible-check
       - ${params.playbook}
       - ${params.inventory}

@@ -27,25 +27,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value; do case $value in *[,*?]*) echo "$value could match more than one tag" >&2; exit 75 ;; esac; done
-      region=$1
-      ec2() { aws --region "$region" ec2 "$@" --output text; }
-      found=$(ec2 describe-instances --query "Reservations[].Instances[].join(':', [InstanceId, InstanceLifecycle || 'on-demand'])" \
-        --filters "Name=tag:$${2%%=*},Values=$${2#*=}" Name=instance-state-name,Values=pending,running,stopping)
-      case $found in '' | None) exit 0 ;; esac
-      # Without --force an instance that hangs would wait for its system to end.
-      stop() { ec2 stop-instances --force --instance-ids "$@" >&2; }
-      ! stop $(for one in $found; do echo "$${one%%:*}"; done) || exit 0
-      # One that cannot be stopped has kept all others on.
-      failed=0
-      for one in $found; do
-        stop "$${one%%:*}" || case $one in
-          *:spot) ec2 terminate-instances --instance-ids "$${one%%:*}" >&2 || failed=1 ;;
-          *) failed=1 ;;
-        esac
-      done
-      exit "$failed"
+    - !include aws-machines-off.sh
     - aws-machines-off
     - ${params.region}
     - ${params.tag}
@@ -53,14 +35,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        for value; do case $value in *[,*?]*) echo "$value could match more than one tag" >&2; exit 75 ;; esac; done
-        states=$(aws --region "$1" ec2 describe-instances --output text --query 'Reservations[].Instances[].State.Name' \
-          --filters "Name=tag:$${2%%=*},Values=$${2#*=}") || exit 2
-        case $states in '' | None) echo "no instance has the tag $2" >&2; exit 2 ;; esac
-        for state in $states; do
-          case $state in stopped | terminated) ;; *) exit 1 ;; esac
-        done
+      - !include aws-machines-off.probe.sh
       - aws-machines-off
       - ${params.region}
       - ${params.tag}
@@ -69,16 +44,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        for value; do case $value in *[,*?]*) echo "$value could match more than one tag" >&2; exit 75 ;; esac; done
-        found=$(aws --region "$1" ec2 describe-instances --query 'Reservations[].Instances[].InstanceId' --output text \
-          --filters "Name=tag:$${2%%=*},Values=$${2#*=}")
-        case $found in '' | None) echo "no instance has the tag $2" >&2; exit 1 ;; esac
-        case $(aws --region "$1" ec2 stop-instances --dry-run --instance-ids $found 2>&1) in
-          *'(DryRunOperation)'*) ;;
-          *'(UnauthorizedOperation)'*) echo "the agent lacks ec2:StopInstances for the instances with the tag $2" >&2; exit 1 ;;
-          *) echo baton_checked=part >>"$BATON_OUTPUT" ;;
-        esac
+      - !include aws-machines-off.ready.sh
       - aws-machines-off
       - ${params.region}
       - ${params.tag}

@@ -34,52 +34,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
-      api=api-version=2025-01-01 at=$1 kind=$5
-      # Location, state, scenario and job in one answer, so that they belong together. Without a job its id ends with `None`.
-      ask() {
-        az rest --method get --url "$at?$api" --output tsv --query \
-          "properties.join(' ', [activeLocation || '-', protectionState || '-', currentScenario.scenarioName || 'None', currentScenario.jobId || 'None'])"
-      }
-      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
-      job_error() { az rest --method get --url "$1?$api" --output tsv --query 'properties.errors[].serviceErrorDetails.message'; }
-      wanted="\"failoverDirection\": \"$2\""
-      case $5 in unplanned)
-        if [ "$6" = true ]; then source=Required; else source=NotRequired; fi
-        wanted="$wanted, \"sourceSiteOperations\": \"$source\"" ;;
-      esac
-      [ -z "$7" ] || wanted="$wanted, \"providerSpecificDetails\": {\"instanceType\": \"$7\"}"
-      send() {
-        asked=yes before=$state
-        said=$(az rest --method post --url "$at/$${kind}Failover?$api" --body "{\"properties\": {$wanted}}" 2>&1) || {
-          echo "$said" >&2
-          # Azure's refusals: the status in words, and the reason as JSON.
-          refused=$(printf '%s\n' "$said" | grep '^ERROR: [A-Za-z -]*({') || refused=''
-          case $refused in '' | *'Server Error('* | *'Unavailable('* | *'Gateway'*'('*) ;; *) exit 75 ;; esac
-        }
-      }
-      asked='' job='' left=60
-      while :; do
-        # What fails before the request changed nothing. After it only the state tells what happened.
-        found=$(ask) || [ -n "$asked$job" ] || exit 75
-        state=$(printf %s "$found" | cut -d ' ' -f 2)
-        case $found in
-          '') ;;
-          "$3 "*) break ;;
-          *None)
-            [ -z "$job" ] || end_in failure "Azure's job has ended, and the item is still active at $${found%% *}: $state $(job_error "$job")"
-            [ -n "$asked" ] || send
-            # The job may not be shown yet, or may have ended between two questions.
-            case $state in "$before") ;; *Failed) end_in failure "Azure's job has failed: $state" ;; esac
-            left=$((left - 1))
-            [ "$left" != 0 ] || end_in doubt "Azure shows no job for the request, and nothing has changed" ;;
-          *" TestFailover "*) [ -n "$asked" ] || { echo "the item has a test failover: clean that up first" >&2; exit 75; } ;;
-          *"lannedFailover "*) job=$${found##* } ;;
-        esac
-        sleep "$4"
-      done
-      echo "state=$state" >>"$BATON_OUTPUT"
+    - !include azure-site-recovery-failover.sh
     - azure-site-recovery-failover
     - ${params.item}
     - ${params.direction}
@@ -93,11 +48,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
-        found=$(az rest --method get --url "$1?api-version=2025-01-01" --output tsv --query \
-          "properties.join(' ', [activeLocation || '-', currentScenario.scenarioName || 'None', currentScenario.jobId || 'None'])") || exit 2
-        case $found in "$2 "*) ;; *) exit 2 ;; esac
+      - !include azure-site-recovery-failover.probe.sh
       - azure-site-recovery-failover
       - ${params.item}
       - ${params.location}
@@ -106,20 +57,7 @@ spec:
     command:
       - sh
       - -feuc
-      - |
-        for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
-        action=Microsoft.RecoveryServices/vaults/replicationFabrics/replicationProtectionContainers/replicationProtectedItems/$2Failover/action
-        az rest --method get --url "$1?api-version=2025-01-01" --output none
-        roles=$(az rest --method get --url "$1/providers/Microsoft.Authorization/permissions?api-version=2022-04-01" --output tsv \
-          --query "value[].join(';', [join(',', actions), join(',', notActions)])") || { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }
-        lower() { printf %s "$1" | tr A-Z, 'a-z '; }
-        wanted=$(lower "$action")
-        matches() { for pattern in $(lower "$1"); do case $wanted in $pattern) return 0 ;; esac; done; return 1; }
-        for role in $roles; do
-          if matches "$${role%;*}" && ! matches "$${role#*;}"; then exit 0; fi
-        done
-        echo "the agent lacks $action" >&2
-        exit 1
+      - !include azure-site-recovery-failover.ready.sh
       - azure-site-recovery-failover
       - ${params.item}
       - ${params.kind}

@@ -28,48 +28,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
-      api=api-version=2025-01-01 at=$1
-      # State, scenario and job in one answer, so that they belong together. Without a job its id ends with `None`.
-      ask() {
-        az rest --method get --url "$at?$api" --output tsv --query \
-          "properties.join(' ', [testFailoverState || 'None', currentScenario.scenarioName || 'None', currentScenario.jobId || 'None'])"
-      }
-      end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
-      job_error() { az rest --method get --url "$1?$api" --output tsv --query 'properties.errors[].serviceErrorDetails.message'; }
-      wanted="\"failoverDirection\": \"PrimaryToRecovery\", \"networkType\": \"VmNetworkAsInput\", \"networkId\": \"$2\",
-        \"providerSpecificDetails\": {\"instanceType\": \"$3\"}"
-      send() {
-        asked=yes before=$state
-        said=$(az rest --method post --url "$at/testFailover?$api" --body "{\"properties\": {$wanted}}" 2>&1) || {
-          echo "$said" >&2
-          # Azure's refusals: the status in words, and the reason as JSON.
-          refused=$(printf '%s\n' "$said" | grep '^ERROR: [A-Za-z -]*({') || refused=''
-          case $refused in '' | *'Server Error('* | *'Unavailable('* | *'Gateway'*'('*) ;; *) exit 75 ;; esac
-        }
-      }
-      asked='' job='' left=60
-      while :; do
-        # What fails before the request changed nothing. After it only the state tells what happened.
-        found=$(ask) || [ -n "$asked$job" ] || exit 75
-        state=$${found%% *}
-        case $found in
-          '') ;;
-          "WaitingForCompletion "*) break ;;
-          *None)
-            [ -z "$job" ] || end_in failure "Azure's job has ended, and there is no copy: $state $(job_error "$job")"
-            [ -n "$asked" ] || send
-            # The job may not be shown yet, or may have ended between two questions.
-            case $state in "$before") ;; *Failed) end_in failure "Azure's job has failed: $state" ;; esac
-            left=$((left - 1))
-            [ "$left" != 0 ] || end_in doubt "Azure shows no job for the request, and nothing has changed" ;;
-          *" TestFailover "*) job=$${found##* } ;;
-          *) [ -n "$asked" ] || { echo "Azure runs another job for this item: $${found#* }" >&2; exit 75; } ;;
-        esac
-        sleep "$4"
-      done
-      echo "state=$state" >>"$BATON_OUTPUT"
+    - !include azure-site-recovery-test-failover.sh
     - azure-site-recovery-test-failover
     - ${params.item}
     - ${params.network}
@@ -80,11 +39,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
-        found=$(az rest --method get --url "$1?api-version=2025-01-01" --output tsv --query \
-          "properties.join(' ', [testFailoverState || 'None', currentScenario.jobId || 'None'])") || exit 2
-        case $found in "WaitingForCompletion "*) ;; *) exit 2 ;; esac
+      - !include azure-site-recovery-test-failover.probe.sh
       - azure-site-recovery-test-failover
       - ${params.item}
     timeout: 1m
@@ -92,20 +47,7 @@ spec:
     command:
       - sh
       - -feuc
-      - |
-        for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
-        action=Microsoft.RecoveryServices/vaults/replicationFabrics/replicationProtectionContainers/replicationProtectedItems/testFailover/action
-        az rest --method get --url "$1?api-version=2025-01-01" --output none
-        roles=$(az rest --method get --url "$1/providers/Microsoft.Authorization/permissions?api-version=2022-04-01" --output tsv \
-          --query "value[].join(';', [join(',', actions), join(',', notActions)])") || { echo baton_checked=part >>"$BATON_OUTPUT"; exit; }
-        lower() { printf %s "$1" | tr A-Z, 'a-z '; }
-        wanted=$(lower "$action")
-        matches() { for pattern in $(lower "$1"); do case $wanted in $pattern) return 0 ;; esac; done; return 1; }
-        for role in $roles; do
-          if matches "$${role%;*}" && ! matches "$${role#*;}"; then exit 0; fi
-        done
-        echo "the agent lacks $action" >&2
-        exit 1
+      - !include azure-site-recovery-test-failover.ready.sh
       - azure-site-recovery-test-failover
       - ${params.item}
   timeout: 2h
@@ -115,28 +57,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        for value; do case $value in *[\"\'\\?#]* | */../*) echo "$value has a character that is special to a URL or JSON" >&2; exit 75 ;; esac; done
-        api=api-version=2025-01-01 at=$1 asked='' job=''
-        # State, scenario and job in one answer, so that they belong together. Without a job its id ends with `None`.
-        ask() {
-          az rest --method get --url "$at?$api" --output tsv --query \
-            "properties.join(' ', [testFailoverState || 'None', currentScenario.scenarioName || 'None', currentScenario.jobId || 'None'])"
-        }
-        while :; do
-          found=$(ask) || found=''
-          case $found in
-            *" TestFailoverCleanup "*) job=there ;;
-            "WaitingForCompletion "*)
-              [ -z "$job" ] || { echo "Azure ended the removal, and the copy is still there" >&2; exit 1; }
-              [ -n "$asked" ] || az rest --method post --url "$at/testFailoverCleanup?$api" \
-                --body '{"properties": {"comments": "Removed by Baton"}}' >/dev/null
-              asked=yes ;;
-            *Failed\ *None) echo "Azure says $${found%% *}" >&2; exit 1 ;;
-            *None) break ;;
-          esac
-          sleep "$2"
-        done
+      - !include azure-site-recovery-test-failover.undo.sh
       - azure-site-recovery-test-failover
       - ${params.item}
       - ${params.poll}

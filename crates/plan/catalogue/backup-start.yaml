@@ -29,16 +29,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      name=baton-$(printf %s "$BATON_REQUEST_ID" | tr -c 'A-Za-z0-9_.-' -)
-      set -f
-      IFS=,
-      set -- $1
-      unset IFS
-      id=$("$@" find "$name")
-      if [ -n "$id" ]; then echo "it was started before: $id"; else id=$("$@" start "$name"); fi
-      [ -n "$id" ] || { echo "the program printed no id" >&2; exit 1; }
-      echo "id=$id" >>"$BATON_OUTPUT"
+    - !include backup-start.sh
     - backup-start
     - ${params.program}
   retry: {attempts: 3, backoff: 2s, maxBackoff: 30s}
@@ -49,16 +40,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        # The name that the step itself gave.
-        name=baton-$(printf %s "$BATON_REQUEST_ID" | sed 's,/undo\(/[^/]*\)$,\1,' | tr -c 'A-Za-z0-9_.-' -)
-        id=$2
-        set -f
-        IFS=,
-        set -- $1
-        unset IFS
-        [ -n "$id" ] || id=$("$@" find "$name")
-        [ -z "$id" ] || "$@" delete "$id"
+      - !include backup-start.undo.sh
       - backup-start
       - ${params.program}
       - ${steps.backup-start.outputs.id:-}

@@ -43,31 +43,7 @@ spec:
     run:
       - sh
       - -euc
-      - &replace |
-        for value; do case $value in *[!A-Za-z0-9_.:,*\ -]*) echo "$value has a character that is special to nsupdate" >&2; exit 75 ;; esac; done
-        server=$1 zone=$2 name=$${3%.}. from=$4 to=$5 ttl=$6 key=$7 algorithm=$8 port=53
-        case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
-        end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
-        records() { printf '%s\n' "$1" | tr , '\n' | sed 's/^ *//; s/\.*$/./'; }
-        order() {
-          echo "server $server $port"
-          echo "key $algorithm:$key $TSIG_KEY"
-          echo "zone $zone"
-          records "$from" | sed "s/^/prereq yxrrset $name IN SRV /"
-          echo "update delete $name IN SRV"
-          records "$to" | sed "s/^/update add $name $ttl IN SRV /"
-          echo send
-        }
-        status=0
-        said=$(order | nsupdate -v -t 10 2>&1) || status=$?
-        [ -z "$said" ] || printf '%s\n' "$said" >&2
-        case $said in
-          # The records may be as wanted already: the probe tells.
-          *NXRRSET*) exit 1 ;;
-          *SERVFAIL*) ;;
-          *"update failed: "*) exit 75 ;;
-        esac
-        [ "$status" = 0 ] || end_in doubt "$1 gave no clear answer to the update"
+      - &replace !include dns-weight.sh
       - dns-weight
       - ${params.server}
       - ${params.zone}
@@ -83,17 +59,7 @@ spec:
     command:
       - sh
       - -uc
-      - &asked |
-        for value; do case $value in *[!A-Za-z0-9_.:,*\ -]*) echo "$value has a character that is special to nsupdate" >&2; exit 75 ;; esac; done
-        server=$1 name=$${2%.}. to=$3 from=$4 port=53
-        case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
-        sorted() { sed 's/^ *//; s/\.*$//' | tr A-Z a-z | sort; }
-        said=$(dig "@$server" -p "$port" +tcp +norecurse +time=5 +tries=1 +noall +comments +answer "$name" SRV) || exit 2
-        # Only an authoritative answer counts.
-        printf '%s\n' "$said" | grep -q '^;; flags:[^;]* aa[ ;]' || exit 2
-        has=$(printf '%s\n' "$said" | sed -n 's/^[^;].*[[:space:]]SRV[[:space:]]*//p' | sorted)
-        are() { [ "$has" = "$(printf '%s\n' "$1" | tr , '\n' | sorted)" ]; }
-        if are "$to"; then exit 0; elif are "$from"; then exit 1; else exit 2; fi
+      - &asked !include dns-weight.probe.sh
       - dns-weight
       - ${params.server}
       - ${params.name}
@@ -106,12 +72,7 @@ spec:
       run:
         - sh
         - -feuc
-        - |
-          for value; do case $value in *[!A-Za-z0-9_.:,*\ -]*) echo "$value has a character that is special to nsupdate" >&2; exit 75 ;; esac; done
-          server=$1 port=53
-          case $server in *:*) port=$${server##*:} server=$${server%:*} ;; esac
-          said=$(printf '%s\n' "server $server $port" "key $5:$4 $TSIG_KEY" "zone $2" "update delete $${3%.}. IN SRV 0 0 0 baton.invalid." send |
-            nsupdate -v -t 10 2>&1) || { echo "$1 does not let the key $4 change $3:" $said >&2; exit 1; }
+        - !include dns-weight.ready.sh
         - dns-weight
         - ${params.server}
         - ${params.zone}

@@ -32,24 +32,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
-      case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
-      weights=$2 before=$3 found='' orders=''
-      ask() { printf '%s\n' "$1" | socat -t5 - "$at"; }
-      for one in $(printf %s "$weights" | tr , ' '); do
-        server=$${one%=*} weight=$${one#*=}
-        # Such as `40 (initial 100)`; anything else is an error in words.
-        said=$(ask "get weight $server")
-        case $said in [0-9]*) ;; *) echo "HAProxy says of $server: $said" >&2; exit 1 ;; esac
-        now=$${said%% *}
-        if [ "$now" = "$weight" ] && [ "$${BATON_ATTEMPT:-1}" -gt 1 ]; then now=$${said#*initial }; now=$${now%%)*}; fi
-        found=$found$${found:+,}$server=$now orders="$orders$${orders:+;}set weight $server $weight"
-      done
-      echo "before=$${before:-$found}" >>"$BATON_OUTPUT"
-      # All in one request; HAProxy says something only if it refuses.
-      said=$(ask "$orders")
-      [ -z "$said" ] || { echo "HAProxy says: $said" >&2; exit 1; }
+    - !include haproxy-weight.sh
     - haproxy-weight
     - ${params.socket}
     - ${params.weights}
@@ -58,13 +41,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
-        case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
-        for one in $(printf %s "$2" | tr , ' '); do
-          said=$(printf 'get weight %s\n' "$${one%=*}" | socat -t5 - "$at") || exit 2
-          case $said in "$${one#*=} "*) ;; [0-9]*) exit 1 ;; *) exit 2 ;; esac
-        done
+      - !include haproxy-weight.probe.sh
       - haproxy-weight
       - ${params.socket}
       - ${params.weights}
@@ -74,12 +51,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
-        command -v socat >/dev/null || { echo "socat is not installed"; exit 1; }
-        case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
-        level=$(echo show cli level | socat -t5 - "$at" 2>/dev/null) || { echo "HAProxy at $1 does not answer"; exit 1; }
-        case $level in user | operator) echo "the socket $1 has the level $level, and needs the level admin"; exit 1 ;; esac
+      - !include haproxy-weight.ready.sh
       - haproxy-weight
       - ${params.socket}
   timeout: 30s
@@ -89,21 +61,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        for value; do case $value in *[\;!\\[:cntrl:]]* | "$${1%%,*}",*) echo "$value has a character that is special to HAProxy or socat" >&2; exit 75 ;; esac; done
-        case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1 ;; esac
-        weights=,$2, before=$3
-        ask() { printf '%s\n' "$1" | socat -t5 - "$at"; }
-        # Where only the probe says that it happened, nobody knows the weights before: all of the configured one is the best there is.
-        [ -n "$before" ] || before=$(printf %s "$2" | sed 's/=[0-9]*/=100%/g')
-        for one in $(printf %s "$before" | tr , ' '); do
-          server=$${one%=*} now=$(ask "get weight $${one%=*}")
-          case $weights in
-            *",$server=$${now%% *},"*) said=$(ask "set weight $server $${one#*=}") ;;
-            *) echo "$server has another weight by now, $now: left as it is"; continue ;;
-          esac
-          [ -z "$said" ] || { echo "HAProxy says: $said" >&2; exit 1; }
-        done
+      - !include haproxy-weight.undo.sh
       - haproxy-weight
       - ${params.socket}
       - ${params.weights}

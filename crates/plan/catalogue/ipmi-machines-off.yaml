@@ -21,13 +21,7 @@ spec:
   command:
     - sh
     - -fuc
-    - |
-      failed=0
-      for one in $(printf %s "$1" | tr , ' '); do
-        ipmitool -I lanplus -H "$one" -U "$2" -E chassis power off >&2 ||
-          case $(ipmitool -I lanplus -H "$one" -U "$2" -E chassis power status) in *"is off"*) ;; *) failed=1 ;; esac
-      done
-      exit $failed
+    - !include ipmi-machines-off.sh
     - ipmi-machines-off
     - ${params.controllers}
     - ${params.user}
@@ -35,14 +29,7 @@ spec:
     command:
       - sh
       - -fuc
-      - |
-        for one in $(printf %s "$1" | tr , ' '); do
-          case $(ipmitool -I lanplus -H "$one" -U "$2" -E chassis power status) in
-            *"is off"*) ;;
-            *"is on"*) echo "$one says that its machine is on" >&2; exit 1 ;;
-            *) echo "$one does not answer" >&2; exit 2 ;;
-          esac
-        done
+      - !include ipmi-machines-off.probe.sh
       - ipmi-machines-off
       - ${params.controllers}
       - ${params.user}
@@ -51,11 +38,7 @@ spec:
     command:
       - sh
       - -feuc
-      - |
-        command -v ipmitool >/dev/null || { echo "ipmitool is not installed" >&2; exit 1; }
-        for one in $(printf %s "$1" | tr , ' '); do
-          ipmitool -I lanplus -H "$one" -U "$2" -E chassis power status || { echo "$one does not answer, or refuses the user $2" >&2; exit 1; }
-        done
+      - !include ipmi-machines-off.ready.sh
       - ipmi-machines-off
       - ${params.controllers}
       - ${params.user}

@@ -24,24 +24,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-      kubectl --context="$1" --namespace="$2" apply --server-side --field-manager=baton -f "$3"
-      [ -n "$4" ] || exit 0
-      k() { kubectl --context="$context" --namespace="$namespace" "$@"; }
-      context=$1 namespace=$2 workload=$4
-      # Where pods are replaced by hand (`OnDelete`) there is no rollout to wait for: what runs is to be ready.
-      if [ "$(k get "$workload" -o 'jsonpath={.spec.updateStrategy.type}')" = OnDelete ]; then
-        # Wanted and ready, of a StatefulSet or a DaemonSet; a number that is not there is none.
-        counts='{.spec.replicas}{.status.desiredNumberScheduled}/{.status.readyReplicas}{.status.numberReady}/'
-        seen='{.metadata.generation}/{.status.observedGeneration}'
-        until found=$(k get "$workload" -o "jsonpath=$counts$seen") && echo "$found" | {
-          IFS=/ read -r wanted ready generation observed
-          [ "$${wanted:-0}/$generation" = "$${ready:-0}/$observed" ]
-        }; do sleep 2; done
-      else
-        k rollout status "$workload" --timeout=0
-      fi
+    - !include kubernetes-apply.sh
     - kubernetes-apply
     - ${params.context}
     - ${params.namespace}
@@ -61,12 +44,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        kubectl --context="$1" get --raw=/api >/dev/null
-        said=$(kubectl --context="$1" --namespace="$2" apply --server-side --field-manager=baton --dry-run=server -f "$3" 2>&1) || {
-          ! printf '%s\n' "$said" | grep 'is forbidden: User' >&2 || exit 1
-          echo baton_checked=part >>"$BATON_OUTPUT"
-        }
+      - !include kubernetes-apply.ready.sh
       - kubernetes-apply
       - ${params.context}
       - ${params.namespace}

@@ -23,10 +23,7 @@ spec:
       command:
         - sh
         - -uc
-        - |
-          for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-          phase=$(kubectl --context="$1" --namespace="$2" get persistentvolumeclaim "$3" -o 'jsonpath={.status.phase}') || exit 2
-          [ "$phase" = Bound ]
+        - !include kubernetes-pvc-bound.wait.sh
         - kubernetes-pvc-bound
         - ${params.context}
         - ${params.namespace}
@@ -36,9 +33,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        answer=$(kubectl --context="$1" --namespace="$2" auth can-i get persistentvolumeclaims) || [ -n "$answer" ]
-        [ "$answer" = yes ] || { echo "context $1 may not get persistentvolumeclaims in $2" >&2; exit 1; }
+      - !include kubernetes-pvc-bound.ready.sh
       - kubernetes-pvc-bound
       - ${params.context}
       - ${params.namespace}

@@ -24,27 +24,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-      k() { kubectl --context="$context" --namespace="$namespace" "$@"; }
-      context=$1 namespace=$2 workload=$3 replicas=$4
-      # A second attempt finds the new number; the one before is kept beside the workload.
-      # Its name has room for 63 characters.
-      note=baton/before-$BATON_RUN
-      [ $${#BATON_RUN} -le 50 ] || note=baton/before-$(printf %s "$BATON_RUN" | cksum | tr ' ' -)
-      before=$(k get "$workload" -o "go-template={{with .metadata.annotations}}{{with index . \"$note\"}}{{.}}{{end}}{{end}}")
-      [ -n "$before" ] || {
-        before=$(k get "$workload" -o 'jsonpath={.spec.replicas}')
-        k annotate --overwrite "$workload" "$note=$before" >/dev/null
-      }
-      echo "before=$before" >>"$BATON_OUTPUT"
-      k scale "$workload" --replicas="$replicas"
-      # A StatefulSet whose pods are replaced by hand (`OnDelete`) has no rollout to wait for.
-      if [ "$(k get "$workload" -o 'jsonpath={.spec.updateStrategy.type}')" = OnDelete ]; then
-        until [ "$(k get "$workload" -o 'jsonpath={.status.readyReplicas}')" = "$${replicas#0}" ]; do sleep 2; done
-      else
-        k rollout status "$workload" --timeout=0
-      fi
+    - !include kubernetes-scale.sh
     - kubernetes-scale
     - ${params.context}
     - ${params.namespace}
@@ -54,10 +34,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-        counts=$(kubectl --context="$1" --namespace="$2" get "$3" -o 'jsonpath={.spec.replicas} {.status.readyReplicas}') || exit 2
-        [ "$counts" = "$4 $4" ] || [ "$4 $counts" = "0 0 " ] || [ "$4 $counts" = "0 0 0" ]
+      - !include kubernetes-scale.probe.sh
       - kubernetes-scale
       - ${params.context}
       - ${params.namespace}
@@ -67,12 +44,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-        answer=$(kubectl --context="$1" --namespace="$2" auth can-i patch "$3") || [ -n "$answer" ]
-        [ "$answer" = yes ] || { echo "context $1 may not patch $3 in $2" >&2; exit 1; }
-        answer=$(kubectl --context="$1" --namespace="$2" auth can-i patch "$3" --subresource=scale) || [ -n "$answer" ]
-        [ "$answer" = yes ] || { echo "context $1 may not scale $3 in $2" >&2; exit 1; }
+      - !include kubernetes-scale.ready.sh
       - kubernetes-scale
       - ${params.context}
       - ${params.namespace}
@@ -84,13 +56,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-        k() { kubectl --context="$context" --namespace="$namespace" "$@"; }
-        context=$1 namespace=$2 workload=$3 before=$4 replicas=$5
-        now=$(k get "$workload" -o 'jsonpath={.spec.replicas}')
-        [ "$now" = "$replicas" ] || { echo "$workload has $now replicas by now, not $replicas: left as it is"; exit 0; }
-        k scale "$workload" --replicas="$before"
+      - !include kubernetes-scale.undo.sh
       - kubernetes-scale
       - ${params.context}
       - ${params.namespace}

@@ -27,21 +27,7 @@ spec:
       command:
         - sh
         - -uc
-        - |
-          for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-          k() { kubectl --context="$context" --namespace="$namespace" "$@"; }
-          context=$1 namespace=$2 name=$3 from=$4 command=$5
-          found=$(k get statefulset "$name" -o 'jsonpath={.spec.replicas} {.spec.serviceName} {.spec.ordinals.start}') || exit 2
-          set -f
-          set -- $found
-          [ $# -ge 2 ] || { echo "$name names no service" >&2; exit 2; }
-          first=$${3:-0} last=$(($${3:-0} + $1 - 1)) service=$2
-          for number in $(seq "$first" "$last"); do
-            IFS=,
-            set -- $(printf %s "$command" | sed "s/{}/$name-$number.$service/g")
-            unset IFS
-            k exec "$${from:-$name-$first}" -- "$@" >/dev/null || { echo "$name-$number.$service does not answer" >&2; exit 1; }
-          done
+        - !include kubernetes-statefulset-names.wait.sh
         - kubernetes-statefulset-names
         - ${params.context}
         - ${params.namespace}
@@ -53,11 +39,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        answer=$(kubectl --context="$1" --namespace="$2" auth can-i get statefulsets) || [ -n "$answer" ]
-        [ "$answer" = yes ] || { echo "context $1 may not get statefulsets in $2" >&2; exit 1; }
-        answer=$(kubectl --context="$1" --namespace="$2" auth can-i create pods --subresource=exec) || [ -n "$answer" ]
-        [ "$answer" = yes ] || { echo "context $1 may not run commands in the pods of $2" >&2; exit 1; }
+      - !include kubernetes-statefulset-names.ready.sh
       - kubernetes-statefulset-names
       - ${params.context}
       - ${params.namespace}

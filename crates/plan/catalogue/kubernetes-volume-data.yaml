@@ -25,11 +25,7 @@ spec:
       command:
         - sh
         - -uc
-        - |
-          for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-          found=$(kubectl --context="$1" --namespace="$2" exec "$3" $${4:+--container="$4"} -- \
-            find "$5" -name "$6" -type f -size +0 -print -quit) || exit 2
-          [ -n "$found" ] || { echo "$5 has no file $6 with data" >&2; exit 1; }
+        - !include kubernetes-volume-data.wait.sh
         - kubernetes-volume-data
         - ${params.context}
         - ${params.namespace}
@@ -42,11 +38,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        answer=$(kubectl --context="$1" --namespace="$2" auth can-i get pods) || [ -n "$answer" ]
-        [ "$answer" = yes ] || { echo "context $1 may not get pods in $2" >&2; exit 1; }
-        answer=$(kubectl --context="$1" --namespace="$2" auth can-i create pods --subresource=exec) || [ -n "$answer" ]
-        [ "$answer" = yes ] || { echo "context $1 may not run commands in the pods of $2" >&2; exit 1; }
+      - !include kubernetes-volume-data.ready.sh
       - kubernetes-volume-data
       - ${params.context}
       - ${params.namespace}

@@ -27,9 +27,7 @@ spec:
         - sh
         - -uc
         # It ends with 1 for a condition that does not hold and for an object that is not there; both are asked again.
-        - |
-          for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-          kubectl --context="$1" --namespace="$2" wait "$3" --for="$4" --timeout=5s
+        - !include kubernetes-wait.wait.sh
         - kubernetes-wait
         - ${params.context}
         - ${params.namespace}
@@ -40,10 +38,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-        answer=$(kubectl --context="$1" --namespace="$2" auth can-i watch "$3") || [ -n "$answer" ]
-        [ "$answer" = yes ] || { echo "context $1 may not watch $3 in $2" >&2; exit 1; }
+      - !include kubernetes-wait.ready.sh
       - kubernetes-wait
       - ${params.context}
       - ${params.namespace}

@@ -38,32 +38,7 @@ spec:
     run:
       - sh
       - -euc
-      - |
-        for value; do case $value in *[\"\\{}]*) echo "$value has a character that is special to JSON" >&2; exit 75 ;; esac; done
-        url=$1 leader=$2 port=$3
-        # Not as an argument, where others could read it.
-        login() { printf 'Authorization: %s\n' "$${AUTHORIZATION-}"; }
-        ask() { curl -fs -m 5 "$1/patroni" | tr -d ' '; }
-        host=$${leader#*://}
-        paused() { echo "$1 is in maintenance mode: nothing was demoted; run patronictl resume" >&2; exit 75; }
-        case $(ask "$leader") in
-          *'"pause":true'*) paused "$leader" ;;
-          *'"state":"running"'*) ;;
-          *) echo "$leader does not answer, or its PostgreSQL does not run: nothing was demoted" >&2; exit 75 ;;
-        esac
-        case $(ask "$url") in *'"pause":true'*) paused "$url" ;; esac
-        login | curl -fsS -m 10 -H @- -X PATCH "$url/config" \
-          -d "{\"standby_cluster\": {\"host\": \"$${host%:*}\", \"port\": $port}}" >&2
-        before='' position=''
-        until [ -n "$position" ] && [ "$position" = "$before" ]; do
-          sleep 0.2
-          before=$position position=''
-          said=$(ask "$url") || continue
-          case $said in
-            *'"state":"running"'*'"role":"standby_leader"'*) position=$(echo "$said" | sed -n 's/.*"replayed_location":\([0-9]*\).*/\1/p') ;;
-          esac
-        done
-        echo "position=$position" >>"$BATON_OUTPUT"
+      - !include patroni-demote.sh
       - patroni-demote
       - ${params.url}
       - ${params.leader}
@@ -76,12 +51,7 @@ spec:
       run:
         - sh
         - -euc
-        - |
-          said=$(curl -fsS -m 10 "$1/patroni")
-          case $(printf %s "$said" | tr -d ' ') in *'"pause":true'*) echo "$1 is in maintenance mode" >&2; exit 1 ;; esac
-          # Patroni checks the caller first, and then rejects an empty change with 400.
-          status=$(printf 'Authorization: %s\n' "$${AUTHORIZATION-}" | curl -sS -m 10 -H @- -X PATCH -d '{}' -o /dev/null -w '%{http_code}' "$1/config")
-          case $status in 200 | 400) ;; *) echo "$1 refuses changes (HTTP $status): check authorization and Patroni's allowlist" >&2; exit 1 ;; esac
+        - !include patroni-demote.ready.sh
         - patroni-demote
         - ${params.url}
       secrets: {AUTHORIZATION: "${params.authorization}"}
@@ -93,14 +63,7 @@ spec:
       run:
         - sh
         - -euc
-        - |
-          url=$1 leader=$2
-          login() { printf 'Authorization: %s\n' "$${AUTHORIZATION-}"; }
-          case $(curl -fsS -m 5 "$leader/config" | tr -d ' ') in
-            *'"standby_cluster":{'*) ;;
-            *) echo "$leader is a primary, or does not answer: $url stays a standby" >&2; exit 1 ;;
-          esac
-          login | curl -fsS -m 10 -H @- -X PATCH "$url/config" -d '{"standby_cluster": null}' >&2
+        - !include patroni-demote.undo.sh
         - patroni-demote
         - ${params.url}
         - ${params.leader}

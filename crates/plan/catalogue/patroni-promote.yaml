@@ -25,31 +25,7 @@ spec:
     run:
       - sh
       - -euc
-      - &script |
-        url=$1 position=$2
-        end_in() { printf '%s\n' "$2" >&2; printf 'baton_%s=%s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')" >>"$BATON_OUTPUT"; exit 1; }
-        login() { printf 'Authorization: %s\n' "$${AUTHORIZATION-}"; }
-        # `primary`, `paused` in maintenance mode, or how far it has replayed.
-        state() {
-          curl -fs -m 5 "$url/patroni" | tr -d ' ' |
-            sed -n '/"role":"\(master\|primary\)"/!s/.*"pause":true.*/paused/p; s/.*"role":"\(master\|primary\)".*"location":.*/primary/p; s/.*"replayed_location":\([0-9]*\).*/\1/p'
-        }
-        if [ "$0" = probe ]; then
-          case $(curl -fs -m 5 "$url/config" | tr -d ' ') in *'"standby_cluster":{'*) exit 1 ;; esac
-          for _ in $(seq 100); do [ "$(state)" != primary ] || exit 0; sleep 0.2; done
-          exit 2
-        fi
-        change='"standby_cluster": null'
-        case $position in lost) position=0 change="$change, \"postgresql\": {\"parameters\": {\"synchronous_standby_names\": \"\"}}" ;; esac
-        until now=$(state) && [ -n "$now" ] && { [ "$now" = primary ] || [ "$now" = paused ] || [ "$now" -ge "$position" ]; }; do sleep 0.1; done
-        [ "$now" != paused ] || { echo "$url is in maintenance mode: nothing was changed; run patronictl resume" >&2; exit 75; }
-        status=$(login | curl -sS -m 10 -H @- -X PATCH "$url/config" -d "{$change}" -o /dev/null -w '%{http_code}') || :
-        case $status in
-          2??) ;;
-          401 | 403) echo "$url refuses changes (HTTP $status): check authorization and Patroni's allowlist" >&2; exit 75 ;;
-          *) end_in doubt "$url gave no clear answer to the change (HTTP $status)" ;;
-        esac
-        until [ "$(state)" = primary ]; do sleep 0.1; done
+      - &script !include patroni-promote.sh
       - patroni-promote
       - ${params.url}
       - ${params.position}
@@ -64,12 +40,7 @@ spec:
       run:
         - sh
         - -euc
-        - |
-          said=$(curl -fsS -m 10 "$1/patroni")
-          case $(printf %s "$said" | tr -d ' ') in *'"pause":true'*) echo "$1 is in maintenance mode" >&2; exit 1 ;; esac
-          # Patroni checks the caller first, and then rejects an empty change with 400.
-          status=$(printf 'Authorization: %s\n' "$${AUTHORIZATION-}" | curl -sS -m 10 -H @- -X PATCH -d '{}' -o /dev/null -w '%{http_code}' "$1/config")
-          case $status in 200 | 400) ;; *) echo "$1 refuses changes (HTTP $status): check authorization and Patroni's allowlist" >&2; exit 1 ;; esac
+        - !include patroni-promote.ready.sh
         - patroni-promote
         - ${params.url}
       secrets: {AUTHORIZATION: "${params.authorization}"}

@@ -26,18 +26,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-      stanza=$1 config=$2 user=$3 type=$4
-      info() { as pgbackrest --config="$config" --stanza="$stanza" --output=json info; }
-      # An annotation stands before its own backup's label, and nowhere else.
-      own() { printf '%s' "$1" | sed 's/"label":"[^"]*"/&\n/g' | grep -F "\"run-id\":\"$BATON_RUN\"" | sed -n 's/.*"label":"\([^"]*\)"$/\1/p'; }
-      before=$(info) status=0
-      as pgbackrest --config="$config" --stanza="$stanza" --type="$type" --annotation="run-id=$BATON_RUN" backup || status=$?
-      # Without an answer nothing proves that nothing happened, whatever the exit code says.
-      after=$(info) || { [ "$status" = 0 ] || exit 1; exit 0; }
-      [ "$status" = 0 ] || [ "$(own "$after")" != "$(own "$before")" ] || exit "$status"
-      echo "label=$(own "$after" | tail -n 1)" >>"$BATON_OUTPUT"
+    - !include pgbackrest-backup.sh
     - pgbackrest-backup
     - ${params.stanza}
     - ${params.config}
@@ -48,17 +37,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-        stanza=$1 config=$2 user=$3
-        info=$(as pgbackrest --config="$config" --stanza="$stanza" --output=json info) || exit 2
-        found=$(printf '%s' "$info" | sed 's/"label":"[^"]*"/&\n/g' | grep -F "\"run-id\":\"$BATON_RUN\"") || {
-          # pgBackRest exits with 0 even if it cannot read the repository. Code 2 means that it has no backups.
-          case $info in *'"held":true'*) ;; *'"status":{"code":'[02]',"lock"'*) exit 1 ;; esac
-          exit 2
-        }
-        # One that was made and has errors did happen, and is not what was wanted.
-        printf '%s' "$found" | grep -qF '"error":false' || exit 2
+      - !include pgbackrest-backup.probe.sh
       - pgbackrest-backup
       - ${params.stanza}
       - ${params.config}
@@ -69,12 +48,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-        user=$3
-        info=$(as pgbackrest --config="$2" --stanza="$1" info)
-        case $info in *'status: ok'* | *'no valid backups'*) ;; *) echo $info >&2; exit 1 ;; esac
-        echo baton_checked=part >>"$BATON_OUTPUT"
+      - !include pgbackrest-backup.ready.sh
       - pgbackrest-backup
       - ${params.stanza}
       - ${params.config}
@@ -86,20 +60,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-        stanza=$1 config=$2 user=$3
-        info() { as pgbackrest --config="$config" --stanza="$stanza" --output=json info; }
-        all=$(info)
-        # The newest first: it may build upon another of this run.
-        for label in $(printf '%s' "$all" | sed 's/"label":"[^"]*"/&\n/g' | grep -F "\"run-id\":\"$BATON_RUN\"" |
-          sed -n 's/.*"label":"\([^"]*\)"$/\1/p' | sort -r); do
-          all=$(info)
-          case $all in *"\"prior\":\"$label\""*)
-            echo "another backup builds upon $label, and would be deleted too; expire it by hand once neither is needed" >&2; exit 1 ;;
-          esac
-          as pgbackrest --config="$config" --stanza="$stanza" --set="$label" expire
-        done
+      - !include pgbackrest-backup.undo.sh
       - pgbackrest-backup
       - ${params.stanza}
       - ${params.config}

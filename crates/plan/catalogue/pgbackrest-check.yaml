@@ -20,10 +20,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-      stanza=$1 config=$2 user=$3
-      as pgbackrest --config="$config" --stanza="$stanza" check
+    - !include pgbackrest-check.sh
     - pgbackrest-check
     - ${params.stanza}
     - ${params.config}
@@ -32,12 +29,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-        user=$3
-        info=$(as pgbackrest --config="$2" --stanza="$1" info)
-        case $info in *'status: ok'* | *'no valid backups'*) ;; *) echo $info >&2; exit 1 ;; esac
-        echo baton_checked=part >>"$BATON_OUTPUT"
+      - !include pgbackrest-check.ready.sh
       - pgbackrest-check
       - ${params.stanza}
       - ${params.config}

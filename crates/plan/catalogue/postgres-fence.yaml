@@ -30,25 +30,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-      data=$1 mode=$2 bin=$3 user=$4
-      [ -f "$data/PG_VERSION" ] || { echo "$data is no data directory" >&2; exit 1; }
-      # The last line of several counts.
-      aimless=$(for kind in '' _lsn _name _time _xid; do echo "recovery_target$kind = ''"; done)
-      [ "$(tail -n 5 "$data/postgresql.auto.conf")" = "$aimless" ] || printf '\n%s\n' "$aimless" | as tee -a "$data/postgresql.auto.conf" >/dev/null
-      as touch "$data/standby.signal"
-      # 3: no server is running; 0: one is.
-      status=0; as "$bin/pg_ctl" status -D "$data" >/dev/null || status=$?
-      [ "$status" = 3 ] || as "$bin/pg_ctl" stop -m "$mode" -w -D "$data"
-      control() { as env LC_ALL=C "$bin/pg_controldata" "$data" | sed -n "s/^$1: *//p"; }
-      state=$(control 'Database cluster state') final= position= lineage=
-      case $state in "shut down" | "shutting down" | "in production") lineage=$(control 'Database system identifier')/$(control "Latest checkpoint's TimeLineID") ;; esac
-      if [ "$state" = "shut down" ]; then
-        final=$(control 'Latest checkpoint location')
-        position=$((0x$${final%/*} * 4294967296 + 0x$${final#*/}))
-      fi
-      printf '%s\n' "final_lineage=$lineage" "final_position=$position" >> "$BATON_OUTPUT"
+    - !include postgres-fence.sh
     - postgres-fence
     - ${params.data}
     - ${params.mode}
@@ -58,15 +40,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-        data=$1 bin=$2 user=$3
-        as "$bin/pg_ctl" status -D "$data" >/dev/null
-        case $? in
-          3) [ -f "$data/standby.signal" ] ;;
-          0) exit 1 ;;
-          *) exit 2 ;;
-        esac
+      - !include postgres-fence.probe.sh
       - postgres-fence
       - ${params.data}
       - ${params.bin}
@@ -75,12 +49,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-        user=$3
-        "$1/pg_ctl" --version
-        [ ! -d "$2" ] || as test -O "$2" || { echo "$2 does not belong to the user $(as id -un)" >&2; exit 1; }
-        [ -f "$2/PG_VERSION" ] || { echo "$2 is no data directory" >&2; exit 1; }
+      - !include postgres-fence.ready.sh
       - postgres-fence
       - ${params.bin}
       - ${params.data}

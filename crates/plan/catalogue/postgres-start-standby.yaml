@@ -24,18 +24,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value; do case $value in *[\"\'\`\$[:cntrl:]]*) echo "$value has a character that is special to pg_ctl" >&2; exit 75 ;; esac; done
-      as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-      data=$1 log=$2 bin=$3 user=$4 settings=$5; [ -n "$log" ] || log=$data/startup.log
-      [ -f "$data/standby.signal" ] || { echo "$data is not marked as a standby" >&2; exit 1; }
-      # Debian keeps the settings of its clusters elsewhere.
-      [ -n "$settings" ] || [ -f "$data/postgresql.conf" ] || settings=$(
-        grep -lsF "data_directory = '$${data%/}'" "$${PG_CLUSTER_CONF_ROOT:-/etc/postgresql}"/*/*/postgresql.conf | head -n 1)
-      as "$bin/pg_ctl" status -D "$data" >/dev/null || {
-        echo "$BATON_RUN" | as tee "$data/baton.started-by" >/dev/null
-        as "$bin/pg_ctl" start -w -t 300 -D "$data" -l "$log" -o "$${settings:+-c config_file='$settings'}"
-      }
+    - !include postgres-start-standby.sh
     - postgres-start-standby
     - ${params.data}
     - ${params.log}
@@ -46,11 +35,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-        data=$1 bin=$2 user=$3
-        as "$bin/pg_ctl" status -D "$data" >/dev/null
-        case $? in 0) ;; 3) exit 1 ;; *) exit 2 ;; esac
+      - !include postgres-start-standby.probe.sh
       - postgres-start-standby
       - ${params.data}
       - ${params.bin}
@@ -64,13 +49,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$user" --regid="$user" --init-groups -- "$@"; else "$@"; fi; }
-        data=$1 bin=$2 user=$3
-        [ "$(cat "$data/baton.started-by" 2>/dev/null)" = "$BATON_RUN" ] || { echo "this run did not start it"; exit 0; }
-        status=0; as "$bin/pg_ctl" status -D "$data" >/dev/null || status=$?
-        [ "$status" = 3 ] || as "$bin/pg_ctl" stop -m fast -w -D "$data"
-        rm -f "$data/baton.started-by"
+      - !include postgres-start-standby.undo.sh
       - postgres-start-standby
       - ${params.data}
       - ${params.bin}

@@ -29,20 +29,7 @@ spec:
     run:
       - sh
       - -fuc
-      - |
-        said=$(printf 'Authorization: %s\n' "$${AUTHORIZATION:-}" |
-          curl -sSg --max-time 25 -H @- --get --data-urlencode "query=$2" "$${1%/}/api/v1/query") || exit 1
-        compact=$(printf %s "$said" | tr -d ' \t\r\n')
-        case $compact in
-          *'"resultType":"vector"'* | *'"resultType":"scalar"'*) ;;
-          *) printf 'Prometheus answered with no number: %.300s\n' "$(printf %s "$said" | tr '\n' ' ')" >&2; exit 1 ;;
-        esac
-        # No label can look like this, because its quotes are escaped.
-        set -- $(printf %s "$compact" | grep -oE '"(value|result)":\[[-+.0-9e]+,"[^"]*"' | cut -d'"' -f4)
-        [ $# != 0 ] || { echo "the result is empty" >&2; exit 1; }
-        [ $# = 1 ] || { echo "the result has $# series, not one" >&2; exit 1; }
-        case $1 in *[!-+.0-9e]*) echo "the result is $1" >&2; exit 1 ;; esac
-        echo "value=$1" >>"$BATON_OUTPUT"
+      - !include prometheus-query.sh
       - prometheus-query
       - ${params.url}
       - ${params.query}
@@ -53,9 +40,7 @@ spec:
       run:
         - sh
         - -euc
-        - |
-          printf 'Authorization: %s\n' "$${AUTHORIZATION:-}" |
-            curl -fsSg --max-time 10 -H @- -o /dev/null --get --data-urlencode "query=$2" "$${1%/}/api/v1/query"
+        - !include prometheus-query.ready.sh
         - prometheus-query
         - ${params.url}
         - ${params.query}

@@ -24,21 +24,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value in "$2"; do case $value in *-*) echo "$value is no memory limit" >&2; exit 75 ;; esac; done
-      node=$1 limit=$2
-      usual() { rabbitmqctl -q $${node:+-n "$node"} eval 'application:get_env(rabbit, vm_memory_high_watermark).' | tr -d ' "{}' | sed 's/^ok,//; s/^relative,//; s/,/ /'; }
-      ctl() { rabbitmqctl -q $${node:+-n "$node"} "$@"; }
-      said=$(ctl status --formatter json | tr -d ' \n')
-      before=$(printf %s "$said" | sed -n 's/.*"vm_memory_high_watermark_setting":{"\([a-z]*\)":"\{0,1\}\([^"}]*\).*/\1 \2/p')
-      before=$${before#relative }
-      case $before in
-        '') echo "the node does not report its memory limit" >&2; exit 1 ;;
-        # An earlier attempt's.
-        0 | 0.0) before=$${limit:-$(usual)} ;;
-      esac
-      echo "before=$before" >>"$BATON_OUTPUT"
-      ctl set_vm_memory_high_watermark 0
+    - !include rabbitmq-drain.sh
     - rabbitmq-drain
     - ${params.node}
     - ${params.limit}
@@ -46,14 +32,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        node=$1
-        said=$(rabbitmqctl -q $${node:+-n "$node"} status --formatter json | tr -d ' \n')
-        case $said in
-          *'"vm_memory_high_watermark_setting":{"relative":0}'* | *'"vm_memory_high_watermark_setting":{"relative":0.0}'*) ;;
-          *'"vm_memory_high_watermark_setting":'*) exit 1 ;;
-          *) exit 2 ;;
-        esac
+      - !include rabbitmq-drain.probe.sh
       - rabbitmq-drain
       - ${params.node}
     timeout: 1m
@@ -62,9 +41,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        rabbitmqctl -q $${1:+-n "$1"} list_vhosts >/dev/null ||
-          { echo "rabbitmqctl cannot use $${1:-the local node}: check that RabbitMQ runs, and the agent's Erlang cookie" >&2; exit 1; }
+      - !include rabbitmq-drain.ready.sh
       - rabbitmq-drain
       - ${params.node}
   timeout: 1m
@@ -74,11 +51,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        node=$1 limit=$2
-        usual() { rabbitmqctl -q $${node:+-n "$node"} eval 'application:get_env(rabbit, vm_memory_high_watermark).' | tr -d ' "{}' | sed 's/^ok,//; s/^relative,//; s/,/ /'; }
-        # A limit in bytes is two words.
-        rabbitmqctl -q $${node:+-n "$node"} set_vm_memory_high_watermark $${limit:-$(usual)}
+      - !include rabbitmq-drain.undo.sh
       - rabbitmq-drain
       - ${params.node}
       - ${steps.rabbitmq-drain.outputs.before:-}

@@ -24,13 +24,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        node=$1
-        case $(rabbitmqctl -q $${node:+-n "$node"} status --formatter json | tr -d ' \n') in
-          *'"is_under_maintenance":true'*) ;;
-          *'"is_under_maintenance":false'*) exit 1 ;;
-          *) exit 2 ;;
-        esac
+      - !include rabbitmq-maint.probe.sh
       - rabbitmq-maint
       - ${params.node}
     timeout: 1m
@@ -39,9 +33,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        rabbitmqctl -q $${1:+-n "$1"} list_vhosts >/dev/null ||
-          { echo "rabbitmqctl cannot use $${1:-the local node}: check that RabbitMQ runs, and the agent's Erlang cookie" >&2; exit 1; }
+      - !include rabbitmq-maint.ready.sh
       - rabbitmq-maint
       - ${params.node}
   timeout: 10m

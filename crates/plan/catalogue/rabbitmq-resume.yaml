@@ -20,13 +20,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      for value in "$2"; do case $value in *-*) echo "$value is no memory limit" >&2; exit 75 ;; esac; done
-      node=$1 limit=$2
-      usual() { rabbitmqctl -q $${node:+-n "$node"} eval 'application:get_env(rabbit, vm_memory_high_watermark).' | tr -d ' "{}' | sed 's/^ok,//; s/^relative,//; s/,/ /'; }
-      # A limit in bytes is two words.
-      rabbitmqctl -q $${node:+-n "$node"} set_vm_memory_high_watermark $${limit:-$(usual)}
-      rabbitmq-upgrade -q $${node:+-n "$node"} revive
+    - !include rabbitmq-resume.sh
     - rabbitmq-resume
     - ${params.node}
     - ${params.limit}
@@ -35,9 +29,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        rabbitmqctl -q $${1:+-n "$1"} list_vhosts >/dev/null ||
-          { echo "rabbitmqctl cannot use $${1:-the local node}: check that RabbitMQ runs, and the agent's Erlang cookie" >&2; exit 1; }
+      - !include rabbitmq-resume.ready.sh
       - rabbitmq-resume
       - ${params.node}
   timeout: 2m

@@ -20,11 +20,7 @@ spec:
   command:
     - sh
     - -euc
-    - |
-      systemctl restart -- "$1"
-      # A `oneshot` that is done is active only with RemainAfterExit; its restart has waited for it.
-      systemctl is-active --quiet -- "$1" ||
-        [ "$(systemctl show -p Type -p Result -- "$1" | sort | tr '\n' ' ')" = "Result=success Type=oneshot " ]
+    - !include systemd-restart.sh
     - systemd-restart
     - ${params.unit}
   probe:
@@ -32,23 +28,14 @@ spec:
       - sh
       - -uc
       # 3: it is not active; 4: there is no such unit, of which systemd 252 says 3.
-      - |
-        systemctl is-active --quiet -- "$1"
-        case $? in
-          0) ;;
-          3) systemctl show -p Type -- "$1" | grep -qx Type=oneshot && exit 2; exit 1 ;;
-          *) exit 2 ;;
-        esac
+      - !include systemd-restart.probe.sh
       - systemd-restart
       - ${params.unit}
   ready:
     command:
       - sh
       - -euc
-      - |
-        state=$(systemctl show --property=LoadState --value -- "$1")
-        [ "$state" = loaded ] || { echo "the unit $1 is $state" >&2; exit 1; }
-        [ "$(id -u)" = 0 ] || echo baton_checked=part >>"$BATON_OUTPUT"
+      - !include systemd-restart.ready.sh
       - systemd-restart
       - ${params.unit}
   timeout: 3m

@@ -23,17 +23,7 @@ spec:
     - sh
     - -euc
     # The name of the temporary file carries the token, so that two attempts never write into the same one.
-    - |
-      new="$1.baton-$BATON_TOKEN"
-      kept=$(dirname -- "$1")/.$(basename -- "$1").before-$BATON_RUN
-      # The same text may be an earlier attempt's.
-      if [ -f "$1" ] && [ ! -e "$kept" ] && [ "$(cat -- "$1"; printf x)" != "$2x" ]; then
-        cp -p -- "$1" "$new"
-        mv -- "$new" "$kept"
-      fi
-      printf '%s' "$2" >"$new"
-      mv -- "$new" "$1"
-      printf 'bytes=%s\n' "$(wc -c <"$1" | tr -d ' ')" >>"$BATON_OUTPUT"
+    - !include write-file.sh
     - write-file
     - ${params.path}
     - ${params.text}
@@ -49,9 +39,7 @@ spec:
     command:
       - sh
       - -uc
-      - |
-        directory=$(dirname -- "$1")
-        [ -d "$directory" ] && [ -w "$directory" ] || { echo "$directory does not exist or cannot be written to"; exit 1; }
+      - !include write-file.ready.sh
       - write-file
       - ${params.path}
   timeout: 1m
@@ -61,11 +49,7 @@ spec:
     command:
       - sh
       - -euc
-      - |
-        kept=$(dirname -- "$1")/.$(basename -- "$1").before-$BATON_RUN new="$1.baton-$BATON_TOKEN"
-        [ -e "$1" ] || exit 0
-        [ "$(cat -- "$1"; printf x)" = "$2x" ] || { echo "$1 holds something else by now: left as it is"; exit 0; }
-        if [ -e "$kept" ]; then cp -p -- "$kept" "$new" && mv -- "$new" "$1"; else rm -f -- "$1"; fi
+      - !include write-file.undo.sh
       - write-file
       - ${params.path}
       - ${params.text}

@@ -6,102 +6,173 @@ use crate::check::file::step_template;
 use crate::plan::Uses;
 use crate::template::{Catalogue, StepTemplate};
 
-/// All files in the folder `catalogue`.
-const FILES: [&str; 86] = [
-    include_str!("../catalogue/ansible-check.yaml"),
-    include_str!("../catalogue/ansible-playbook.yaml"),
-    include_str!("../catalogue/aws-backup-restore.yaml"),
-    include_str!("../catalogue/aws-machines-off.yaml"),
-    include_str!("../catalogue/aws-rds-failover.yaml"),
-    include_str!("../catalogue/aws-rds-promote.yaml"),
-    include_str!("../catalogue/azure-site-recovery-failover.yaml"),
-    include_str!("../catalogue/azure-site-recovery-plan-failover.yaml"),
-    include_str!("../catalogue/azure-site-recovery-test-failover.yaml"),
-    include_str!("../catalogue/backup-age.yaml"),
-    include_str!("../catalogue/backup-check.yaml"),
-    include_str!("../catalogue/backup-start.yaml"),
-    include_str!("../catalogue/backup-verify.yaml"),
-    include_str!("../catalogue/backup-wait.yaml"),
-    include_str!("../catalogue/capacity-check.yaml"),
-    include_str!("../catalogue/chef-converge.yaml"),
-    include_str!("../catalogue/dns-shift.yaml"),
-    include_str!("../catalogue/dns-verify.yaml"),
-    include_str!("../catalogue/dns-weight.yaml"),
-    include_str!("../catalogue/fault-cut.yaml"),
-    include_str!("../catalogue/fault-disk-full.yaml"),
-    include_str!("../catalogue/fault-kill.yaml"),
-    include_str!("../catalogue/fault-load.yaml"),
-    include_str!("../catalogue/fault-slow.yaml"),
-    include_str!("../catalogue/filesystem-writable.yaml"),
-    include_str!("../catalogue/galera-lag.yaml"),
-    include_str!("../catalogue/google-sql-failover.yaml"),
-    include_str!("../catalogue/google-sql-promote.yaml"),
-    include_str!("../catalogue/haproxy-drain.yaml"),
-    include_str!("../catalogue/haproxy-maint.yaml"),
-    include_str!("../catalogue/haproxy-ready.yaml"),
-    include_str!("../catalogue/haproxy-shift.yaml"),
-    include_str!("../catalogue/haproxy-wait-idle.yaml"),
-    include_str!("../catalogue/haproxy-wait-up.yaml"),
-    include_str!("../catalogue/haproxy-watch.yaml"),
-    include_str!("../catalogue/haproxy-weight.yaml"),
-    include_str!("../catalogue/ipmi-machines-off.yaml"),
-    include_str!("../catalogue/kubernetes-apply.yaml"),
-    include_str!("../catalogue/kubernetes-pvc-bound.yaml"),
-    include_str!("../catalogue/kubernetes-scale.yaml"),
-    include_str!("../catalogue/kubernetes-statefulset-names.yaml"),
-    include_str!("../catalogue/kubernetes-statefulset-ready.yaml"),
-    include_str!("../catalogue/kubernetes-volume-data.yaml"),
-    include_str!("../catalogue/kubernetes-wait.yaml"),
-    include_str!("../catalogue/members-joined.yaml"),
-    include_str!("../catalogue/notify-chat.yaml"),
-    include_str!("../catalogue/notify-mail.yaml"),
-    include_str!("../catalogue/notify-status-page.yaml"),
-    include_str!("../catalogue/notify-status-page-update.yaml"),
-    include_str!("../catalogue/notify-teams.yaml"),
-    include_str!("../catalogue/notify-webhook.yaml"),
-    include_str!("../catalogue/patroni-demote.yaml"),
-    include_str!("../catalogue/patroni-promote.yaml"),
-    include_str!("../catalogue/patroni-rebuild.yaml"),
-    include_str!("../catalogue/pgbackrest-backup.yaml"),
-    include_str!("../catalogue/pgbackrest-check.yaml"),
-    include_str!("../catalogue/pgbackrest-restore.yaml"),
-    include_str!("../catalogue/postgres-check-standby.yaml"),
-    include_str!("../catalogue/postgres-checkpoint.yaml"),
-    include_str!("../catalogue/postgres-conflicts.yaml"),
-    include_str!("../catalogue/postgres-fence.yaml"),
-    include_str!("../catalogue/postgres-lag.yaml"),
-    include_str!("../catalogue/postgres-logical-lag.yaml"),
-    include_str!("../catalogue/postgres-promote.yaml"),
-    include_str!("../catalogue/postgres-rebuild.yaml"),
-    include_str!("../catalogue/postgres-rehearse.yaml"),
-    include_str!("../catalogue/postgres-rewind.yaml"),
-    include_str!("../catalogue/postgres-start-standby.yaml"),
-    include_str!("../catalogue/postgres-stop.yaml"),
-    include_str!("../catalogue/postgres-stop-writes.yaml"),
-    include_str!("../catalogue/postgres-verify-write.yaml"),
-    include_str!("../catalogue/postgres-wait-streaming.yaml"),
-    include_str!("../catalogue/prometheus-query.yaml"),
-    include_str!("../catalogue/prometheus-wait.yaml"),
-    include_str!("../catalogue/rabbitmq-depth.yaml"),
-    include_str!("../catalogue/rabbitmq-drain.yaml"),
-    include_str!("../catalogue/rabbitmq-maint.yaml"),
-    include_str!("../catalogue/rabbitmq-resume.yaml"),
-    include_str!("../catalogue/redis-failover.yaml"),
-    include_str!("../catalogue/rman-restore.yaml"),
-    include_str!("../catalogue/route53-change.yaml"),
-    include_str!("../catalogue/systemd-restart.yaml"),
-    include_str!("../catalogue/terraform-apply.yaml"),
-    include_str!("../catalogue/terraform-drift.yaml"),
-    include_str!("../catalogue/terraform-plan.yaml"),
-    include_str!("../catalogue/write-file.yaml"),
-];
+/// Where a template acts. A text is the name of one of its parameters.
+#[derive(Clone, Copy)]
+pub(crate) enum Target {
+    /// Something that every host can reach, such as a cloud.
+    AnyHost,
+    OwnHost,
+    OwnHostWithout(&'static str),
+    /// Whatever its native actions connect to.
+    Connections,
+    Address(&'static str),
+    Url(&'static str),
+    /// HAProxy's paths or addresses, with commas.
+    Sockets(&'static str),
+    /// A connection to Oracle, which leads to another host only with `@`.
+    Oracle(&'static str),
+    /// Wherever a program of the plan's owner does.
+    Program,
+}
+
+/// What a template does, as far as a rule depends on it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effect {
+    /// It only stops something, so it has nothing to do on a host that is off.
+    Stops,
+    /// The same, with a timeout so long that an outage must not wait for it.
+    StopsSlowly,
+    Promotes,
+    StartsServer,
+    Other,
+}
+
+pub(crate) struct Builtin {
+    name: &'static str,
+    /// With the scripts that `build.rs` has inlined.
+    file: &'static str,
+    pub(crate) target: Target,
+    pub(crate) effect: Effect,
+}
+
+macro_rules! builtins {
+    ($($name:literal: $target:ident $(($param:literal))?, $effect:ident;)*) => {
+        &[$(Builtin {
+            name: $name,
+            file: include_str!(concat!(env!("OUT_DIR"), "/", $name, ".yaml")),
+            target: Target::$target $(($param))?,
+            effect: Effect::$effect,
+        }),*]
+    };
+}
+
+/// All templates in the folder `catalogue`.
+static TEMPLATES: &[Builtin] = builtins! {
+    "ansible-check": AnyHost, Other;
+    "ansible-playbook": AnyHost, Other;
+    "aws-backup-restore": AnyHost, StartsServer;
+    "aws-machines-off": AnyHost, Other;
+    "aws-rds-failover": AnyHost, Promotes;
+    "aws-rds-promote": AnyHost, Promotes;
+    "azure-site-recovery-failover": AnyHost, Promotes;
+    "azure-site-recovery-plan-failover": AnyHost, Promotes;
+    "azure-site-recovery-test-failover": AnyHost, Other;
+    "backup-age": AnyHost, Other;
+    "backup-check": Program, Other;
+    "backup-start": Program, Other;
+    "backup-verify": OwnHost, Other;
+    "backup-wait": Program, Other;
+    "capacity-check": Program, Other;
+    "chef-converge": OwnHost, Other;
+    "dns-shift": Connections, Other;
+    "dns-verify": AnyHost, Other;
+    "dns-weight": Address("server"), Other;
+    "fault-cut": OwnHost, Other;
+    "fault-disk-full": OwnHost, Other;
+    "fault-kill": OwnHost, Other;
+    "fault-load": OwnHost, Other;
+    "fault-slow": OwnHost, Other;
+    "filesystem-writable": OwnHost, Other;
+    "galera-lag": AnyHost, Other;
+    "google-sql-failover": AnyHost, Promotes;
+    "google-sql-promote": AnyHost, Promotes;
+    "haproxy-drain": Connections, Stops;
+    "haproxy-maint": Connections, Stops;
+    "haproxy-ready": Connections, Other;
+    "haproxy-shift": Sockets("balancers"), Other;
+    "haproxy-wait-idle": Sockets("socket"), Stops;
+    "haproxy-wait-up": AnyHost, Other;
+    "haproxy-watch": Sockets("balancers"), Other;
+    "haproxy-weight": Sockets("socket"), Other;
+    "ipmi-machines-off": AnyHost, Other;
+    "kubernetes-apply": AnyHost, Other;
+    "kubernetes-pvc-bound": AnyHost, Other;
+    "kubernetes-scale": AnyHost, Other;
+    "kubernetes-statefulset-names": AnyHost, Other;
+    "kubernetes-statefulset-ready": AnyHost, Other;
+    "kubernetes-volume-data": AnyHost, Other;
+    "kubernetes-wait": AnyHost, Other;
+    "members-joined": Address("member"), Other;
+    "notify-chat": Connections, Other;
+    "notify-mail": AnyHost, Other;
+    "notify-status-page": Connections, Other;
+    "notify-status-page-update": Connections, Other;
+    "notify-teams": Connections, Other;
+    "notify-webhook": Connections, Other;
+    "patroni-demote": Url("url"), Stops;
+    "patroni-promote": Url("url"), Promotes;
+    "patroni-rebuild": OwnHost, Other;
+    "pgbackrest-backup": OwnHost, Other;
+    "pgbackrest-check": OwnHost, Other;
+    "pgbackrest-restore": OwnHost, StartsServer;
+    "postgres-check-standby": Connections, Other;
+    "postgres-checkpoint": Connections, Other;
+    "postgres-conflicts": Connections, Other;
+    "postgres-fence": OwnHost, Stops;
+    "postgres-lag": Connections, Other;
+    "postgres-logical-lag": AnyHost, Other;
+    "postgres-promote": Connections, Promotes;
+    "postgres-rebuild": OwnHost, Other;
+    "postgres-rehearse": OwnHost, Other;
+    "postgres-rewind": OwnHost, Other;
+    "postgres-start-standby": OwnHost, StartsServer;
+    "postgres-stop": OwnHost, StopsSlowly;
+    "postgres-stop-writes": Connections, Stops;
+    "postgres-verify-write": Connections, Other;
+    "postgres-wait-streaming": Connections, Other;
+    "prometheus-query": Url("url"), Other;
+    "prometheus-wait": Url("url"), Other;
+    "rabbitmq-depth": OwnHostWithout("node"), Other;
+    "rabbitmq-drain": OwnHostWithout("node"), Stops;
+    "rabbitmq-maint": OwnHostWithout("node"), Stops;
+    "rabbitmq-resume": OwnHostWithout("node"), Other;
+    "redis-failover": AnyHost, Promotes;
+    "rman-restore": Oracle("target"), Other;
+    "route53-change": AnyHost, Other;
+    "systemd-restart": OwnHost, Other;
+    "terraform-apply": AnyHost, StartsServer;
+    "terraform-drift": AnyHost, Other;
+    "terraform-plan": AnyHost, Other;
+    "write-file": OwnHost, Other;
+};
+
+impl Builtin {
+    /// The file, with the target and the effect in its documentation.
+    fn render(&self) -> String {
+        let target = match self.target {
+            Target::AnyHost => "a target that any agent may reach".to_owned(),
+            Target::OwnHost => "its agent's host".to_owned(),
+            Target::OwnHostWithout(param) => format!("its agent's host, unless `{param}` is set"),
+            Target::Connections => "the host that it connects to".to_owned(),
+            Target::Address(param) | Target::Url(param) | Target::Sockets(param) | Target::Oracle(param) => {
+                format!("the host in `{param}`")
+            }
+            Target::Program => "whatever your program acts on".to_owned(),
+        };
+        let effect = match self.effect {
+            Effect::Stops | Effect::StopsSlowly => " It only stops something.",
+            Effect::Promotes => " It promotes a copy.",
+            Effect::StartsServer => " It may start a server.",
+            Effect::Other => "",
+        };
+        self.file.replacen("# Idempotent:", &format!("# Acts on:    {target}.{effect}\n# Idempotent:"), 1)
+    }
+}
 
 static BUILTIN: LazyLock<BuiltinCatalogue> = LazyLock::new(|| {
-    let file = |source: &'static str| {
-        let name = source.lines().find_map(|line| line.strip_prefix("  name: "))?;
-        Some(TemplateFile { name, source, template: OnceLock::new() })
-    };
-    BuiltinCatalogue(FILES.into_iter().filter_map(file).collect())
+    let file =
+        |row: &Builtin| TemplateFile { name: row.name, source: row.render(), template: OnceLock::new() };
+    BuiltinCatalogue(TEMPLATES.iter().map(file).collect())
 });
 
 /// The built-in step templates. All have version 0.
@@ -111,13 +182,22 @@ pub fn builtin() -> &'static dyn Catalogue {
 
 /// The file of a built-in step template.
 pub fn builtin_source(name: &str) -> Option<&'static str> {
-    BUILTIN.0.iter().find(|file| file.name == name).map(|file| file.source)
+    BUILTIN.0.iter().find(|file| file.name == name).map(|file| file.source.as_str())
 }
 
 impl Uses {
     /// Whether the template comes with Baton. One that was read from a file beside the plan has version 0 as well.
     pub fn is_builtin(&self) -> bool {
-        self.version == 0 && builtin_source(&self.name).is_some()
+        self.builtin().is_some()
+    }
+
+    /// Whether the template has the name of a built-in one that may start a server.
+    pub fn can_start_server(&self) -> bool {
+        TEMPLATES.iter().any(|row| row.name == self.name && row.effect == Effect::StartsServer)
+    }
+
+    pub(crate) fn builtin(&self) -> Option<&'static Builtin> {
+        TEMPLATES.iter().find(|row| self.version == 0 && row.name == self.name)
     }
 }
 
@@ -126,14 +206,14 @@ struct BuiltinCatalogue(Vec<TemplateFile>);
 /// A file is parsed when it is first used, because most commands need few templates or none.
 struct TemplateFile {
     name: &'static str,
-    source: &'static str,
+    source: String,
     template: OnceLock<Option<StepTemplate>>,
 }
 
 impl Catalogue for BuiltinCatalogue {
     fn find(&self, name: &str, version: Option<u32>) -> Option<(u32, StepTemplate)> {
         let file = self.0.iter().find(|file| file.name == name)?;
-        let found = file.template.get_or_init(|| step_template(file.source).ok()).as_ref()?;
+        let found = file.template.get_or_init(|| step_template(&file.source).ok()).as_ref()?;
         version.is_none_or(|version| version == 0).then(|| (0, found.clone()))
     }
 
@@ -149,17 +229,22 @@ mod tests {
     #[test]
     fn every_file_of_the_folder_is_a_step_template() {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/catalogue");
-        assert_eq!(std::fs::read_dir(folder).unwrap().count(), FILES.len());
-        let describe = |problems: Vec<crate::Problem>| format!("{problems:#?}");
-        let wrong: Vec<_> =
-            FILES.iter().filter_map(|source| step_template(source).err().map(describe)).collect();
-        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-        for source in FILES {
-            let name = step_template(source).unwrap().name;
-            assert_eq!(builtin_source(&name), Some(source));
+        let files = std::fs::read_dir(folder).unwrap().flatten().map(|file| file.path());
+        assert_eq!(files.filter(|path| path.extension().unwrap() == "yaml").count(), TEMPLATES.len());
+        for Builtin { name, .. } in TEMPLATES {
+            let source = builtin_source(name).unwrap();
+            assert_eq!(
+                step_template(source).unwrap_or_else(|problems| panic!("{name}: {problems:#?}")).name,
+                *name
+            );
+            let file = std::fs::read_to_string(format!("{folder}/{name}.yaml")).unwrap();
+            assert!(
+                !file.contains("- |\n"),
+                "{name} has a script that shellcheck cannot see; use `!include`"
+            );
             // Each file begins with its documentation, as comments.
             let page: Vec<_> = source.lines().take_while(|line| line.starts_with('#')).collect();
-            for word in ["Idempotent:", "Probe:", "Undo:", "Traps:", "Tested:"] {
+            for word in ["Acts on:", "Idempotent:", "Probe:", "Undo:", "Traps:", "Tested:"] {
                 let says = page.iter().any(|line| line.trim_start_matches("# ").starts_with(word));
                 assert!(says, "{name} does not say `{word}`");
             }
@@ -167,7 +252,6 @@ mod tests {
         assert!(builtin().names().is_sorted());
         assert!(builtin().find("write-file", Some(0)).is_some());
         assert!(builtin().find("write-file", Some(1)).is_none());
-        assert_eq!(builtin_source("write-file"), FILES.last().copied());
         assert_eq!(builtin_source("other"), None);
     }
 }

@@ -1,8 +1,9 @@
 //! Tells whether a step acts on the host of its agent. Such a step makes sense only in its own region.
 
+use crate::catalogue::{Effect, Target};
 use crate::native::{FieldValue, Kind, Native};
 use crate::plan::step::substitute_params;
-use crate::plan::{Action, Command, Param, Plan, Step, Variant};
+use crate::plan::{Action, Command, Param, Plan, Step, Uses, Variant};
 use crate::reference::{Reference, Template};
 use crate::step_source::StepSource;
 
@@ -23,36 +24,24 @@ pub(crate) fn keep_in_region(plan: &mut Plan, written: &[StepSource]) {
     for (step, written) in steps.iter_mut().zip(written) {
         if reach(step, params) == Reach::OwnHost {
             step.elsewhere &= written.sets_elsewhere;
-            // An optional step fails without harm, and its exception stays visible. `postgres-stop` has a long timeout, so it
-            // needs the mark to be given up early.
-            let is_slow = step.uses.as_ref().is_some_and(|uses| uses.name == "postgres-stop");
-            step.only_stops.0 = (!step.optional || is_slow) && only_stops(step);
+            step.only_stops.0 = only_stops(step);
         }
     }
 }
 
 /// Whether the step uses a built-in template that stops something, in every mode.
 fn only_stops(step: &Step) -> bool {
-    const TEMPLATES: [&str; 9] = [
-        "haproxy-drain",
-        "haproxy-maint",
-        "haproxy-wait-idle",
-        "patroni-demote",
-        "postgres-fence",
-        "postgres-stop",
-        "postgres-stop-writes",
-        "rabbitmq-drain",
-        "rabbitmq-maint",
-    ];
+    let effect = step.uses.as_ref().and_then(Uses::builtin).map(|builtin| builtin.effect);
+    // An optional step fails without harm, and its exception stays visible. A slow one needs the mark to be given up early.
+    let stops = effect == Some(Effect::StopsSlowly) || effect == Some(Effect::Stops) && !step.optional;
     let is_same = |variant: &Variant| [&step.work.action, &Action::Noop].contains(&&variant.work.action);
-    step.uses.as_ref().is_some_and(|uses| uses.is_builtin() && TEMPLATES.contains(&uses.name.as_str()))
-        && step.variants.iter().all(is_same)
+    stops && step.variants.iter().all(is_same)
 }
 
 /// From which hosts the step can do all of its work.
 pub(crate) fn reach(step: &Step, params: &[Param]) -> Reach {
-    let builtin = step.uses.as_ref().filter(|uses| uses.is_builtin());
-    if let Some(reach) = builtin.and_then(|uses| template_reach(&uses.name, step, params)) {
+    let builtin = step.uses.as_ref().and_then(Uses::builtin);
+    if let Some(reach) = builtin.and_then(|builtin| template_reach(builtin.target, step, params)) {
         return reach;
     }
     let filled =
@@ -110,45 +99,22 @@ fn address_reach(address: &str) -> Reach {
     }
 }
 
-/// Built-in step templates whose commands act on their host, or start a program of the plan's owner.
-fn template_reach(name: &str, step: &Step, params: &[Param]) -> Option<Reach> {
+/// `None` if the step's native actions decide.
+fn template_reach(target: Target, step: &Step, params: &[Param]) -> Option<Reach> {
     let value = |name: &str| {
         let binding = step.with.iter().find(|binding| binding.name == name);
         binding.map(|binding| text_in_plan(&binding.value, params)).unwrap_or_default()
     };
     let own_if = |is_own: bool| if is_own { Reach::OwnHost } else { Reach::AnyHost };
-    Some(match name {
-        "backup-verify"
-        | "chef-converge"
-        | "filesystem-writable"
-        | "patroni-rebuild"
-        | "pgbackrest-backup"
-        | "pgbackrest-check"
-        | "pgbackrest-restore"
-        | "postgres-fence"
-        | "postgres-rebuild"
-        | "postgres-rehearse"
-        | "postgres-rewind"
-        | "postgres-start-standby"
-        | "postgres-stop"
-        | "systemd-restart"
-        | "write-file" => Reach::OwnHost,
-        "rabbitmq-depth" | "rabbitmq-drain" | "rabbitmq-maint" | "rabbitmq-resume" => {
-            own_if(value("node").is_empty())
-        }
-        // Only a connection with `@` leads to another host.
-        "rman-restore" => own_if(!value("target").contains('@')),
-        "haproxy-wait-idle" | "haproxy-weight" => socket_reach(&value("socket")),
-        "haproxy-shift" | "haproxy-watch" => {
-            value("balancers").split(',').map(|socket| socket_reach(socket.trim())).max()?
-        }
-        "dns-weight" => address_reach(&value("server")),
-        "members-joined" => address_reach(value("member").trim_start_matches("https://")),
-        "patroni-demote" | "patroni-promote" | "prometheus-query" | "prometheus-wait" => {
-            url_reach(&value("url"))
-        }
-        "backup-check" | "backup-start" | "backup-wait" | "capacity-check" => Reach::Unknown,
-        _ => return None,
+    Some(match target {
+        Target::AnyHost | Target::Connections => return None,
+        Target::OwnHost => Reach::OwnHost,
+        Target::OwnHostWithout(param) => own_if(value(param).is_empty()),
+        Target::Address(param) => address_reach(value(param).trim_start_matches("https://")),
+        Target::Url(param) => url_reach(&value(param)),
+        Target::Sockets(param) => value(param).split(',').map(|socket| socket_reach(socket.trim())).max()?,
+        Target::Oracle(param) => own_if(!value(param).contains('@')),
+        Target::Program => Reach::Unknown,
     })
 }
 
@@ -172,7 +138,6 @@ mod tests {
     use crate::builtin;
     use crate::stored::FIRST;
 
-    /// Whoever adds a step template finds it here, and decides whether it acts on its host.
     #[test]
     fn every_template_has_a_reach() {
         const VALUES: [&str; 14] = [

@@ -237,8 +237,5 @@ pub(super) fn candidates<'a>(
 
 /// Whether the step starts a server, or may open a tunnel to one.
 fn starts_server(step: &Step) -> bool {
-    const TEMPLATES: [&str; 4] =
-        ["aws-backup-restore", "pgbackrest-restore", "postgres-start-standby", "terraform-apply"];
-    step.lasts_ms.0.is_some()
-        || step.uses.as_ref().is_some_and(|uses| TEMPLATES.contains(&uses.name.as_str()))
+    step.lasts_ms.0.is_some() || step.uses.as_ref().is_some_and(|uses| uses.can_start_server())
 }

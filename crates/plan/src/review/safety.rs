@@ -2,6 +2,7 @@
 
 use super::codes::{DOUBTFUL, UNFENCED, UNKNOWN_PROMOTION, UNLOCKED};
 use super::{Reviewer, Subject, is_by_agent};
+use crate::catalogue::Effect;
 use crate::native::FieldValue;
 use crate::plan::{Action, Command, Role, Step, StepIndex, StepPart, Work};
 
@@ -100,12 +101,15 @@ fn activates(step: &Step) -> bool {
     step.service_changes.0.iter().any(|change| change.activates)
 }
 
-/// Among other people's templates, one called `failover` may as well move traffic or send a message.
+/// Among registered templates, one called `failover` may as well move traffic or send a message.
 fn uses_promoting_template(step: &Step) -> bool {
     step.uses.as_ref().is_some_and(|uses| {
-        let is_built_in_failover = uses.version == 0 && uses.name.ends_with("-failover");
+        if let Some(builtin) = uses.builtin() {
+            return builtin.effect == Effect::Promotes;
+        }
+        let is_local_failover = uses.version == 0 && uses.name.ends_with("-failover");
         uses.name.split('-').any(|word| word == "promote")
-            || is_built_in_failover && !uses.name.contains("-test-")
+            || is_local_failover && !uses.name.contains("-test-")
     })
 }
 

@@ -1,0 +1,6 @@
+failed=0
+for one in $(printf %s "$1" | tr , ' '); do
+  ipmitool -I lanplus -H "$one" -U "$2" -E chassis power off >&2 ||
+    case $(ipmitool -I lanplus -H "$one" -U "$2" -E chassis power status) in *"is off"*) ;; *) failed=1 ;; esac
+done
+exit $failed

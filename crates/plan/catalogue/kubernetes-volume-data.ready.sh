@@ -1,0 +1,4 @@
+answer=$(kubectl --context="$1" --namespace="$2" auth can-i get pods) || [ -n "$answer" ]
+[ "$answer" = yes ] || { echo "context $1 may not get pods in $2" >&2; exit 1; }
+answer=$(kubectl --context="$1" --namespace="$2" auth can-i create pods --subresource=exec) || [ -n "$answer" ]
+[ "$answer" = yes ] || { echo "context $1 may not run commands in the pods of $2" >&2; exit 1; }

@@ -1,0 +1,23 @@
+url=$1 position=$2
+. ./prelude.sh
+# `primary`, `paused` in maintenance mode, or how far it has replayed.
+state() {
+  curl -fs -m 5 "$url/patroni" | tr -d ' ' |
+    sed -n '/"role":"\(master\|primary\)"/!s/.*"pause":true.*/paused/p; s/.*"role":"\(master\|primary\)".*"location":.*/primary/p; s/.*"replayed_location":\([0-9]*\).*/\1/p'
+}
+if [ "$0" = probe ]; then
+  case $(curl -fs -m 5 "$url/config" | tr -d ' ') in *'"standby_cluster":{'*) exit 1 ;; esac
+  for _ in $(seq 100); do [ "$(state)" != primary ] || exit 0; sleep 0.2; done
+  exit 2
+fi
+change='"standby_cluster": null'
+case $position in lost) position=0 change="$change, \"postgresql\": {\"parameters\": {\"synchronous_standby_names\": \"\"}}" ;; esac
+until now=$(state) && [ -n "$now" ] && { [ "$now" = primary ] || [ "$now" = paused ] || [ "$now" -ge "$position" ]; }; do sleep 0.1; done
+[ "$now" != paused ] || { echo "$url is in maintenance mode: nothing was changed; run patronictl resume" >&2; exit 75; }
+status=$(authorization | curl -sS -m 10 -H @- -X PATCH "$url/config" -d "{$change}" -o /dev/null -w '%{http_code}') || :
+case $status in
+  2??) ;;
+  401 | 403) echo "$url refuses changes (HTTP $status): check authorization and Patroni's allowlist" >&2; exit 75 ;;
+  *) end_in doubt "$url gave no clear answer to the change (HTTP $status)" ;;
+esac
+until [ "$(state)" = primary ]; do sleep 0.1; done
