@@ -38,5 +38,15 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
-      - run: cluster/scenarios/postgres/install && cluster/scenarios/patroni/install && apt-get install --yes strace
+      - uses: ./.github/actions/install-tools
       - run: scripts/soak processes
+
+  # An advisory can appear without a change here.
+  advisories:
+    runs-on: ubuntu-24.04
+    container: rust:1-bookworm
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/install-tools
+      - run: cargo deny check advisories

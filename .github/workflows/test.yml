@@ -15,31 +15,28 @@ concurrency:
 jobs:
   verify:
     runs-on: ubuntu-24.04
+    container: rust:1-bookworm
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
-      - run: rustup toolchain install stable --profile default && rustup default stable
+      - run: rustup component add clippy rustfmt
+      - uses: ./.github/actions/install-tools
       - uses: Swatinem/rust-cache@v2
-      - name: Install the optional checkers
-        run: |
-          sudo apt-get update
-          sudo apt-get install --yes --no-install-recommends prometheus shellcheck
-          pipx install ruff
-          command -v cargo-deny || cargo install cargo-deny --locked --debug
-          GOBIN=$HOME/.cargo/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
       - run: scripts/verify
 
   test:
     runs-on: ubuntu-24.04
+    # The tests use the packages of Debian 12, trace processes, and mount file systems.
+    container: {image: "rust:1-bookworm", options: --privileged --init}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: ./.github/actions/install-tools
       - uses: Swatinem/rust-cache@v2
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends strace lintian
       - run: cargo test --workspace --locked
       - name: Check the packages
         run: |
+          apt-get install --yes --no-install-recommends lintian
           scripts/package --binary target/debug/baton
           lintian --fail-on error target/package/*.deb
 

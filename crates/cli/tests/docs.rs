@@ -3,6 +3,9 @@
 //!
 //! Blocks marked `sh` are run. Blocks marked `console` are commands that cannot run here; [`NOT_RUN`] says why.
 
+#[path = "../../skip.rs"]
+mod skip;
+
 use std::fs::{self, File, Permissions};
 use std::net::{Ipv4Addr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
@@ -49,7 +52,7 @@ fn plans_and_runs() {
 #[test]
 fn failing_over_postgres() {
     if !Path::new("/usr/lib/postgresql/15/bin/initdb").exists() {
-        return eprintln!("skipped: PostgreSQL 15 is not installed");
+        return crate::skip::skip("PostgreSQL 15 is not installed");
     }
     let mut reader = Reader::new();
     // Like /tmp, because root runs the databases as another user.
@@ -87,7 +90,7 @@ fn regions_leave_and_return_behind_haproxy() {
     const CONFIG: &str = "cluster/local/haproxy.cfg";
     let tools = ["/usr/sbin/haproxy", "/usr/bin/socat", "/usr/bin/curl"];
     if let Some(missing) = tools.iter().find(|tool| !Path::new(tool).exists()) {
-        return eprintln!("skipped: {missing} is not installed");
+        return crate::skip::skip(&format!("{missing} is not installed"));
     }
     let mut reader = Reader::new();
     let config = fs::read_to_string(project().join(CONFIG)).expect("the balancer's settings");

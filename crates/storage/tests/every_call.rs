@@ -1,6 +1,8 @@
 //! `kill -9` right before each call that changes a file, one call after the other, at the first start and at a later one:
 //! what was acknowledged is there, and the next start goes on. Without `BATON_SOAK`, it takes a sample of each call.
 
+#[path = "../../skip.rs"]
+mod skip;
 mod support;
 
 use std::fs::{self, File};
@@ -104,9 +106,7 @@ fn goes_on(folder: &Path, kept: Kept, context: &str) {
 fn acknowledged_entries_survive_a_kill_before_any_call() {
     let traced = Command::new("strace").args(["-o", "/dev/null", "true"]).status();
     if !traced.is_ok_and(|traced| traced.success()) {
-        eprintln!(
-            "skipped: strace is not installed or may trace nothing, so nobody was killed before a call"
-        );
+        crate::skip::skip("strace is not installed or may trace nothing");
         return;
     }
     for (kept, lives) in BOTH.into_iter().flat_map(|kept| (0..2).map(move |lives| (kept, lives))) {

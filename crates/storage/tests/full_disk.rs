@@ -1,6 +1,8 @@
 //! A disk that fills up: writes fail with a sentence, nothing acknowledged is lost, and the log
 //! opens again on the full disk with the room that was kept aside.
 
+#[path = "../../skip.rs"]
+mod skip;
 mod support;
 
 use std::path::Path;
@@ -64,10 +66,10 @@ fn a_full_disk_loses_nothing() {
         .args(["--user", "--map-root-user", "--mount", "sh", "-c", &script])
         .env(FOLDER, folder.path())
         .output();
-    let Ok(run) = run else { return eprintln!("skipped: there is no `unshare` to make a small disk with") };
+    let Ok(run) = run else { return crate::skip::skip("there is no `unshare` to make a small disk with") };
     let output = String::from_utf8_lossy(&run.stderr) + String::from_utf8_lossy(&run.stdout);
     if output.contains("unshare:") || output.contains("mount:") {
-        return eprintln!("skipped: this system lets nobody make a small disk ({})", output.trim());
+        return crate::skip::skip(&format!("this system lets nobody make a small disk ({})", output.trim()));
     }
     assert!(run.status.success(), "{output}");
 }

@@ -1,6 +1,8 @@
 //! What the kernel sees: between the write of an entry and its acknowledgement stands a sync of
 //! the database; where a vote is acknowledged, one of the hard state as well.
 
+#[path = "../../skip.rs"]
+mod skip;
 mod support;
 
 use std::io::Write;
@@ -60,12 +62,12 @@ fn check_trace(kept: Kept, file: &str) {
         .env(FOLDER, folder.path().join("data"))
         .output();
     let Ok(traced) = traced else {
-        eprintln!("skipped: strace is not installed, so what the kernel sees was not looked at");
+        crate::skip::skip("strace is not installed");
         return;
     };
     let output = String::from_utf8_lossy(&traced.stderr);
     if output.contains("ptrace") {
-        eprintln!("skipped: this system lets no process be traced ({})", output.trim());
+        crate::skip::skip(&format!("this system lets no process be traced ({})", output.trim()));
         return;
     }
     assert!(traced.status.success(), "{output}");

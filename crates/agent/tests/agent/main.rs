@@ -13,6 +13,8 @@ mod outputs;
 mod queries;
 mod secrets;
 mod session;
+#[path = "../../../skip.rs"]
+mod skip;
 mod supervisors;
 mod targets;
 mod time;

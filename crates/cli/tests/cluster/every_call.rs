@@ -58,9 +58,7 @@ fn run_with_kill(cluster: &mut Cluster, plan: &str, call: &str, nth: usize) -> (
 fn a_coordinator_killed_before_any_call_forgets_nothing() {
     let traced = Command::new("strace").args(["-o", "/dev/null", "true"]).status();
     if !traced.is_ok_and(|traced| traced.success()) {
-        eprintln!(
-            "skipped: strace is not installed or may trace nothing, so nobody was killed before a call"
-        );
+        crate::skip::skip("strace is not installed or may trace nothing");
         return;
     }
     let mut cluster = Cluster::start(&REGIONS, "snapshot_after = 30\n");

@@ -106,7 +106,7 @@ impl Drop for Server {
 
 fn are_installed(programs: &[&str]) -> bool {
     let missing = programs.iter().find(|program| Command::new(program).arg("--version").output().is_err());
-    missing.inspect(|program| println!("skipped: {program} is not installed")).is_none()
+    missing.inspect(|program| crate::skip::skip(&format!("{program} is not installed"))).is_none()
 }
 
 fn follower(cluster: &Cluster) -> u64 {

@@ -13,7 +13,7 @@ fn find_faketime() -> Option<PathBuf> {
 
 #[test]
 fn readers_of_old_runs_leave_out_the_deleted_ones() {
-    let Some(library) = find_faketime() else { return println!("skipped: libfaketime is not installed") };
+    let Some(library) = find_faketime() else { return crate::skip::skip("libfaketime is not installed") };
     let mut cluster = Cluster::start(&[], "");
     let console = cluster.enable_console(1);
     let clock = cluster.write("clock", "+0d");

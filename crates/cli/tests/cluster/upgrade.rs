@@ -20,11 +20,8 @@ struct Upgrade {
 }
 
 impl Upgrade {
-    fn start() -> Option<Upgrade> {
-        let Ok(release) = std::env::var("BATON_RELEASE") else {
-            eprintln!("skipped: BATON_RELEASE names no earlier program");
-            return None;
-        };
+    fn start() -> Upgrade {
+        let release = std::env::var("BATON_RELEASE").expect("BATON_RELEASE names an earlier program");
         // The data then consists of a snapshot and a log.
         let cluster = Cluster::start_with_program(&release, &WEST, "snapshot_after = 10\n");
         let undo = "undo: {idempotent: true, command: 'true'}";
@@ -47,7 +44,7 @@ impl Upgrade {
             format!("  locks: [shop]\n  steps:\n    - {{name: ask, approval: {{message: Go}}}}\n{act}");
         let waiting = cluster.run_plan("asks", &spec);
         cluster.wait_for_step(&waiting, "ask", "awaiting_approval");
-        Some(Upgrade { cluster, release, answers, waiting })
+        Upgrade { cluster, release, answers, waiting }
     }
 
     /// Asserts that the commands of both programs get the release's answers, and that the waiting run holds its lock.
@@ -113,8 +110,9 @@ fn assert_fields_kept(before: &Value, now: &Value, path: &str) {
 }
 
 #[test]
+#[ignore = "part of `scripts/check-release`"]
 fn a_rolling_upgrade_repeats_no_step_and_can_be_reverted_until_it_is_finalized() {
-    let Some(mut upgrade) = Upgrade::start() else { return };
+    let mut upgrade = Upgrade::start();
     let run = upgrade.cluster.start_classes_and_wait();
     let release = upgrade.release.clone();
     for (id, program) in [(1, BATON), (2, BATON), (1, release.as_str()), (3, BATON)] {
@@ -131,8 +129,9 @@ fn a_rolling_upgrade_repeats_no_step_and_can_be_reverted_until_it_is_finalized()
 }
 
 #[test]
+#[ignore = "part of `scripts/check-release`"]
 fn the_data_of_killed_coordinators_is_read_and_the_old_agent_keeps_working() {
-    let Some(mut upgrade) = Upgrade::start() else { return };
+    let mut upgrade = Upgrade::start();
     (1..=3).for_each(|id| upgrade.cluster.kill_server(id));
     upgrade.cluster.use_program(BATON);
     (1..=3).for_each(|id| upgrade.cluster.start_server(id));
@@ -142,8 +141,9 @@ fn the_data_of_killed_coordinators_is_read_and_the_old_agent_keeps_working() {
 }
 
 #[test]
+#[ignore = "part of `scripts/check-release`"]
 fn a_backup_of_the_release_is_restored() {
-    let Some(mut upgrade) = Upgrade::start() else { return };
+    let mut upgrade = Upgrade::start();
     let backup = upgrade.cluster.file("backup");
     upgrade.cluster.baton(&["cluster", "backup", &backup]).success();
     (1..=3).for_each(|id| upgrade.cluster.kill_server(id));

@@ -26,7 +26,7 @@ impl Lab {
     /// Starts the lab with a backup repository of limited size. This needs root.
     pub(crate) fn set_up_with_repository(size: &str) -> Option<Lab> {
         if !rustix::process::geteuid().is_root() {
-            eprintln!("skipped: only root can give the repository a file system of its own");
+            crate::skip::skip("only root can give the repository a file system of its own");
             return None;
         }
         Lab::set_up_with(&[("REPO_SIZE", size)])
@@ -39,7 +39,7 @@ impl Lab {
             match run_script_with("lab", &["up", place, &next_subnet()], environment) {
                 Ok(_) => return Some(Lab::start_cluster_and_clients(folder)),
                 Err(why) if why.contains("not installed") => {
-                    eprintln!("skipped: {}", why.trim());
+                    crate::skip::skip(why.trim());
                     return None;
                 }
                 // The subnet is in use: try the next one.

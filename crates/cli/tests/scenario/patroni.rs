@@ -15,7 +15,7 @@ fn a_database_under_patroni_leaves_a_lost_region_and_returns() {
     let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
     let (reply, complaints) = (text(output.stdout), text(output.stderr));
     if complaints.contains("not installed") {
-        eprintln!("skipped: {}", complaints.trim());
+        crate::skip::skip(complaints.trim());
         return;
     }
     assert!(output.status.success(), "{reply}{complaints}");

@@ -205,7 +205,7 @@ impl Target {
         fs::write(folder.join("call"), entry).unwrap();
         let missing = target.call("missing");
         if !missing.is_empty() {
-            eprintln!("skipped: {} is not installed", missing.trim());
+            crate::skip::skip(&format!("{} is not installed", missing.trim()));
             return None;
         }
         target.call("open");

@@ -112,7 +112,7 @@ async fn run_with_fault(fault: Fault, call: &str, nth: usize) -> bool {
 async fn inject_at_every_call(faults: impl IntoIterator<Item = (&'static str, Fault)>) {
     let traced = Command::new("strace").args(["-o", "/dev/null", "true"]).status();
     if !traced.is_ok_and(|traced| traced.success()) {
-        eprintln!("skipped: strace is not installed or may trace nothing, so nothing happened to any call");
+        crate::skip::skip("strace is not installed or may trace nothing");
         return;
     }
     // Each test keeps two cores busy. With more at once, traced agents are too slow to hold a session.

@@ -17,7 +17,7 @@ pub(crate) async fn start(bench: &Bench) -> Option<Aws> {
     let find =
         "from importlib.util import find_spec; assert all(map(find_spec, ['awscli', 'moto', 'flask']))";
     if !Command::new("python3").args(["-c", find]).output().is_ok_and(|ended| ended.status.success()) {
-        eprintln!("skipped: the Python packages awscli and moto[server] are not installed");
+        crate::skip::skip("the Python packages awscli and moto[server] are not installed");
         return None;
     }
     let [port, moto] = [(); 2].map(|()| free_port().to_string());

@@ -31,7 +31,7 @@ pub(crate) fn user() -> Option<(u32, u32)> {
     }
     let users = fs::read_to_string("/etc/passwd").unwrap();
     let Some(line) = users.lines().find(|line| line.starts_with("postgres:")) else {
-        eprintln!("skipped: PostgreSQL does not run as root, and there is no user postgres");
+        crate::skip::skip("PostgreSQL does not run as root, and there is no user postgres");
         return None;
     };
     let field = |index| line.split(':').nth(index).unwrap().parse().unwrap();

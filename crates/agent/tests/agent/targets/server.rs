@@ -30,11 +30,11 @@ pub(super) fn listen(handle: impl FnMut(TcpStream) + Send + 'static) -> SocketAd
     address
 }
 
-/// The first of these programs that is installed. If there is none, prints what is skipped.
+/// The first of these programs that is installed. If there is none, the test is skipped.
 pub(crate) fn find_program(package: &str, paths: &[&str]) -> Option<PathBuf> {
     let found = paths.iter().map(Path::new).find(|path| path.exists());
     if found.is_none() {
-        eprintln!("skipped: the package {package} is not installed");
+        crate::skip::skip(&format!("the package {package} is not installed"));
     }
     found.map(Path::to_owned)
 }

@@ -27,7 +27,7 @@ impl Chromium {
     /// Opens an empty page; `None`, with a notice, if Chromium is not installed.
     pub(crate) fn open() -> Option<Chromium> {
         if !std::path::Path::new(PROGRAM).exists() {
-            println!("skipped: {PROGRAM} is not installed (Debian has it in the package chromium)");
+            crate::skip::skip(&format!("{PROGRAM} is not installed (Debian has it in the package chromium)"));
             return None;
         }
         let profile = tempfile::Builder::new().prefix("baton-browser-").tempdir().expect("a folder");
