@@ -9,6 +9,7 @@ mod every_call;
 mod leader;
 mod life;
 mod memory;
+mod offline;
 mod outputs;
 mod queries;
 mod secrets;

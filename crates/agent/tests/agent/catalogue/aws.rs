@@ -6,10 +6,14 @@ use super::rights::Verdict;
 use super::{REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
+use crate::offline::rerun_offline;
 use crate::targets::aws;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clusters_of_rds_are_failed_over_and_promoted() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(aws) = aws::start(&bench).await else { return };
     let new = "--engine aurora-postgresql --master-username shop --master-user-password made-up-word";
@@ -75,6 +79,9 @@ async fn an_instance_that_aws_has_just_failed_over_is_left_where_it_is() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(aws) = aws::start(&bench).await else { return };
     let zone = aws.run(

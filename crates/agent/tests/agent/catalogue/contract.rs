@@ -11,6 +11,7 @@ use baton_plan::{builtin, reserved};
 use super::{Step, parse_params};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, find_processes, find_supervisors, kill, wait_until};
+use crate::offline::rerun_offline;
 use crate::targets::server::free_port;
 use End::{Done, Fails, Impossible, InDoubt};
 use Fault::*;
@@ -108,6 +109,10 @@ fn every_template_that_is_not_idempotent_has_a_row() {
 }
 
 async fn check(template: &str, script: &'static str, ends: [End<'_>; 5], more: &[(Fault, End<'_>)]) {
+    // The other clients of clouds are stubs here.
+    if script == "terraform" && rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(target) = Target::start(script) else { return };
     let cases = more.iter().copied().chain(COLUMNS.into_iter().zip(ends));

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::{Part, Step};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
+use crate::offline::rerun_offline;
 use crate::targets::kubernetes::Cluster;
 
 fn kubernetes_step(bench: &Bench, cluster: &Cluster, name: &str, with: &[(&str, &str)]) -> Step {
@@ -32,6 +33,9 @@ fn workload(kind: &str, name: &str, replicas: u64) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_workload_is_scaled_and_scaled_back_to_what_it_was() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(cluster) = Cluster::start(&bench) else { return };
     for (resource, kind, name) in [
@@ -57,6 +61,9 @@ async fn a_workload_is_scaled_and_scaled_back_to_what_it_was() {
 /// `kubectl rollout status` refuses such a StatefulSet, and its revision never becomes the newest.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stateful_set_whose_pods_are_replaced_by_hand_is_waited_for() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(cluster) = Cluster::start(&bench) else { return };
     let mut vault = workload("StatefulSet", "vault", 1);
@@ -77,6 +84,9 @@ async fn a_stateful_set_whose_pods_are_replaced_by_hand_is_waited_for() {
 /// Runs whose names begin alike keep their notes apart, and an undo takes back its own number only.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_undo_takes_back_what_its_own_run_has_scaled() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(cluster) = Cluster::start(&bench) else { return };
     cluster.add("deployments", workload("Deployment", "shop", 2));
@@ -96,6 +106,9 @@ async fn an_undo_takes_back_what_its_own_run_has_scaled() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stateful_set_comes_up_in_order_and_waits_for_its_volumes() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(cluster) = Cluster::start(&bench) else { return };
     let mut orders = workload("StatefulSet", "orders", 3);
@@ -122,6 +135,9 @@ async fn a_stateful_set_comes_up_in_order_and_waits_for_its_volumes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn manifests_are_applied_and_compared_without_overriding_other_managers() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(cluster) = Cluster::start(&bench) else { return };
     bench.write("shop.yaml", &workload("Deployment", "shop", 3).to_string());
@@ -146,6 +162,9 @@ async fn manifests_are_applied_and_compared_without_overriding_other_managers() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_that_does_not_answer_is_no_answer() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(cluster) = Cluster::start(&bench) else { return };
     let nowhere = format!("http://127.0.0.1:{}", crate::targets::server::free_port());
@@ -193,6 +212,9 @@ async fn a_volume_has_data_once_a_pod_finds_a_file_in_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_pod_of_a_stateful_set_answers_under_its_name() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(cluster) = Cluster::start(&bench) else { return };
     let mut db = workload("StatefulSet", "db", 2);

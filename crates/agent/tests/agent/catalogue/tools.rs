@@ -8,6 +8,7 @@ use baton_api::Outcome;
 use super::Part;
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, write_with_mode};
+use crate::offline::rerun_offline;
 use crate::targets::server::find_program;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -54,6 +55,9 @@ async fn a_oneshot_unit_counts_as_restarted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_saved_terraform_plan_is_applied_once() {
+    if rerun_offline() {
+        return;
+    }
     let bench = Bench::start().await;
     let Some(terraform) = find_program("terraform", &["/usr/local/bin/terraform", "/usr/bin/terraform"])
     else {
