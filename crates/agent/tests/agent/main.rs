@@ -9,10 +9,13 @@ mod every_call;
 mod leader;
 mod life;
 mod memory;
+mod offline;
 mod outputs;
 mod queries;
 mod secrets;
 mod session;
+#[path = "../../../skip.rs"]
+mod skip;
 mod supervisors;
 mod targets;
 mod time;
