@@ -128,7 +128,7 @@ fn is_change(state: &State, region: &str, update: &ContactUpdate) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::regions::contact_table::tests::contact;
+    use crate::leader::contact_table::tests::contact;
 
     #[test]
     fn a_region_is_heard_by_another_if_one_coordinator_there_hears_it() {

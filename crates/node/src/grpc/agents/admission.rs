@@ -157,7 +157,8 @@ mod tests {
 
     #[test]
     fn a_foreign_journal_without_an_owner_is_detected_by_its_tokens() {
-        let mut state = State { tokens: 7, ..State::default() };
+        let mut state = State::default();
+        state.tokens = 7;
         let with = |newest_token| api::Hello { newest_token, ..hello("w1", "1") };
         assert_eq!(refusal(&with(7), &state), "");
         assert!(refusal(&with(8), &state).contains("the token 8, which this cluster, c2, has never granted"));

@@ -148,7 +148,8 @@ fn a_state_reads_back() {
     // Version 1 has no preferred region, which is the last field.
     let body = &bytes[codec::HEADER_LEN..bytes.len() - 1];
     assert_eq!(SnapshotState::upgrade(1, body).unwrap(), record);
-    let preferred = State { preferred_region: Some("east".into()), ..record.0 };
+    let mut preferred = record.0;
+    preferred.preferred_region = Some("east".into());
     let bytes = codec::encode(&SnapshotState(preferred.clone()));
     assert_eq!(codec::decode::<SnapshotState>(&bytes).unwrap().0, preferred);
 }
