@@ -129,7 +129,7 @@ fn assignment(key: Key, words: &[&str]) -> Assignment {
     let ends = words.iter().find_map(|word| word.strip_prefix("ends-unheard="));
     let environment = ends.map(|seconds| (ENDS_WITHOUT_CONTACT.to_owned(), format!("{seconds}000")));
     let direction = words.iter().find_map(|word| word.strip_prefix("direction="));
-    let direction = direction.map(|word| (JOURNALS_DIRECTION.to_owned(), word.to_owned()));
+    let direction = direction.map(|word| (crate::attempt::JOURNALS_DIRECTION.to_owned(), word.to_owned()));
     Assignment {
         key,
         probe: kind == "probe",
