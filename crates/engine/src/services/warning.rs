@@ -86,10 +86,9 @@ impl fmt::Display for Unfit {
             Unfit::NoAgent(region) => write!(f, "no agent in {region} accepts a step that it needs"),
             Unfit::Copy(data) => write!(f, "its copy of {data} is not ready (`baton data show {data}`)"),
             Unfit::NoRoom(others) => write!(f, "the service may be active in {} too", others.join(", ")),
-            Unfit::LateStop(agent) => write!(
-                f,
-                "an earlier stop on {agent} may still act (`baton service set` says that it has ended)"
-            ),
+            Unfit::LateStop(agent) => {
+                write!(f, "an earlier stop on {agent} may still act (`service set` says that it has ended)")
+            }
         }
     }
 }

@@ -30,7 +30,9 @@ impl Transition<'_> {
                 | Activity::Unknown(
                     Doubt::Drift { found_active: true } | Doubt::Restored { was_active: Some(true) },
                 ) => Some((change, false)),
-                Activity::Unknown(Doubt::Attempt { run, may_act, .. }) if *run != self.run.id => {
+                doubt @ Activity::Unknown(Doubt::Attempt { may_act, .. })
+                    if !doubt.awaits(&self.run.id, index) =>
+                {
                     Some((change, !may_act))
                 }
                 Activity::Unknown(Doubt::Returned) => Some((change, true)),

@@ -85,9 +85,8 @@ impl Transition<'_> {
             |Change { service, region, .. }| {
                 let agent = self.services.side(service, region)?.history.late_stops.values().next()?;
                 let warning = LimitWarning::new(service, region, Breach::LateStop(agent.clone()));
-                let waits = format!(
-                    "it waits for a report: {warning}; if it has ended, say so with `baton service set`"
-                );
+                let waits =
+                    format!("it waits for a report: {warning}; if it has ended, say so with `service set`");
                 let ask = self.ask_unless_overridden(index, warning)?;
                 Some(if self.regions().is_live(agent) {
                     Verdict::Wait(Blocker::Guard(waits.into()))

@@ -126,7 +126,7 @@ impl Transition<'_> {
                     && change.service == stop.service
                     && side.is_some_and(|side| !side.may_be_active())
             };
-            self.run.steps[*other].status == Status::Waiting
+            matches!(self.run.steps[*other].status, Status::Waiting | Status::Running)
                 && self.service_changes(*other).iter().any(restores)
                 && !depends_on(self.run, self.plans, *other, index)
         };
