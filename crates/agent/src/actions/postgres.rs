@@ -59,6 +59,11 @@ impl Postgres {
             ended = timeout(Duration::from_millis(CLIENT_GRACE_MS), execution).await;
         }
         match ended {
+            // A commit that waits for a synchronous standby answers its cancellation with only a warning.
+            Ok(Ok(_)) if is_late => Err(ActionResult::TimedOut(format!(
+                "{server} answered only when the SQL was canceled after {}ms; check whether commits wait for a synchronous standby",
+                self.timeout
+            ))),
             Ok(Ok(rows)) => Ok(self.interpret_rows(rows, call.is_question)),
             Ok(Err(ExecutionError::Before(failure))) => Err(failure.without_effect()),
             Ok(Err(ExecutionError::During { error, complete })) => {

@@ -187,6 +187,20 @@ async fn a_question_is_answered_by_the_first_column() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_commit_that_ends_only_by_its_cancellation_is_no_success() {
+    let bench = Bench::start().await;
+    let Some(database) = start(&bench, false).await else { return };
+    // The checkpointer publishes the setting, and has read it after a checkpoint.
+    for sql in
+        ["ALTER SYSTEM SET synchronous_standby_names = 'gone'", "SELECT pg_reload_conf()", "CHECKPOINT"]
+    {
+        bench.run_native("postgres", database.params(json!({"sql": sql}))).await.assert_success();
+    }
+    let write = database.params(json!({"sql": "CREATE TABLE orders ()", "timeout": 1000}));
+    bench.run_native("postgres", write).await.assert_outcome(Outcome::Unknown);
+}
+
 /// The SQL arrives, is carried out and committed, and the answer does not come.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_that_is_lost_leaves_the_outcome_unknown() {
