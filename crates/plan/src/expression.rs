@@ -158,6 +158,11 @@ impl Expression {
         self.reads(wanted).unwrap_or_else(|| overlaps(&self.paths(), wanted))
     }
 
+    /// Whether it may read what a copy loses if its home has kept writing.
+    pub fn reads_loss_if_writing(&self) -> bool {
+        self.source().contains(facts::LOSS_IF_WRITING) && self.may_read(&["data"])
+    }
+
     /// The paths that it reads, in the order of its source. Parses the condition if they were not stored.
     pub fn paths(&self) -> Vec<Path> {
         self.paths.0.clone().unwrap_or_else(|| self.names().paths)

@@ -225,6 +225,10 @@ changes! {
 
     /// Steps, starts and triggers are judged by whether their service serves, and triggers can watch a service.
     SERVING = 5 => judges_serving;
+    /// Conditions can read `loss_if_writing_ms`.
+    SECOND_BOUND = 5;
+    /// The time for which a home was found dead before its stop is no loss.
+    DEAD_HOMES = 5 => discounts_downtime;
     /// A question notifies people whatever else runs, and each cause notifies once.
     PROMPT_QUESTIONS = 5 => notifies_each_question;
     /// A restore pauses the runs that change a service, isolate or promote, and journals say which attempts were undos.

@@ -161,7 +161,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Logs(arguments) => return logs::run(arguments).await,
         Command::Approve(arguments) => arguments.into_request(DecisionKind::Approve),
         Command::Decline(arguments) => arguments.into_request(DecisionKind::Decline),
-        Command::Done(arguments) => arguments.into_request(),
+        Command::Done(arguments) => return decide::done(arguments).await,
         Command::Override(arguments) => arguments.into_request(DecisionKind::Override),
         Command::Skip(arguments) => arguments.into_request(DecisionKind::Skip),
         Command::Retry(arguments) => arguments.into_request(),

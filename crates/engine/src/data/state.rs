@@ -39,6 +39,16 @@ pub struct DatasetState {
     pub(super) stop: Option<Stop>,
 }
 
+impl DatasetState {
+    /// Whether the home has answered no measurement after this time.
+    pub(crate) fn is_home_quiet_since(&self, time_ms: u64) -> bool {
+        self.copies
+            .values()
+            .filter_map(|copy| copy.positions.as_ref())
+            .all(|positions| positions.is_quiet_since(time_ms))
+    }
+}
+
 /// A server that a step has stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Stop {

@@ -6,7 +6,7 @@ use baton_plan::shell::quoted;
 use crate::apply::decide::bypass::bypassed_approvals;
 use crate::locks::format_age;
 use crate::log::Resolution::{Failed, Retry, Succeeded};
-use crate::log::{Choice, Decision, Direction, Event, ProbeAnswer, RunStatus};
+use crate::log::{Choice, Decision, Direction, Event, ProbeAnswer, RunStatus, Stamp};
 use crate::query::regions::Standing;
 use crate::run::reason::Reason;
 use crate::run::state::{Heading, Run};
@@ -456,7 +456,40 @@ impl StepAdvisor<'_> {
             choices
                 .push(self.choice(Choice::Retry, "the gate is checked again, and passes only if it holds"));
         }
-        (known, choices)
+        let Some(loss) = self.describe_loss_after_fence() else { return (known, choices) };
+        let number = self.run.question(&self.name).map(|entry| format!(" --question {}", entry.sequence));
+        let command = format!("{}{} --accept-loss", choices[0].command, number.unwrap_or_default());
+        choices.insert(
+            1,
+            Self::other(command, "the same, and the next gate passes even if that loss is too large"),
+        );
+        (format!("{known} {loss}"), choices)
+    }
+
+    /// For manual work whose only following gate reads `loss_if_writing_ms`: that loss, if it is known.
+    fn describe_loss_after_fence(&self) -> Option<String> {
+        let Self { state, run, now_ms, .. } = *self;
+        let Action::Manual(_) = self.work().action else { return None };
+        let origin = &self.step().origin;
+        let plan = &scope::version(run, &state.plans, origin.frame).plan;
+        let next = plan.steps.iter().filter(|step| step.needs.contains(&origin.definition));
+        let gates = next
+            .filter_map(|step| if let Action::Gate(gate) = &step.work.action { Some(gate) } else { None });
+        if !matches!(Vec::from_iter(gates)[..], [gate] if gate.expression.reads_loss_if_writing()) {
+            return None;
+        }
+        let wall_ms = state.stamp.wall_ms.saturating_add_unsigned(now_ms.saturating_sub(state.stamp.time_ms));
+        let sentences = plan.data.0.iter().map(|data| {
+            let (name, (dataset, known)) = (&data.name, state.dataset(&data.name)?);
+            let to = dataset.target(&known.home, plan, data.step, &run.frames[origin.frame].params)?;
+            let ms = state.loss_if_writing_ms(&run.id, name, &to, Stamp { time_ms: now_ms, wall_ms })?;
+            let loss = baton_plan::duration::format(ms.next_multiple_of(1000));
+            Some(format!(
+                "If {} has kept writing until now, {to} would lose up to {loss} of {name}.",
+                known.home
+            ))
+        });
+        Some(sentences.collect::<Option<Vec<_>>>()?.join(" ")).filter(|text| !text.is_empty())
     }
 
     /// How many people have approved, who, and who else may.

@@ -53,11 +53,15 @@ impl State {
         for (name, mut regions) in datasets {
             // A condition such as `data.orders[params.to]` names its copy through a parameter or an item.
             regions.extend(facts.params.values().map(|(_, value)| value).chain(&facts.item).cloned());
-            let measured =
-                |region: &str| self.copy(&name, region).map(|copy| copy.status(self.stamp.wall_ms).facts());
-            let copies =
-                regions.into_iter().map(|region| (region.clone(), measured(&region).unwrap_or_default()));
-            facts.data.insert(name.clone(), copies.collect());
+            facts.data.entry(name.clone()).or_default();
+            for region in regions {
+                let copy = self
+                    .copy(&name, &region)
+                    .map(|copy| copy.status(self.stamp.wall_ms).facts())
+                    .unwrap_or_default();
+                // In the played run, the home is fenced at once.
+                facts.add_copy(&name, &region, copy, copy.loss_ms);
+            }
         }
         evaluation.answer(self.rules())
     }

@@ -100,7 +100,7 @@ pub(crate) struct History {
     /// When a run or a person made it active, unless it was stopped since.
     pub(crate) activation: Option<Activated>,
     /// When its check last began to deny it while it was active, in cluster time.
-    pub(super) denied_ms: Option<u64>,
+    pub(crate) denied_ms: Option<u64>,
     /// When its isolation or its manual fence lapsed, unless it was stopped or activated since.
     pub(super) returned_ms: Option<u64>,
     /// Only a manual step has stopped it.
@@ -128,7 +128,8 @@ pub(crate) struct Activated {
 impl History {
     /// Notes that a run or a person has activated or stopped the side.
     pub(super) fn note_change(&mut self, at: Moment, run: Option<&str>, before: &Activity, is_active: bool) {
-        (self.returned_ms, self.denied_ms, self.is_fenced_by_hand) = (None, None, false);
+        (self.returned_ms, self.is_fenced_by_hand) = (None, false);
+        self.denied_ms.take_if(|_| is_active);
         if !is_active || *before != Activity::Active {
             self.activation =
                 is_active.then(|| Activated { at, run: run.map(str::to_owned), is_unfinished: false });

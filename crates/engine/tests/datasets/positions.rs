@@ -111,6 +111,11 @@ fn the_loss_ends_at_the_last_contact_and_the_second_bound_at_the_fence() {
     // Only a region that a run or an agent has used can be declared lost.
     cluster.register_plan(&PLAN.replace("noop: {}", "region: east, idempotent: true, command: x"));
     cluster.run("west", true);
+    let run = cluster.state.runs.values().find(|run| run.plan == "move").unwrap();
+    assert_eq!(
+        cluster.state.loss_if_writing_ms(&run.id, "orders", "west", cluster.state.stamp),
+        Some(41_500)
+    );
     cluster.register_plan(PLAN);
     cluster.apply(Command::DeclareLost {
         request: cluster.request(),

@@ -85,22 +85,24 @@ pub(super) async fn named_by(expression: &Expression) -> BTreeMap<String, BTreeS
 /// Measures the copies that a condition can read, and adds them to its facts.
 pub(super) async fn add_facts(
     term: &LeaderTerm,
+    run: &str,
     named: BTreeMap<String, BTreeSet<String>>,
     facts: &mut Facts,
 ) {
+    let began = term.clock.now();
     for (data, mut regions) in named {
         // A condition such as `data.orders[params.to]` names its copy through a parameter or an item.
         let values = facts.params.values().map(|(_, value)| value).chain(&facts.item);
         regions.extend(values.filter(|value| baton_plan::params::is_region(value)).cloned());
-        let mut copies = BTreeMap::new();
+        facts.data.entry(data.clone()).or_default();
         for region in regions {
             let id = (data.clone(), region);
             measure(term, &id).await;
             let read = |state: &State| state.copy(&id.0, &id.1).map(|copy| copy.status(wall_ms()).facts());
             let known: CopyFacts = term.cluster.read(read).unwrap_or_default();
-            copies.insert(id.1, known);
+            let if_writing_ms = term.cluster.read(|state| state.loss_if_writing_ms(run, &id.0, &id.1, began));
+            facts.add_copy(&id.0, &id.1, known, if_writing_ms);
         }
-        facts.data.insert(data, copies);
     }
 }
 
@@ -167,8 +169,8 @@ async fn measure(term: &LeaderTerm, id: &CopyId) -> Option<()> {
     };
     let command =
         Command::RecordCopy { data: data.clone(), copy: region.clone(), generation, state: Box::new(after) };
-    // If this fails, the last measurement stays, and grows older.
-    let _ = term.proposer.propose(command).await;
+    // A gate would judge the last measurement instead, and ask a needless question.
+    term.propose_until_known(command).await;
     Some(())
 }
 

@@ -81,6 +81,9 @@ pub(super) fn condition(field: Field<'_>, scope: ExpressionScope) -> Option<Expr
             if expression.may_read(&["services"]) {
                 field.diagnostics.needs_version(since::SERVICES);
             }
+            if expression.reads_loss_if_writing() {
+                field.diagnostics.needs_version(since::SECOND_BOUND);
+            }
             Some(expression)
         }
         Err(message) => {

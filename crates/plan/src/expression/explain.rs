@@ -87,7 +87,7 @@ impl Terms<'_, '_, '_> {
         let duration = unit_ms.and_then(|unit_ms| self.duration(part, unit_ms));
         self.with_path(part, |path| {
             Some(match (path, duration) {
-                (["data", name, region, "loss_ms"], Some(loss)) => {
+                (["data", name, region, "loss_ms" | "loss_if_writing_ms"], Some(loss)) => {
                     format!("{region} would lose up to {loss} of {name}")
                 }
                 (_, Some(duration)) if self.unit_ms(part).is_some() => format!("{name} is {duration}"),

@@ -35,6 +35,10 @@ pub struct Facts {
 /// What a condition reads for an unknown duration. It exceeds every limit, so a gate waits for a person.
 pub(super) const UNKNOWN_MS: i64 = 1 << 53;
 
+pub(super) const LOSS_IF_WRITING: &str = "loss_if_writing_ms";
+/// The released types cannot gain a field, so that value is the `loss_ms` of an entry whose region has this suffix.
+const IF_WRITING: &str = " if writing";
+
 /// The values of a copy that a condition can use. `None` means unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyFacts {
@@ -51,11 +55,11 @@ pub struct CopyFacts {
 }
 
 impl CopyFacts {
-    pub(super) const NAMES: [&str; 5] = ["behind_ms", "loss_ms", "age_ms", "sync", "ready"];
+    pub(super) const NAMES: [&str; 6] = ["behind_ms", "loss_ms", LOSS_IF_WRITING, "age_ms", "sync", "ready"];
 
-    fn value(self) -> Value {
+    fn value(self, loss_if_writing_ms: Option<u64>) -> Value {
         let number = |ms: Option<u64>| Value::Int(ms.and_then(|ms| ms.try_into().ok()).unwrap_or(UNKNOWN_MS));
-        let durations = [self.behind_ms, self.loss_ms, self.age_ms].map(number);
+        let durations = [self.behind_ms, self.loss_ms, loss_if_writing_ms, self.age_ms].map(number);
         let values = durations.into_iter().chain([self.sync, self.ready].map(Value::Bool));
         Value::from(Self::NAMES.map(str::to_owned).into_iter().zip(values).collect::<HashMap<_, _>>())
     }
@@ -84,6 +88,13 @@ pub struct StepFacts {
 }
 
 impl Facts {
+    /// Adds a copy of a dataset, and what it loses if the home has kept writing.
+    pub fn add_copy(&mut self, data: &str, region: &str, copy: CopyFacts, loss_if_writing_ms: Option<u64>) {
+        let copies = self.data.entry(data.to_owned()).or_default();
+        copies.insert(region.to_owned(), copy);
+        copies.insert(format!("{region}{IF_WRITING}"), CopyFacts { loss_ms: loss_if_writing_ms, ..copy });
+    }
+
     pub(super) fn bind(&self, context: &mut Context<'_, '_>) -> Result<(), String> {
         let mut params: HashMap<String, Value> = HashMap::new();
         for (name, (kind, text)) in &self.params {
@@ -99,7 +110,7 @@ impl Facts {
         let steps = by_name(&self.steps, |_, step| step.value());
         let seconds =
             by_name(&self.objectives, |_, ms| Value::from(Duration::from_millis(*ms).as_secs_f64()));
-        let data = by_name(&self.data, |_, copies| by_name(copies, |_, copy| copy.value()));
+        let data = by_name(&self.data, |_, copies| copies_value(copies));
         let services = by_name(&self.services, |_, regions| {
             Value::from(HashMap::from([("regions".to_owned(), texts(regions))]))
         });
@@ -127,6 +138,14 @@ impl StepFacts {
         let (status, outputs) = (Value::from(self.status.as_str()), texts(&self.outputs));
         Value::from(HashMap::from([("status".to_owned(), status), ("outputs".to_owned(), outputs)]))
     }
+}
+
+fn copies_value(copies: &BTreeMap<String, CopyFacts>) -> Value {
+    let entries = copies.iter().filter(|(region, _)| !region.ends_with(IF_WRITING)).map(|(region, copy)| {
+        let if_writing = copies.get(&format!("{region}{IF_WRITING}"));
+        (region.clone(), copy.value(if_writing.and_then(|copy| copy.loss_ms)))
+    });
+    Value::from(entries.collect::<HashMap<_, _>>())
 }
 
 fn by_name<T>(values: &BTreeMap<String, T>, convert: impl Fn(&str, &T) -> Value) -> Value {

@@ -86,7 +86,9 @@ impl Terms<'_, '_, '_> {
             Some(match path {
                 ["steps", step, "status"] => format!("the status of step {step}"),
                 ["steps", step, "outputs", key] => format!("the value of {key} that step {step} printed"),
-                ["data", name, region, "loss_ms"] => format!("what {region} would lose of {name}"),
+                ["data", name, region, "loss_ms" | "loss_if_writing_ms"] => {
+                    format!("what {region} would lose of {name}")
+                }
                 ["data", name, region, "behind_ms"] => format!("the lag of {name} in {region}"),
                 ["data", name, region, "age_ms"] => {
                     format!("the age of the measurement of {name} in {region}")

@@ -156,6 +156,13 @@ impl State {
         self.lost_for(run).get(home).map(|lost| lost.at.stamp).or(is_inactive.then_some(began))
     }
 
+    /// What a copy loses if its home has kept writing until its fence, or without one until now.
+    pub fn loss_if_writing_ms(&self, run: &str, data: &str, region: &str, now: Stamp) -> Option<u64> {
+        let copy = self.copy(data, region)?;
+        let fence = self.fence(self.runs.get(run)?, data, now).unwrap_or(now);
+        Some(copy.loss_if_writing_ms(Some(fence))?.max(copy.status(now.wall_ms).loss_ms?))
+    }
+
     /// The copies that a step would promote, each as its dataset and its region.
     pub fn promoted_by(&self, run: &str, index: StepIndex) -> Vec<(String, String)> {
         let Some(run) = self.runs.get(run) else { return Vec::new() };

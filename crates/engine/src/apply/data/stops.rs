@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use baton_plan::plan::StepIndex;
 
 use crate::data::state::Stop;
-use crate::log::{Direction, Event, Moment};
+use crate::log::{Direction, Event, Moment, Stamp};
 use crate::run::state::Run;
 use crate::run::step::Status;
 use crate::run::{isolating, scope};
@@ -22,10 +22,23 @@ impl State {
             let stops = self.new_stops(at, &run);
             let recovered = if stops.is_empty() { BTreeSet::new() } else { self.data_of_run(&run) };
             for (region, stop) in &stops {
-                recovered.iter().for_each(|name| self.datasets.note_stop(name, region, stop));
+                let was_down =
+                    run.steps[stop.step].outputs.get("was_down").is_some_and(|text| text == "true");
+                for name in &recovered {
+                    let at = self.found_dead(name, at.stamp).filter(|_| was_down).unwrap_or(stop.at);
+                    self.datasets.note_stop(name, region, &Stop { at, ..stop.clone() });
+                }
             }
             self.datasets.end_stops(|stop| stop.run == id && !holds(&run, stop.step));
         }
+    }
+
+    /// When the check of its service found the home of a dataset dead, unless the home has answered since.
+    fn found_dead(&self, name: &str, now: Stamp) -> Option<Stamp> {
+        let (_, state) = self.dataset(name).filter(|_| self.rules().discounts_downtime())?;
+        let time_ms = self.services.side(self.service_of(name)?, &state.home)?.history.denied_ms?;
+        let wall_ms = now.wall_ms.saturating_sub_unsigned(now.time_ms.saturating_sub(time_ms));
+        state.is_home_quiet_since(time_ms).then_some(Stamp { time_ms, wall_ms })
     }
 
     /// The datasets that the plans of a run recover. A clone of a home has its lineage, so the stops of other runs prove nothing.
