@@ -8,13 +8,17 @@
 # It asks all balancers before it changes one, and refuses to drain the last server that takes traffic. A smaller share never
 # brings a drained server back. If a balancer refuses the change, the others get the share `before` again.
 #
+# With `regions`, it moves all servers that have the region in their name, such as `east1` or `app-east-2`, and backup servers do
+# not count. At 0 %, they go into maintenance, so that sticky clients leave, and their connections are closed after `grace`. They return
+# only after passing their health checks. Under a static algorithm, every share above 0 is 100 %.
+#
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      none is needed.
-# Ready:      every balancer answers, and its socket has the level `admin`.
+# Ready:      every balancer could make the change, and its socket has the level `admin`.
 # Undo:       sets the share `before`.
 # Traps:      a share is a percentage of the configured weight. If that is below 10, all weights of the backend are multiplied until
 #             the share is 0 or 100 again, which replaces weights that were set by hand. Static algorithms (`static-rr`, or
-#             `hash-type map-based`) refuse stages. A reload brings the configured weights and states back.
+#             `hash-type map-based`) refuse stages of a single server. A reload brings the configured weights and states back.
 # Tested:     against HAProxy 2.6.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -24,10 +28,12 @@ metadata:
 spec:
   params:
     balancers: {type: list, pattern: '\S+', description: "The stats sockets with level `admin`: paths, or `HOST:PORT`."}
-    server: {type: string, pattern: "[A-Za-z0-9_.:-]+/[A-Za-z0-9_.:-]+", description: "`BACKEND/SERVER`."}
+    server: {type: string, pattern: "[A-Za-z0-9_.:-]+/[A-Za-z0-9_.:-]+", description: "`BACKEND/SERVER`, or with `regions`, `BACKEND/REGION`."}
     percent: {type: integer, min: 0, max: 100, description: "Its share from now on."}
     before: {type: integer, min: 0, max: 100, default: "100", description: "Its share until now."}
     all: {type: boolean, default: "true", description: "Whether all balancers must answer. If not, one is enough, and the others stay as they are."}
+    regions: {type: list, pattern: "[a-z0-9-]+", default: "", description: "All regions of the backend."}
+    grace: {type: integer, min: 0, max: 90, default: "30", description: "With `regions`: how many seconds connections get to end, and servers to become healthy."}
   idempotent: true
   strict: true
   noEffect: [75]
@@ -44,12 +50,7 @@ spec:
     - do
   retry: {attempts: 3, backoff: 500ms, maxBackoff: 5s}
   ready:
-    command:
-      - sh
-      - -uc
-      - !include haproxy-shift.ready.sh
-      - haproxy-shift
-      - ${params.balancers}
+    command: [sh, -fuc, *shift, haproxy-shift, "${params.balancers}", "${params.server}", "${params.percent}", "${params.before}", "${params.all}", ready]
   timeout: 2m
   estimate: 1s
   undo:

@@ -2,6 +2,8 @@
 # check, or has too many errors. Errors are answers with a status of 500 or more, and connections or answers that failed.
 #
 # It watches the server `only`, or else all that are not drained, in maintenance or named in `except`. If there is none, it fails.
+# With `regions`, these two name regions, as in `haproxy-shift`, and a server that was down before is tolerated if its region has another.
+# A reload resets the counters, so the watch then begins again.
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
@@ -21,7 +23,8 @@ spec:
     only: {type: string, pattern: "[A-Za-z0-9_.:-]*", default: "", description: "The one server to watch."}
     except: {type: string, pattern: "[A-Za-z0-9_.:-]*", default: "", description: "A server that is not watched."}
     seconds: {type: integer, min: 0, max: 1500, default: "30", description: "For how long."}
-    max-errors: {type: integer, min: 0, max: 100, default: "1", description: "How many errors a server may have in that time, in percent of its requests."}
+    max-errors: {type: string, pattern: '100|[0-9]{1,2}(\.[0-9]+)?', default: "1", description: "How many errors a server may have in that time, in percent of its requests."}
+    regions: {type: list, pattern: "[a-z0-9-]+", default: "", description: "All regions of the backend."}
   idempotent: true
   command:
     - sh
@@ -34,6 +37,7 @@ spec:
     - ${params.except}
     - ${params.seconds}
     - ${params.max-errors}
+    - ${params.regions}
   ready:
     command:
       - sh

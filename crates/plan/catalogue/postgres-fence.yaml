@@ -1,5 +1,5 @@
 # Stops an old PostgreSQL primary on its own host, and creates `standby.signal` in its data directory. If someone starts the
-# server again, it is a standby and not a second primary.
+# server again, it is a standby and not a second primary. Its systemd unit is stopped too, if the agent may do that.
 #
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      no server runs on the data directory, and `standby.signal` exists.
@@ -21,6 +21,7 @@ spec:
     mode: {type: string, enum: [fast, immediate], default: immediate, description: "`fast` flushes to standbys that are connected; `immediate` does not wait."}
     bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where pg_ctl is."}
     user: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
+    may-be-empty: {type: boolean, default: "false", description: "Whether an empty or missing directory counts as fenced, as on a new disk."}
   outputs:
     final_lineage: The lineage of the primary that has stopped. It tells a dataset that its home takes no more writes.
     final_position: A standby with this position has every commit. Empty unless the server has stopped cleanly.
@@ -36,6 +37,7 @@ spec:
     - ${params.mode}
     - ${params.bin}
     - ${params.user}
+    - ${params.may-be-empty}
   probe:
     command:
       - sh

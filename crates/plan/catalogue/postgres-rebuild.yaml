@@ -1,14 +1,18 @@
-# Makes a PostgreSQL server a standby of another one, on its own host, and waits until it streams. It rewinds the directory if it can.
-# Otherwise it replaces the content with a new copy. Writes that only this server has are discarded.
+# Makes a PostgreSQL server a standby of another one, on its own host, and waits until it streams. A server whose writes the primary
+# has simply follows. Any other is rewound if possible, and otherwise replaced with a copy. The directory may be empty.
+#
+# The old content stays until the copy streams. Log that is not archived, or has writes that are discarded, is saved in `DATA.baton-log`.
+# The server keeps its settings, `server.*` files, tablespaces, linked `pg_wal`, its role for replication, and the slots of other
+# standbys. It keeps its name too, unless the primary's commits wait for another one. The effect of `postgres-commit-alone` ends.
 #
 # Idempotent: yes. After an interrupted rewind, the next attempt copies.
 # Probe:      none is needed.
 # Ready:      pg_rewind is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
 # Undo:       none.
-# Traps:      a rewind needs checksums or `wal_log_hints`, and the log since the two parted (`wal_keep_size`). A copy fails if the server has
-#             tablespaces, and makes a linked `pg_wal` a directory. The server keeps its `*.conf` and `server.*` files and its start options, and
-#             loses its replication slots. The password is stored in `primary_conninfo`. The server does not belong to its systemd unit.
-# Tested:     against PostgreSQL 15.
+# Traps:      a rewind needs checksums or `wal_log_hints`, and the log since the two parted (`wal_keep_size`). It changes the directory in place.
+#             Logical slots are dropped. If the `primary_conninfo` of neither server works, `user` and its password are stored there.
+#             The server's systemd unit is used only if the agent runs as root, or may use `sudo systemctl` for it.
+# Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -24,8 +28,12 @@ spec:
     tls: {type: string, default: "", description: "Demands TLS: a PEM file with the server's authority, or `host` for Debian's list of authorities."}
     bin: {type: string, default: /usr/lib/postgresql/15/bin, description: "Where the programs of PostgreSQL are."}
     owner: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
+    scratch: {type: string, pattern: "/.*", default: /var/tmp, description: "Where files are saved if the agent cannot write beside the data directory."}
+    delete: {type: string, enum: [never, afterwards, first], default: afterwards, description: "When the old content may go. `never` only follows; `first` needs no room for a second copy."}
   outputs:
-    how: "`rewind` or `copy`."
+    how: "`follow`, `rewind` or `copy`."
+    saved: The directory with the saved log, if there is any.
+    unarchived: How many of its files the archive lacks.
   idempotent: true
   strict: true
   command:
@@ -41,6 +49,8 @@ spec:
       - ${params.port}
       - ${params.user}
       - ${params.tls}
+      - ${params.scratch}
+      - ${params.delete}
     secrets: {PGPASSWORD: "${params.password}"}
   noEffect: [75]
   ready:

@@ -5,8 +5,8 @@
 # Probe:      none is needed.
 # Ready:      the standby accepts the role for replication, and `scratch` can be written.
 # Undo:       none is needed.
-# Traps:      `scratch` needs room for the whole database. If the host dies, a directory `baton-copy.*` stays there. Tablespaces are not supported.
-# Tested:     against PostgreSQL 15.
+# Traps:      `scratch` needs room for the whole database. If the host dies, a directory `baton-copy.*` stays there.
+# Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

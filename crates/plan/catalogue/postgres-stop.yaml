@@ -1,5 +1,6 @@
 # Stops a PostgreSQL primary on its own host, and creates `standby.signal`. Unlike `postgres-fence`, it can be undone. A
-# graceful run waits for a clean stop. An ungraceful run aborts the server after ten seconds and, if the step is `optional`,
+# graceful run waits for the last record of a clean stop, but not for the archiver.
+# An ungraceful run aborts the server after ten seconds and, if the step is `optional`,
 # does not wait for an agent that is gone.
 #
 # Idempotent: yes. An attempt on a host that dies does not hold the failover up.
@@ -8,7 +9,7 @@
 # Undo:       deletes `standby.signal`, and starts the server with its earlier options if this run stopped it.
 # Traps:      the undo does not check whether the standby was promoted. To prevent two primaries, give the promotion
 #             `activates`, or add a step like `point-of-no-return` of the pattern `postgres-failover`.
-#             After the undo, the server runs outside of its systemd unit.
+#             The server's systemd unit is used only if the agent runs as root, or may use `sudo systemctl` for it.
 # Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -24,6 +25,7 @@ spec:
     final: Where the last record of its log begins. Empty unless the server has stopped cleanly as a primary.
     final_lineage: The lineage of the primary that has stopped. It tells a dataset that its home takes no more writes.
     final_position: A standby with this position has every commit. Empty unless the server has stopped cleanly.
+    was_down: "`true` if the primary was dead already. Its downtime then counts as no loss."
   idempotent: true
   command:
     - sh

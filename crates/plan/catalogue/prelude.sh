@@ -51,3 +51,153 @@ usual_watermark() { rabbitmqctl -q ${node:+-n "$node"} eval 'application:get_env
 redis_at() { place=$1; shift; timeout 5 redis-cli -h "${place%:*}" -p "${place##*:}" "$@"; }
 
 ask_haproxy() { printf '%s\n' "$1" | socat -t5 - "$at"; }
+
+require_plain_paths() {
+  for value; do case $value in *[\"\'\`\$[:cntrl:]]*) refuse "$value has a character that is special to pg_ctl" ;; esac; done
+}
+
+conninfo_pair() { printf "%s='%s' " "$1" "$(printf %s "$2" | sed "s/['\\\\]/\\\\&/g")"; }
+
+# How Baton connects to the host $1 and the port $2.
+conninfo() {
+  conninfo_pair host "$1"; conninfo_pair port "$2"; conninfo_pair user "$user"
+  [ "$tls" != host ] || tls=/etc/ssl/certs/ca-certificates.crt
+  [ -z "$tls" ] || { conninfo_pair sslmode verify-full; conninfo_pair sslrootcert "$tls"; }
+}
+
+# Sends the SQL $2 to the server $1. The SQL reads $3 as :'a' and $4 as :'b'.
+run_sql() {
+  printf '%s\n' "$2" | as "$bin/psql" -XAtqw -v ON_ERROR_STOP=1 -v "a=${3-}" -v "b=${4-}" -d "dbname=postgres connect_timeout=10 $1"
+}
+
+lsn_bytes() { echo $((0x${1%/*} * 4294967296 + 0x${1#*/})); }
+
+is_empty() { [ ! -e "$1" ] || { [ -r "$1" ] && [ -z "$(find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found)" ]; }; }
+
+# The settings in which a standby needs at least the values of its primary.
+server_limits() {
+  run_sql "$1" "SELECT name || ' ' || setting FROM pg_settings WHERE name IN
+    ('max_connections', 'max_locks_per_transaction', 'max_prepared_transactions', 'max_wal_senders', 'max_worker_processes')"
+}
+
+server_pid() { head -n 1 "$data/postmaster.pid" 2>/dev/null; }
+
+# Only 3 means that no server runs.
+server_runs() { [ -e "$data/postmaster.pid" ] && { as "$bin/pg_ctl" status -D "$data" >/dev/null 2>&1 || [ $? != 3 ]; }; }
+
+# The titles of the server's processes.
+server_processes() {
+  grep -ls "^PPid:.$(server_pid)\$" /proc/[0-9]*/status | while read -r file; do tr -d '\0' <"${file%status}cmdline" && echo; done 2>/dev/null || :
+}
+
+# Sets `unit`, `options` and `log`, which say how the server of this data directory is started.
+find_server() {
+  real=$(realpath -m "$data") unit='' log=$data/startup.log
+  options=$(sed 's/^[^"]*//; s/"-D" "[^"]*"//g' "$data/postmaster.opts" 2>/dev/null) || :
+  for file in /etc/postgresql/*/*/postgresql.conf; do
+    named=$(sed -n "s/^data_directory *= *'\([^']*\)'.*/\1/p" "$file" 2>/dev/null | tail -n 1)
+    [ "$(realpath -m "${named:-/}")" = "$real" ] || continue
+    cluster=$(echo "$file" | cut -d/ -f4,5 | tr / -)
+    unit=postgresql@$cluster.service options=${options:-"-c config_file=$file"}
+    ! as test -w /var/log/postgresql || log=/var/log/postgresql/postgresql-$cluster.log
+  done
+  [ -d /run/systemd/system ] || { unit=''; return; }
+  # A pattern finds only units that are loaded.
+  named=$(systemctl list-unit-files --no-legend 'postgres*.service' | awk '$1 !~ /@\./ { print $1 }' |
+    xargs systemctl show -p Id,Type,Environment,ExecStart '*.service' | DATA=${data%/} REAL=$real awk -v RS= '
+      /Id=postgresql|path=[^ ]*\/(postgres|postmaster|pg_ctl) / && !/Type=oneshot/ {
+        found = 0
+        for (i = 1; i <= NF; i++) {
+          if ($i ~ /^Id=/) id = substr($i, 4)
+          path = $i; sub(/^.*=|^-D/, "", path); sub(/\/$/, "", path)
+          if (path == ENVIRON["DATA"] || path == ENVIRON["REAL"]) found = 1
+        }
+        if (found) { print id; exit }
+      }')
+  unit=${named:-$unit}
+}
+
+manage_unit() { if [ "$(id -u)" = 0 ]; then systemctl "$@" "$unit"; else sudo -n systemctl "$@" "$unit"; fi; }
+
+can_manage_unit() {
+  [ -n "$unit" ] && { [ "$(id -u)" = 0 ] || { sudo -nl systemctl start "$unit" && sudo -nl systemctl stop --no-block "$unit"; } >/dev/null 2>&1; }
+}
+
+abort_server() { ! server_runs || as "$bin/pg_ctl" stop -m immediate -w -D "$data" || ! server_runs; }
+
+# Waits until the server has written its last record, and aborts it after $1 seconds. Its archiver may live on.
+shut_down() {
+  began=$(date +%s) signal_at=0
+  if can_manage_unit && manage_unit stop --no-block; then
+    # The unit would count as failed if its own command found no server.
+    [ "$(systemctl show -p MainPID --value "$unit")" != "$(server_pid)" ] || signal_at=2
+  fi
+  while server_runs; do
+    waited=$(($(date +%s) - began))
+    [ "$waited" -lt "$1" ] || { abort_server; return; }
+    [ "$waited" -lt "$signal_at" ] || { as "$bin/pg_ctl" stop -m fast -W -D "$data" >/dev/null || ! server_runs || return; signal_at=$1; }
+    # A server that is only starting has the state of its last stop.
+    if grep -qs '^stopping' "$data/postmaster.pid" && [ "$(control 'Database cluster state')" = "shut down" ]; then return; fi
+    sleep 0.05
+  done
+}
+
+start_directly() {
+  as env -u PGPASSWORD HOME="$(getent passwd "$(as id -u)" | cut -d: -f6)" "$bin/pg_ctl" start -w -t 86400 -D "$data" -l "$log" -o "$options ${1-}" </dev/null ||
+    { tail -n 5 "$log" >&2; return 1; }
+}
+
+start_server() {
+  if can_manage_unit; then
+    manage_unit start && server_runs || { tail -n 5 "$log" >&2 || :; echo "$unit has not started; read: journalctl -u $unit" >&2; return 1; }
+  else
+    [ -z "$unit" ] || echo "warning: the agent may not start $unit, so systemctl does not control this server" >&2
+    start_directly
+  fi
+}
+
+report_final_position() {
+  state=$(control 'Database cluster state') final='' position='' lineage=''
+  case $state in "shut down" | "shutting down" | "in production") lineage=$(control 'Database system identifier')/$(control "Latest checkpoint's TimeLineID") ;; esac
+  [ "$state" != "shut down" ] || { final=$(control 'Latest checkpoint location'); position=$(lsn_bytes "$final"); }
+  output "final_lineage=$lineage" "final_position=$position"
+}
+
+# Until `release_log`, no checkpoint removes log that a standby or a rewind still needs.
+hold_log() {
+  ! server_runs || [ "$(cut -d. -f1 "$data/PG_VERSION")" -lt 13 ] ||
+    { printf "\nwal_keep_size = '1000TB'\n" | as tee -a "$data/postgresql.auto.conf" >/dev/null && as "$bin/pg_ctl" reload -s -D "$data" && sleep 0.1; } || :
+}
+
+release_log() { as sed -i --follow-symlinks "/^wal_keep_size = '1000TB'\$/d; /^\$/d" "$data/postgresql.auto.conf" || :; }
+
+# For how many standbys a commit waits, with $1 in `synchronous_standby_names`.
+standbys_needed() { printf '%s\n' "$1" | sed -E 's/^ *(any|first)? *([0-9]+) *\(.*/\2/I; t; s/^ *$/0/; t; s/.*/1/'; }
+
+require_plain_words() {
+  for value; do case $value in *[\;!\\[:cntrl:]]*) refuse "$value has a character that is special to HAProxy or socat" ;; esac; done
+}
+
+tell_balancer() {
+  case $1 in /*) at=UNIX-CONNECT:$1 ;; *) at=TCP:$1,connect-timeout=3 ;; esac
+  printf '%s\n' "$2" | socat -t3 -T3 - "$at"
+}
+
+# Runs the awk program $3 on the servers of the backend $2 at the balancer $1, with a variable for each fact. Exit 2: no answer.
+# A server's `region` is the longest of `regions` in its name, or empty. Without `regions`, it is its name.
+each_server() {
+  said=$(tell_balancer "$1" "show info;show stat $2 6 -1;show servers state $2") && [ -n "$said" ] || { echo "$1 does not answer" >&2; return 2; }
+  balancer=$1 program=$3; shift 3
+  printf '%s\n' "$said" | awk -v at="$balancer" -v regions="$regions" "$@" '
+    $1 == "Pid:" { pid = $2 }
+    split($0, stat, ",") > 44 { stats[stat[2]] = $0; if (stat[2] == "BACKEND") peak_rate = stat[36] }
+    $1 !~ /^[0-9]+$/ || NF < 14 { next }
+    {
+      name = $4; up = $6 == 1 || $6 == 2; admin = $7; weight = $8; full = $9; failed_check = $12 == 2; checked = int($14 / 4) % 2
+      split(stats[name], stat, ","); sessions = stat[5]; requests = stat[8]; errors = stat[14] + stat[15] + stat[44]
+      backup = regions != "" && stat[21] == 1; out = admin % 4 || admin >= 8; serves = up && !out && weight > 0 && !backup
+      region = regions == "" ? name : ""
+      for (i = backup ? 0 : split(regions, listed, ","); i > 0; i--)
+        if (tolower(name) "-" ~ "(^|[-_.:])" listed[i] (listed[i] ~ /[0-9]$/ ? "[^0-9]" : "[^a-z]") && length(listed[i]) > length(region)) region = listed[i]
+    }'"$program"
+}

@@ -49,7 +49,7 @@ macro_rules! builtins {
     ($($name:literal: $target:ident $(($param:literal))?, $effect:ident;)*) => {
         &[$(Builtin {
             name: $name,
-            file: include_str!(concat!(env!("OUT_DIR"), "/", $name, ".yaml")),
+            file: include_str!(concat!(env!("OUT_DIR"), "/catalogue/", $name, ".yaml")),
             target: Target::$target $(($param))?,
             effect: Effect::$effect,
         }),*]
@@ -117,10 +117,13 @@ static TEMPLATES: &[Builtin] = builtins! {
     "pgbackrest-restore": OwnHost, StartsServer;
     "postgres-check-standby": Connections, Other;
     "postgres-checkpoint": Connections, Other;
+    "postgres-commit-alone": Address("host"), Other;
     "postgres-conflicts": Connections, Other;
     "postgres-fence": OwnHost, Stops;
+    "postgres-finish-replay": Address("host"), Other;
     "postgres-lag": Connections, Other;
     "postgres-logical-lag": AnyHost, Other;
+    "postgres-prepare": OwnHost, Other;
     "postgres-promote": Connections, Promotes;
     "postgres-rebuild": OwnHost, Other;
     "postgres-rehearse": OwnHost, Other;

@@ -6,17 +6,20 @@ use std::collections::BTreeMap;
 
 use crate::catalogue::builtin;
 use crate::check::{check, check_automation, is_automation};
+use crate::duration;
+use crate::params::items;
 use crate::plan::{Param, ParamKind, Plan};
 use crate::problem::Problem;
 use crate::stored::NEWEST;
 
 macro_rules! kit {
-    ($name:literal, $description:literal, [$($file:literal),* $(,)?]) => {
+    ($name:literal, $description:literal, [$($file:literal),* $(,)?], [$($host_file:literal),*]) => {
         Kit {
             name: $name,
             description: $description,
             values: include_str!(concat!("../kits/", $name, "/values.yaml")),
-            files: &[$(($file, include_str!(concat!("../kits/", $name, "/", $file)))),*],
+            files: &[$(($file, include_str!(concat!(env!("OUT_DIR"), "/kits/", $name, "/", $file)))),*],
+            host_files: &[$(($host_file, include_str!(concat!("../kits/", $name, "/", $host_file)))),*],
         }
     };
 }
@@ -31,9 +34,13 @@ pub const KITS: &[Kit] = &[
             "service.yaml",
             "move.yaml",
             "rebuild.yaml",
+            "stop.yaml",
             "drill.yaml",
-            "REGION-lost.trigger.yaml"
-        ]
+            "REGION-lost.trigger.yaml",
+            "down.trigger.yaml",
+            "returned.trigger.yaml"
+        ],
+        ["baton-agent.conf"]
     ),
     kit!(
         "active-active",
@@ -45,15 +52,18 @@ pub const KITS: &[Kit] = &[
             "return.yaml",
             "leave.drill.yaml",
             "REGION-lost.trigger.yaml"
-        ]
+        ],
+        []
     ),
 ];
 
 /// The values that every kit has.
 const COMMON_VALUES: &str = "params:
-  name: {type: string, pattern: '[a-z0-9][a-z0-9-]*', description: 'The name of the service. The other names begin with it.'}
+  name: {type: string, pattern: '[a-z0-9][a-z0-9-]*', description: 'The name of the service, such as my-shop. The other names begin with it.'}
   owner: {type: string, pattern: '.+', default: your-team, description: 'Who is responsible for it.'}
 ";
+/// The values in PromQL, which may have quotes.
+const QUERIES: [&str; 2] = ["health", "peak"];
 /// A file with this word in its name is written for each region.
 const EACH_REGION: &str = "REGION";
 
@@ -65,6 +75,8 @@ pub struct Kit {
     pub name: &'static str,
     /// What it is for.
     pub description: &'static str,
+    /// The names and contents of the files that belong on the agents' hosts.
+    pub host_files: &'static [(&'static str, &'static str)],
     values: &'static str,
     files: &'static [(&'static str, &'static str)],
 }
@@ -114,18 +126,21 @@ impl Kit {
     /// One sentence for each value that is missing, unknown or invalid.
     pub fn fill(&self, given: &BTreeMap<String, String>) -> Result<FilledKit, Vec<String>> {
         let plan = self.values()?;
-        let mut values = plan.resolve_params(given, NEWEST)?;
-        // The files have their values in double quotes.
-        let is_special = |letter: char| letter.is_control() || "\"\\$".contains(letter);
-        if let Some((name, _)) =
-            values.iter().find(|(_, text)| text.contains(is_special) || text.contains("<<"))
-        {
-            return Err(vec![format!(
-                "`{name}` cannot contain `\"`, `\\`, `$`, `<<` or a control character"
-            )]);
+        let mut values = plan.resolve_params(&read_values(&plan.params, given)?, NEWEST)?;
+        for (name, text) in &values {
+            let special: &[&str] =
+                if QUERIES.contains(&name.as_str()) { &["${", "<<"] } else { &["\"", "\\", "$", "<<"] };
+            if text.contains(char::is_control) || special.iter().any(|word| text.contains(word)) {
+                return Err(vec![format!(
+                    "`{name}` cannot contain `{}` or a control character",
+                    special.join("`, `")
+                )]);
+            }
         }
         let with_value = |param: Param| Param { default: values.get(&param.name).cloned(), ..param };
         let params: Vec<_> = plan.params.into_iter().map(with_value).collect();
+        // The files have their values in double quotes.
+        values.values_mut().for_each(|text| *text = text.replace('\\', "\\\\").replace('"', "\\\""));
         let mut files = Vec::new();
         for (name, source) in self.files {
             for region in if name.contains(EACH_REGION) { regions(&params) } else { vec![""] } {
@@ -135,6 +150,30 @@ impl Kit {
         }
         Ok(FilledKit { params, files })
     }
+}
+
+/// Converts `watch` to seconds, and explains a value that does not fit its pattern by the example in its description.
+fn read_values(
+    params: &[Param],
+    given: &BTreeMap<String, String>,
+) -> Result<BTreeMap<String, String>, Vec<String>> {
+    let mut values = given.clone();
+    if let Some(watch) = values.get_mut("watch")
+        && let Ok(ms) = duration::parse(watch)
+    {
+        *watch = ms.div_ceil(1000).to_string();
+    }
+    let explain = |param: &Param| {
+        let value = values.get(&param.name).filter(|_| param.pattern.is_some())?;
+        let is_empty_list =
+            param.kind == ParamKind::List && items(value, NEWEST).is_ok_and(|items| items.is_empty());
+        // The value may be a password, so it is not repeated.
+        let wanted =
+            param.description.as_deref().filter(|_| is_empty_list || param.check(value, NEWEST).is_err())?;
+        Some(format!("the value of `{}` is not valid. {wanted}", param.name))
+    };
+    let problems: Vec<_> = params.iter().filter_map(explain).collect();
+    if problems.is_empty() { Ok(values) } else { Err(problems) }
 }
 
 /// The items of the value `regions`, or else the values of the type `region`.
@@ -183,11 +222,15 @@ mod tests {
     #[test]
     fn every_kit_is_complete_and_has_no_findings() {
         let count = |folder: &str| {
-            std::fs::read_dir(format!("{}/kits/{folder}", env!("CARGO_MANIFEST_DIR"))).unwrap().count()
+            let files = std::fs::read_dir(format!("{}/kits/{folder}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+            files
+                .flatten()
+                .filter(|file| file.path().extension().is_none_or(|extension| extension != "sh"))
+                .count()
         };
         assert_eq!(count(""), KITS.len());
         for kit in KITS {
-            assert_eq!(count(kit.name), kit.files.len() + 1);
+            assert_eq!(count(kit.name), kit.files.len() + kit.host_files.len() + 1);
             for file in fill(kit, &[]).unwrap().files {
                 assert!(!file.text.contains(">>\"") && !file.text.contains("\"<<"), "{}", file.text);
                 if file.command == "plan" {
@@ -195,6 +238,30 @@ mod tests {
                     assert!(findings.is_empty() && warnings.is_empty(), "{findings:#?} {warnings:#?}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn ordinary_values_reach_the_plan_and_wrong_ones_get_an_example() {
+        let kit = Kit::find("active-active").unwrap();
+        let query = r#"up{job=~"shop\\.(a|b)$"} > 0"#;
+        for (name, given, expected) in [
+            ("watch", "2m", "120"),
+            ("watch", "7", "7"),
+            ("max-errors", "0.5", "0.5"),
+            ("balancers", "/run/lb.sock", "/run/lb.sock"),
+            ("health", query, query),
+        ] {
+            let files = fill(&kit, &[("prometheus", "http://p.test"), (name, given)]).unwrap().files;
+            let plan =
+                check(&files.iter().find(|file| file.name == "leave.yaml").unwrap().text).unwrap().plan;
+            assert_eq!(
+                plan.params.iter().find(|param| param.name == name).unwrap().default.as_deref(),
+                Some(expected)
+            );
+        }
+        for wrong in ["", "lb", "lb:99999"] {
+            assert!(fill(&kit, &[("balancers", wrong)]).unwrap_err()[0].contains("such as 10.0.1.2:9999"));
         }
     }
 
@@ -208,6 +275,8 @@ mod tests {
             (("standby-port", "65536"), "at most 65535"),
             (("password", "hunter2"), "`password`"),
             (("owner", "a\", b: \"c"), "`owner` cannot contain"),
+            (("tls", "require"), "such as /etc/ssl/db-ca.pem"),
+            (("primary-host", "db.east:5433"), "without a port"),
             (("name", "My Shop"), "`name`"),
         ] {
             let problems = fill(&kit, &[value]).unwrap_err().join("\n");

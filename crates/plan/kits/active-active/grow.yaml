@@ -36,24 +36,12 @@ spec:
       command:
         - sh
         - -feuc
-        - |
-          now=$(kubectl --context="$BATON_REGION" --namespace="<<namespace>>" get "$BATON_PARAM_WORKLOAD" -o 'jsonpath={.spec.replicas}')
-          for balancer in $(echo "$BATON_PARAM_BALANCERS" | tr , ' '); do
-            echo "show servers state <<backend>>;show stat <<backend>> 2 -1" | socat -t3 -T3 - "TCP:$balancer,connect-timeout=3" || true
-          done | awk -v region="$BATON_REGION" -v without="$BATON_PARAM_WITHOUT" -v each="$BATON_PARAM_PER_REPLICA" -v now="$now" -v peak="$1" '
-            # Columns 6, 7 and 9: operational state, administrative state, configured weight.
-            $4 == region { own += $9; all += $9; next }
-            $1 ~ /^[0-9]+$/ && $4 != without && $6 > 0 && $7 % 4 == 0 && $7 < 8 { all += $9 }
-            # Counter 36: the most requests in one second.
-            split($0, stat, ",") > 36 { highest += stat[36] }
-            END {
-              if (!own) { print "no balancer answers with a server " region >"/dev/stderr"; exit 1 }
-              if (peak == "") peak = highest
-              exact = peak * own / all / each; replicas = int(exact) + (exact > int(exact))
-              printf "peak=%s\nreplicas=%d\n", peak, (replicas > now ? replicas : now)
-            }' >> "$BATON_OUTPUT"
+        - !include grow.sh
         - size
         - ${steps.peak.outputs.value:-}
+        - "<<namespace>>"
+        - "<<backend>>"
+        - "<<regions>>"
     - name: scale
       needs: [size]
       uses: kubernetes-scale

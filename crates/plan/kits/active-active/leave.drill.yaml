@@ -14,16 +14,7 @@ spec:
     command:
       - sh
       - -fc
-      - |
-        for balancer in $(echo "$1" | tr , ' '); do
-          said=$(echo "show servers state $2" | socat -t3 -T3 - "TCP:$balancer,connect-timeout=3")
-          for region in $(echo "$3" | tr , ' '); do
-            # Columns 6 and 7: operational state, administrative state.
-            [ "$region/$BATON_STEP" = "$BATON_REGION/steady-after" ] ||
-              echo "$said" | awk -v region="$region" '$4 == region && $6 == 2 && $7 % 4 == 0 && $7 < 8 { found = 1 } END { exit !found }' ||
-              { echo "$region takes no traffic at $balancer" >&2; exit 1; }
-          done
-        done
+      - !include leave.drill.sh
       - steady
       - "<<balancers>>"
       - "<<backend>>"

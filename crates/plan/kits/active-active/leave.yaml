@@ -17,7 +17,7 @@ spec:
     from: {type: region, enum: [<<regions>>], description: "The region that leaves."}
     balancers: {type: list, default: "<<balancers>>", description: "The admin sockets of HAProxy."}
     watch: {type: integer, min: 1, max: 1500, default: <<watch>>, description: "For how many seconds health is watched after each stage."}
-    max-errors: {type: integer, min: 0, max: 100, default: <<max-errors>>, description: "How many errors a region may have in that time, in percent."}
+    max-errors: {type: string, pattern: '100|[0-9]{1,2}(\.[0-9]+)?', default: "<<max-errors>>", description: "How many errors a region may have in that time, in percent."}
     prometheus: {type: string, default: "<<prometheus>>", description: "The address of Prometheus."}
     health: {type: string, default: "<<health>>", description: "A comparison in PromQL that must hold after each stage."}
     workload: {type: string, default: "<<workload>>", description: "What to scale in Kubernetes. Without it, nothing is scaled."}
@@ -43,7 +43,7 @@ spec:
       elsewhere: true
       deactivates: {service: "<<name>>", region: "${params.from}"}
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", server: "<<backend>>/${params.from}", percent: 0, all: false}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", percent: 0, all: false, grace: 5}
     - name: grow
       when: params.workload != ""
       estimate: 1m
@@ -62,7 +62,7 @@ spec:
       elsewhere: true
       onFailure: undo
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", server: "<<backend>>/${params.from}", before: 100, percent: 90}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 100, percent: 90}
     - name: watch-90
       needs: [shift-90]
       modes: [graceful, drill]
@@ -72,6 +72,7 @@ spec:
       with: &watch
         balancers: ${params.balancers}
         backend: "<<backend>>"
+        regions: "<<regions>>"
         except: ${params.from}
         seconds: ${params.watch}
         max-errors: ${params.max-errors}
@@ -91,7 +92,7 @@ spec:
       elsewhere: true
       onFailure: undo
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", server: "<<backend>>/${params.from}", before: 90, percent: 50}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 90, percent: 50}
     - name: watch-50
       needs: [shift-50]
       modes: [graceful, drill]
@@ -115,7 +116,7 @@ spec:
       elsewhere: true
       onFailure: undo
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", server: "<<backend>>/${params.from}", before: 50, percent: 0}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 50, percent: 0}
     - name: watch-0
       needs: [shift-0]
       modes: [graceful, drill]
@@ -132,3 +133,12 @@ spec:
       timeout: 15s
       uses: prometheus-wait
       with: *health
+
+    - name: confirm
+      description: No request reaches the region, even if a reload has brought it back meanwhile.
+      needs: [health-0]
+      modes: [graceful, drill]
+      elsewhere: true
+      onFailure: undo
+      uses: haproxy-shift
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 0, percent: 0}

@@ -13,7 +13,7 @@ spec:
     to: {type: region, enum: [<<regions>>], description: "The region that returns."}
     balancers: {type: list, default: "<<balancers>>", description: "The admin sockets of HAProxy."}
     watch: {type: integer, min: 1, max: 1500, default: <<watch>>, description: "For how many seconds health is watched after each stage."}
-    max-errors: {type: integer, min: 0, max: 100, default: <<max-errors>>, description: "How many errors a region may have in that time, in percent."}
+    max-errors: {type: string, pattern: '100|[0-9]{1,2}(\.[0-9]+)?', default: "<<max-errors>>", description: "How many errors a region may have in that time, in percent."}
     prometheus: {type: string, default: "<<prometheus>>", description: "The address of Prometheus."}
     health: {type: string, default: "<<health>>", description: "A comparison in PromQL that must hold after each stage."}
     workload: {type: string, default: "<<workload>>", description: "What to scale in Kubernetes. Without it, nothing is scaled."}
@@ -26,20 +26,13 @@ spec:
       plan:
         name: "<<name>>-grow"
         params: {region: "${params.to}", balancers: "${params.balancers}", workload: "${params.workload}"}
-    - name: check-up
-      description: The region passes its health checks before it gets a request.
-      needs: [grow]
-      elsewhere: false
-      retry: {attempts: 5, backoff: 1s}
-      estimate: 1s
-      uses: haproxy-watch
-      with: {balancers: "${params.balancers}", backend: "<<backend>>", only: "${params.to}", seconds: 0}
 
     - name: shift-10
-      needs: [check-up]
+      description: Each server passes its health checks before it gets a request.
+      needs: [grow]
       elsewhere: false
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", server: "<<backend>>/${params.to}", before: 0, percent: 10}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 0, percent: 10}
     - name: watch-10
       needs: [shift-10]
       elsewhere: false
@@ -47,6 +40,7 @@ spec:
       with: &watch
         balancers: ${params.balancers}
         backend: "<<backend>>"
+        regions: "<<regions>>"
         only: ${params.to}
         seconds: ${params.watch}
         max-errors: ${params.max-errors}
@@ -62,7 +56,7 @@ spec:
       needs: [health-10]
       elsewhere: false
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", server: "<<backend>>/${params.to}", before: 10, percent: 50}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 10, percent: 50}
     - name: watch-50
       needs: [shift-50]
       elsewhere: false
@@ -81,7 +75,7 @@ spec:
       activates: "<<name>>"
       elsewhere: false
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", server: "<<backend>>/${params.to}", before: 50, percent: 100}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 50, percent: 100}
     - name: watch-100
       needs: [shift-100]
       elsewhere: false

@@ -11,13 +11,8 @@ spec:
     command:
       - sh
       - -fc
-      - |
-        for balancer in $(echo "$1" | tr , ' '); do
-          echo "show servers state $2" | socat -t2 -T2 - "TCP:$balancer,connect-timeout=2"
-        done | awk -v region="$BATON_REGION" '
-          # Columns 7 to 9: administrative state, weight, configured weight.
-          $4 == region { seen++; if ($7 % 4 || $7 >= 8 || $8 == 0) drained++; else if ($8 == $9) full++ }
-          END { exit full ? 0 : seen && drained == seen ? 1 : 2 }'
+      - !include service.sh
       - check
       - "<<balancers>>"
       - "<<backend>>"
+      - "<<regions>>"

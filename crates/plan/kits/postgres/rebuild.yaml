@@ -1,8 +1,8 @@
-# Makes the server in the region that is not active a standby of the primary: after a move, or when the standby is broken.
+# Makes the server in the region that is not active a standby of the primary: after a failover, or when the standby is broken.
 #
 #   baton run start <<name>>-rebuild --wait
 #
-# Writes that only that server has are discarded. To keep them, copy its data directory first.
+# Writes that only that server has are discarded. Their log is saved beside the data directory.
 apiVersion: baton/v1
 kind: Plan
 metadata:
@@ -22,6 +22,7 @@ spec:
     primary-host: {type: string, default: "${params.host-${params.primary}}"}
     primary-port: {type: integer, default: "${params.port-${params.primary}}"}
     standby-data: {type: string, default: "${params.data-${params.standby}}"}
+    delete: {type: string, enum: [afterwards, first], default: afterwards, description: "When a copy replaces the old content. `first` needs no room for both."}
   rules: [params.primary != params.standby]
   onFailure: pause
   steps:
@@ -39,10 +40,10 @@ spec:
       when: services["<<name>>"].regions[params.standby] != "inactive"
       deactivates: "<<name>>"
       uses: postgres-fence
-      with: {data: "${params.standby-data}", bin: "<<bin>>", mode: fast}
+      with: {data: "${params.standby-data}", bin: "<<bin>>", mode: fast, may-be-empty: true}
     # accept B204: discarded writes cannot be brought back
     - name: rebuild
-      description: Rewind the server or copy the primary, and wait until it streams. Writes that only this server has are discarded. To keep them, copy its data directory first.
+      description: Rewind the server or copy the primary, and wait until it streams. Writes that only this server has are discarded, and their log is saved.
       needs: [fence]
       region: ${params.standby}
       agent: "${params.standby}<<agent-suffix>>"
@@ -56,3 +57,18 @@ spec:
         password: "<<password>>"
         tls: "<<tls>>"
         bin: "<<bin>>"
+        scratch: "<<scratch>>"
+        delete: ${params.delete}
+    - name: check-archive
+      description: Record an exception if the archive has a gap.
+      needs: [rebuild]
+      region: ${params.standby}
+      agent: "${params.standby}<<agent-suffix>>"
+      modes: [graceful, ungraceful]
+      when: steps.rebuild.status == "succeeded" && steps.rebuild.outputs.unarchived != "0"
+      optional: true
+      idempotent: true
+      command: [sh, -c, 'echo "the archive lacks the log in $0/unarchived; archive it, or make a new backup" >&2; exit 1', "${steps.rebuild.outputs.saved:-}"]
+      timeout: 30s
+      estimate: 10ms
+      undo: {noop: {}}

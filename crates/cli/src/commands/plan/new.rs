@@ -70,6 +70,8 @@ struct NewKit {
     kit: &'static str,
     params: Vec<NewParam>,
     files: Vec<NewFile>,
+    /// These are not registered, but installed on the agents' hosts.
+    host_files: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -163,7 +165,8 @@ fn write_kit(
 ) -> Result<NewKit, Failure> {
     let filled = kit.fill(values).map_err(|problems| Failure::usage(problems.join("\n")))?;
     let place = |name: &str| format!("{}/{name}", directory.trim_end_matches('/'));
-    let mut places = filled.files.iter().map(|file| place(&file.name));
+    let host_files = Vec::from_iter(kit.host_files.iter().map(|(name, _)| place(name)));
+    let mut places = filled.files.iter().map(|file| place(&file.name)).chain(host_files.clone());
     if let Some(file) = places.find(|file| !force && file_name::path(file).symlink_metadata().is_ok()) {
         return Err(exists_already(&file));
     }
@@ -177,8 +180,9 @@ fn write_kit(
             file,
         });
     }
+    kit.host_files.iter().try_for_each(|(name, text)| create(&place(name), text, force))?;
     let params = filled.params.into_iter().map(NewParam::from).collect();
-    Ok(NewKit { directory: directory.to_owned(), kit: kit.name, params, files })
+    Ok(NewKit { directory: directory.to_owned(), kit: kit.name, params, files, host_files })
 }
 
 fn list() -> Result<PatternList, Failure> {
@@ -241,9 +245,16 @@ fn render_params(params: &[NewParam], heading: &'static str) -> String {
 impl Data for NewKit {
     fn table(&self) -> String {
         let commands = Vec::from_iter(self.files.iter().map(|file| printable(&file.register)));
+        let advise = |file: &String| {
+            format!(
+                "If the agents run under systemd, install {} as its first lines say.\n",
+                printable(&quoted(file))
+            )
+        };
+        let install: String = self.host_files.iter().map(advise).collect();
         format!(
-            "Created {} files in {}, from kit {}.\n\n{}\nRegister them in this order:\n  {}\n",
-            self.files.len(),
+            "Created {} files in {}, from kit {}.\n\n{}\n{install}Register them in this order:\n  {}\n",
+            self.files.len() + self.host_files.len(),
             printable(&quoted(&self.directory)),
             self.kit,
             render_params(&self.params, "VALUE"),

@@ -1,0 +1,74 @@
+. ./prelude.sh
+bin=$1 owner=$2 user=$3 tls=$4 data=$9 lose_slots=${10} mode=${11}
+[ "${BATON_DRILL-}" != true ] || mode=ready
+cd /
+standby=$(conninfo "$5" "$6") primary=$(conninfo "$7" "$8")
+[ "$mode" = graceful ] || primary="$primary connect_timeout=2"
+
+object() { if [ "$mode" = ungraceful ]; then echo "warning: $1" >&2; else refuse "$1"; fi; }
+
+# Describes the first limit on standard input that the standby does not reach.
+low_limit() {
+  LIMITS=$limits awk '
+    BEGIN { for (i = split(ENVIRON["LIMITS"], word); i > 0; i -= 2) own[word[i - 1]] = word[i] }
+    $1 in own && own[$1] + 0 < $2 { print $1 " is " own[$1] " on the standby and " $2 " on the primary; raise it, and restart the standby"; exit }'
+}
+
+check_host() {
+  remedy="run the agent as root, as the kit's baton-agent.conf does"
+  as test -O "$data" -a -f "$data/PG_VERSION" || { object "$data is no data directory of the user $(as id -un); correct the path, or $remedy"; return; }
+  # The replay pauses at such a limit, and a promotion then shuts the server down.
+  low=$(as env LC_ALL=C "$bin/pg_controldata" "$data" | sed -n 's/_xact/_transaction/; s/ setting://p' | low_limit)
+  [ -z "$low" ] || refuse "$low"
+  find_server
+  if [ -n "$unit" ]; then
+    can_manage_unit || object "the user $(id -un) may not start and stop $unit; $remedy"
+  elif [ -d /run/systemd/system ]; then
+    other=$(sed -n 's,.*/\([^/]*\.service\)$,\1,p' "/proc/$(server_pid)/cgroup" | head -n 1)
+    [ -z "$other" ] || [ "$(systemctl show -p MainPID --value "$other")" != "$(server_pid)" ] ||
+      object "Baton could not find $other once it is stopped; begin its name with postgresql, and give it Environment=PGDATA=$data"
+  fi
+}
+
+check_standby() {
+  run_sql "$standby replication=true" IDENTIFY_SYSTEM >/dev/null || object "the standby refuses replication from this host; check its pg_hba.conf"
+  names=$(run_sql "$standby" 'SHOW synchronous_standby_names')
+  [ "$(standbys_needed "$names")" -le 1 ] ||
+    object "commits on the new primary would wait for $names, but only the old one follows it; lower synchronous_standby_names on the standby"
+}
+
+check_primary() {
+  wanted=$(server_limits "$primary") || { [ "$mode" != graceful ] || refuse "the primary does not answer; if it is gone, start an ungraceful run"; return; }
+  low=$(echo "$wanted" | low_limit)
+  [ -z "$low" ] || object "$low"
+  slots="SELECT string_agg(slot_name, ', ') FROM pg_replication_slots
+    WHERE slot_type = 'logical' AND NOT temporary AND slot_name <> ALL (string_to_array(:'a', ', '))"
+  lost=$(run_sql "$primary" "$slots" "$(run_sql "$standby" "$slots")") || object "the primary does not list its slots"
+  if [ -n "$lost" ] && [ "$lose_slots" = true ]; then echo "these logical slots will be lost: $lost"
+  elif [ -n "$lost" ]; then object "a move would lose the logical slots $lost; drop them, or accept that with --param lose-slots=true"; fi
+}
+
+# Whether the SQL $2 on the server $1 becomes true within about ten seconds, for the primary's present position.
+reaches() {
+  position=$(run_sql "$primary" 'SELECT pg_current_wal_flush_lsn()') || return
+  deadline=$(($(date +%s) + 11))
+  until [ "$(run_sql "$1" "$2" "$position")" = t ]; do
+    [ "$(date +%s)" -lt "$deadline" ] || return 1
+    sleep 0.1
+  done
+}
+
+limits=$(server_limits "$standby") || { object "psql cannot ask the standby; check the value of bin, and the server's log"; exit; }
+check_host
+check_standby
+check_primary
+[ "$mode" = graceful ] && [ "$(control 'Database cluster state')" = "in production" ] || exit 0
+
+# A checkpoint shortens the stop, but may remove log that the standby has not received.
+reaches "$standby" "SELECT pg_last_wal_receive_lsn() >= :'a'" || refuse "the standby is more than ten seconds behind; try again when it has caught up"
+run_sql "$primary" CHECKPOINT
+reaches "$standby" "SELECT pg_last_wal_replay_lsn() >= :'a'" ||
+  refuse "the standby's replay is more than ten seconds behind; end the queries that block it, or wait until it has caught up"
+stalled="pg_replication_slots JOIN pg_stat_replication ON pid = active_pid WHERE slot_type = 'logical' AND coalesce(write_lsn, '0/0') < :'a'"
+reaches "$primary" "SELECT count(*) = 0 FROM $stalled" ||
+  run_sql "$primary" "SELECT 'disconnected: ' || slot_name, pg_terminate_backend(pid) FROM $stalled" "$position"
