@@ -32,6 +32,10 @@ jobs:
           path: evidence.tar.gz
 
   processes:
+    strategy:
+      fail-fast: false
+      matrix:
+        arguments: [processes, kits]
     runs-on: ubuntu-24.04
     # The scenarios use the packages of Debian 12, and mount a file system.
     container: {image: "rust:1-bookworm", options: --privileged --init}
@@ -39,7 +43,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/install-tools
-      - run: scripts/soak processes
+      - run: scripts/soak ${{ matrix.arguments }}
 
   # An advisory can appear without a change here.
   advisories:

@@ -48,6 +48,9 @@ def free_port() -> int:
 class Lab:
     """Three regions with one coordinator and one agent each. Everything is stopped and deleted at the end."""
 
+    def __init__(self, distance: str = "regional") -> None:
+        self.distance = distance
+
     def __enter__(self) -> "Lab":
         self.dir = Path(tempfile.mkdtemp(prefix="baton-data-"))
         self.dir.chmod(0o755)
@@ -57,7 +60,7 @@ class Lab:
         self.servers = f"{addresses['west']},{addresses['north']}"
         self.processes: list[tuple[str, subprocess.Popen[bytes]]] = []
         for number, (region, address) in enumerate(addresses.items(), 1):
-            self.start(region, "server", "--id", str(number), "--listen", address, "--peers", peers, "--profile", "regional")
+            self.start(region, "server", "--id", str(number), "--listen", address, "--peers", peers, "--profile", self.distance)
             self.start(region, "agent", "--name", f"{region}-1", "--servers", ",".join(addresses.values()))
         try:
             wait_for("the agent in west", lambda: "west-1" in self.baton("cluster", "status"))
@@ -122,15 +125,15 @@ class Lab:
 class Postgres:
     """A PostgreSQL server; a standby if it has a primary."""
 
-    def __init__(self, lab: Lab, settings: str = "", primary: "Postgres | None" = None, name: str = "west", via: int = 0) -> None:
-        """A standby connects under this `name`, if any, and to the port `via`, if any."""
+    def __init__(self, lab: Lab, settings: str = "", primary: "Postgres | None" = None, name: str = "west", via: int = 0, flags: tuple[str, ...] = ()) -> None:
+        """A standby connects under this `name`, if any, and to the port `via`, if any. `flags` go to pg_basebackup."""
         self.port = free_port()
         self.data = lab.dir / f"postgres-{self.port}"
         self.data.mkdir(0o700)
         shutil.chown(self.data, "postgres")
         if primary:
             source = f"host=127.0.0.1 port={via or primary.port}" + (f" application_name={name}" if name else "")
-            run(POSTGRES / "pg_basebackup", "-d", source, "-D", self.data, "-R", "-N", "-c", "fast", user="postgres")
+            run(POSTGRES / "pg_basebackup", "-d", source, "-D", self.data, "-R", "-N", "-c", "fast", *flags, user="postgres")
         else:
             run(POSTGRES / "initdb", "-N", "-A", "trust", self.data, user="postgres")
         with open(self.data / "postgresql.conf", "a") as file:

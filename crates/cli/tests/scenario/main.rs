@@ -11,6 +11,7 @@ mod disturbed;
 mod dns;
 mod failover;
 mod journeys;
+mod kits;
 mod lab;
 mod patroni;
 mod region;
