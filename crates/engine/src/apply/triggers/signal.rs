@@ -12,6 +12,13 @@ use crate::triggers::alerts::AlertUpdate;
 use crate::triggers::firing::{Cause, FiringResult};
 use crate::triggers::held_starts::Condition;
 
+/// Senders with different clocks disagree on the start of one alert.
+const MAX_START_SKEW_MS: i64 = 5_000;
+
+fn is_later(wall_ms: i64, other_wall_ms: i64) -> bool {
+    wall_ms.saturating_sub(other_wall_ms) > MAX_START_SKEW_MS
+}
+
 impl State {
     /// Applies a signal. Senders repeat an alert while it fires, so a known alert may arrive under a new request id,
     /// and a known request id may carry an unknown alert.
@@ -38,10 +45,12 @@ impl State {
         let sent_wall_ms = since_wall_ms.filter(|_| self.rules().restarts_alerts());
         match sent_wall_ms.zip(self.alerts.sent_start(&signal.labels)) {
             // This is the end of an earlier alert with the same labels.
-            Some((over_ms, (_, start_ms))) if signal.resolved && (1..start_ms).contains(&over_ms) => {
+            Some((over_ms, (_, start_ms)))
+                if signal.resolved && over_ms > 0 && is_later(start_ms, over_ms) =>
+            {
                 return Ok(Answer::Done);
             }
-            Some((since_ms, (number, start_ms))) if !signal.resolved && since_ms > start_ms => {
+            Some((since_ms, (number, start_ms))) if !signal.resolved && is_later(since_ms, start_ms) => {
                 for (_, run) in self.alerts.runs_for(number) {
                     self.withdraw_question(at, &run, "a later alert has replaced it");
                 }
