@@ -251,6 +251,12 @@ async fn a_leader_that_accepts_no_connections_hands_over() {
     let site = Site::formed().await;
     site.write_to(ALL, vec![join("a")]).await;
     let (first, [closed, open]) = site.roles().await;
+    // The successor asks for votes over connections from before the ports close.
+    until(async || {
+        let status = site.cluster(open).status().await;
+        status.members.iter().all(|member| member.applied.is_some()).then_some(())
+    })
+    .await;
     site.close_port(first);
     site.close_port(closed);
     within(site.cluster(first).hand_over_when_unreachable()).await;
