@@ -1,5 +1,7 @@
 //! Notices that no side of a service serves.
 
+use baton_plan::service::Service;
+
 use crate::services::standing::{Regions, Serves};
 use crate::services::state::{Activity, Doubt, Outage, OutageKind, ServiceState};
 
@@ -8,7 +10,7 @@ impl ServiceState {
     pub(crate) fn find_outage(
         &self,
         regions: &Regions<'_>,
-        at_most: Option<u32>,
+        service: &Service,
         now_ms: u64,
     ) -> Option<Outage> {
         let mut serving =
@@ -18,14 +20,18 @@ impl ServiceState {
             matches!(activity, Activity::Active | Activity::Unknown(Doubt::Drift { found_active: true }))
                 && !regions.is_silent(region)
         });
-        let kind = if at_most.is_some_and(|most| active.count() > most as usize) {
+        let kind = if service.at_most.is_some_and(|most| active.count() > most as usize) {
             OutageKind::TooMany
         } else if serving.peek().is_none() {
             OutageKind::NoSide
-        } else if serving.all(|(_, side)| side.history.check_failure.is_some()) {
+        } else if serving.clone().all(|(_, side)| side.history.check_failure.is_some()) {
             OutageKind::Unchecked
         } else {
-            return None;
+            // A side that returns may stay down, so only its check stops the clock.
+            let is_unconfirmed = serving.all(|(region, side)| regions.awaits_check(service, region, side));
+            return self
+                .outage
+                .filter(|known| is_unconfirmed && known.kind == OutageKind::NoSide && !known.is_reported);
         };
         let last = || self.sides.iter().filter(|(region, _)| self.last_active.contains(*region));
         let is_intended = last().all(|(_, side)| {

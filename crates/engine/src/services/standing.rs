@@ -65,6 +65,13 @@ impl Regions<'_> {
         }
     }
 
+    /// Whether a side serves by the record, but its check has not run since its agent was away.
+    pub(crate) fn awaits_check(&self, service: &Service, region: &str, side: &Side) -> bool {
+        service.check.is_some()
+            && self.serves(region, side) == Serves::Yes
+            && (side.history.check_due_ms.is_some() || !self.agents.has_live_in(region))
+    }
+
     /// When a silent region last answered a coordinator, in cluster time.
     pub(super) fn last_contact_ms(&self, region: &str) -> Option<u64> {
         self.contacts.by_region().get(region)?.last_answer_ms.filter(|_| self.is_silent(region))

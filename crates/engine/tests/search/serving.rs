@@ -256,8 +256,11 @@ impl ServiceWorld {
                     .say(format!("copy orders {region}{}", if side.has_copy { " behind_ms=0" } else { "" }));
             }
         }
-        for (region, side) in &mut self.sides {
-            if side.link == Link::Answers && std::mem::take(&mut side.was_switched_off) {
+        // As in the leader, a check waits until no attempt can change the service.
+        let is_changing =
+            self.trail.script.state.service("shop").is_some_and(|(_, record)| record.is_changing());
+        for (region, side) in self.sides.iter_mut().filter(|_| !is_changing) {
+            if side.link == Link::Answers && std::mem::take(&mut side.was_switched_off) && !side.is_writable {
                 self.trail.say(format!("checked shop {region} inactive"));
             }
         }

@@ -244,7 +244,10 @@ impl World {
                 .next_deadline_ms()
                 .is_none_or(|deadline_ms| deadline_ms > self.trail.script.time_ms.max(silent_ms) + 60_000);
         let calls = |run: &Arc<baton_engine::run::Run>| {
-            !run.drill && (run.needs_operator() || run.status == baton_engine::run::Status::Failed)
+            // `cluster restore` shows the paused runs to the person who restores.
+            let is_listed = state.reconciliation.paused.contains(&run.id);
+            !run.drill
+                && (is_listed || run.needs_operator() || run.status == baton_engine::run::Status::Failed)
         };
         // A restore can lose the start or the alert on which the recovery depends.
         let is_forgotten = self.trail.disturbances.iter().any(|made| made == "restore")

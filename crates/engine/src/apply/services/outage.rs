@@ -14,7 +14,7 @@ impl State {
     pub(crate) fn report_outages(&mut self, at: Moment) {
         let regions = self.regions();
         let outages = self.services.by_name().iter().filter_map(|(name, record)| {
-            let outage = record.find_outage(&regions, self.service(name)?.0.at_most, at.stamp.time_ms);
+            let outage = record.find_outage(&regions, self.service(name)?.0, at.stamp.time_ms);
             let is_open = outage.is_some_and(|outage| !outage.is_reported);
             (is_open || outage != record.outage).then(|| (name.clone(), outage))
         });
@@ -44,12 +44,16 @@ impl State {
     fn report_outage(&mut self, at: Moment, name: &str, kind: OutageKind) {
         let regions = self.service_status(name).into_iter().flat_map(|status| status.regions);
         let facts = regions.map(|one| {
-            let failure =
-                self.services.side(name, &one.region).and_then(|side| side.history.check_failure.as_ref());
+            let side = self.services.side(name, &one.region);
+            let failure = side.and_then(|side| side.history.check_failure.as_ref());
+            let awaits_check = side
+                .zip(self.service(name))
+                .is_some_and(|(side, (service, _))| self.regions().awaits_check(service, &one.region, side));
             match (one.reason, failure) {
                 _ if one.is_silent => format!("{} is silent", one.region),
                 (Some(reason), _) => format!("{} is {} ({reason})", one.region, one.state),
                 (None, Some(why)) => format!("its check in {} gives no answer ({why})", one.region),
+                (None, None) if awaits_check => format!("{} has not been checked again", one.region),
                 (None, None) => format!("{} is {}", one.region, one.state),
             }
         });
