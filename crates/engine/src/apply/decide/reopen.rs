@@ -74,6 +74,7 @@ impl Transition<'_> {
             }
         }
         self.reopen_members(steps);
+        self.pause_if_any_undone();
     }
 }
 

@@ -106,10 +106,20 @@ impl State {
 }
 
 impl Transition<'_> {
+    /// Judges the journals' attempts again for a run that had ended when they were reported.
+    pub(crate) fn pause_if_any_undone(&mut self) {
+        for index in 0..self.run.steps.len() {
+            if let Some(evidence) = self.evidence(index).filter(|_| self.rules.pauses_restored_runs()) {
+                self.pause_if_undone(index, evidence.token, evidence.direction);
+            }
+        }
+    }
+
     /// An attempt that followed a step's success may have been its undo, and later steps rely on the effect.
     fn pause_if_undone(&mut self, index: usize, token: u64, direction: Option<Direction>) {
         let state = &self.run.steps[index];
-        let reopens = self.rules.pauses_restored_runs() && self.is_going_forward(index);
+        let reopens =
+            self.rules.pauses_restored_runs() && !self.run.status.has_ended() && self.is_going_forward(index);
         let is_later = state.attempt().map_or(reopens, |attempt| attempt.token < token);
         let has_succeeded = state.status == Status::Succeeded;
         let may_be_undo = has_succeeded || reopens && direction == Some(Direction::Undo);
