@@ -7,6 +7,8 @@ use crate::services::state::{Activity, Doubt, Outage, OutageKind, ServiceState};
 
 impl ServiceState {
     /// The outage that the record shows. A stop on purpose begins none.
+    ///
+    /// One clock runs until a side is confirmed to serve or a person is called. After that, another kind is a new outage.
     pub(crate) fn find_outage(
         &self,
         regions: &Regions<'_>,
@@ -31,14 +33,16 @@ impl ServiceState {
             let is_unconfirmed = serving.all(|(region, side)| regions.awaits_check(service, region, side));
             return self
                 .outage
-                .filter(|known| is_unconfirmed && known.kind == OutageKind::NoSide && !known.is_reported);
+                .filter(|known| is_unconfirmed && known.kind != OutageKind::TooMany && !known.is_reported);
         };
         let last = || self.sides.iter().filter(|(region, _)| self.last_active.contains(*region));
         let is_intended = last().all(|(_, side)| {
             side.history.is_stopped_on_purpose
                 && matches!(side.activity, Activity::Inactive | Activity::Unknown(Doubt::Attempt { .. }))
         });
-        let since_ms = last().map(|(region, _)| regions.last_contact_ms(region).unwrap_or(now_ms)).max();
+        let running_ms = self.outage.filter(|known| !known.is_reported).map(|known| known.since_ms);
+        let contact_ms = last().map(|(region, _)| regions.last_contact_ms(region).unwrap_or(now_ms)).max();
+        let since_ms = running_ms.into_iter().chain(contact_ms).min();
         let found = Outage { since_ms: since_ms.unwrap_or(now_ms), kind, is_reported: false };
         self.outage.filter(|known| known.kind == kind).or((!is_intended).then_some(found))
     }
