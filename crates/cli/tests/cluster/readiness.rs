@@ -98,6 +98,8 @@ fn a_service_is_checked_for_the_loss_of_the_region_in_which_it_is_active() {
     cluster.register("service", "shop", service);
     let refused = cluster.baton(&["ready", "--strict"]).with_code(3);
     assert!(refused.stdout.contains("no plan would move shop out of east"), "{}", refused.stdout);
+    let shown = cluster.baton(&["service", "show", "shop"]).stdout;
+    assert!(shown.contains("next: baton plan new"), "{shown}");
 
     let spec = r#"  ready: {every: 1s}
   params:

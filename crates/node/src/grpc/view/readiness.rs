@@ -46,14 +46,19 @@ impl ServiceLoss {
         if let Some(survey) = recovery {
             return plan(state, survey, result(survey), now_wall_ms);
         }
-        let what = match region {
-            Some(region) => format!("no plan would move {service} out of {region}"),
-            None => format!("{service} is not known to be active in any region"),
+        let (what, next) = match region {
+            Some(region) => {
+                (format!("no plan would move {service} out of {region}"), "baton plan new".to_owned())
+            }
+            None => (
+                format!("{service} is not known to be active in any region"),
+                format!("baton service show {service}"),
+            ),
         };
         api::PlanReadiness {
             if_lost: region.clone().unwrap_or_default(),
             ready: Some(false),
-            problems: vec![problem(Problem::new(what, format!("baton service show {service}")))],
+            problems: vec![problem(Problem::new(what, next))],
             ..api::PlanReadiness::default()
         }
     }
