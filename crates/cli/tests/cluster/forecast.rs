@@ -3,6 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
+use crate::console::get;
 use crate::support::marks::assert_contains;
 use crate::support::{Cluster, run_baton};
 
@@ -43,8 +44,9 @@ fn a_forecast_uses_what_steps_took_in_earlier_runs() {
 }
 
 #[test]
-fn readiness_and_simulations_forget_the_times_of_a_changed_step() {
-    let cluster = Cluster::start(&[("w1", "west")], "");
+fn readiness_simulations_and_the_console_forget_the_times_of_a_changed_step() {
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
+    let console = cluster.enable_console(1);
     let register = |command: &str| {
         let step = format!(
             "name: a, region: west, idempotent: true, estimate: 1h, timeout: 9h, command: '{command}'"
@@ -62,8 +64,10 @@ fn readiness_and_simulations_forget_the_times_of_a_changed_step() {
         cluster.run_to_end(&plan, 0);
     }
     assert_eq!(are_quick(), [true, true]);
+    assert_contains(&get(&console, "/plans/shop/forecast").text, &[" 100\u{a0}% of runs meet"]);
     register("sleep 3600");
     assert_eq!(are_quick(), [false, false]);
+    assert_contains(&get(&console, "/plans/shop/forecast").text, &[" 0\u{a0}% of runs meet"]);
 }
 
 #[test]
