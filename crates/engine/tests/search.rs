@@ -56,7 +56,7 @@ impl<W: SmallWorld> PartialEq for Visited<W> {
 }
 
 /// A script for each harm and each set of disturbances that leads to it.
-type Found = BTreeMap<(Harm, Vec<String>), String>;
+type Counterexamples = BTreeMap<(Harm, Vec<String>), String>;
 
 #[derive(Debug, Clone, Copy)]
 enum Budget {
@@ -78,7 +78,7 @@ impl Budget {
 struct Search<W> {
     start: W,
     budget: Budget,
-    found: std::sync::Mutex<Found>,
+    found: std::sync::Mutex<Counterexamples>,
 }
 
 impl<W: SmallWorld> Model for Search<W> {
@@ -122,7 +122,7 @@ impl<W: SmallWorld> Model for Search<W> {
 }
 
 #[expect(clippy::disallowed_macros, reason = "a test, which reports its depth and its states")]
-fn search(name: impl Debug, start: impl SmallWorld, budget: Budget) -> Found {
+fn search(name: impl Debug, start: impl SmallWorld, budget: Budget) -> Counterexamples {
     let checker = Search { start, budget, found: Default::default() }.checker().spawn_dfs().join();
     assert!(checker.discoveries().is_empty());
     let found = checker.model().found.lock().expect("no thread has panicked").clone();

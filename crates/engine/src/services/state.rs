@@ -225,7 +225,7 @@ impl Side {
     }
 
     /// Notes that something activates it now.
-    pub(crate) fn activate(&mut self, at: Moment) {
+    pub(super) fn activate(&mut self, at: Moment) {
         (self.activated, self.isolated_by, self.is_isolated) = (at.index, None, false);
         (self.history.returned_ms, self.history.check_due_ms) = (None, None);
     }
@@ -233,7 +233,7 @@ impl Side {
 
 impl ServiceState {
     /// Changes one region. `by` is the run or the person that is responsible.
-    pub(crate) fn change(
+    pub(super) fn change(
         &mut self,
         at: Moment,
         region: &str,
