@@ -91,8 +91,9 @@ impl State {
         self.free_held_starts(at);
         self.end_forbidden_faults(at);
         // A `finally` or an isolation may have changed a service after its review.
-        if !self.services.take_changed().is_empty() && self.rules().judges_serving() {
-            self.report_outages(at);
+        let changed = self.services.take_changed();
+        if !changed.is_empty() && self.rules().judges_serving() {
+            self.report_outages(at, &changed);
         }
     }
 

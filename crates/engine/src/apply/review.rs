@@ -43,7 +43,7 @@ impl State {
                 }
             }
             self.follow_service_conditions(at);
-            self.report_outages(at);
+            self.report_outages(at, &changed);
         }
     }
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use baton_engine::Command;
 use baton_engine::command::{LeaderDrill, LeaderFault};
-use baton_engine::{Command, State};
 use tokio::time::sleep;
 
 use super::term::LeaderTerm;
@@ -13,11 +13,9 @@ use crate::drill::fault;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) async fn follow(config: &Config, term: &LeaderTerm) {
-    let due =
-        |state: &State| state.active.iter().find_map(|id| Some((id.clone(), state.due_leader_fault(id)?)));
     loop {
         sleep(POLL_INTERVAL).await;
-        let Some((run, how)) = term.cluster.read(due) else { continue };
+        let Some((run, how)) = term.cluster.machine().find_leader_fault() else { continue };
         // The end of the term drops this future, so only a leader that has stayed gets a result.
         let reason = resign(config, term, how).await.err().unwrap_or_else(|| "no other was elected".into());
         let result = LeaderDrill { passed: None, reason, gap_ms: None };
@@ -39,7 +37,10 @@ async fn resign(config: &Config, term: &LeaderTerm, how: LeaderFault) -> Result<
 
 /// Keeps a report back while its drill waits for the next leader, so that even the shortest step spans the takeover.
 pub(crate) async fn hold_report(term: &LeaderTerm, run: &str) {
-    while term.cluster.read(|state| state.due_leader_fault(run).is_some()) && !*term.over().borrow() {
+    while term.cluster.machine().may_drill_leader()
+        && term.cluster.read(|state| state.due_leader_fault(run).is_some())
+        && !*term.over().borrow()
+    {
         sleep(POLL_INTERVAL).await;
     }
 }

@@ -58,6 +58,13 @@ impl State {
         Ok(())
     }
 
+    /// Whether a run is a drill that has yet to lose the leader.
+    pub fn awaits_leader_fault(&self, run: &str) -> bool {
+        self.runs
+            .get(run)
+            .is_some_and(|run| run.disturbances.leader_loss.is_some() && run.leader_drill.is_none())
+    }
+
     /// How the leader must remove itself now, because this drill has reached its step.
     pub fn due_leader_fault(&self, run: &str) -> Option<LeaderFault> {
         let run = self.runs.get(run).filter(|run| run.leader_drill.is_none())?;

@@ -1,5 +1,7 @@
 //! Calls a person when a service has not served for a while.
 
+use std::collections::BTreeSet;
+
 use baton_plan::automation::NotificationEvent;
 use baton_plan::service::lock_of_service;
 
@@ -10,11 +12,12 @@ use crate::state::State;
 use crate::triggers::message::NotificationMessage;
 
 impl State {
-    /// Calls a person for each service that has not served for too long.
-    pub(crate) fn report_outages(&mut self, at: Moment) {
+    /// Calls a person for each of these services that has not served for too long.
+    pub(crate) fn report_outages(&mut self, at: Moment, names: &BTreeSet<String>) {
         let regions = self.regions();
-        let outages = self.services.by_name().iter().filter_map(|(name, record)| {
-            let outage = record.find_outage(&regions, self.service(name)?.0, at.stamp.time_ms);
+        let outages = names.iter().filter_map(|name| {
+            let (service, record) = self.service(name)?;
+            let outage = record.find_outage(&regions, service, at.stamp.time_ms);
             let is_open = outage.is_some_and(|outage| !outage.is_reported);
             (is_open || outage != record.outage).then(|| (name.clone(), outage))
         });

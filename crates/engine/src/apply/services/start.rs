@@ -25,7 +25,10 @@ impl State {
     }
 
     pub(crate) fn plan_and_children<'a>(&'a self, plan: &'a Plan) -> Vec<&'a Plan> {
-        let pins = if self.services.by_name().is_empty() { None } else { self.pin_child_plans(plan).ok() };
+        if self.services.by_name().is_empty() || plan.children().next().is_none() {
+            return vec![plan];
+        }
+        let pins = self.pin_child_plans(plan).ok();
         let children =
             pins.into_iter().flatten().filter_map(|(name, _)| Some(&self.newest_version(&name)?.plan));
         children.chain([plan]).collect()

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, RwLock, RwLockReadGuard, TryLockError};
 use std::time::Instant;
 
+use baton_engine::command::LeaderFault;
 use baton_engine::retention::DAY_MS;
 use baton_engine::run::Run;
 use baton_engine::{Batch, Reply, State};
@@ -34,6 +35,8 @@ pub struct Machine {
     applied_at: RwLock<Instant>,
     /// The last entry with commands that the state holds; changed under the state's lock.
     changed_by: AtomicU64,
+    /// False only if no active run awaits the loss of the leader; changed under the state's lock.
+    may_drill_leader: AtomicBool,
     digests: Digests,
     watched: Mutex<BTreeMap<WatchKey, watch::Sender<u64>>>,
 }
@@ -46,6 +49,7 @@ impl Machine {
             applied: watch::Sender::new(applied),
             applied_at: RwLock::new(Instant::now()),
             changed_by: AtomicU64::new(applied),
+            may_drill_leader: AtomicBool::new(true),
             digests: Digests::default(),
             watched: Mutex::default(),
         }
@@ -114,6 +118,19 @@ impl Machine {
     /// A copy of the state, and the last entry with commands that it holds.
     pub(crate) fn copy(&self) -> (u64, State) {
         self.read(|state| (self.changed_by.load(Ordering::Relaxed), state.clone()))
+    }
+
+    /// Whether a drill may await the loss of the leader. Takes no lock.
+    pub(crate) fn may_drill_leader(&self) -> bool {
+        self.may_drill_leader.load(Ordering::Relaxed)
+    }
+
+    /// The drill that must lose the leader now, and how.
+    pub(crate) fn find_leader_fault(&self) -> Option<(String, LeaderFault)> {
+        let state = self.may_drill_leader().then(|| self.state())?;
+        let mut drills = state.active.iter().filter(|id| state.awaits_leader_fault(id)).peekable();
+        self.may_drill_leader.store(drills.peek().is_some(), Ordering::Relaxed);
+        drills.find_map(|id| Some((id.clone(), state.due_leader_fault(id)?)))
     }
 
     /// Digests of the state after some of its entries.
@@ -275,7 +292,11 @@ impl MachineStore {
         let replies = machine.write(|state| {
             loaded.iter().for_each(|run| state.put_back(Arc::clone(run)));
             machine.changed_by.store(index, Ordering::Relaxed);
-            state.apply(index, batch)
+            let replies = state.apply(index, batch);
+            if state.touched.iter().any(|run| state.awaits_leader_fault(run)) {
+                machine.may_drill_leader.store(true, Ordering::Relaxed);
+            }
+            replies
         });
         *write_lock(&machine.applied_at) = Instant::now();
         self.notify_witness(index, Some(batch));
@@ -350,6 +371,7 @@ impl RaftStateMachine<Types> for MachineStore {
         let applied = meta.last_log_id.map_or(0, |last| last.index);
         self.machine.write(|state| {
             self.machine.changed_by.store(applied, Ordering::Relaxed);
+            self.machine.may_drill_leader.store(true, Ordering::Relaxed);
             *state = loaded.state;
         });
         tracing::info!(applied, "caught up by a snapshot");
