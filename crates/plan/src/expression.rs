@@ -16,7 +16,7 @@ use cel::{Context, ExecutionError, Program, Value};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub use describe::Description;
-pub use facts::{AnswerFacts, CopyFacts, Facts, StepFacts};
+pub use facts::{AnswerFacts, CopyFacts, Facts, LossesIfWriting, StepFacts};
 pub(crate) use satisfiable::FinalStatuses;
 
 use names::Names;
@@ -195,7 +195,15 @@ impl Expression {
     /// # Errors
     /// Why there is no result, as a sentence: a value is missing or has the wrong type, or the result is not a boolean.
     pub fn evaluate(&self, facts: &Facts) -> Result<bool, String> {
-        with_large_stack(|| self.answer(facts))?
+        self.evaluate_with(facts, &LossesIfWriting::default())
+    }
+
+    /// As [`Self::evaluate`], with values for `loss_if_writing_ms`.
+    ///
+    /// # Errors
+    /// As [`Self::evaluate`].
+    pub fn evaluate_with(&self, facts: &Facts, losses: &LossesIfWriting) -> Result<bool, String> {
+        with_large_stack(|| self.answer(facts, losses))?
     }
 
     /// The condition in words. `facts` has only the values that are known in advance.
@@ -210,8 +218,17 @@ impl Expression {
     /// Why the condition is false: a clause for each comparison that makes it so, with its values and their units. Do not
     /// call it while a log entry is applied.
     pub fn explain(&self, facts: &Facts) -> Vec<String> {
+        self.explain_with(facts, &LossesIfWriting::default())
+    }
+
+    /// As [`Self::explain`], with values for `loss_if_writing_ms`.
+    pub fn explain_with(&self, facts: &Facts, losses: &LossesIfWriting) -> Vec<String> {
         let explain = || {
-            Some(explain::explain(compile(&self.source, ExpressionScope::Answer).ok()?.0.expression(), facts))
+            Some(explain::explain(
+                compile(&self.source, ExpressionScope::Answer).ok()?.0.expression(),
+                facts,
+                losses,
+            ))
         };
         let found = with_large_stack(explain).ok().flatten().filter(|found| !found.is_empty());
         let mut findings = Vec::new();
@@ -230,7 +247,7 @@ impl Expression {
         findings
     }
 
-    fn answer(&self, facts: &Facts) -> Result<bool, String> {
+    fn answer(&self, facts: &Facts, losses: &LossesIfWriting) -> Result<bool, String> {
         let scope = match (&facts.answer, &facts.item) {
             (Some(_), _) => ExpressionScope::Answer,
             (None, Some(_)) => ExpressionScope::Item,
@@ -238,7 +255,7 @@ impl Expression {
         };
         let (program, _) = compile(&self.source, scope)?;
         let mut context = Context::default();
-        facts.bind(&mut context)?;
+        facts.bind(losses, &mut context)?;
         memory::check(program.expression(), &context)
             .map_err(|why| format!("`{}` has no answer: {why}", self.source))?;
         match program.execute(&context) {

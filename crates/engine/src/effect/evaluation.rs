@@ -56,19 +56,19 @@ impl State {
         let mut facts = facts(&RunScope { run, plans, index }, subject, self.rules());
         let read = self.service_names().filter(|name| expression.reads(&["services", name]) == Some(true));
         facts.services = read.filter_map(|name| Some((name.to_owned(), self.service_facts(name)?))).collect();
-        Some(Evaluation { run: id.to_owned(), step, subject, expression, facts })
+        Some(Evaluation { run: id.to_owned(), step, subject, expression, facts, losses: Default::default() })
     }
 }
 
 impl Evaluation {
     /// Evaluates the expression, and returns the command with its value. Do not call it while a log entry is applied.
     pub fn answer(self, rules: Rules) -> Command {
-        let Evaluation { run, step, subject, expression, facts } = self;
+        let Evaluation { run, step, subject, expression, facts, losses } = self;
         let of_agent =
             facts.answer.as_ref().and_then(|answer| answer.outputs.get(reserved::SUCCESS)?.parse().ok());
-        let mut result = of_agent.map_or_else(|| expression.evaluate(&facts), Ok);
+        let mut result = of_agent.map_or_else(|| expression.evaluate_with(&facts, &losses), Ok);
         if subject == Subject::Gate && result == Ok(false) && rules.explains_gates() {
-            return Command::CloseGate { run, step, findings: expression.explain(&facts) };
+            return Command::CloseGate { run, step, findings: expression.explain_with(&facts, &losses) };
         }
         if let Err(reason) = &mut result {
             size::cut(reason, MAX_REASON_BYTES);

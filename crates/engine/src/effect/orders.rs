@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_plan::expression::{Expression, Facts};
+use baton_plan::expression::{Expression, Facts, LossesIfWriting};
 use baton_plan::native::Kind;
 
 use crate::log::{AttemptKey, Subject};
@@ -106,4 +106,6 @@ pub struct Evaluation {
     pub expression: Expression,
     /// The facts that it can refer to.
     pub facts: Facts,
+    /// The second bounds of the copies in `facts`.
+    pub losses: LossesIfWriting,
 }

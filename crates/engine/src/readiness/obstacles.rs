@@ -47,7 +47,7 @@ impl State {
     }
 
     fn answer_with_data(&self, mut evaluation: Evaluation) -> Command {
-        let Evaluation { expression, facts, .. } = &mut evaluation;
+        let Evaluation { expression, facts, losses, .. } = &mut evaluation;
         let datasets =
             if expression.may_read(&["data"]) { expression.references().data } else { BTreeMap::new() };
         for (name, mut regions) in datasets {
@@ -59,8 +59,9 @@ impl State {
                     .copy(&name, &region)
                     .map(|copy| copy.status(self.stamp.wall_ms).facts())
                     .unwrap_or_default();
+                facts.data.entry(name.clone()).or_default().insert(region.clone(), copy);
                 // In the played run, the home is fenced at once.
-                facts.add_copy(&name, &region, copy, copy.loss_ms);
+                losses.by_copy.extend(copy.loss_ms.map(|ms| ((name.clone(), region), ms)));
             }
         }
         evaluation.answer(self.rules())
@@ -85,7 +86,7 @@ impl Survey {
     /// The answer to a condition of the played run, with the newest measurements in `real`. `None` if it depends on what only a
     /// real step can tell.
     pub fn evaluate(&mut self, real: &State, played: &State, evaluation: Evaluation) -> Option<Command> {
-        let Evaluation { run, step, subject, expression, mut facts } = evaluation;
+        let Evaluation { run, step, subject, expression, mut facts, losses } = evaluation;
         let run = played.runs.get(&run).filter(|run| run.number > real.started)?;
         let index =
             scope::find(run, &played.plans, &step).filter(|_| !matches!(subject, Subject::Success(_)))?;
@@ -109,7 +110,8 @@ impl Survey {
         let is_complete = count == facts.steps.len() + facts.params.len() && !lacks_item;
 
         let is_about_loss = expression.may_read(&["objectives", "rpo"]);
-        let evaluation = Evaluation { run: run.id.clone(), step: step.clone(), subject, expression, facts };
+        let evaluation =
+            Evaluation { run: run.id.clone(), step: step.clone(), subject, expression, facts, losses };
         let answer = real.answer_with_data(evaluation.clone());
         if evaluation.expression.may_read(&["data"]) {
             self.measured.push((evaluation, answer.clone()));

@@ -80,7 +80,7 @@ async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &
         drop((turn, evaluation));
         let _measuring = turns.measuring.acquire().await.ok()?;
         evaluation = read()?;
-        copies::add_facts(term, run, named, &mut evaluation.facts).await;
+        copies::add_facts(term, named, &mut evaluation).await;
         turn = take_turn().await.ok()?;
     }
     let (run, step, subject) = (run.clone(), evaluation.step.clone(), *subject);

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_engine::data::{Comparison, CopyState, Measurement, Reading};
-use baton_engine::effect::{Purpose, Query, QueryAnswer, Unanswered};
+use baton_engine::effect::{Evaluation, Purpose, Query, QueryAnswer, Unanswered};
 use baton_engine::{Command, Stamp, State};
 use baton_plan::dataset::LagProbe;
-use baton_plan::expression::{CopyFacts, Expression, Facts};
+use baton_plan::expression::{CopyFacts, Expression};
 use baton_plan::params::ParamScope;
 use baton_plan::plan::StepIndex;
 use tokio::task::JoinSet;
@@ -85,9 +85,8 @@ pub(super) async fn named_by(expression: &Expression) -> BTreeMap<String, BTreeS
 /// Measures the copies that a condition can read, and adds them to its facts.
 pub(super) async fn add_facts(
     term: &LeaderTerm,
-    run: &str,
     named: BTreeMap<String, BTreeSet<String>>,
-    facts: &mut Facts,
+    Evaluation { run, facts, losses, .. }: &mut Evaluation,
 ) {
     let began = term.clock.now();
     for (data, mut regions) in named {
@@ -101,7 +100,8 @@ pub(super) async fn add_facts(
             let read = |state: &State| state.copy(&id.0, &id.1).map(|copy| copy.status(wall_ms()).facts());
             let known: CopyFacts = term.cluster.read(read).unwrap_or_default();
             let if_writing_ms = term.cluster.read(|state| state.loss_if_writing_ms(run, &id.0, &id.1, began));
-            facts.add_copy(&id.0, &id.1, known, if_writing_ms);
+            facts.data.entry(data.clone()).or_default().insert(id.1.clone(), known);
+            losses.by_copy.extend(if_writing_ms.map(|ms| (id, ms)));
         }
     }
 }

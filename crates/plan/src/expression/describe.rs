@@ -23,7 +23,10 @@ pub(super) fn describe(condition: &IdedExpr, facts: &Facts) -> Description {
         return Description::Unavailable;
     }
     let mut context = Context::default();
-    match facts.bind(&mut context).and_then(|()| super::memory::check(condition, &context)) {
+    match facts
+        .bind(&super::LossesIfWriting::default(), &mut context)
+        .and_then(|()| super::memory::check(condition, &context))
+    {
         Ok(()) => Terms { context: &context }.clause(condition, false).0,
         Err(_) => Description::Unavailable,
     }

@@ -3,14 +3,14 @@
 use cel::common::ast::{Expr, LiteralValue};
 use cel::{Context, IdedExpr, Value};
 
-use super::facts::Facts;
+use super::facts::{Facts, LossesIfWriting};
 use super::terms::{Terms, comparison, operands, unconverted};
 
 /// The findings about a false condition, in the order of its source. `None` stands for a part that has no words.
-pub(super) fn explain(condition: &IdedExpr, facts: &Facts) -> Vec<Option<String>> {
+pub(super) fn explain(condition: &IdedExpr, facts: &Facts, losses: &LossesIfWriting) -> Vec<Option<String>> {
     let mut context = Context::default();
     let mut findings = Vec::new();
-    if facts.bind(&mut context).and_then(|()| super::memory::check(condition, &context)).is_ok() {
+    if facts.bind(losses, &mut context).and_then(|()| super::memory::check(condition, &context)).is_ok() {
         Terms { context: &context }.find(condition, true, &mut findings);
     }
     findings

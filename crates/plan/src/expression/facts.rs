@@ -36,8 +36,14 @@ pub struct Facts {
 pub(super) const UNKNOWN_MS: i64 = 1 << 53;
 
 pub(super) const LOSS_IF_WRITING: &str = "loss_if_writing_ms";
-/// The released types cannot gain a field, so that value is the `loss_ms` of an entry whose region has this suffix.
-const IF_WRITING: &str = " if writing";
+
+/// What copies lose if their homes have kept writing. It accompanies [`Facts`], whose released fields are fixed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LossesIfWriting {
+    /// Milliseconds by dataset and region. The loss of any other copy is unknown.
+    pub by_copy: BTreeMap<(String, String), u64>,
+}
 
 /// The values of a copy that a condition can use. `None` means unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,14 +94,7 @@ pub struct StepFacts {
 }
 
 impl Facts {
-    /// Adds a copy of a dataset, and what it loses if the home has kept writing.
-    pub fn add_copy(&mut self, data: &str, region: &str, copy: CopyFacts, loss_if_writing_ms: Option<u64>) {
-        let copies = self.data.entry(data.to_owned()).or_default();
-        copies.insert(region.to_owned(), copy);
-        copies.insert(format!("{region}{IF_WRITING}"), CopyFacts { loss_ms: loss_if_writing_ms, ..copy });
-    }
-
-    pub(super) fn bind(&self, context: &mut Context<'_, '_>) -> Result<(), String> {
+    pub(super) fn bind(&self, losses: &LossesIfWriting, context: &mut Context<'_, '_>) -> Result<(), String> {
         let mut params: HashMap<String, Value> = HashMap::new();
         for (name, (kind, text)) in &self.params {
             let value = typed_value(*kind, text)
@@ -110,7 +109,11 @@ impl Facts {
         let steps = by_name(&self.steps, |_, step| step.value());
         let seconds =
             by_name(&self.objectives, |_, ms| Value::from(Duration::from_millis(*ms).as_secs_f64()));
-        let data = by_name(&self.data, |_, copies| copies_value(copies));
+        let data = by_name(&self.data, |data, copies| {
+            by_name(copies, |region, copy| {
+                copy.value(losses.by_copy.get(&(data.into(), region.into())).copied())
+            })
+        });
         let services = by_name(&self.services, |_, regions| {
             Value::from(HashMap::from([("regions".to_owned(), texts(regions))]))
         });
@@ -138,14 +141,6 @@ impl StepFacts {
         let (status, outputs) = (Value::from(self.status.as_str()), texts(&self.outputs));
         Value::from(HashMap::from([("status".to_owned(), status), ("outputs".to_owned(), outputs)]))
     }
-}
-
-fn copies_value(copies: &BTreeMap<String, CopyFacts>) -> Value {
-    let entries = copies.iter().filter(|(region, _)| !region.ends_with(IF_WRITING)).map(|(region, copy)| {
-        let if_writing = copies.get(&format!("{region}{IF_WRITING}"));
-        (region.clone(), copy.value(if_writing.and_then(|copy| copy.loss_ms)))
-    });
-    Value::from(entries.collect::<HashMap<_, _>>())
 }
 
 fn by_name<T>(values: &BTreeMap<String, T>, convert: impl Fn(&str, &T) -> Value) -> Value {

@@ -11,6 +11,13 @@ use crate::run::step::Status;
 use crate::run::{isolating, scope};
 use crate::state::State;
 
+/// What the outputs of a step say about the server that it has stopped.
+struct StopReport {
+    region: String,
+    stop: Stop,
+    was_down: bool,
+}
+
 impl State {
     /// Notes the stops of this entry, and forgets those after which the home may run again.
     pub(crate) fn follow_stops(&mut self, at: Moment) {
@@ -21,11 +28,9 @@ impl State {
             let Some(run) = self.runs.get(&id).filter(|run| !run.drill).cloned() else { continue };
             let stops = self.new_stops(at, &run);
             let recovered = if stops.is_empty() { BTreeSet::new() } else { self.data_of_run(&run) };
-            for (region, stop) in &stops {
-                let was_down =
-                    run.steps[stop.step].outputs.get("was_down").is_some_and(|text| text == "true");
+            for StopReport { region, stop, was_down } in &stops {
                 for name in &recovered {
-                    let at = self.found_dead(name, at.stamp).filter(|_| was_down).unwrap_or(stop.at);
+                    let at = self.found_dead(name, at.stamp).filter(|_| *was_down).unwrap_or(stop.at);
                     self.datasets.note_stop(name, region, &Stop { at, ..stop.clone() });
                 }
             }
@@ -48,8 +53,8 @@ impl State {
         data.map(|data| data.name).collect()
     }
 
-    /// The servers that steps of this run have stopped in this entry, each with its region.
-    fn new_stops(&self, at: Moment, run: &Run) -> Vec<(String, Stop)> {
+    /// The servers that steps of this run have stopped in this entry.
+    fn new_stops(&self, at: Moment, run: &Run) -> Vec<StopReport> {
         let entries = run.timeline.iter().rev().take_while(|entry| entry.at.index == at.index);
         let stop = |name: &str| {
             let step = scope::find(run, &self.plans, name)?;
@@ -61,7 +66,8 @@ impl State {
                 lineage: outputs.get("final_lineage").filter(|lineage| !lineage.is_empty())?.clone(),
                 position: outputs.get("final_position").and_then(|text| text.trim().parse().ok()),
             };
-            Some((run.steps[step].region.clone()?, stop))
+            let was_down = outputs.get("was_down").and_then(|text| text.parse().ok()).unwrap_or(false);
+            Some(StopReport { region: run.steps[step].region.clone()?, stop, was_down })
         };
         let stops = entries.filter_map(|entry| match &entry.event {
             Event::StepSucceeded { step, .. } => stop(step),
