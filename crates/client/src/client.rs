@@ -4,6 +4,7 @@ mod access;
 mod automations;
 mod compatibility;
 mod drills;
+mod loss;
 mod members;
 mod plans;
 mod readiness;

@@ -3,6 +3,9 @@
 use baton_client::DecisionKind::{self, *};
 use baton_client::view::StepStatus;
 
+/// The choice that confirms a fence and overrides the gate on its loss.
+pub(crate) const ACCEPT_LOSS: &str = "accept_loss";
+
 /// The label of a decision. `status` is that of the step that it is about, if any.
 pub(crate) fn label(decision: DecisionKind, status: Option<StepStatus>) -> &'static str {
     match decision {
@@ -37,6 +40,7 @@ pub(crate) fn parse<'a>(choice: &str, step: &'a str) -> Option<(DecisionKind, Op
         "failed" => ResolveFailed,
         "not-happened" => ResolveRetry,
         "retry-run" => Retry,
+        ACCEPT_LOSS => Finish,
         name => DecisionKind::from_name(&name.replace('-', "_"))?,
     };
     // The question of a failed step also offers to end the run.

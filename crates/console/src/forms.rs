@@ -82,7 +82,10 @@ pub(crate) async fn decide(
         let question = fields.get("question").map(|number| number.trim().parse()).transpose();
         let question =
             question.map_err(|_| Error::Usage("the form is invalid; reload the page".to_owned()))?;
-        let result = client.send_decision(decision, &run, step, question, reason, &origin).await;
+        let result = match step.filter(|_| field(&fields, "choice") == decision::ACCEPT_LOSS) {
+            Some(step) => client.finish_accepting_loss(&run, step, question, reason, &origin).await,
+            None => client.send_decision(decision, &run, step, question, reason, &origin).await,
+        };
         // Only a decision about the whole run can confirm this warning.
         if let (Err(Error::Refused(_)), DecisionKind::Undo | DecisionKind::Retry, None) =
             (&result, decision, step)

@@ -122,13 +122,17 @@ async fn get_report(call: Call, _: NoQuery) -> HandlerResult<Report> {
 
 async fn decide(call: Call, request: DecisionRequest) -> HandlerResult<DecisionResult> {
     request.check_fields()?;
-    let DecisionRequest { decision, step, question, reason, operator, roles } = request;
+    let DecisionRequest { decision, step, question, reason, accept_loss, operator, roles } = request;
     let origin = call.origin(operator, roles)?;
     let client = call.client(false)?;
     let (run, step) = (&call.name, step.as_deref());
     let dangers = client.find_decision_dangers(decision, run, step, &origin).await;
-    let result = client.send_decision(decision, run, step, question.map(u64::from), &reason, &origin).await?;
-    let mut warnings: Vec<_> = dangers.into_iter().map(|danger| danger.text).collect();
+    let question = question.map(u64::from);
+    let result = match step.filter(|_| accept_loss) {
+        Some(step) => client.finish_accepting_loss(run, step, question, &reason, &origin).await?,
+        None => client.send_decision(decision, run, step, question, &reason, &origin).await?,
+    };
+    let mut warnings: Vec<_> = dangers.into_iter().map(|danger| danger.text).chain(result.warnings).collect();
     if matches!(decision, DecisionKind::Undo | DecisionKind::CancelUndo)
         && let Ok(view) = client.get_run(run, false).await
     {

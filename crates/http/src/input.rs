@@ -151,6 +151,9 @@ pub(crate) struct DecisionRequest {
     /// Why. It is recorded, and decisions that overrule the plan require it.
     #[serde(default)]
     pub(crate) reason: String,
+    /// With `finish`: also override the next gate, if the loss that the question states is too large for it.
+    #[serde(default)]
+    pub(crate) accept_loss: bool,
     /// Who decides. A certificate overrides it.
     #[schemars(length(min = 1, max = MAX_NAME_CHARS), pattern(PRINTABLE))]
     pub(crate) operator: Option<String>,
@@ -214,6 +217,9 @@ impl DecisionRequest {
 
     /// Refuses fields that do not fit the decision.
     pub(crate) fn check_fields(&self) -> Result<(), Error> {
+        if self.accept_loss && self.decision != Finish {
+            return Err(Error::Usage("only the decision `finish` takes the field `accept_loss`".into()));
+        }
         let mut rules = FIELD_RULES.iter().filter(|rule| rule.decisions.contains(&self.decision));
         let Some(broken) = rules.find(|rule| (rule.is_given)(self) != rule.is_required) else {
             return Ok(());
@@ -232,7 +238,11 @@ fn decision_rules() -> Value {
         };
         json!({"if": {"properties": {"decision": {"enum": decisions}}}, "then": then})
     };
-    FIELD_RULES.into_iter().map(describe).collect()
+    let loss = json!({
+        "if": {"properties": {"decision": {"not": {"enum": [Finish]}}}},
+        "then": {"properties": {"accept_loss": {"enum": [false]}}},
+    });
+    FIELD_RULES.into_iter().map(describe).chain([loss]).collect()
 }
 
 /// What to check.

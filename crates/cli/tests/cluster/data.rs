@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::support::Cluster;
 
 /// A cluster with the dataset `orders`, whose copy has caught up at position 10, and a plan that stops and promotes.
-fn start(stop: &str) -> Cluster {
+pub(crate) fn start(stop: &str) -> Cluster {
     let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
     let [east, west, file] = ["east", "west", "orders.yaml"].map(|name| cluster.file(name));
     for server in ["east", "west"] {

@@ -410,3 +410,38 @@ fn the_examples_start_a_run_from_ci_and_approve_it_from_a_chat() {
     assert!(repeated.status.success(), "{repeated:?}");
     assert!(String::from_utf8_lossy(&repeated.stdout).contains("run shop-1: succeeded"), "{repeated:?}");
 }
+
+#[test]
+fn one_answer_confirms_a_fence_and_accepts_its_loss() {
+    let mut cluster = crate::data::start("stopped=yes");
+    cluster.baton(&["run", "cancel", "move-1"]).success();
+    let console = cluster.enable_console(1);
+    let spec = "  data: [orders]
+  steps:
+    - {name: fence, manual: Turn east off}
+    - {name: loss, needs: [fence], gate: data.orders.west.loss_if_writing_ms < 0}
+    - {name: ask, needs: [loss], approval: {message: Promote}}
+    - {name: promote, needs: [ask], region: west, idempotent: true, command: 'true'}
+";
+    for way in ["http", "console"] {
+        let run = cluster.run_plan(way, spec);
+        cluster.wait_for_step(&run, "fence", "awaiting_approval");
+        let path = format!("/runs/{run}");
+        cluster.wait_until("the offer", || {
+            let page = crate::console::get(&console, &path).text;
+            page.contains(r#"value="accept_loss""#) && page.contains("If east has kept writing")
+        });
+        if way == "http" {
+            let decide = |decision: &str| {
+                let body = json!({"decision": decision, "step": "fence", "reason": "off", "operator": "ana", "accept_loss": true});
+                Curl::plain(&console).post(&format!("{path}/decisions"), &body)
+            };
+            decide("skip").expect(422);
+            assert!(decide("finish").expect(200)["warnings"].to_string().contains("loss was overridden"));
+        } else {
+            crate::console::post(&console, &path, "step=fence&choice=accept_loss&reason=off&operator=ana");
+        }
+        cluster.wait_for_step(&run, "ask", "awaiting_approval");
+        cluster.baton(&["run", "cancel", &run]).success();
+    }
+}

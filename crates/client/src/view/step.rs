@@ -126,6 +126,11 @@ pub struct Choice {
 }
 
 impl Choice {
+    /// Whether it stands for [`Client::finish_accepting_loss`](crate::Client::finish_accepting_loss).
+    pub fn accepts_loss(&self) -> bool {
+        self.command.ends_with(" --accept-loss")
+    }
+
     /// What the command does, without the words that repeat its decision.
     pub fn effect(&self) -> &str {
         legacy::effect(self)

@@ -84,9 +84,10 @@ impl FormOptions {
         run: &RunView,
         step: Option<&StepView>,
     ) -> Vec<Offer> {
-        offers.retain(|offer| {
-            DecisionKind::from_name(&offer.value)
-                .is_some_and(|decision| self.rights.can_decide(decision, run, step))
+        let can_decide = |decision| self.rights.can_decide(decision, run, step);
+        offers.retain(|offer| match offer.value.as_str() {
+            decision::ACCEPT_LOSS => can_decide(DecisionKind::Finish) && can_decide(DecisionKind::Override),
+            name => DecisionKind::from_name(name).is_some_and(can_decide),
         });
         offers
     }

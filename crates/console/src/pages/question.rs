@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::form::Offer;
 use super::page_clock::{PageClock, time};
 use crate::badge::glyph;
-use crate::decision::label;
+use crate::decision::{ACCEPT_LOSS, label};
 use crate::format;
 use crate::questions::{MAX_QUESTIONS, Question};
 use crate::text::prose;
@@ -38,6 +38,13 @@ pub(super) fn heading(question: &Question<'_>, clock: PageClock) -> Markup {
 /// The answers that can be given in the console. Running the probe again is safe, so it comes first and is preselected.
 pub(super) fn step_offers(step: &StepView) -> Vec<Offer> {
     let offer = |choice: &Choice| {
+        if choice.accepts_loss() {
+            return Some(Offer::new(
+                ACCEPT_LOSS,
+                "Mark as done, and accept the loss",
+                &format::sentence(&choice.what),
+            ));
+        }
         let decision = choice.decision?;
         let effect = html! {
             (prose(&format::sentence(choice.effect())))
@@ -55,7 +62,7 @@ pub(super) fn step_offers(step: &StepView) -> Vec<Offer> {
 /// The choices that need the command line.
 pub(super) fn command_line_choices(step: &StepView) -> impl Iterator<Item = &Choice> {
     let choices = step.doubt.iter().flat_map(|doubt| &doubt.choices);
-    choices.filter(|choice| choice.decision.is_none())
+    choices.filter(|choice| choice.decision.is_none() && !choice.accepts_loss())
 }
 
 /// What is known about a step, without the question and the deadline, which the heading has.
@@ -66,6 +73,10 @@ pub(super) fn step_details(step: &StepView) -> String {
         let max_chars = if step.status() == StepStatus::Failed { MAX_FAILURE_CHARS } else { usize::MAX };
         return format::shorten(known, max_chars);
     };
+    // Only the whole question states the loss.
+    if let Some(doubt) = step.doubt.as_ref().filter(|doubt| doubt.choices.iter().any(Choice::accepts_loss)) {
+        return doubt.known.clone();
+    }
     match &approval.approved_by[..] {
         [] => step.reason.clone().filter(|reason| *reason != approval.message).unwrap_or_default(),
         people => format!("{} of {} have approved: {}.", people.len(), approval.approvers, people.join(", ")),

@@ -1,8 +1,6 @@
 //! The commands by which a person decides about a run or a step. All of them send the same request.
 
-use std::time::Duration;
-
-use baton_client::view::{Danger, DecisionResult as Answer, Doubt, RunView, StepStatus};
+use baton_client::view::{Danger, DecisionResult as Answer, RunView, StepStatus};
 use baton_client::{Client, DecisionKind, Error, Origin};
 use clap::ValueEnum;
 
@@ -12,9 +10,6 @@ use crate::commands::run::selection::RunSelection;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Format, Output, prompt, stderr};
 use crate::render::{DecidedRuns, advice, has_undone_effects, join_names, printable};
-
-const GATE_POLL_INTERVAL: Duration = Duration::from_millis(200);
-const GATE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The step that a decision is about.
 #[derive(Debug, clap::Args)]
@@ -270,57 +265,21 @@ impl ResolveArgs {
     }
 }
 
-/// Confirms manual work. Accepting the loss is a second decision, with the rights and the record of any override.
+/// Confirms manual work.
 pub(super) async fn done(arguments: DoneArgs) -> Result<Exit, Failure> {
     let DoneArgs { which, evidence, accept_loss, terms } = arguments;
+    if !accept_loss {
+        let arguments = StepDecisionArgs { which, reason: Some(evidence), terms };
+        return run(arguments.into_request(DecisionKind::Finish)).await;
+    }
     let (origin, client) = (terms.decider.origin()?, terms.connection.client()?);
-    let (id, format) = (which.run.clone(), terms.output.format);
-    let gate =
-        if accept_loss { find_loss_gate(&client.get_run(&id, false).await?, &which.step) } else { None };
-    let reason = format!("the loss was accepted with {}: {evidence}", which.step);
-    run(StepDecisionArgs { which, reason: Some(evidence), terms }.into_request(DecisionKind::Finish)).await?;
-    let Some(gate) = gate else {
-        if accept_loss {
-            stderr::notice("the question stated no loss, so none was accepted", format);
-        }
-        return Ok(Exit::Done);
-    };
-    let asks =
-        tokio::time::timeout(GATE_TIMEOUT, wait_for_gate(&client, &id, &gate)).await.map_err(|_| {
-            Failure::refused(format!(
-                "the work is confirmed, but no loss was accepted: {gate} has not been checked yet"
-            ))
-            .hint(format!("see what the run waits for: baton run show {id}"))
-        })??;
-    if let Some(Doubt { question, known, .. }) = asks {
-        let origin = derived_origin(&origin, "loss");
-        client.send_decision(DecisionKind::Override, &id, Some(&gate), question, &reason, &origin).await?;
-        stderr::notice(&format!("{gate} was overridden: {}", printable(&known)), format);
+    let answer =
+        client.finish_accepting_loss(&which.run, &which.step, which.question, &evidence, &origin).await?;
+    output::print(&answer, terms.output)?;
+    for warning in &answer.warnings {
+        stderr::notice(&printable(warning), terms.output.format);
     }
     Ok(Exit::Done)
-}
-
-/// The gate after a step whose question offers to accept a loss.
-fn find_loss_gate(run: &RunView, step: &str) -> Option<String> {
-    let question = run.steps.iter().find(|one| one.step == step)?.doubt.as_ref()?;
-    question.choices.iter().find(|choice| choice.command.ends_with(" --accept-loss"))?;
-    let gate =
-        run.steps.iter().find(|one| one.kind == "gate" && one.needs.iter().any(|need| need == step))?;
-    Some(gate.step.clone())
-}
-
-/// Waits until a gate has been checked, and returns its question if it does not hold.
-async fn wait_for_gate(client: &Client, run: &str, gate: &str) -> Result<Option<Doubt>, Error> {
-    loop {
-        let Some(step) = client.get_run(run, false).await?.steps.into_iter().find(|one| one.step == gate)
-        else {
-            return Ok(None);
-        };
-        match step.status() {
-            StepStatus::Waiting => tokio::time::sleep(GATE_POLL_INTERVAL).await,
-            status => return Ok(step.doubt.filter(|_| status == StepStatus::AwaitingApproval)),
-        }
-    }
 }
 
 /// Sends the decision, and prints its result.
