@@ -16,4 +16,5 @@ mod tls;
 
 pub use act::act;
 pub(crate) use fault::add_fault_limits;
+pub use haproxy::shift_haproxy;
 pub(crate) use result::{ExitMeaning, exit_meaning};

@@ -53,7 +53,7 @@ mod session;
 mod step_output;
 mod supervisor;
 
-pub use actions::act;
+pub use actions::{act, shift_haproxy};
 pub use agent::{run, run_and_drain, run_on};
 #[doc(hidden)]
 pub use attempt_dir::inspect_attempt;

@@ -19,6 +19,7 @@
 # Traps:      a share is a percentage of the configured weight. If that is below 10, all weights of the backend are multiplied until
 #             the share is 0 or 100 again, which replaces weights that were set by hand. Static algorithms (`static-rr`, or
 #             `hash-type map-based`) refuse stages of a single server. A reload brings the configured weights and states back.
+#             Agents before 0.5 need socat, and refuse `regions`.
 # Tested:     against HAProxy 2.6.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,11 +1,16 @@
 //! `haproxy`: one command of the runtime API. HAProxy reports errors only as text; an empty answer means success.
 
+mod shift;
+mod stage;
+
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use serde::Deserialize;
+
+pub use shift::shift_haproxy;
 
 use super::call::NativeCall;
 use super::result::{ActionResult, Failure};
@@ -16,6 +21,10 @@ const MAX_ANSWER: u64 = 4 << 20;
 /// Bits of a server's administrative state in the answer to `show servers state`.
 const MAINT: u32 = 0x01 | 0x02 | 0x20;
 const DRAIN: u32 = 0x08 | 0x10;
+/// Set if the configuration disables the server. It stays when the server is enabled.
+const CONFIGURED_MAINT: u32 = 0x04;
+/// A bit of the state of its health check.
+const CHECK_ENABLED: u32 = 0x04;
 /// Operational states in the same answer.
 const STOPPED: u32 = 0;
 const STARTING: u32 = 1;
@@ -88,11 +97,18 @@ struct State {
     operational: u32,
     admin: u32,
     weight: u32,
+    /// The weight in the configuration.
+    full_weight: u32,
+    is_checked: bool,
 }
 
 impl State {
+    fn is_out(self) -> bool {
+        self.admin & !CONFIGURED_MAINT != 0
+    }
+
     fn takes_traffic(self) -> bool {
-        matches!(self.operational, STARTING | RUNNING) && self.admin & (MAINT | DRAIN) == 0 && self.weight > 0
+        matches!(self.operational, STARTING | RUNNING) && !self.is_out() && self.weight > 0
     }
 }
 
@@ -148,7 +164,7 @@ impl Haproxy {
     /// Describes the first of these servers whose backend has none that takes traffic, except those of this action.
     fn find_last(&self, leaving: &[&str]) -> Result<Option<String>, Failure> {
         for (backend, name) in leaving.iter().filter_map(|server| server.split_once('/')) {
-            let answer = self.send(&format!("show servers state {backend}"))?;
+            let answer = self.socket().send(&format!("show servers state {backend}"))?;
             let stays = |other: &str| !self.servers.contains(&format!("{backend}/{other}"));
             if !parse_servers(&answer).any(|(other, state)| state.takes_traffic() && stays(other)) {
                 return Ok(Some(format!(
@@ -162,13 +178,7 @@ impl Haproxy {
     /// Checks that HAProxy answers, has the servers, and lets this socket change them.
     fn check_access(&self) -> Result<ActionResult, Failure> {
         self.servers.iter().try_for_each(|server| self.state_of(server).map(drop))?;
-        match self.send("show cli level")?.trim() {
-            level @ ("user" | "operator") => {
-                Err(format!("the socket {} has the level {level}, and needs `level admin`", self.socket)
-                    .into())
-            }
-            _ => Ok(ActionResult::done([])),
-        }
+        self.socket().require_admin().map(|()| ActionResult::done([]))
     }
 
     fn ask(&self) -> Result<ActionResult, ActionResult> {
@@ -197,7 +207,7 @@ impl Haproxy {
     fn run_command(&self, command: &str) -> Result<(), ActionResult> {
         let unknown =
             |failure: Failure| failure.after(&format!("`{command}` was sent")).with_unknown_outcome();
-        match self.send(command).map_err(unknown)?.trim() {
+        match self.socket().send(command).map_err(unknown)?.trim() {
             "" => Ok(()),
             answer => Err(ActionResult::Failed(format!("HAProxy answered `{command}` with: {answer}"))),
         }
@@ -206,11 +216,10 @@ impl Haproxy {
     fn state_of(&self, server: &str) -> Result<State, Failure> {
         let (backend, name) =
             server.split_once('/').ok_or_else(|| format!("`{server}` is not BACKEND/SERVER"))?;
-        let plain = |c: char| !c.is_whitespace() && !c.is_control() && c != ';';
-        if !server.chars().all(plain) {
+        if !is_plain(server) {
             return Err(format!("`{server}` cannot be the name of a server").into());
         }
-        let answer = self.send(&format!("show servers state {backend}"))?;
+        let answer = self.socket().send(&format!("show servers state {backend}"))?;
         parse_server_state(&answer, name).ok_or_else(|| {
             if answer.lines().any(|line| line.starts_with('#')) {
                 format!("{backend} has no server {name}").into()
@@ -220,8 +229,35 @@ impl Haproxy {
         })
     }
 
+    fn socket(&self) -> Socket<'_> {
+        Socket { address: &self.socket, timeout: Duration::from_millis(self.timeout) }
+    }
+}
+
+fn is_plain(name: &str) -> bool {
+    !name.contains(|c: char| c.is_whitespace() || c.is_control() || c == ';')
+}
+
+/// The stats socket of one HAProxy.
+#[derive(Clone, Copy)]
+struct Socket<'a> {
+    address: &'a str,
+    timeout: Duration,
+}
+
+impl Socket<'_> {
+    fn require_admin(self) -> Result<(), Failure> {
+        match self.send("show cli level")?.trim() {
+            level @ ("user" | "operator") => {
+                Err(format!("the socket {} has the level {level}, and needs `level admin`", self.address)
+                    .into())
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Sends one command on its own connection, because HAProxy closes the connection after the answer.
-    fn send(&self, command: &str) -> Result<String, Failure> {
+    fn send(self, command: &str) -> Result<String, Failure> {
         let heard = self.connect().and_then(|mut stream| {
             stream.write_all(command.as_bytes())?;
             stream.write_all(b"\n")?;
@@ -230,20 +266,23 @@ impl Haproxy {
             Ok(answer)
         });
         heard.map_err(|error| {
-            Failure::of_socket(&format!("HAProxy at {} did not answer", self.socket), &error)
+            Failure::of_socket(&format!("HAProxy at {} did not answer", self.address), &error)
         })
     }
 
-    fn connect(&self) -> io::Result<Box<dyn Stream>> {
-        let limit = Some(Duration::from_millis(self.timeout));
-        if self.socket.starts_with('/') {
-            let stream = UnixStream::connect(&self.socket)?;
+    fn connect(self) -> io::Result<Box<dyn Stream>> {
+        let limit = Some(self.timeout);
+        if self.address.starts_with('/') {
+            let stream = UnixStream::connect(self.address)?;
             stream.set_read_timeout(limit)?;
             stream.set_write_timeout(limit)?;
             return Ok(Box::new(stream));
         }
-        let address = self.socket.to_socket_addrs()?.next().ok_or(io::ErrorKind::AddrNotAvailable)?;
-        let stream = TcpStream::connect_timeout(&address, Duration::from_millis(self.timeout))?;
+        let mut stream = Err(io::Error::from(io::ErrorKind::AddrNotAvailable));
+        for address in self.address.to_socket_addrs()? {
+            stream = stream.or_else(|_| TcpStream::connect_timeout(&address, self.timeout));
+        }
+        let stream = stream?;
         stream.set_read_timeout(limit)?;
         stream.set_write_timeout(limit)?;
         Ok(Box::new(stream))
@@ -269,6 +308,8 @@ fn parse_servers(answer: &str) -> impl Iterator<Item = (&str, State)> {
             operational: number("srv_op_state")?,
             admin: number("srv_admin_state")?,
             weight: number("srv_uweight")?,
+            full_weight: number("srv_iweight")?,
+            is_checked: number("srv_check_state")? & CHECK_ENABLED != 0,
         };
         Some((field("srv_name")?, state))
     })
@@ -278,13 +319,19 @@ fn parse_servers(answer: &str) -> impl Iterator<Item = (&str, State)> {
 mod tests {
     use super::*;
 
-    const ANSWER: &str = "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight\n\
-        3 app 1 a 127.0.0.1 2 0 1\n3 app 2 b 127.0.0.1 0 5 1\n3 app 3 c 127.0.0.1 2 8 1\n\n";
+    const ANSWER: &str = "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_iweight srv_check_state\n\
+        3 app 1 a 127.0.0.1 2 0 1 5 6\n3 app 2 b 127.0.0.1 0 5 1 1 0\n3 app 3 c 127.0.0.1 2 8 1 1 0\n\n";
 
     #[test]
     fn a_server_is_found_by_the_names_of_the_columns() {
-        assert_eq!(parse_server_state(ANSWER, "a"), Some(State { operational: 2, admin: 0, weight: 1 }));
-        assert_eq!(parse_server_state(ANSWER, "b"), Some(State { operational: 0, admin: 5, weight: 1 }));
+        assert_eq!(
+            parse_server_state(ANSWER, "a"),
+            Some(State { operational: 2, admin: 0, weight: 1, full_weight: 5, is_checked: true })
+        );
+        assert_eq!(
+            parse_server_state(ANSWER, "b"),
+            Some(State { operational: 0, admin: 5, weight: 1, full_weight: 1, is_checked: false })
+        );
         assert_eq!(parse_server_state(ANSWER, "z"), None);
         assert_eq!(parse_server_state("Can't find backend.\n", "a"), None);
     }

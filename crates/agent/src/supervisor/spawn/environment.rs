@@ -67,6 +67,8 @@ impl Environment {
         };
         let own = [
             ("BATON_OUTPUT".to_owned(), attempt.output().into()),
+            // This path still works after an upgrade has replaced the file.
+            ("BATON_PROGRAM".to_owned(), format!("/proc/{}/exe", std::process::id()).into()),
             // These variables identify the attempt's processes (`orphans`).
             ("BATON_TOKEN".to_owned(), token.into()),
             ("BATON_AGENT_HOME".to_owned(), home.into()),

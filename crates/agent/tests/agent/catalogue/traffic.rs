@@ -101,6 +101,21 @@ async fn traffic_moves_in_stages_on_all_balancers_and_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_older_agent_moves_a_server_and_refuses_a_region() {
+    let bench = Bench::start().await;
+    let Some(balancer) = Balancer::start(&bench, "roundrobin").await else { return };
+    let half = shift(&bench, &balancer.socket, "app/east", "100", "50")
+        .with_stub("sh", r#"unset BATON_PROGRAM; exec /bin/sh "$@""#);
+    half.ready().await.assert_success();
+    assert_eq!(balancer.weights(), "1 1");
+    half.run().await.assert_success();
+    assert_eq!(balancer.weights(), "50 100");
+    let mut region = half.with_variable("BATON_PARAM_REGIONS", "east,west");
+    region.values.insert("regions".into(), "east,west".into());
+    region.run().await.assert_failure(75).assert_stderr_has("upgrade this agent");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_stage_that_one_balancer_does_not_take_changes_none() {
     let bench = Bench::start().await;
     let Some(one) = Balancer::start(&bench, "roundrobin").await else { return };
