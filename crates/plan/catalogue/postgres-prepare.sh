@@ -15,7 +15,7 @@ low_limit() {
 }
 
 check_host() {
-  remedy="run the agent as root, as the kit's baton-agent.conf does"
+  remedy="follow the first lines of the kit's baton-agent.conf"
   as test -O "$data" -a -f "$data/PG_VERSION" || { object "$data is no data directory of the user $(as id -un); correct the path, or $remedy"; return; }
   # The replay pauses at such a limit, and a promotion then shuts the server down.
   low=$(as env LC_ALL=C "$bin/pg_controldata" "$data" | sed -n 's/_xact/_transaction/; s/ setting://p' | low_limit)

@@ -58,12 +58,12 @@ save_log() {
   [ -n "$first" ] || log_files | while read -r start name; do [ $((start + segment)) -le "$fork" ] || save_file discarded "$name"; done
 }
 
-# The primary needs its old slot no more, and a logical one would hold log forever. Byte 80 is a slot's database.
+# The primary and its standbys need their old slots no more, and a logical one would hold log forever. Byte 80 is a slot's database.
 drop_slots() {
-  unused=$(ask 'SHOW primary_slot_name')
+  unused=$(ask 'SHOW primary_slot_name; SELECT slot_name FROM pg_replication_slots WHERE active')
   for slot in "$data"/pg_replslot/*; do
     [ -f "$slot/state" ] || continue
-    [ "${slot##*/}" != "$unused" ] && [ "$(od -An -tu4 -j80 -N4 "$slot/state")" -eq 0 ] || { as rm -r "$slot"; echo "dropped the slot ${slot##*/}"; }
+    ! echo "$unused" | grep -qxF "${slot##*/}" && [ "$(od -An -tu4 -j80 -N4 "$slot/state")" -eq 0 ] || { as rm -r "$slot"; echo "dropped the slot ${slot##*/}"; }
   done
 }
 

@@ -126,6 +126,7 @@ static TEMPLATES: &[Builtin] = builtins! {
     "postgres-prepare": OwnHost, Other;
     "postgres-promote": Connections, Promotes;
     "postgres-rebuild": OwnHost, Other;
+    "postgres-redirect": Address("host"), Other;
     "postgres-rehearse": OwnHost, Other;
     "postgres-rewind": OwnHost, Other;
     "postgres-start-standby": OwnHost, StartsServer;

@@ -165,8 +165,9 @@ fn read_values(
     }
     let explain = |param: &Param| {
         let value = values.get(&param.name).filter(|_| param.pattern.is_some())?;
-        let is_empty_list =
-            param.kind == ParamKind::List && items(value, NEWEST).is_ok_and(|items| items.is_empty());
+        let is_empty_list = param.kind == ParamKind::List
+            && param.default.as_deref() != Some("")
+            && items(value, NEWEST).is_ok_and(|items| items.is_empty());
         // The value may be a password, so it is not repeated.
         let wanted =
             param.description.as_deref().filter(|_| is_empty_list || param.check(value, NEWEST).is_err())?;

@@ -30,6 +30,7 @@ spec:
     to-host: {type: string, default: "${params.host-${params.to}}"}
     to-port: {type: integer, default: "${params.port-${params.to}}"}
     to-data: {type: string, default: "${params.data-${params.to}}"}
+    standbys: {type: string, default: "<<standbys>>", description: "Further standbys, each HOST:PORT, with commas."}
     commit-alone: {type: boolean, default: <<commit-alone>>, description: "Whether a synchronous pair commits without a standby until the rebuild."}
     lose-slots: {type: boolean, default: <<lose-slots>>, description: "Whether a graceful move may lose logical replication slots."}
   rules: [params.from != params.to]
@@ -99,6 +100,15 @@ spec:
       deactivates: "<<name>>"
       uses: postgres-stop
       with: {data: "${params.from-data}", bin: "<<bin>>"}
+      # For `baton ready <<name>>-move --if-lost none`.
+      ready:
+        command:
+          - sh
+          - -c
+          - !include move.ready.sh
+          - can-stop
+          - ${params.from-data}
+          - "<<bin>>"
       # If the host is gone, the next step asks a person.
       optional: true
     - name: confirm-fenced
@@ -194,3 +204,24 @@ spec:
       onFailure: stop
       uses: postgres-verify-write
       with: *standby
+    # accept B204: the old primary must not return as a primary
+    - name: redirect
+      description: Let further standbys follow the new primary.
+      needs: [commit-alone]
+      region: ${params.to}
+      agent: "${params.to}<<agent-suffix>>"
+      elsewhere: false
+      modes: [graceful, ungraceful]
+      when: params.standbys != ""
+      optional: true
+      uses: postgres-redirect
+      with:
+        standbys: ${params.standbys}
+        host: ${params.to-host}
+        port: ${params.to-port}
+        old-host: ${params.from-host}
+        old-port: ${params.from-port}
+        user: "<<user>>"
+        password: "<<password>>"
+        tls: "<<tls>>"
+        bin: "<<bin>>"

@@ -7,6 +7,7 @@ params:
   standby-port: {type: integer, min: 1, max: 65535, default: "${params.primary-port}", description: "The port of the standby."}
   primary-data: {type: string, pattern: "/.+", default: /var/lib/postgresql/15/main, description: "The data directory of the primary, such as /srv/postgres."}
   standby-data: {type: string, pattern: "/.+", default: "${params.primary-data}", description: "The data directory of the standby, such as /srv/postgres."}
+  standbys: {type: list, pattern: '[\w.:-]+:[0-9]{1,5}', default: "", description: "Further standbys that follow the primary, each HOST:PORT, such as db.north.example.com:5432."}
   agent-suffix: {type: string, pattern: '[\w.-]*', default: "-1", description: "The agent on each database host is named like its region, with a suffix such as -db."}
   user: {type: string, pattern: '\S+', default: postgres, description: "A superuser of the database that may connect for replication, such as postgres."}
   password: {type: string, pattern: "((env|file):.+)?", default: "", description: "Where the agents read the password: env:NAME or file:PATH."}
