@@ -35,7 +35,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        arguments: [processes, kits]
+        arguments: [processes, kits, leases]
     runs-on: ubuntu-24.04
     # The scenarios use the packages of Debian 12, and mount a file system.
     container: {image: "rust:1-bookworm", options: --privileged --init}
