@@ -27,6 +27,7 @@ use crate::observe::Observation;
 use crate::os::host;
 use crate::platform::{LocalPlatform, Notifier, Platform, Recovered};
 use crate::query::Queries;
+use crate::routes::Routes;
 use crate::secret::KnownSources;
 use crate::session::{self, AgentIdentity, DrainState, ToLeader};
 
@@ -141,11 +142,13 @@ async fn run_with(
     let platform = platform(Notifier { events: events.clone(), failures });
     let leased_until_ns = Arc::new(AtomicU64::new(0));
     let drain = Arc::new(DrainState::default());
-    if let Some(address) = config.observe {
+    let (routes, served) = config.observe.map(|_| Routes::open(&config.data_dir)).unzip();
+    if let Some((address, routes)) = config.observe.zip(served) {
         let observation = Observation {
             platform: Arc::clone(&platform),
             leased_until_ns: Arc::clone(&leased_until_ns),
             held: held_now.clone(),
+            routes,
             slots: config.slots,
             data_dir: config.data_dir.clone(),
             credentials: config.certs.as_ref().map(Folder::at).map(Credentials::open).transpose()?,
@@ -166,6 +169,7 @@ async fn run_with(
         platform: Arc::clone(&platform),
         connect,
         drain: Arc::clone(&drain),
+        routes,
     };
     let reporting = BTreeMap::new();
     let agent = Agent { ledger, platform, up, held, newest_token, leased_until_ns, reporting };

@@ -21,6 +21,7 @@
 //! | Where are secrets read and masked? | `secret` |
 //! | What did the steps of leader drills leave here? | `drill_marks` |
 //! | Which metrics and health checks does the agent have? | `observe` |
+//! | What does it tell load balancers? | `routes` |
 //! | What did a step write to stdout and stderr? | `step_output` |
 //! | What did an attempt use and wait for? | `footprint` |
 //! | What does a simulator replace? | `platform`; `os` is the real Linux below it |
@@ -48,6 +49,7 @@ mod orphans;
 mod os;
 mod platform;
 mod query;
+mod routes;
 mod secret;
 mod session;
 mod step_output;

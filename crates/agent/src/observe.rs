@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use crate::attempt::Key;
 use crate::os::pressure;
 use crate::platform::Platform;
+use crate::routes::Routes;
 
 /// The state from which metrics and health checks are computed.
 pub(crate) struct Observation {
@@ -22,6 +23,7 @@ pub(crate) struct Observation {
     pub(crate) leased_until_ns: Arc<AtomicU64>,
     /// The attempts that it holds.
     pub(crate) held: watch::Receiver<BTreeMap<u64, Key>>,
+    pub(crate) routes: watch::Receiver<Routes>,
     pub(crate) slots: u32,
     /// The folder of its journal.
     pub(crate) data_dir: PathBuf,
@@ -57,6 +59,14 @@ impl Observed for Observation {
         metrics.extend(own.map(|own| Metric::certificate_expiry(own.ends_s)));
         metrics.extend(host_pressure());
         metrics
+    }
+
+    fn is_used(&self, side: &str, or_moving: bool) -> Option<bool> {
+        self.routes
+            .borrow()
+            .0
+            .get(side)
+            .map(|route| route.is_used == Some(true) || or_moving && route.is_moving)
     }
 
     fn checks(&self) -> Vec<Check> {

@@ -26,6 +26,7 @@ use crate::journal::Owner;
 use crate::lease::Renewals;
 use crate::ledger::Event;
 use crate::platform::Platform;
+use crate::routes::Routes;
 use connect::{Contact, LeaderSearch, Link};
 use convert::FromLeader;
 #[cfg(feature = "fuzzing")]
@@ -46,6 +47,8 @@ pub(crate) struct AgentIdentity {
     pub(crate) platform: Arc<dyn Platform>,
     pub(crate) connect: Arc<dyn Connect>,
     pub(crate) drain: Arc<DrainState>,
+    /// Only with a port on which balancers can ask.
+    pub(crate) routes: Option<watch::Sender<Routes>>,
 }
 
 /// The state of a shutdown in which the agent waits for its running steps.
@@ -315,6 +318,11 @@ impl Session<'_> {
             }
             Ok(FromLeader::Query(question, query)) => {
                 platform.query(query, self.answer(question, convert::query_answer));
+            }
+            Ok(FromLeader::Routes { news, is_complete }) => {
+                if let Some(routes) = &self.identity.routes {
+                    routes.send_modify(|routes| routes.update(news, is_complete));
+                }
             }
             Err(what) => tracing::warn!(what, "a message of the leader is ignored"),
         }

@@ -230,7 +230,7 @@ fn a_kit_is_written_completely_or_not_at_all() {
     std::fs::write(folder.path().join("orders/west-lost.trigger.yaml"), "edited").expect("a file");
     assert_eq!((code(&run(new)), files()), (7, 1));
     assert!(stdout(&run(&format!("{new} --force"))).contains("baton service register orders/service.yaml"));
-    assert_eq!(files(), 11);
+    assert_eq!(files(), 12);
     stdout(&run("plan check --strict orders/dataset.yaml orders/move.yaml orders/rebuild.yaml"));
 }
 

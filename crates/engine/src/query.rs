@@ -6,5 +6,6 @@ pub(crate) mod data;
 pub(crate) mod evidence;
 pub(crate) mod forecast_copy;
 pub(crate) mod regions;
+pub(crate) mod routes;
 pub(crate) mod services;
 pub(crate) mod summary;

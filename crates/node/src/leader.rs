@@ -15,6 +15,7 @@ pub(crate) mod propose;
 pub(crate) mod questions;
 pub(crate) mod readiness;
 mod room;
+mod routes;
 mod schedule;
 mod service_checks;
 mod sessions;

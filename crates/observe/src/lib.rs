@@ -2,7 +2,7 @@
 //!
 //! | question | file |
 //! |---|---|
-//! | What do `/metrics`, `/livez` and `/readyz` answer? | `server` |
+//! | What do `/metrics`, `/livez`, `/readyz` and `/services` answer? | `server` |
 //! | How is a metric encoded for Prometheus? | `metrics` |
 //! | How are the durations of stages and takeovers measured? | `durations` |
 //! | Which metrics and checks does a process have? | its implementation of [`Observed`] |
@@ -34,10 +34,14 @@ impl Check {
     }
 }
 
-/// A process that can be monitored. Both methods return immediately, from local state.
+/// A process that can be monitored. All methods return immediately, from local state.
 pub trait Observed: Send + Sync + 'static {
     /// The current metrics.
     fn metrics(&self) -> Vec<Metric>;
     /// The conditions for being ready.
     fn checks(&self) -> Vec<Check>;
+    /// Whether load balancers should use the side `SERVICE/REGION`; `None` if this process does not know it.
+    fn is_used(&self, _side: &str, _or_moving: bool) -> Option<bool> {
+        None
+    }
 }

@@ -77,6 +77,17 @@ fn answer(
     if !matches!(*method, Method::GET | Method::HEAD) {
         return reply(StatusCode::METHOD_NOT_ALLOWED, PLAIN_TEXT, "ask with GET\n".into());
     }
+    if let Some(side) = path.strip_prefix("/services/") {
+        let (status, text) = match observed.is_used(side, query == Some("or-moving")) {
+            Some(true) => (StatusCode::OK, "use this side\n"),
+            Some(false) => (StatusCode::SERVICE_UNAVAILABLE, "do not use this side\n"),
+            None => (
+                StatusCode::NOT_FOUND,
+                "no such side is known here; ask an agent for /services/NAME/REGION\n",
+            ),
+        };
+        return reply(status, PLAIN_TEXT, text.into());
+    }
     match path {
         "/livez" => reply(StatusCode::OK, PLAIN_TEXT, "ok\n".into()),
         "/readyz" => readiness(&observed.checks(), query.is_some_and(|query| query.starts_with("verbose"))),

@@ -18,6 +18,7 @@ macro_rules! kit {
             name: $name,
             description: $description,
             values: include_str!(concat!("../kits/", $name, "/values.yaml")),
+            haproxy: include_str!(concat!("../kits/", $name, "/haproxy.cfg")),
             files: &[$(($file, include_str!(concat!(env!("OUT_DIR"), "/kits/", $name, "/", $file)))),*],
             host_files: &[$(($host_file, include_str!(concat!("../kits/", $name, "/", $host_file)))),*],
         }
@@ -78,6 +79,7 @@ pub struct Kit {
     /// The names and contents of the files that belong on the agents' hosts.
     pub host_files: &'static [(&'static str, &'static str)],
     values: &'static str,
+    haproxy: &'static str,
     files: &'static [(&'static str, &'static str)],
 }
 
@@ -89,6 +91,8 @@ pub struct FilledKit {
     pub params: Vec<Param>,
     /// Its files, in the order in which they are registered.
     pub files: Vec<KitFile>,
+    /// The lines with which HAProxy follows the service.
+    pub haproxy: String,
 }
 
 /// A valid file of a kit.
@@ -148,7 +152,13 @@ impl Kit {
                 files.push(fill_file(name.replace(EACH_REGION, region), source, &values)?);
             }
         }
-        Ok(FilledKit { params, files })
+        let mut haproxy = String::new();
+        for line in self.haproxy.split_inclusive('\n') {
+            for region in if line.contains("<<region>>") { regions(&params) } else { vec![""] } {
+                haproxy += &fill_text(&line.replace("<<region>>", region), &values);
+            }
+        }
+        Ok(FilledKit { params, files, haproxy })
     }
 }
 
@@ -188,10 +198,12 @@ fn regions(params: &[Param]) -> Vec<&str> {
     }
 }
 
+fn fill_text(source: &str, values: &BTreeMap<String, String>) -> String {
+    values.iter().fold(source.to_owned(), |text, (key, value)| text.replace(&format!("<<{key}>>"), value))
+}
+
 fn fill_file(name: String, source: &str, values: &BTreeMap<String, String>) -> Result<KitFile, Vec<String>> {
-    let text = values
-        .iter()
-        .fold(source.to_owned(), |text, (key, value)| text.replace(&format!("<<{key}>>"), value));
+    let text = fill_text(source, values);
     let command = match is_automation(&text) {
         true => check_automation(&text, builtin()).map(|automation| automation.kind().command()),
         false => check(&text).map(|_| "plan"),
@@ -231,7 +243,7 @@ mod tests {
         };
         assert_eq!(count(""), KITS.len());
         for kit in KITS {
-            assert_eq!(count(kit.name), kit.files.len() + kit.host_files.len() + 1);
+            assert_eq!(count(kit.name), kit.files.len() + kit.host_files.len() + 2);
             for file in fill(kit, &[]).unwrap().files {
                 assert!(!file.text.contains(">>\"") && !file.text.contains("\"<<"), "{}", file.text);
                 if file.command == "plan" {

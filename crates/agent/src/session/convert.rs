@@ -15,6 +15,7 @@ use crate::footprint::Footprint;
 use crate::journal::Owner;
 use crate::ledger::Event;
 use crate::query;
+use crate::routes::{Route, Routes};
 use crate::step_output::Piece;
 
 /// The version of the protocol.
@@ -31,6 +32,10 @@ pub(crate) enum FromLeader {
     ReadOutput(wire::ReadOutput),
     /// The question's number, and what to run.
     Query(u64, Assignment),
+    Routes {
+        news: Routes,
+        is_complete: bool,
+    },
 }
 
 pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: bool) -> FromAgent {
@@ -54,6 +59,7 @@ pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: boo
         newest_token: identity.newest_token.load(Ordering::Relaxed),
         starts,
         answers_queries: true,
+        serves_routes: identity.routes.is_some(),
         leaving: identity.drain.has_begun(),
     }))
 }
@@ -115,6 +121,13 @@ pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
         Down::Goodbye(_) => return Ok(FromLeader::Goodbye),
         Down::FindDrillMarks(question) => return Ok(FromLeader::FindDrillMarks(question)),
         Down::ReadOutput(question) => return Ok(FromLeader::ReadOutput(question)),
+        Down::Routes(wire::Routes { is_complete, sides }) => {
+            let convert = |(side, wire::Route { is_used, is_moving })| (side, Route { is_used, is_moving });
+            return Ok(FromLeader::Routes {
+                news: Routes(sides.into_iter().map(convert).collect()),
+                is_complete,
+            });
+        }
         Down::Query(wire::Query { question, action, environment, timeout_ms }) => {
             let call = match action.and_then(|action| action.action) {
                 Some(WireAction::Command(wire::Command { argv, secrets })) => Call::Process { argv, secrets },

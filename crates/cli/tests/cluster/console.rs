@@ -15,7 +15,7 @@ pub(crate) struct Page {
     pub(crate) text: String,
 }
 
-fn request(address: &str, method: &str, path: &str, headers: &str, body: &str) -> Option<Page> {
+pub(crate) fn request(address: &str, method: &str, path: &str, headers: &str, body: &str) -> Option<Page> {
     let mut stream = TcpStream::connect(address).ok()?;
     let length = body.len();
     write!(

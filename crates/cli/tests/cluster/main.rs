@@ -8,6 +8,7 @@ mod support;
 mod again;
 mod agents;
 mod automation;
+mod balancers;
 mod browser;
 mod console;
 mod coordinators;

@@ -168,6 +168,9 @@ impl Script {
             }
             "pages" => return self.pages(),
             "service" => return self.service(words[1]),
+            "routes" => {
+                return self.state.routes(words[1]).iter().map(|route| format!("{route:?}")).collect();
+            }
             "recovery-of" => {
                 let scenario = self.state.recovery_of(words[1], words[2]);
                 return vec![scenario.map_or("(no plan)".into(), |scenario| scenario.command())];

@@ -90,6 +90,7 @@ impl AgentsService {
             cluster: cluster.unwrap_or_default(),
             ..api::Welcome::default()
         };
+        let serves_routes = hello.serves_routes;
         // On a task of its own, so that opening is not interrupted half way if the agent disconnects.
         let opening = tokio::spawn(async move {
             let opened = Session::open(leader_term, outgoing, caller, hello, welcome, &mut incoming).await;
@@ -97,7 +98,12 @@ impl AgentsService {
         });
         let session = async move {
             if let Ok(Some((session, first, incoming))) = opening.await {
-                session.run(first, incoming).await;
+                let routes = session.send_routes();
+                tokio::select! {
+                    biased;
+                    () = session.run(first, incoming) => {}
+                    never = routes, if serves_routes => match never {},
+                }
             }
         };
         let messages = ReceiverStream::new(stream);

@@ -13,7 +13,7 @@ use super::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use super::readiness;
 use super::term::LeaderTerm;
 use super::{
-    conditions, contacts, copies, drills, forecasts, handover, objectives, preference, service_checks,
+    conditions, contacts, copies, drills, forecasts, handover, objectives, preference, routes, service_checks,
 };
 use crate::clock::wall_ms;
 use crate::config::Config;
@@ -64,6 +64,7 @@ async fn lead(
         cluster.finish_changes(),
         cluster.hand_over_when_unreachable(),
         conditions::evaluate(&leader_term),
+        routes::follow(&leader_term),
         copies::follow(&leader_term),
         service_checks::follow(&leader_term),
         preference::follow(config, cluster),

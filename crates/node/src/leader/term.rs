@@ -18,6 +18,7 @@ use crate::leader::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use crate::leader::questions::Questions;
 use crate::leader::readiness::Checker;
 use crate::leader::room::Room;
+use crate::leader::routes::Routes;
 use crate::leader::sessions::Sessions;
 use crate::locks::lock;
 use crate::raft::Cluster;
@@ -46,6 +47,7 @@ pub(crate) struct LeaderTerm {
     pub(crate) readiness: Checker,
     pub(super) measurements: Measurements,
     pub(crate) room: Room,
+    pub(crate) routes: watch::Sender<Routes>,
 }
 
 /// The current term, if this coordinator leads.
@@ -80,6 +82,7 @@ impl LeaderTerm {
             readiness: Checker::default(),
             measurements: Measurements::default(),
             room: Room::default(),
+            routes: watch::Sender::new(cluster.read(Routes::of)),
         }
     }
 

@@ -72,6 +72,8 @@ struct NewKit {
     files: Vec<NewFile>,
     /// These are not registered, but installed on the agents' hosts.
     host_files: Vec<String>,
+    /// The lines for HAProxy.
+    balancer_file: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -166,7 +168,13 @@ fn write_kit(
     let filled = kit.fill(values).map_err(|problems| Failure::usage(problems.join("\n")))?;
     let place = |name: &str| format!("{}/{name}", directory.trim_end_matches('/'));
     let host_files = Vec::from_iter(kit.host_files.iter().map(|(name, _)| place(name)));
-    let mut places = filled.files.iter().map(|file| place(&file.name)).chain(host_files.clone());
+    let balancer_file = place("haproxy.cfg");
+    let mut places = filled
+        .files
+        .iter()
+        .map(|file| place(&file.name))
+        .chain(host_files.clone())
+        .chain([balancer_file.clone()]);
     if let Some(file) = places.find(|file| !force && file_name::path(file).symlink_metadata().is_ok()) {
         return Err(exists_already(&file));
     }
@@ -181,8 +189,9 @@ fn write_kit(
         });
     }
     kit.host_files.iter().try_for_each(|(name, text)| create(&place(name), text, force))?;
+    create(&balancer_file, &filled.haproxy, force)?;
     let params = filled.params.into_iter().map(NewParam::from).collect();
-    Ok(NewKit { directory: directory.to_owned(), kit: kit.name, params, files, host_files })
+    Ok(NewKit { directory: directory.to_owned(), kit: kit.name, params, files, host_files, balancer_file })
 }
 
 fn list() -> Result<PatternList, Failure> {
@@ -253,11 +262,13 @@ impl Data for NewKit {
         };
         let install: String = self.host_files.iter().map(advise).collect();
         format!(
-            "Created {} files in {}, from kit {}.\n\n{}\n{install}Register them in this order:\n  {}\n",
-            self.files.len() + self.host_files.len(),
+            "Created {} files in {}, from kit {}.\n\n{}\n{install}With the lines in {}, HAProxy follows the service.\n\
+             Register them in this order:\n  {}\n",
+            self.files.len() + self.host_files.len() + 1,
             printable(&quoted(&self.directory)),
             self.kit,
             render_params(&self.params, "VALUE"),
+            printable(&quoted(&self.balancer_file)),
             commands.join("\n  ")
         )
     }

@@ -66,6 +66,11 @@ impl Cluster {
         address
     }
 
+    /// Different addresses on which nothing listens.
+    pub(crate) fn free_addresses<const N: usize>(&self) -> [String; N] {
+        free_addresses(&self.host, N).try_into().expect("that many")
+    }
+
     /// Restarts an agent with `--observe`, and returns that address.
     pub(crate) fn observe_agent(&mut self, name: &str) -> String {
         let address = free_addresses(&self.host, 1).remove(0);

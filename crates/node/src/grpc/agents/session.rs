@@ -1,5 +1,6 @@
 //! One agent's session, after the cluster has accepted the agent.
 
+use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -75,6 +76,21 @@ impl Session {
         }
         self.term.shorten_lease(&self.instance);
         tracing::info!(agent = %self.instance.agent, "session closed");
+    }
+
+    /// Sends the agent all routes, and then their changes.
+    pub(super) fn send_routes(&self) -> impl Future<Output = Infallible> + use<> {
+        let (mut routes, outgoing, mut known) = (self.term.routes.subscribe(), self.outgoing.clone(), None);
+        async move {
+            routes.mark_changed();
+            while routes.changed().await.is_ok() {
+                let newest = routes.borrow_and_update().clone();
+                // The session notices by itself that the agent is gone.
+                let _ = send(&outgoing, to_agent::Message::Routes(newest.encode(known.as_ref()))).await;
+                known = Some(newest);
+            }
+            std::future::pending().await
+        }
     }
 
     /// Sends the agent the effects that it has not received in this session.

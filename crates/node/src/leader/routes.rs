@@ -1,0 +1,55 @@
+//! Keeps the routes of all services, which agents pass on to load balancers.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use baton_api as api;
+use baton_engine::State;
+use tokio::time::sleep;
+
+use super::term::LeaderTerm;
+
+/// The shortest time between two looks at all services.
+const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The routes by `SERVICE/REGION`. All sessions share one table.
+#[derive(Clone, PartialEq)]
+pub(crate) struct Routes(Arc<BTreeMap<String, api::Route>>);
+
+impl Routes {
+    pub(super) fn of(state: &State) -> Routes {
+        let sides = state.service_names().flat_map(|name| {
+            state.routes(name).into_iter().map(move |route| {
+                (
+                    format!("{name}/{}", route.region),
+                    api::Route { is_used: route.is_used, is_moving: route.is_moving },
+                )
+            })
+        });
+        Routes(Arc::new(sides.collect()))
+    }
+
+    /// The message for an agent that has the `known` routes.
+    pub(crate) fn encode(&self, known: Option<&Routes>) -> api::Routes {
+        let known = known.filter(|known| known.0.keys().all(|side| self.0.contains_key(side)));
+        let news =
+            self.0.iter().filter(|(side, route)| known.is_none_or(|known| known.0.get(*side) != Some(route)));
+        api::Routes {
+            is_complete: known.is_none(),
+            sides: news.map(|(side, route)| (side.clone(), *route)).collect(),
+        }
+    }
+}
+
+pub(super) async fn follow(term: &LeaderTerm) {
+    let mut applied = term.cluster.machine().applied();
+    applied.mark_changed();
+    while applied.changed().await.is_ok() {
+        let routes = term.cluster.read(Routes::of);
+        if routes != *term.routes.borrow() {
+            term.routes.send_replace(routes);
+        }
+        sleep(REFRESH_INTERVAL).await;
+    }
+}
