@@ -44,7 +44,6 @@ def parse_arguments() -> argparse.Namespace:
     for command in (comparison, faults, harmless):
         command.add_argument("--binary", type=os.path.abspath, default="target/dist/baton")
         command.add_argument("--jobs", type=positive, default=1, help="how many worlds run at once")
-        command.add_argument("--without-keepers", action="store_true", help="use the kit without `automatic=true`")
         command.add_argument("--logs", type=os.path.abspath, default="target/failovers", help="for worlds that fail")
     arguments = parser.parse_args()
     systems = getattr(arguments, "systems", ["baton"])
@@ -54,9 +53,6 @@ def parse_arguments() -> argparse.Namespace:
     for program in programs:
         if not shutil.which(program, path=PATH):
             parser.error(f"{program} is missing; run .ci/install, and name Baton's program with --binary")
-    if "baton" in systems and not arguments.without_keepers:
-        if subprocess.run([arguments.binary, "keeper", "--help"], capture_output=True).returncode:
-            parser.error(f"{arguments.binary} has no keeper; add --without-keepers")
     if os.geteuid():
         parser.error("namespaces need root")
     return arguments
@@ -65,9 +61,9 @@ def parse_arguments() -> argparse.Namespace:
 def play(job: argparse.Namespace) -> object:
     if job.command == "compare":
         timing = {"ttl": 20, "loop_wait": 1, "retry_timeout": 3} if job.system == "patroni-fast" else {}
-        measured = Baton(job.binary, not job.without_keepers) if job.system == "baton" else Patroni(**timing)
+        measured = Baton(job.binary) if job.system == "baton" else Patroni(**timing)
         return compare.measure(measured, job.fault, (job.number + 0.5) / job.rounds)
-    pair = Baton(job.binary, not job.without_keepers, job.synchronous)
+    pair = Baton(job.binary, job.synchronous)
     if job.command == "harmless":
         return soak.check_harmless(pair, job.seed + job.number, job.minutes)
     seeds = range(job.seed + job.number, job.seed + job.count, job.jobs)

@@ -85,9 +85,9 @@ class Baton(Pair):
 
     SERVERS = ",".join(f"{address}:7001" for address in ADDRESS.values())
 
-    def __init__(self, binary: str, has_keepers: bool, is_synchronous: bool = False) -> None:
+    def __init__(self, binary: str, is_synchronous: bool = False) -> None:
         super().__init__()
-        self.binary, self.has_keepers, self.is_synchronous = binary, has_keepers, is_synchronous
+        self.binary, self.is_synchronous = binary, is_synchronous
         self.create_databases()
         for region in ADDRESS:
             for role in self.roles(region):
@@ -114,7 +114,7 @@ class Baton(Pair):
         wait_for("the standby", lambda: self.has_standby("east"))
 
     def register_kit(self) -> None:
-        params = [f"scratch={ROOT}", *(["automatic=true"] if self.has_keepers else [])]
+        params = [f"scratch={ROOT}", "automatic=true"]
         for role, side in (("primary", "east"), ("standby", "west")):
             params += [f"{role}-host={ADDRESS[side]}", f"{role}-data={DATA[side]}"]
         kit = self.call("plan", "new", "--from=postgres", "shop", *(f"--param={one}" for one in params))
@@ -123,7 +123,7 @@ class Baton(Pair):
                 self.call(*shlex.split(file["register"])[1:])
 
     def roles(self, region: str) -> list[str]:
-        of_side = ["keeper", "database"] if self.has_keepers else ["database"]
+        of_side = ["keeper", "database"]
         return ["coordinator", "agent", *(of_side if region in OTHER else [])]
 
     def start(self, role: str, region: str) -> None:

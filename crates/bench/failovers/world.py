@@ -79,8 +79,9 @@ class World:
 
     def spawn(self, role: str, region: str, *words: object) -> None:
         with open(ROOT / f"{role}-{region}.log", "ab") as log:
+            # Linux shares the processors among sessions, and each process of PostgreSQL has its own.
             self.processes[role, region] = subprocess.Popen(
-                [*inside(region), *map(str, words)], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                ["setsid", *inside(region), *map(str, words)], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
 
     def kill(self, role: str, region: str) -> None:
