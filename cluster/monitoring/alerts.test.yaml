@@ -270,6 +270,20 @@ tests:
               summary: "Service shop is outside of its limits, or Baton does not know where it is active."
               action: "`baton service show shop` has the cause."
               runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonservicehasproblems"
+  - name: one lease stays untimed, and another is so only until its rebuild
+    interval: 1m
+    input_series:
+      - {series: 'baton_service_lease_timed{instance="a", service="shop"}', values: "1 0x10"}
+      - {series: 'baton_service_lease_timed{instance="a", service="cache"}', values: "1x5 0x3 1"}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: BatonLeaseIsUntimed
+        exp_alerts:
+          - exp_labels: {severity: page, service: shop}
+            exp_annotations:
+              summary: "Service shop would not fail over without a person."
+              action: "`baton service show shop` says why its standby cannot take over."
+              runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonleaseisuntimed"
   - name: a copy falls behind
     interval: 1m
     input_series:

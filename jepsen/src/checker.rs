@@ -20,6 +20,7 @@ mod logs;
 mod lost_data;
 mod members;
 mod one_run;
+mod one_writer;
 mod order;
 mod restored;
 mod revisions;
@@ -143,7 +144,7 @@ pub(crate) type NamedVerdict = (&'static str, Verdict);
 type Checker = fn(&Evidence) -> Verdict;
 
 /// All checkers with their names, in the order of the report.
-const CHECKERS: [(&str, Checker); 26] = [
+const CHECKERS: [(&str, Checker); 27] = [
     ("at-most-once", at_most_once::check),
     ("acknowledged", acknowledged::check),
     ("one-run", one_run::check),
@@ -158,6 +159,7 @@ const CHECKERS: [(&str, Checker); 26] = [
     ("doubts", doubts::check),
     ("isolation", isolation::check),
     ("sides", sides::check),
+    ("one-writer", one_writer::check),
     ("alerts", alerts::check),
     ("declined", declined::check),
     ("members", members::check),

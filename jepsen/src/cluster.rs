@@ -19,6 +19,7 @@ use baton_client::view::ClusterStatus;
 
 use crate::sandbox::Sandbox;
 use crate::secured;
+use crate::workload::lease;
 use latency::{Distance, Latency};
 use network::Network;
 pub(crate) use node::{Node, Role};
@@ -61,6 +62,7 @@ pub(crate) struct Layout {
     pub(crate) faketime: Option<PathBuf>,
     /// More agents, in regions without a coordinator.
     pub(crate) outposts: Vec<(&'static str, &'static str)>,
+    pub(crate) has_keepers: bool,
 }
 
 /// All nodes.
@@ -258,8 +260,18 @@ fn nodes(layout: &Layout, isolated: bool) -> anyhow::Result<Vec<Node>> {
         node.arguments = ["agent", "--name", name, "--servers", &servers.join(",")].map(String::from).into();
         node
     };
+    let keeper = |(region, host): &(&str, &str)| {
+        let (address, protected) = (format!("{host}:7000"), format!("{}={}", lease::SERVICE, lease::PORT));
+        let mut node = Node::new(layout, &format!("keeper-{region}"), region, Role::Keeper, &address);
+        node.arguments =
+            ["keeper", "--listen", &address, "--protect", &protected, "--servers", &servers.join(",")]
+                .map(String::from)
+                .into();
+        node
+    };
     let members = MEMBERS.iter().enumerate().map(member);
-    Ok(members.chain(agents.iter().enumerate().map(agent)).collect())
+    let keepers = lease::HOSTS.iter().filter(|_| layout.has_keepers).map(keeper);
+    Ok(members.chain(agents.iter().enumerate().map(agent)).chain(keepers).collect())
 }
 
 fn path_string(path: &Path) -> String {

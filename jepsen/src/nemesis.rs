@@ -6,6 +6,7 @@ mod clock;
 mod context;
 mod data;
 mod disk;
+mod keeper;
 mod kill;
 mod latency;
 mod leader;
@@ -62,6 +63,8 @@ pub(crate) enum Nemesis {
     Upgrade,
     /// All coordinators lost, and the cluster restored from a backup; only where it is asked for by name
     Restore,
+    /// Keepers killed, frozen, cut off and booted; only with the workload `lease`
+    Keeper,
 }
 
 /// The shortest and the longest duration.
@@ -83,7 +86,7 @@ pub(crate) struct Fault {
 
 impl Nemesis {
     /// Every nemesis, including those that `all` leaves out.
-    pub(crate) const EVERY: [Nemesis; 15] = [
+    pub(crate) const EVERY: [Nemesis; 16] = [
         Self::Leader,
         Self::Kill,
         Self::Pause,
@@ -99,12 +102,14 @@ impl Nemesis {
         Self::Region,
         Self::Upgrade,
         Self::Restore,
+        Self::Keeper,
     ];
 
-    /// The nemeses that `all` selects. `upgrade` needs a second binary. `restore` weakens the checks, because the last
+    /// The nemeses that `all` selects. `upgrade` needs a second binary, and `keeper` its workload. `restore` weakens the checks, because the last
     /// acknowledged operations may be lost.
     pub(crate) fn all() -> Vec<Nemesis> {
-        let is_asked_for = |nemesis: &Nemesis| matches!(nemesis, Self::Upgrade | Self::Restore);
+        let is_asked_for =
+            |nemesis: &Nemesis| matches!(nemesis, Self::Upgrade | Self::Restore | Self::Keeper);
         Self::EVERY.into_iter().filter(|nemesis| !is_asked_for(nemesis)).collect()
     }
 
@@ -131,6 +136,7 @@ impl Nemesis {
             Self::Region => region::CARDS,
             Self::Upgrade => upgrade::CARDS,
             Self::Restore => restore::CARDS,
+            Self::Keeper => keeper::CARDS,
         }
     }
 }
@@ -178,6 +184,7 @@ pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> Outcome 
         Nemesis::Region => region::install(context, card).await,
         Nemesis::Upgrade => upgrade::install(context, card).await,
         Nemesis::Restore => restore::install(context).await,
+        Nemesis::Keeper => keeper::install(context, card).await,
     };
     installed.unwrap_or_else(|error| Outcome::Indeterminate(format!("{error:#}")))
 }

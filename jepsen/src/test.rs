@@ -72,6 +72,7 @@ pub(crate) async fn run(mut setup: Setup, store: &Store) -> anyhow::Result<Vec<N
         snapshot_after: if only_changes_members { 30 } else { 300 },
         faketime: faketime().filter(|_| bends_clocks),
         outposts: setup.workloads.iter().flat_map(|workload| workload.outposts()).copied().collect(),
+        has_keepers: setup.workloads.contains(&Workload::Lease),
     };
     let recorder = Arc::new(Recorder::create(&store.path("history.edn"))?);
     setup.test.origin_ns = recorder.origin_ns();

@@ -4,6 +4,7 @@ mod alerts;
 mod effects;
 mod fencing;
 mod isolation;
+pub(crate) mod lease;
 mod limits;
 mod probed;
 mod races;
@@ -50,6 +51,8 @@ pub(crate) enum Workload {
     Teams,
     /// Moves and undos of one service, by people who do not look where it is active
     Services,
+    /// Moves of a service whose only fence is its lease; only where it is asked for by name
+    Lease,
 }
 
 /// What all clients share.
@@ -112,6 +115,7 @@ impl Workload {
             Self::Isolation => isolation::plans(world),
             Self::Teams => teams::plans(world),
             Self::Services => services::plans(world),
+            Self::Lease => lease::plans(world),
         }
     }
 
@@ -120,6 +124,7 @@ impl Workload {
         match self {
             Self::Teams => teams::triggers().into_iter().map(|file| ("trigger", file)).collect(),
             Self::Services => vec![("service", services::service())],
+            Self::Lease => vec![("service", lease::service())],
             _ => Vec::new(),
         }
     }
@@ -133,7 +138,7 @@ impl Workload {
     fn min_clients(self) -> usize {
         match self {
             Self::Teams => 5,
-            Self::Races | Self::Registers => 3,
+            Self::Races | Self::Registers | Self::Lease => 3,
             Self::Limits | Self::Fencing => 2,
             _ => 1,
         }
@@ -160,6 +165,7 @@ impl Workload {
             }
             Self::Teams => teams::client(session).await,
             Self::Services => services::client(session).await,
+            Self::Lease => lease::client(session).await,
         }
     }
 }

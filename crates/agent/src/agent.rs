@@ -65,7 +65,7 @@ async fn run_locally(
 ) -> anyhow::Result<()> {
     #[cfg(feature = "sabotage")]
     baton_storage::sabotage::announce();
-    let home = DataDir::open(&config.data_dir)?;
+    let home = DataDir::open(&config.data_dir, "agent")?;
     let boot = host::boot_id().context("cannot read the boot id from the kernel")?;
     // Recovery blocks, and the agent must not start before it is complete.
     let recover = move || home.recover().map(|contents| (home, contents));

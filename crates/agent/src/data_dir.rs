@@ -30,8 +30,8 @@ impl DataDir {
     /// Opens the directory, and creates it if it is missing.
     ///
     /// # Errors
-    /// If another agent uses it, or the file system refuses.
-    pub(crate) fn open(data_dir: &Path) -> anyhow::Result<DataDir> {
+    /// If another `process` uses it, or the file system refuses.
+    pub(crate) fn open(data_dir: &Path, process: &str) -> anyhow::Result<DataDir> {
         let shown = data_dir.display();
         create_folder_durably(data_dir)
             .with_context(|| format!("the data folder {shown} cannot be created"))?;
@@ -43,7 +43,9 @@ impl DataDir {
                 Ok(()) => return Ok(DataDir { path, _lock: lock }),
                 Err(rustix::io::Errno::WOULDBLOCK) if tries > 0 => thread::sleep(LOCK_RETRY_INTERVAL),
                 Err(rustix::io::Errno::WOULDBLOCK) => {
-                    bail!("another agent is using {shown}: stop it, or give this one a --data-dir of its own")
+                    bail!(
+                        "another {process} is using {shown}: stop it, or give this one a --data-dir of its own"
+                    )
                 }
                 Err(error) => return Err(error).context(format!("{shown}/lock cannot be locked")),
             }

@@ -24,6 +24,7 @@
 //! | What does it tell load balancers? | `routes` |
 //! | What did a step write to stdout and stderr? | `step_output` |
 //! | What did an attempt use and wait for? | `footprint` |
+//! | How does a keeper enforce the lease of a service? | [`keeper`] |
 //! | What does a simulator replace? | `platform`; `os` is the real Linux below it |
 
 mod actions;
@@ -39,6 +40,7 @@ mod footprint;
 pub mod fuzzing;
 #[doc(hidden)]
 pub mod journal;
+pub mod keeper;
 mod launcher;
 #[doc(hidden)]
 pub mod lease;

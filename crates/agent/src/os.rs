@@ -2,5 +2,6 @@
 
 pub(crate) mod cgroup;
 pub(crate) mod host;
+pub(crate) mod nftables;
 pub(crate) mod pressure;
 pub(crate) mod process;

@@ -5,6 +5,7 @@
 //! | What can people and programs request, and what do the error codes mean? | `proto/operator.proto` |
 //! | What do an agent and the leader send each other? | `proto/agent.proto` |
 //! | What do coordinators send each other? | `proto/peer.proto` |
+//! | What does a keeper ask? | `proto/keeper.proto` |
 //! | Where do messages become a crate's own types? | `convert` in `client`, in `node`'s `grpc` and in `agent`'s `session` |
 #![allow(missing_docs, clippy::all)]
 

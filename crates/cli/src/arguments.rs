@@ -11,8 +11,8 @@ pub(crate) mod region_name;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::commands::{
-    access, agent, audit, automation, cert, cluster, completion, console, data, dev, drill, lock, login,
-    notification, plan, ready, region, report, resource, run, server, service, signal, trigger,
+    access, agent, audit, automation, cert, cluster, completion, console, data, dev, drill, keeper, lock,
+    login, notification, plan, ready, region, report, resource, run, server, service, signal, trigger,
 };
 use crate::demo;
 use crate::failure::{Exit, Failure};
@@ -64,6 +64,8 @@ pub(crate) enum Command {
     Server(server::ServerArgs),
     /// Run an agent, or manage the agents of a cluster
     Agent(agent::AgentArgs),
+    /// Run a keeper, which closes the ports of a service on this host when its lease ends
+    Keeper(keeper::KeeperArgs),
     /// Open the web console to follow runs and make decisions
     ///
     /// The console runs on this machine, acts in your name, and works as long as one coordinator can be reached. The
@@ -138,6 +140,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Dev(arguments) => dev::run(arguments).await,
         Command::Server(arguments) => server::run(arguments).await,
         Command::Agent(arguments) => agent::run(arguments).await,
+        Command::Keeper(arguments) => keeper::run(arguments).await,
         Command::Plan(command) => plan::run(command).await,
         Command::Ready(arguments) => ready::run(arguments).await,
         Command::Run(command) => run::run(command).await,

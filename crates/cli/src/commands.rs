@@ -13,6 +13,7 @@ pub(crate) mod dev;
 pub(crate) mod drill;
 mod flags;
 pub(crate) mod internal;
+pub(crate) mod keeper;
 pub(crate) mod lock;
 pub(crate) mod login;
 pub(crate) mod notification;

@@ -74,7 +74,7 @@ fn run(command: Command) -> Result<Exit, Failure> {
     let mut builder = match command {
         // An agent mostly waits for processes and disks. With a second thread, each of their messages would cost a
         // wake-up.
-        Command::Agent(_) => tokio::runtime::Builder::new_current_thread(),
+        Command::Agent(_) | Command::Keeper(_) => tokio::runtime::Builder::new_current_thread(),
         _ => tokio::runtime::Builder::new_multi_thread(),
     };
     let runtime = builder.worker_threads(worker_count()).enable_all().build();

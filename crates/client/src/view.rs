@@ -40,7 +40,7 @@ pub use run::{
     Cancellation, Chance, DecisionResult, Forecast, LaterRecovery, ObjectiveStatus, Objectives, Recovery,
     RunList, RunSummary, RunView, StartedRun,
 };
-pub use service::{Service, ServiceDetails, ServiceLimits, ServiceList};
+pub use service::{Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList};
 pub use shared::{
     ChangeResult, Holder, Lock, LockList, LossDeclaration, Region, RegionList, Resource, ResourceList,
 };

@@ -281,6 +281,9 @@ impl State {
             Command::RecordFailedCheck { service, region, reason } => {
                 self.record_failed_check((service, region), reason)
             }
+            Command::ObserveLease { service, seen, closed_for_ms } => {
+                self.observe_lease(at, service, seen, *closed_for_ms)
+            }
             Command::RecordForecast { run, forecast } => self.record_forecast(at, run, forecast),
             Command::RecordReadiness { plan, result } => self.record_readiness(at, plan, result),
             Command::WarnOfMiss { run, expected_ms } => self.warn_of_miss(at, run, *expected_ms),

@@ -438,4 +438,13 @@ pub enum Command {
         /// Why.
         reason: String,
     },
+    /// The leader has seen a change in the keepers of a service, or in the promises of its lease.
+    ObserveLease {
+        /// The service.
+        service: String,
+        /// The present facts.
+        seen: Box<baton_lease::Observation>,
+        /// For how long the holder's timer has been over, in milliseconds.
+        closed_for_ms: u64,
+    },
 }

@@ -5,6 +5,7 @@ pub mod choices;
 pub(crate) mod data;
 pub(crate) mod evidence;
 pub(crate) mod forecast_copy;
+pub(crate) mod leases;
 pub(crate) mod regions;
 pub(crate) mod routes;
 pub(crate) mod services;

@@ -8,6 +8,7 @@ pub(crate) mod checks;
 pub(crate) mod data;
 pub(crate) mod inspection;
 pub(crate) mod judge;
+pub(crate) mod leases;
 pub(crate) mod memory;
 pub(crate) mod obstacles;
 pub(crate) mod played;

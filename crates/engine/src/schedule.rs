@@ -26,6 +26,7 @@ pub(crate) mod grant;
 pub(crate) mod group;
 pub(crate) mod guard;
 pub(crate) mod lasting;
+pub(crate) mod leases;
 pub(crate) mod limits;
 pub(crate) mod measure;
 pub(crate) mod missing_outputs;

@@ -5,6 +5,7 @@
 //! | `state`, `changes` | the record of each service, and all changes to it |
 //! | `standing` | what a record counts as now, with isolations and silences, and whether a side serves |
 //! | `outage` | whether no side serves |
+//! | `leases` | the lease of a service, and its meaning for the record |
 //! | `intent` | the changes that steps are expected to make |
 //! | `direction`, `usage` | the values that a run takes from services, and its part of their state |
 //! | `warning` | the questions about a service |
@@ -12,6 +13,7 @@
 pub(crate) mod changes;
 pub(crate) mod direction;
 pub(crate) mod intent;
+pub(crate) mod leases;
 pub(crate) mod outage;
 pub(crate) mod standing;
 pub(crate) mod state;

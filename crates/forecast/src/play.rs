@@ -9,11 +9,12 @@ use baton_engine::command::{
 };
 use baton_engine::effect::{AgentAction, Assignment};
 use baton_engine::forecast::kind;
+use baton_plan::graph;
 
 use baton_engine::step::{Direction, Outcome, ProbeAnswer, Status, StepState};
 use baton_engine::{Batch, Command, Effect, Evaluation, Stamp, State, scope};
 use baton_plan::params::is_region;
-use baton_plan::plan::{Action, Plan};
+use baton_plan::plan::{Action, LeaseChange, Plan};
 use baton_plan::stored::NEWEST;
 
 use crate::duration::Trial;
@@ -272,6 +273,10 @@ impl SimulatedRun<'_> {
 
     /// Handles the evaluations, effects and questions that are due. Returns whether there were evaluations or effects.
     pub(crate) fn handle_due_work(&mut self, id: &str) -> bool {
+        while let Some(command) = self.simulation.state.foresee_leases(|_| false).pop()
+            && self.simulation.apply(self.now_ms, command).is_ok()
+            && self.simulation.entries < self.simulation.max_entries
+        {}
         let mut evaluations = self.simulation.state.evaluations();
         evaluations.retain(|one| !self.measuring.contains(&one.step));
         let state = &self.simulation.state;
@@ -591,7 +596,12 @@ fn apply_changes(setup: &Setup) -> Plan {
 
 /// The simulated cluster has no services, so no limit holds up a step, and a run is never refused as needless.
 fn remove_services(plan: &mut Plan) {
-    plan.steps.iter_mut().for_each(|step| step.service_changes.0.clear());
+    for step in &mut plan.steps {
+        if step.lease_change(LeaseChange::Revoke).is_some() {
+            step.work.action = Action::WaitFor(graph::estimate_ms(step));
+        }
+        step.service_changes.0.clear();
+    }
     for param in plan.params.iter_mut().filter(|param| param.service_default().is_some()) {
         param.default = None;
     }

@@ -17,7 +17,7 @@ use tokio_rustls::TlsAcceptor;
 use tonic::transport::server::Connected;
 
 use crate::credentials::Credentials;
-use crate::name::VerifiedIdentity;
+use crate::name::{Name, VerifiedIdentity};
 use crate::wire::Wire;
 
 /// How long a handshake may take.
@@ -38,6 +38,20 @@ pub enum Caller {
     Anonymous,
     /// The identity in the caller's certificate.
     Proven(VerifiedIdentity),
+}
+
+impl Caller {
+    /// Whether the caller may say that it has this name, such as `agent/east/keeper-1`, and is in this region.
+    pub fn can_be_agent(&self, name: &str, region: &str) -> bool {
+        match self {
+            Caller::Unsecured => name.is_empty(),
+            Caller::Anonymous => false,
+            Caller::Proven(proven) => {
+                matches!(&proven.name, Name::Agent { region: own, .. } if own == region)
+                    && proven.name.to_string() == name
+            }
+        }
+    }
 }
 
 /// A connection with its caller.

@@ -8,6 +8,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertificateSigningRequestParams, DnType, ExtendedKeyUsagePurpose,
     IsCa, Issuer, KeyPair, KeyUsagePurpose, PublicKeyData, SanType,
 };
+use ring::digest::{SHA256, digest};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use time::{Duration, OffsetDateTime};
@@ -54,6 +55,14 @@ pub struct Authority {
 /// The server name in every coordinator's certificate. Clients verify it instead of the address.
 pub fn server_name(cluster: &str) -> String {
     format!("coordinator.{cluster}.baton")
+}
+
+/// The server name in the certificate of an agent, with which a keeper accepts the other keeper's connection.
+pub(crate) fn agent_server_name(cluster: &str, name: &str) -> String {
+    // The name of an agent may have characters that a host name may not.
+    let label: String =
+        digest(&SHA256, name.as_bytes()).as_ref()[..16].iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("{label}.agent.{cluster}.baton")
 }
 
 fn signing_error(error: impl std::fmt::Display) -> Error {
@@ -172,9 +181,14 @@ impl Authority {
         params.subject_alt_names.push(SanType::URI(uri));
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-        if let Name::Coordinator(_) = name {
+        let as_server = match name {
+            Name::Coordinator(_) => Some(server_name(&self.cluster)),
+            Name::Agent { .. } => Some(agent_server_name(&self.cluster, &name.to_string())),
+            Name::Person(_) | Name::Program(_) => None,
+        };
+        if let Some(own) = as_server {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
-            let own = server_name(&self.cluster).try_into().map_err(signing_error)?;
+            let own = own.try_into().map_err(signing_error)?;
             params.subject_alt_names.push(SanType::DnsName(own));
         }
         params.use_authority_key_identifier_extension = true;

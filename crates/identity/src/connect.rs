@@ -4,12 +4,14 @@ use std::io;
 
 use baton_transport::connect::{Connect, Connecting, tcp};
 use hyper_util::rt::TokioIo;
+use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, CertificateError};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint, Uri};
 use tower::{Service as _, ServiceExt as _};
 
+use crate::authority::agent_server_name;
 use crate::credentials::Credentials;
 use crate::wire::Wire;
 
@@ -27,26 +29,35 @@ impl Tls {
     pub fn new(credentials: Credentials) -> Self {
         Self { credentials, plain: false }
     }
+
+    /// A lazy channel to the process that has the certificate of this agent, such as `agent/east/keeper-1`.
+    pub fn connect_to_agent(&self, to: &Endpoint, name: &str) -> Option<Channel> {
+        let name = ServerName::try_from(agent_server_name(&self.credentials.own()?.cluster, name)).ok()?;
+        let own = self.clone();
+        Some(to.connect_with_connector_lazy(tower::service_fn(move |to| {
+            open_stream(own.clone(), Some(name.clone()), to)
+        })))
+    }
 }
 
 impl Connect for Tls {
     fn connect_lazy(&self, to: &Endpoint) -> Channel {
         let own = self.clone();
-        to.connect_with_connector_lazy(tower::service_fn(move |to| open_stream(own.clone(), to)))
+        to.connect_with_connector_lazy(tower::service_fn(move |to| open_stream(own.clone(), None, to)))
     }
 
     fn connect(&self, to: &Endpoint) -> Connecting {
         let (to, own) = (to.clone(), self.clone());
         Box::pin(async move {
-            to.connect_with_connector(tower::service_fn(move |to| open_stream(own.clone(), to))).await
+            to.connect_with_connector(tower::service_fn(move |to| open_stream(own.clone(), None, to))).await
         })
     }
 }
 
-async fn open_stream(own: Tls, to: Uri) -> io::Result<TokioIo<Wire>> {
+async fn open_stream(own: Tls, agent: Option<ServerName<'static>>, to: Uri) -> io::Result<TokioIo<Wire>> {
     let stream = dial(to.clone()).await?;
     let (config, name) = own.credentials.client(to.authority().map_or("", |address| address.as_str()));
-    match TlsConnector::from(config).connect(name, stream).await {
+    match TlsConnector::from(config).connect(agent.unwrap_or(name), stream).await {
         Ok(stream) => Ok(TokioIo::new(Box::new(stream))),
         Err(_) if own.plain => Ok(TokioIo::new(Box::new(dial(to).await?))),
         Err(error) => Err(io::Error::new(error.kind(), explain_handshake_error(&error))),

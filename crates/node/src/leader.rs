@@ -8,6 +8,7 @@ pub(crate) mod drills;
 pub(crate) mod duties;
 mod forecasts;
 mod handover;
+pub(crate) mod keepers;
 mod measurements;
 mod objectives;
 mod preference;

@@ -156,6 +156,13 @@ fn service_metrics(state: &State) -> Vec<Metric> {
             active,
         ),
         Metric::gauges("service_problems", "How many problems a service has", problems),
+        Metric::gauges(
+            "service_lease_timed",
+            "Whether the lease of a service can end without a person",
+            Vec::from_iter(state.leases().map(|(name, lease)| {
+                sample(vec![("service", name.to_owned())], lease.timer_ms().is_some().into())
+            })),
+        ),
     ]
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use baton_api::agents_server::AgentsServer;
+use baton_api::leases_server::LeasesServer;
 use baton_api::operator_server::OperatorServer;
 use baton_identity::accept::accept;
 use baton_identity::connect::Tls;
@@ -30,6 +31,7 @@ use crate::certificate;
 use crate::config::Config;
 use crate::connections::{Connection, limit_connections};
 use crate::grpc::agents::AgentsService;
+use crate::grpc::leases::{self, LeasesService};
 use crate::grpc::operator::{Logins, OperatorService};
 use crate::http::HttpRouter;
 use crate::leader::duties::follow_leadership;
@@ -185,13 +187,15 @@ async fn coordinate(
         logins: Logins::default(),
         refusals: Arc::clone(&refusals),
     });
-    let signals = SignalService { operator: Arc::clone(&operator), connect };
+    let signals = SignalService { operator: Arc::clone(&operator), connect: Arc::clone(&connect) };
     let agents =
         AgentsService { config: Arc::clone(&config), cluster: cluster.clone(), leader_term: current.clone() };
+    let leases = LeasesService { connect, cluster: cluster.clone(), leader_term: current.clone() };
     let operator = OperatorServer::from_arc(operator).max_decoding_message_size(MAX_REQUEST_BYTES);
     let routes = Routes::new(cluster.peer_service())
         .add_service(operator)
         .add_service(signals)
+        .add_service(LeasesServer::new(leases).max_decoding_message_size(leases::MAX_REQUEST_BYTES))
         .add_service(AgentsServer::new(agents).max_decoding_message_size(MAX_REQUEST_BYTES));
     let services = AccessLayer { services: routes.prepare(), cluster: cluster.clone(), refusals, current };
     let router = Arc::new(HttpRouter::new(services, &config.advertise));

@@ -1,5 +1,5 @@
 . ./prelude.sh
-bin=$1 owner=$2 user=$3 tls=$4 data=$9 lose_slots=${10} mode=${11}
+bin=$1 owner=$2 user=$3 tls=$4 data=$9 lose_slots=${10} mode=${11} has_keeper=${12}
 [ "${BATON_DRILL-}" != true ] || mode=ready
 cd /
 standby=$(conninfo "$5" "$6") primary=$(conninfo "$7" "$8")
@@ -23,6 +23,8 @@ check_host() {
   find_server
   if [ -n "$unit" ]; then
     can_manage_unit || object "the user $(id -un) may not start and stop $unit; $remedy"
+    why=$(start_guard_problem)
+    [ -z "$why" ] || object "$why"
   elif [ -d /run/systemd/system ]; then
     other=$(sed -n 's,.*/\([^/]*\.service\)$,\1,p' "/proc/$(server_pid)/cgroup" | head -n 1)
     [ -z "$other" ] || [ "$(systemctl show -p MainPID --value "$other")" != "$(server_pid)" ] ||
@@ -61,7 +63,8 @@ reaches() {
 limits=$(server_limits "$standby") || { object "psql cannot ask the standby; check the value of bin, and the server's log"; exit; }
 check_host
 check_standby
-check_primary
+# In an outage, clients would wait for a dead primary only for the sake of warnings.
+[ "$mode" = ungraceful ] && ! timeout 0.7 "$bin/pg_isready" -q -h "$7" -p "$8" -U "$user" -d postgres || check_primary
 [ "$mode" = graceful ] && [ "$(control 'Database cluster state')" = "in production" ] || exit 0
 
 # A checkpoint shortens the stop, but may remove log that the standby has not received.

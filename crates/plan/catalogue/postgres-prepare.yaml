@@ -23,6 +23,7 @@ spec:
     primary-port: {type: string, default: "5432", description: "Its port."}
     data: {type: string, pattern: "/.+", description: "The data directory on the agent's host."}
     lose-slots: {type: boolean, default: "false", description: "Whether logical slots that the standby lacks may be lost."}
+    has-keeper: {type: boolean, default: "false", description: "Whether the server's unit must check for a keeper before it starts."}
     user: {type: string, default: postgres, description: "A superuser that may connect for replication."}
     password: {type: string, default: "", description: "Where the agent reads its password: `env:NAME` or `file:PATH`."}
     tls: {type: string, default: "", description: "Demands TLS: a PEM file with the server's authority, or `host` for Debian's list of authorities."}
@@ -46,6 +47,7 @@ spec:
       - ${params.data}
       - ${params.lose-slots}
       - ${run.mode}
+      - ${params.has-keeper}
     secrets: {PGPASSWORD: "${params.password}"}
   ready:
     command:
@@ -65,6 +67,7 @@ spec:
         - ${params.data}
         - ${params.lose-slots}
         - ready
+        - ${params.has-keeper}
       secrets: {PGPASSWORD: "${params.password}"}
   timeout: 30m
   estimate: 1s

@@ -1,6 +1,6 @@
 . ./prelude.sh
 require_plain_paths "$1"
-data=${1%/} bin=$2 owner=$3 host=$4 port=$5 user=$6 tls=$7 scratch=$8 delete=$9
+data=${1%/} bin=$2 owner=$3 host=$4 port=$5 user=$6 tls=$7 scratch=$8 delete=$9 discard=${10}
 cd /
 umask 077
 export PGCONNECT_TIMEOUT=10
@@ -258,6 +258,18 @@ wait_for_standbys_again() {
   echo "commits wait for $names again"
 }
 
+# The failover has announced the loss of earlier commits. Later ones came past the fence, as through the Unix socket.
+require_no_late_commits() {
+  age=$(ask "SELECT extract(epoch FROM now() - modification)::int FROM pg_stat_file(:'a')" "$(printf 'pg_wal/%08X.history' "$timeline")") &&
+    [ -x "$bin/pg_waldump" ] || fail "cannot tell which writes a rebuild would discard; cancel this run, and start the rebuild yourself"
+  # Both times are whole seconds. A commit that changes the catalogue is usually that of an automatic ANALYZE.
+  late=$(log_files | while read -r start name; do
+    [ $((start + segment)) -le "$fork" ] || as env TZ=UTC "$bin/pg_waldump" -r Transaction "$data/pg_wal/$name" 2>/dev/null || :
+  done | sed -En '/inval msgs/d; s/.*desc: COMMIT(_PREPARED [0-9]+:)? ([0-9: -]{19}).*/\2/p' |
+    awk -v promoted="$(date -u -d "@$(($(date +%s) - age + 2))" '+%F %T')" '$0 > promoted' | wc -l)
+  [ "$late" = 0 ] || fail "$data has $late commits from after the promotion; to discard them, cancel this run, and start the rebuild yourself"
+}
+
 stop_and_save() {
   as touch "$data/standby.signal"
   hold_log; shut_down 3000; release_log
@@ -267,6 +279,7 @@ stop_and_save() {
   compare_histories
   if [ -n "$first" ] && primary_has_log "$first"; then how=follow; else how=rewind; fi
   [ "$how" = follow ] || [ "$delete" != never ] || fail "$data cannot follow $host:$port as it is; rebuild it"
+  [ -n "$first" ] || [ "$discard" = all ] || [ "$own_timeline" = "$timeline" ] || require_no_late_commits
   save_log; drop_slots; clear_targets
 }
 

@@ -30,6 +30,7 @@ spec:
     owner: {type: string, default: postgres, description: "The user who owns the server; for agents that run as root."}
     scratch: {type: string, pattern: "/.*", default: /var/tmp, description: "Where files are saved if the agent cannot write beside the data directory."}
     delete: {type: string, enum: [never, afterwards, first], default: afterwards, description: "When the old content may go. `never` only follows; `first` needs no room for a second copy."}
+    discard: {type: string, enum: [all, announced], default: all, description: "With `announced`, the step fails if this server has committed rows since the other was promoted."}
   outputs:
     how: "`follow`, `rewind` or `copy`."
     saved: The directory with the saved log, if there is any.
@@ -51,6 +52,7 @@ spec:
       - ${params.tls}
       - ${params.scratch}
       - ${params.delete}
+      - ${params.discard}
     secrets: {PGPASSWORD: "${params.password}"}
   noEffect: [75]
   ready:

@@ -123,6 +123,11 @@ can_manage_unit() {
   [ -n "$unit" ] && { [ "$(id -u)" = 0 ] || { sudo -nl systemctl start "$unit" && sudo -nl systemctl stop --no-block "$unit"; } >/dev/null 2>&1; }
 }
 
+start_guard_problem() {
+  [ -z "$unit" ] || [ "$has_keeper" = false ] || systemctl show -p ExecStartPre "$unit" | grep -q 'keeper check' ||
+    echo "after a boot, $unit could start without its keeper; give it the ExecStartPre of the manual's leases.md"
+}
+
 abort_server() { ! server_runs || as "$bin/pg_ctl" stop -m immediate -w -D "$data" || ! server_runs; }
 
 # Waits until the server has written its last record, and aborts it after $1 seconds. Its archiver may live on.

@@ -27,7 +27,9 @@ pub(crate) use kinds::{BARRIER, CHILD, FOR_EACH, IN_MODE, ON_FAILURE, VARIANT};
 pub(crate) use native::{DNS, FAULT, HAPROXY, HTTP, POSTGRES, SECRET_COMMAND};
 pub(crate) use people::{APPROVAL, MANUAL};
 pub(crate) use ready::{READY_CHECK, READY_SETTINGS};
-pub(crate) use service::{SERVICE, SERVICE_CHANGE, SERVICE_CHECK, SERVICE_LIMITS, SERVICE_SPEC};
+pub(crate) use service::{
+    SERVICE, SERVICE_CHANGE, SERVICE_CHECK, SERVICE_LEASE, SERVICE_LIMITS, SERVICE_SPEC,
+};
 pub(crate) use step::STEP;
 pub(crate) use work::{PROBE, RETRY, UNDO, UNTIL, WAIT};
 
@@ -117,9 +119,9 @@ pub(crate) enum Shape {
 }
 
 /// The keys of all actions.
-const ACTIONS: [&str; 14] = [
+const ACTIONS: [&str; 15] = [
     "command", "http", "postgres", "dns", "haproxy", "wait", "noop", "approval", "manual", "gate", "barrier",
-    "plan", "uses", "fault",
+    "plan", "uses", "fault", "revoke",
 ];
 
 /// The actions that an agent performs and that have an answer. They can be probed, judged and retried, and must say

@@ -1,6 +1,7 @@
 //! The built-in kits: sets of files that belong together, with the values of one team filled in.
 //!
 //! The `values.yaml` of a kit has `params` and `rules` like a plan. In its other files, `<<NAME>>` stands for a value.
+//! The lines `#if NAME`, `#else` and `#end` choose the lines between them by a boolean value. A file that stays empty is left out.
 
 use std::collections::BTreeMap;
 
@@ -146,7 +147,9 @@ impl Kit {
         // The files have their values in double quotes.
         values.values_mut().for_each(|text| *text = text.replace('\\', "\\\\").replace('"', "\\\""));
         let mut files = Vec::new();
-        for (name, source) in self.files {
+        let chosen =
+            Vec::from_iter(self.files.iter().map(|(name, source)| (name, choose_lines(source, &values))));
+        for (name, source) in chosen.iter().filter(|(_, source)| !source.is_empty()) {
             for region in if name.contains(EACH_REGION) { regions(&params) } else { vec![""] } {
                 values.insert("region".to_owned(), region.to_owned());
                 files.push(fill_file(name.replace(EACH_REGION, region), source, &values)?);
@@ -212,6 +215,19 @@ fn fill_file(name: String, source: &str, values: &BTreeMap<String, String>) -> R
     Ok(KitFile { name, text, command })
 }
 
+fn choose_lines(source: &str, values: &BTreeMap<String, String>) -> String {
+    let (mut chosen, mut is_wanted) = (String::new(), true);
+    for line in source.split_inclusive('\n') {
+        match line.trim_end() {
+            "#else" => is_wanted = !is_wanted,
+            "#end" => is_wanted = true,
+            text if let Some(name) = text.strip_prefix("#if ") => is_wanted = values[name] == "true",
+            _ => chosen.extend(is_wanted.then_some(line)),
+        }
+    }
+    chosen
+}
+
 fn sentences(file: &str, problems: &[Problem]) -> Vec<String> {
     problems.iter().map(|problem| format!("{file}: {}; {}", problem.message, problem.help)).collect()
 }
@@ -244,7 +260,9 @@ mod tests {
         assert_eq!(count(""), KITS.len());
         for kit in KITS {
             assert_eq!(count(kit.name), kit.files.len() + kit.host_files.len() + 2);
-            for file in fill(kit, &[]).unwrap().files {
+            let automatic =
+                (kit.name == "postgres").then(|| fill(kit, &[("automatic", "true")]).unwrap().files);
+            for file in [fill(kit, &[]).unwrap().files, automatic.unwrap_or_default()].concat() {
                 assert!(!file.text.contains(">>\"") && !file.text.contains("\"<<"), "{}", file.text);
                 if file.command == "plan" {
                     let Checked { findings, warnings, .. } = check(&file.text).unwrap();

@@ -19,8 +19,8 @@ pub use command::{Command, Probe};
 pub use param::{Param, ParamKind};
 pub use parts::{Role, StepPart};
 pub use step::{
-    AgentChoice, Binding, Draw, ForEach, Items, OnFailure, ServiceChange, Setting, Step, StepIndex, Uses,
-    Variant,
+    AgentChoice, Binding, Draw, ForEach, Items, LeaseChange, OnFailure, ServiceChange, Setting, Step,
+    StepIndex, Uses, Variant,
 };
 pub use work::{Retry, Work};
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::automation::about::About;
 use crate::plan::{Command, Param, ParamKind, Plan};
 use crate::reference::Template;
+use crate::stored::since_5;
 
 /// Something that is active in some of its regions.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -28,6 +29,9 @@ pub struct Service {
     pub data: Vec<String>,
     /// How an agent finds out whether it is active.
     pub check: Option<ServiceCheck>,
+    /// How long one renewal of its lease lasts, in milliseconds.
+    #[serde(default, with = "since_5")]
+    pub lease_ms: Option<u64>,
 }
 
 /// The question whether a service is active in a region. Its only parameter is `region`.

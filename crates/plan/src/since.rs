@@ -225,6 +225,8 @@ changes! {
 
     /// Steps, starts and triggers are judged by whether their service serves, and triggers can watch a service.
     SERVING = 5 => judges_serving;
+    /// Services can have a lease, and steps `revoke` and `follows`.
+    LEASES = 5;
     /// Conditions can read `loss_if_writing_ms`.
     SECOND_BOUND = 5;
     /// The time for which a home was found dead before its stop is no loss.

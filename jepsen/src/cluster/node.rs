@@ -1,6 +1,7 @@
 //! One node: its process, its disk and its network.
 
 use std::fs::File;
+use std::net::TcpListener;
 use std::os::fd::AsRawFd as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -13,12 +14,15 @@ use super::disk::Disk;
 use super::{Layout, path_string, tree};
 use crate::sandbox::run_program;
 use crate::secured;
+use crate::workload::lease;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
     /// The coordinator with this id.
     Member(u64),
     Agent,
+    /// A keeper, beside a server that only accepts connections.
+    Keeper,
 }
 
 #[derive(Debug)]
@@ -72,6 +76,14 @@ impl Node {
             self.disk = Some(Disk::create(&self.place)?);
             self.network = Some(File::open(format!("/run/netns/{}", self.name))?);
             self.new_boot()?;
+        }
+        if self.role == Role::Keeper {
+            let network = self
+                .network
+                .as_ref()
+                .context("a keeper needs a network of its own, so run the suite as root")?
+                .try_clone()?;
+            std::thread::spawn(move || accept_clients(&network));
         }
         Ok(())
     }
@@ -273,6 +285,14 @@ impl Node {
             tree::signal_processes_of(&self.data_dir(), signal);
         }
     }
+}
+
+/// The server beside a keeper. It lives as long as the suite, so only the keeper's rules can stop a client.
+fn accept_clients(network: &File) -> std::io::Result<()> {
+    // SAFETY: the descriptor is open, and only this thread moves.
+    check(unsafe { libc::setns(network.as_raw_fd(), libc::CLONE_NEWNET) })?;
+    TcpListener::bind(("0.0.0.0", lease::PORT))?.incoming().for_each(drop);
+    Ok(())
 }
 
 /// Makes the command enter the node's network, see the node's boot id, and die with the suite.

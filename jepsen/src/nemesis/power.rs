@@ -52,7 +52,7 @@ pub(crate) async fn install(context: &mut TestContext, card: &Fault) -> anyhow::
     for name in &names {
         let node = context.cluster.node_mut(name);
         match node.role {
-            Role::Agent => drop(node.kill_host()),
+            Role::Agent | Role::Keeper => drop(node.kill_host()),
             Role::Member(_) => node.kill(),
         }
         if let Some(disk) = &node.disk {

@@ -72,7 +72,8 @@ pub(crate) struct TestArgs {
 fn workloads(text: &str) -> Result<Vec<Workload>, String> {
     let all = Workload::value_variants();
     if text == "all" {
-        return Ok(all.to_vec());
+        // Keepers need namespaces and the newest cluster version.
+        return Ok(all.iter().copied().filter(|one| *one != Workload::Lease).collect());
     }
     let unknown = |_| unknown(text, &all.iter().map(|one| one.name()).collect::<Vec<_>>().join(", "));
     Ok(vec![Workload::from_str(text, true).map_err(unknown)?])

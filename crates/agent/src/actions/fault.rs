@@ -1,14 +1,13 @@
 //! Faults. Each exists only as long as this process holds something that the kernel takes back when the process ends,
 //! so there is no code that reverts one.
 //!
-//! `network` cuts and delays traffic with the rules of `nftables`, `load` occupies processors and memory, `disk` fills a
+//! `network` cuts and delays traffic with the rules of `os/nftables`, `load` occupies processors and memory, `disk` fills a
 //! file system, and `kill` ends a process.
 
 mod disk;
 mod kill;
 mod load;
 mod network;
-mod nftables;
 
 use std::os::fd::OwnedFd;
 use std::time::Duration;

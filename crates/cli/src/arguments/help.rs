@@ -34,8 +34,8 @@ const TASKS: [(&str, &[&str]); 6] = [
 const RARE: [(&str, &[&str], &str); 14] = [
     (
         "baton",
-        &["signal", "lock", "resource", "audit", "completion"],
-        "signals, locks, resources, the audit log and shell completion",
+        &["keeper", "signal", "lock", "resource", "audit", "completion"],
+        "keepers, signals, locks, resources, the audit log and shell completion",
     ),
     ("baton access", &["revoke", "list", "provider", "account"], "existing roles and identity providers"),
     ("baton agent", &["drain", "resume", "remove"], "taking an agent out of service"),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use baton_client::view::AgentStatus;
@@ -257,7 +257,7 @@ async fn change_agent(
     output::print(&AgentChanged { agent: name, change: what, revision }, output)
 }
 
-fn invited_name_and_region(invited: &Invitation) -> Result<(String, String), Failure> {
+pub(super) fn invited_name_and_region(invited: &Invitation) -> Result<(String, String), Failure> {
     match &invited.name {
         Name::Agent { region, name } => Ok((name.clone(), region.clone())),
         other => Err(Failure::usage(format!("this invitation is for {other}, not for an agent"))
@@ -271,37 +271,19 @@ impl StartArgs {
         let invited = self.invite.as_deref().map(Invitation::decode).transpose()?;
         let config = self.config(invited.as_ref())?;
         logging::start(format, config.observe.is_some());
-        if let (Some(invited), Some(certs)) = (invited, &config.certs) {
-            let invited = Invitation { servers: config.servers.clone(), ..invited };
-            enroll(&Folder::at(certs), &invited)
-                .await
-                .map_err(|error| Failure::refused(error.to_string()))?;
-        }
+        accept_invitation(invited, config.certs.as_deref(), &config.servers).await?;
         baton_agent::run_and_drain(config, Box::pin(shutdown_signal()), drain).await?;
         Ok(Exit::Done)
     }
 
     fn config(self, invited: Option<&Invitation>) -> Result<baton_agent::Config, Failure> {
         let settings = self.config.as_deref().map(read_settings).transpose()?.unwrap_or_default();
-        let from_outside =
-            || std::env::var_os("BATON_SERVERS").map(|servers| servers.to_string_lossy().into_owned());
-        let mut servers = split_list(&self.servers.or_else(from_outside).unwrap_or_default());
-        servers.extend(invited.iter().flat_map(|invited| invited.servers.clone()));
         let (name, region) = match invited {
             Some(invited) => invited_name_and_region(invited)?,
             None => (self.name.unwrap_or_default(), self.region.unwrap_or_default()),
         };
         let certs = self.certs.or_else(|| invited.map(|_| self.data_dir.join("certs")));
-        // The coordinators may have moved since the command was written.
-        if let Some(certs) = &certs {
-            servers = Folder::at(certs).servers_after(&servers);
-        }
-        if servers.is_empty() {
-            return Err(Failure::usage("no coordinator address was given").hint("give --servers HOST:PORT,…"));
-        }
-        for address in &servers {
-            check_address(address).map_err(Failure::usage)?;
-        }
+        let servers = find_servers(self.servers, invited, certs.as_deref())?;
         let mut labels = settings.labels;
         labels.extend(self.labels.unwrap_or_default());
         Ok(baton_agent::Config {
@@ -326,7 +308,42 @@ impl StartArgs {
     }
 }
 
-fn read_settings(file: &std::path::Path) -> Result<Settings, Failure> {
+/// The coordinators that the flag or the variable, the invitation and the certificate directory name.
+pub(super) fn find_servers(
+    flag: Option<String>,
+    invited: Option<&Invitation>,
+    certs: Option<&Path>,
+) -> Result<Vec<String>, Failure> {
+    let from_outside =
+        || std::env::var_os("BATON_SERVERS").map(|servers| servers.to_string_lossy().into_owned());
+    let mut servers = split_list(&flag.or_else(from_outside).unwrap_or_default());
+    servers.extend(invited.iter().flat_map(|invited| invited.servers.clone()));
+    // The coordinators may have moved since the command was written.
+    if let Some(certs) = certs {
+        servers = Folder::at(certs).servers_after(&servers);
+    }
+    if servers.is_empty() {
+        return Err(Failure::usage("no coordinator address was given").hint("give --servers HOST:PORT,…"));
+    }
+    for address in &servers {
+        check_address(address).map_err(Failure::usage)?;
+    }
+    Ok(servers)
+}
+
+pub(super) async fn accept_invitation(
+    invited: Option<Invitation>,
+    certs: Option<&Path>,
+    servers: &[String],
+) -> Result<(), Failure> {
+    if let (Some(invited), Some(certs)) = (invited, certs) {
+        let invited = Invitation { servers: servers.to_vec(), ..invited };
+        enroll(&Folder::at(certs), &invited).await.map_err(|error| Failure::refused(error.to_string()))?;
+    }
+    Ok(())
+}
+
+fn read_settings(file: &Path) -> Result<Settings, Failure> {
     let text = std::fs::read_to_string(file).map_err(io(format!("cannot read {}", file.display())))?;
     let wrong =
         |error| Failure::usage(format!("the configuration {} cannot be used: {error}", file.display()));

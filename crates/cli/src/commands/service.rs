@@ -24,7 +24,7 @@ pub(crate) enum Command {
     /// Record that a service is active or inactive in a region, after a change by hand
     ///
     /// This starts and stops nothing. Baton relies on the record, so set `inactive` only if the service cannot start
-    /// there by itself.
+    /// there by itself. With a lease, `active` moves the permit there, and `inactive` ends it.
     Set(SetArgs),
     /// Delete a service and its record; the service itself is not touched
     Delete(NameArgs),
@@ -74,9 +74,13 @@ async fn set(SetArgs { name, region, state, reason, change }: SetArgs) -> Result
     client.set_service(&name, &region, state == State::Active, &reason, &origin).await?;
     let details = client.get_service(&name, false).await;
     let details = details.map_err(|error| Failure::from(error).hint("the change was recorded"))?;
-    let warning = limit_warning(&details.service);
+    let keeper = details.service.lease.as_ref().and_then(|lease| lease.keepers.get(&region));
+    let of_lease = keeper.filter(|keeper| *keeper == "missing" && state == State::Inactive).map(|_| {
+        format!("warning: no keeper confirms that {region} is closed; where your word replaces it, the lease does not guarantee one writer")
+    });
+    let warnings = limit_warning(&details.service).into_iter().chain(of_lease);
     let exit = output::print(&ServiceSet(details), change.output)?;
-    if let Some(warning) = warning {
+    for warning in warnings {
         stderr::notice(&warning, change.output.format);
     }
     Ok(exit)

@@ -42,10 +42,14 @@ impl Data for ServiceDetails {
         let service = &self.service;
         let list = |names: &[String]| (!names.is_empty()).then(|| names.join(", "));
         let change = service.changed_by.as_ref().zip(service.changed_at);
+        let keepers = service.lease.iter().flat_map(|lease| &lease.keepers);
+        let keepers = Vec::from_iter(keepers.map(|(region, state)| format!("{region} {state}")));
         let fields = [
             ("owner:", service.owner.clone()),
             ("description:", service.description.clone()),
             ("limits:", format_limits(service.limits)),
+            ("lease:", service.lease.as_ref().map(|lease| lease.summary.clone())),
+            ("keepers:", list(&keepers)),
             ("changed by:", change.map(|(who, at)| format!("{who}, at {at}"))),
             ("generation:", Some(service.generation.to_string())),
             ("plans:", list(&service.plans)),

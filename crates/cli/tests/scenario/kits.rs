@@ -31,3 +31,11 @@ fn a_synchronous_pair_fails_over_and_moves_back() {
 fn a_region_with_two_servers_leaves_and_returns() {
     play("haproxy", "maintenance", &["/usr/sbin/haproxy", "/usr/bin/socat"]);
 }
+
+#[test]
+fn a_lease_leaves_one_writer_in_a_redis_pair() {
+    if !rustix::process::geteuid().is_root() {
+        return skip("only root can change nftables");
+    }
+    play("../redis/try", "", &["/usr/bin/redis-server", "/usr/sbin/nft"]);
+}

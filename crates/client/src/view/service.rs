@@ -59,12 +59,31 @@ pub struct Service {
     pub plans: Vec<String>,
     /// The datasets whose home follows it.
     pub data: Vec<String>,
+    /// Its lease, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease: Option<ServiceLease>,
     /// The team that is responsible for it.
     pub owner: Option<String>,
     /// What it is.
     pub description: Option<String>,
     /// The text as registered.
     pub source: String,
+}
+
+/// The lease by which only one side of a service answers clients.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ServiceLease {
+    /// Its state in a few words, for people.
+    pub summary: String,
+    /// The region that may serve.
+    pub holder: Option<String>,
+    /// A number that rises with each change of the holder or the terms; 0 before the first permit.
+    pub permit: u64,
+    /// How long a renewal lasts. Without it, the permit is untimed, and waiting cannot end it.
+    pub lasts_ms: Option<u64>,
+    /// The keeper of each region: `open`, `closed` or `missing`.
+    pub keepers: BTreeMap<String, String>,
 }
 
 /// In how many regions a service may be active.

@@ -161,6 +161,7 @@ fn service_rows(service: &Service) -> Vec<[Markup; 7]> {
     rows[0][0] = html! {
         b { (service.name) }
         @if !inactive.is_empty() { " " small { "inactive in " (format::names(&inactive, MAX_NAMED_REGIONS)) } }
+        @if let Some(lease) = &service.lease { br; small { "lease: " (lease.summary) } }
     };
     rows[0][6] = html! {
         @for problem in service.problems.iter().take(MAX_PROBLEMS) { (render_problem(problem, "bad")) }

@@ -31,6 +31,7 @@ impl State {
             if changed.is_empty() || !self.rules().judges_serving() {
                 return;
             }
+            changed.iter().for_each(|name| self.services.enroll(at, name));
             let is_concerned = |run: &Run| {
                 let read = run.services.defaults().keys().map(String::as_str);
                 read.chain(changed_services(run, &self.plans)).any(|name| changed.contains(name))

@@ -1,5 +1,6 @@
 //! Follows people, checks and outages of services, and judges the starts that concern them.
 
+pub(crate) mod lease;
 pub(crate) mod outage;
 pub(crate) mod record;
 pub(crate) mod start;

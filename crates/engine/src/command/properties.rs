@@ -102,6 +102,7 @@ impl Command {
             }
             RecordServiceCheck { .. } => (SERVICES, OUTPUTS, None, All, true),
             RecordFailedCheck { .. } => (SERVING, OUTPUTS, None, All, false),
+            ObserveLease { .. } => (LEASES, SMALL, None, All, false),
         };
         Properties { version, max_bytes, request, team, concerns_guard }
     }
@@ -135,6 +136,7 @@ fn kind_version(kind: Kind) -> u32 {
 
 fn automation_version(automation: &Automation) -> u32 {
     match automation {
+        Automation::Service(service) if service.lease_ms.is_some() => LEASES,
         _ if automation.service_condition().is_some() => SERVING,
         _ if automation.has_matchers() => MATCHERS,
         _ if automation.concerns_services() => SERVICES,

@@ -28,6 +28,8 @@ pub struct CopyRef<'a> {
     pub home_lost_wall_ms: Option<i64>,
     /// The same moment in cluster time.
     pub(crate) home_lost_ms: Option<u64>,
+    /// A lease closed the home at that moment, whatever else still runs there.
+    pub(crate) is_home_closed: bool,
 }
 
 /// What is known of a copy at one moment.
@@ -79,6 +81,11 @@ impl CopyRef<'_> {
     /// The pause between two measurements, in milliseconds.
     pub fn interval_ms(&self) -> u64 {
         self.dataset.interval_ms(self.copy)
+    }
+
+    /// Whether a lease has closed the home, so that it takes no writes and answers no probe.
+    pub fn is_home_closed(&self) -> bool {
+        self.is_home_closed
     }
 
     /// The measurements in the log.
@@ -201,7 +208,10 @@ impl CopyRef<'_> {
         if self.is_complete(positions) {
             return Some(0);
         }
-        let fence_ms = self.stop(positions).map(|stop| stop.at).or(fence)?.time_ms;
+        let closed_ms =
+            self.home_lost_ms.filter(|_| self.is_home_closed).map(|ms| ms + LAST_WRITE_MS.unsigned_abs());
+        let fence = self.stop(positions).map(|stop| stop.at).or(fence);
+        let fence_ms = fence.map(|fence| fence.time_ms).into_iter().chain(closed_ms).min()?;
         // A home that has answered after its fence may have written until then.
         Some(fence_ms.max(positions.compared_ms?).saturating_sub(positions.received_ms()?))
     }

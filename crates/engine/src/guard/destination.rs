@@ -1,5 +1,6 @@
 //! Whether the records of services show the work of a plan as done.
 
+use baton_lease::Health;
 use baton_plan::service::lock_of_service;
 
 use crate::services::intent::{Intent, Planned};
@@ -46,7 +47,12 @@ impl Records<'_> {
         let serving = Vec::from_iter(self.serving(name));
         let serves = || format!("{name} serves in {}", serving.join(", "));
         if let Some((lost, side)) = lost.and_then(|lost| record.sides.get_key_value(lost)) {
-            if activates && service.at_most == Some(1) && serving.iter().any(|other| other != lost) {
+            // The other keeper may hear a side that no coordinator hears.
+            let is_heard = side.history.health == Health::Serving;
+            if activates
+                && service.at_most == Some(1)
+                && serving.iter().any(|other| other != lost || is_heard)
+            {
                 return Some(serves());
             }
             let was_last =

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use baton_lease::Progress;
+
 use crate::services::intent::{Intent, Planned};
 use crate::services::standing::Records;
 use crate::services::state::Activity;
@@ -56,6 +58,12 @@ impl LastStop<'_> {
         let (regions, side) = (&records.regions, record.sides.get(region)?);
         if regions.is_silent(region) || regions.is_isolated(region, side) {
             return Some(Unfit::Absent);
+        }
+        if let Some((lease, own)) = records.services.lease((self.service, region))
+            && let Progress::Blocked(missing) = lease.handover(own)
+            && (self.serves || lease.keeper(own).is_none())
+        {
+            return Some(Unfit::NoKeeper(lease.regions()[if self.serves { missing } else { own }].clone()));
         }
         // A step in a region that is left or lost is done elsewhere.
         let stays =

@@ -131,6 +131,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordCopy { .. }
         | Command::RecordServiceCheck { .. }
         | Command::RecordFailedCheck { .. }
+        | Command::ObserveLease { .. }
         | Command::SetService { .. }
         | Command::RegisterAutomation { .. }
         | Command::ChangeAutomation { .. }

@@ -21,12 +21,24 @@ impl State {
     /// The copies of a dataset outside of its current home.
     pub fn copies(&self, name: &str) -> Vec<CopyRef<'_>> {
         let Some((dataset, state)) = self.dataset(name) else { return Vec::new() };
-        let home_lost_wall_ms = self.lost_since_wall_ms(&state.home);
+        let closed = self.home_closed_at(name, &state.home);
+        let home_lost_wall_ms = closed.map(|at| at.wall_ms).or_else(|| self.lost_since_wall_ms(&state.home));
         let silent_ms = self.contacts.by_region().get(&state.home).and_then(|contact| contact.last_answer_ms);
-        let home_lost_ms = silent_ms.or_else(|| Some(self.lost.get(&state.home)?.at.stamp.time_ms));
+        let home_lost_ms = closed
+            .map(|at| at.time_ms)
+            .or(silent_ms)
+            .or_else(|| Some(self.lost.get(&state.home)?.at.stamp.time_ms));
         let copies = dataset.copies.iter().filter(|(region, _)| **region != state.home);
         copies
-            .map(|(region, copy)| CopyRef { dataset, state, region, copy, home_lost_wall_ms, home_lost_ms })
+            .map(|(region, copy)| CopyRef {
+                dataset,
+                state,
+                region,
+                copy,
+                home_lost_wall_ms,
+                home_lost_ms,
+                is_home_closed: closed.is_some(),
+            })
             .collect()
     }
 

@@ -121,7 +121,7 @@ impl State {
         let unanswered_ms = observers.map(|observer| (observer, 0)).collect();
         let update = ContactUpdate { heard_by: BTreeSet::new(), unanswered_ms, coordinators };
         let observe = Command::ObserveRegions { seen: BTreeMap::from([(region.to_owned(), update)]) };
-        self.expiries(region).into_iter().chain([observe]).collect()
+        [self.foresee_leases(|other| other == region), self.expiries(region), vec![observe]].concat()
     }
 
     /// What the log records when no agent of a region renews its lease.

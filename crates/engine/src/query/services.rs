@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use baton_lease::Health;
 use baton_plan::Plan;
 use baton_plan::service::{Service, lock_of_service};
 
@@ -52,7 +53,7 @@ impl State {
                 is_active: (!matches!(activity, Activity::Unknown(_)))
                     .then_some(*activity == Activity::Active),
                 reason: self.describe_side(region, side),
-                is_silent: facts.is_silent(region),
+                is_silent: facts.is_silent(region) && side.history.health != Health::Serving,
             })
         };
         let regions: Vec<RegionStatus> = service.regions.iter().filter_map(status).collect();
@@ -64,6 +65,7 @@ impl State {
                 Problem { region: Some(region.clone()), ..Problem::new(what, "baton agent list") }
             }));
         }
+        problems.extend(self.lease_problems(name));
         let named = |counts: fn(&RegionStatus) -> bool| {
             Vec::from_iter(regions.iter().filter(|one| counts(one)).map(|one| &*one.region))
         };
@@ -133,7 +135,7 @@ impl State {
         changing.map(|(plan, _)| plan.clone()).collect()
     }
 
-    fn is_being_moved(&self, name: &str) -> bool {
+    pub(super) fn is_being_moved(&self, name: &str) -> bool {
         let holder = self.locks.holder(self.rules(), &lock_of_service(name));
         holder.and_then(|lock| self.runs.get(&lock.owner.run)).is_some_and(|run| !run.calls_person())
     }
@@ -161,7 +163,14 @@ impl State {
                 "only while the region is isolated or lost; nothing has deactivated the service there"
                     .to_owned()
             }
-            Activity::Active => return None,
+            Activity::Active => match side.history.health {
+                Health::Unheard => "its keeper is not heard, so its ports may be closed",
+                Health::Down => "its keeper says that clients reach no server",
+                Health::RunOut => "its lease has run out, so its ports are closed",
+                Health::Closed | Health::Following => "it has no permit",
+                _ => return None,
+            }
+            .to_owned(),
             Activity::Unknown(Doubt::Attempt { run, step, .. }) => {
                 let known = self.runs.get(run).filter(|_| self.active.contains(run));
                 let step =

@@ -70,6 +70,7 @@ impl Survey {
     pub fn stage(&mut self, state: &State, voters: &[Voter]) -> Option<(State, String)> {
         let params = self.params.clone().filter(|_| self.obstacle().is_none())?;
         self.check_quorum(voters);
+        self.check_leases(state, voters);
         let trigger = self.check_triggers(state, &params);
         let mut stage = Stage { state: self.world(state, trigger), index: FIRST_INDEX };
         if let Some(region) = &self.if_lost {

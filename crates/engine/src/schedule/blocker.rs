@@ -43,6 +43,8 @@ pub(crate) enum Blocker {
     Guard(Reason),
     /// Another step of a shuffled drill comes first.
     Shuffle,
+    /// The permit of a service is about to end, or to reach its new holder.
+    Lease,
 }
 
 impl Blocker {
@@ -51,6 +53,7 @@ impl Blocker {
         match self {
             Blocker::Condition => "its condition is being evaluated".into(),
             Blocker::Shuffle => "a shuffled drill executes one step at a time".into(),
+            Blocker::Lease => "it waits for the keepers of its service, or for the end of the lease".into(),
             Blocker::Until(_) => "it pauses before the next attempt".into(),
             Blocker::Limit { .. } => "the plan's limits are reached".into(),
             Blocker::Room(_) => "as many items are under way as `parallel` allows".into(),
@@ -100,6 +103,7 @@ impl Blocker {
             Blocker::NoAgent(NoAgent { cause: NoAgentCause::NoneFits { .. }, .. })
             | Blocker::Reconciling(_)
             | Blocker::Shuffle
+            | Blocker::Lease
             | Blocker::Guard(_) => return None,
             Blocker::NoAgent(missing) => Lack::Agent(missing.clone()),
         })

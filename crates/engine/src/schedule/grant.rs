@@ -36,7 +36,7 @@ impl<'a> Transition<'a> {
         }
         match &self.work(index).action {
             Action::Approval(approval) => self.ask_people(index, &approval.message, approval.timeout_ms),
-            Action::Manual(_) if !self.obey(index, self.guard(index))? => {}
+            Action::Manual(_) if !self.obey(index, self.guard(index))? || !self.revoke(index)? => {}
             Action::Manual(manual) => {
                 self.ask_people(index, &manual.instructions, manual.timeout_ms);
                 self.follow_services();

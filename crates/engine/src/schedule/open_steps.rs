@@ -27,8 +27,11 @@ impl Transition<'_> {
     fn check_open_step(&mut self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
         if state.status == Status::AwaitingApproval {
-            self.review_question(index);
-            self.check_approval_deadline(index);
+            // A keeper may return while a person is asked to replace it.
+            if self.is_asked_by_guard(index) || self.revoke(index) != Ok(false) {
+                self.review_question(index);
+                self.check_approval_deadline(index);
+            }
         } else if !state.members.is_empty() || self.is_group(index) {
             if self.fans_out(index) && state.status == Status::Running {
                 self.conclude_fan_out(index);

@@ -1,6 +1,6 @@
 //! Keeps the records of services in step with the attempts of a run.
 
-use baton_plan::plan::{Action, StepIndex};
+use baton_plan::plan::{Action, ServiceChange, StepIndex};
 use baton_plan::service::lock_of_service;
 use baton_plan::size::MAX_NAME_BYTES;
 
@@ -19,25 +19,30 @@ use crate::services::state::{Activity, Doubt};
 impl Transition<'_> {
     /// The changes of a step, or of its undo, whether or not its present work makes them.
     fn declared_changes(&self, index: StepIndex) -> Vec<Change> {
-        let scope = RunScope { run: self.run, plans: self.plans, index };
-        let changes = self.step(index).service_changes.0.iter().map(|change| {
-            let region = change.region.render_start(&OuterScope(&scope), MAX_NAME_BYTES).unwrap_or_default();
-            Change {
-                service: change.service.clone(),
-                region: name_matching::normalize(&region),
-                activates: change.activates == (self.direction(index) == Direction::Do),
-            }
-        });
-        changes.collect()
+        self.step(index).activity_changes().map(|change| self.render_change(index, change)).collect()
     }
 
-    /// The changes that the present work of a step makes. A `noop` makes none, and neither does the stand-in of a drill.
-    pub(crate) fn service_changes(&self, index: StepIndex) -> Vec<Change> {
+    pub(super) fn render_change(&self, index: StepIndex, change: &ServiceChange) -> Change {
+        let scope = RunScope { run: self.run, plans: self.plans, index };
+        let region = change.region.render_start(&OuterScope(&scope), MAX_NAME_BYTES).unwrap_or_default();
+        Change {
+            service: change.service.clone(),
+            region: name_matching::normalize(&region),
+            activates: change.activates == (self.direction(index) == Direction::Do),
+        }
+    }
+
+    /// Whether the present work of a step makes its changes. A `noop` makes none, and neither does the stand-in of a drill.
+    pub(super) fn changes_services(&self, index: StepIndex) -> bool {
         let step = self.step(index);
-        let stands_in = || self.run.drill && step.has_stand_in();
-        let acts =
-            || matches!(self.work(index).action, Action::Command(_) | Action::Manual(_)) && !stands_in();
-        if !step.service_changes.0.is_empty() && acts() { self.declared_changes(index) } else { Vec::new() }
+        !step.service_changes.0.is_empty()
+            && matches!(self.work(index).action, Action::Command(_) | Action::Manual(_))
+            && !(self.run.drill && step.has_stand_in())
+    }
+
+    /// The changes that the present work of a step makes.
+    pub(crate) fn service_changes(&self, index: StepIndex) -> Vec<Change> {
+        if self.changes_services(index) { self.declared_changes(index) } else { Vec::new() }
     }
 
     /// Brings the records of services up to date with the steps and the isolations of the run.
@@ -81,6 +86,7 @@ impl Transition<'_> {
             for change in self.service_changes(index) {
                 self.complete_change(index, change, earlier.next().flatten());
             }
+            self.complete_lease_changes(index);
         } else if done.is_none() {
             match (
                 self.may_have_changed(index, progress.attempts, progress.before.is_some()),
@@ -182,6 +188,7 @@ impl Transition<'_> {
         for (change, before) in self.declared_changes(index).into_iter().zip(before) {
             if let Some(before) = before.filter(|_| self.awaits_step(&change, index)) {
                 self.services.set_by_run(self.at, &change, &self.run.id, before);
+                self.services.restore_permit(self.at, &change.service);
             }
         }
     }
@@ -211,7 +218,8 @@ impl Transition<'_> {
             return;
         }
         if self.rules.judges_serving() {
-            let is_manual = matches!(self.work(index).action, Action::Manual(_));
+            let is_manual =
+                matches!(self.work(index).action, Action::Manual(_)) && !self.is_revocation(index);
             self.services.note_success(self.at, &change, &self.run.id, before, is_manual);
         }
         // The stop of a side that has returned can go past the lock of a move.
@@ -244,6 +252,15 @@ impl Transition<'_> {
                 self.service_changes(index).iter().filter(|change| change.activates && has_succeeded(index))
             {
                 self.services.end_activation(change, &self.run.id, is_finished);
+            }
+        }
+        for name in changed_services(self.run, self.plans) {
+            if self
+                .locks
+                .holder(self.rules, &lock_of_service(name))
+                .is_none_or(|lock| lock.owner.run == self.run.id)
+            {
+                self.services.restore_permit(self.at, name);
             }
         }
         self.services.mark_changed(changed_services(self.run, self.plans).into_iter().map(str::to_owned));

@@ -259,7 +259,12 @@ impl Transition<'_> {
         if !self.is_agent_checked_first(index) {
             self.available().check_fan_out_limit(index)?;
         }
-        self.grant_to_agent(index)
+        // Only the undo of `revoke` is manual.
+        let Action::Manual(manual) = &self.work(index).action else { return self.grant_to_agent(index) };
+        if self.obey(index, self.guard(index))? && self.revoke(index)? {
+            self.fail(index, manual.instructions.as_literal().unwrap_or_default().to_owned());
+        }
+        Ok(())
     }
 
     /// Undoes a group, which is undone when all of its members are.

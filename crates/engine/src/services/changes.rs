@@ -14,7 +14,7 @@ use crate::services::state::{
 };
 
 /// A service and one of its regions.
-type Place<'a> = (&'a str, &'a str);
+pub(super) type SideKey<'a> = (&'a str, &'a str);
 
 impl Services {
     /// Prepares for a new or changed file. `active` counts only at the first registration, so a later region is inactive.
@@ -51,36 +51,36 @@ impl Services {
     pub(crate) fn set_by_person(
         &mut self,
         at: Moment,
-        place: Place<'_>,
+        key: SideKey<'_>,
         person: &str,
         is_active: bool,
         rules: Rules,
     ) {
-        if let Some(Side { history, activity, .. }) = self.side_mut(place).filter(|_| rules.judges_serving())
-        {
+        if let Some(Side { history, activity, .. }) = self.side_mut(key).filter(|_| rules.judges_serving()) {
             history.note_change(at, None, activity, is_active);
             history.activation.iter_mut().for_each(|activation| activation.is_unfinished = false);
             history.late_stops.clear();
             history.is_stopped_on_purpose = !is_active;
         }
-        self.set_without_run(at, place, person, Activity::of(is_active));
+        self.set_without_run(at, key, person, Activity::of(is_active));
+        self.set_permit_by_person(at, key, is_active);
     }
 
-    pub(crate) fn set_by_check(&mut self, at: Moment, place: Place<'_>, activity: Activity, rules: Rules) {
-        if let Some(side) = self.side_mut(place).filter(|_| rules.judges_serving()) {
+    pub(crate) fn set_by_check(&mut self, at: Moment, key: SideKey<'_>, activity: Activity, rules: Rules) {
+        if let Some(side) = self.side_mut(key).filter(|_| rules.judges_serving()) {
             side.history.denied_ms = (side.activity == Activity::Active).then_some(at.stamp.time_ms);
             if side.is_only_fenced() {
                 side.history.returned_ms = Some(at.stamp.time_ms);
             }
         }
-        self.set_without_run(at, place, "its check", activity);
+        self.set_without_run(at, key, "its check", activity);
     }
 
-    fn set_without_run(&mut self, at: Moment, place: Place<'_>, by: &str, activity: Activity) {
+    fn set_without_run(&mut self, at: Moment, key: SideKey<'_>, by: &str, activity: Activity) {
         if activity == Activity::Active {
-            self.note_activation(place, None);
+            self.note_activation(key, None);
         }
-        self.change(at, place, Some(by), |side| {
+        self.change(at, key, Some(by), |side| {
             if activity == Activity::Active {
                 side.activate(at);
             }
@@ -88,10 +88,16 @@ impl Services {
         });
     }
 
-    pub(crate) fn set_check_failure(&mut self, (name, region): Place<'_>, reason: Option<String>) {
+    pub(crate) fn set_check_failure(&mut self, (name, region): SideKey<'_>, reason: Option<String>) {
         if let Some(history) = self.history_mut(name, region) {
             (history.check_failure, history.check_due_ms) = (reason, None);
         }
+    }
+
+    /// Notes when a person has opened a side on its host. True if that is news.
+    pub(crate) fn note_opening(&mut self, (name, region): SideKey<'_>, wall_ms: i64) -> bool {
+        self.history_mut(name, region)
+            .is_some_and(|history| history.opened_wall_ms.replace(wall_ms) != Some(wall_ms))
     }
 
     pub(crate) fn set_by_run(&mut self, at: Moment, change: &Change, run: &str, activity: Activity) {
@@ -105,8 +111,8 @@ impl Services {
     }
 
     /// Notes that the agent of an active side has returned, so that its check must run.
-    pub(crate) fn expect_check(&mut self, at: Moment, place: Place<'_>) {
-        if let Some(side) = self.side_mut(place).filter(|side| side.activity == Activity::Active) {
+    pub(crate) fn expect_check(&mut self, at: Moment, key: SideKey<'_>) {
+        if let Some(side) = self.side_mut(key).filter(|side| side.activity == Activity::Active) {
             side.history.check_due_ms = Some(at.stamp.time_ms);
         }
     }
@@ -170,19 +176,19 @@ impl Services {
     }
 
     /// Lets an isolation count whose probe was asked in the entry `confirmed`, unless the side was activated since.
-    pub(crate) fn note_isolation(&mut self, at: Moment, place: Place<'_>, run: &str, confirmed: u64) {
+    pub(crate) fn note_isolation(&mut self, at: Moment, key: SideKey<'_>, run: &str, confirmed: u64) {
         let is_new = |side: &Side| side.isolated_by.as_deref() != Some(run) && side.activated < confirmed;
-        if self.side(place.0, place.1).is_some_and(is_new) {
-            self.change(at, place, Some(run), |side| {
+        if self.side(key.0, key.1).is_some_and(is_new) {
+            self.change(at, key, Some(run), |side| {
                 (side.isolated_by, side.is_isolated) = (Some(run.to_owned()), true)
             });
         }
     }
 
     /// Notes that the isolation of a side has begun or ended. True if the side may act again.
-    pub(crate) fn flip_isolation(&mut self, at: Moment, place: Place<'_>, rules: Rules) -> bool {
+    pub(crate) fn flip_isolation(&mut self, at: Moment, key: SideKey<'_>, rules: Rules) -> bool {
         let mut has_returned = false;
-        self.change(at, place, None, |side| {
+        self.change(at, key, None, |side| {
             side.is_isolated = !side.is_isolated;
             has_returned = !side.is_isolated && side.may_be_active();
             if has_returned {
@@ -196,16 +202,15 @@ impl Services {
     }
 
     /// Notes the return of the agent of a side. True if only a manual step had stopped the side, which is unknown now.
-    pub(crate) fn lapse_fence(&mut self, at: Moment, place: Place<'_>) -> bool {
-        let lapses = self.side(place.0, place.1).is_some_and(Side::is_only_fenced);
+    pub(crate) fn lapse_fence(&mut self, at: Moment, key: SideKey<'_>) -> bool {
+        let lapses = self.side(key.0, key.1).is_some_and(Side::is_only_fenced);
         if lapses {
-            self.change(at, place, None, |side| {
+            self.change(at, key, None, |side| {
                 (side.activity, side.history.returned_ms) =
                     (Activity::Unknown(Doubt::Returned), Some(at.stamp.time_ms));
             });
         }
-        if let Some(history) =
-            self.history_mut(place.0, place.1).filter(|history| history.returned_ms.is_some())
+        if let Some(history) = self.history_mut(key.0, key.1).filter(|history| history.returned_ms.is_some())
         {
             history.returned_ms = Some(at.stamp.time_ms);
         }
@@ -213,9 +218,10 @@ impl Services {
     }
 
     /// After a restore: the backup does not know what has happened to any service since.
-    pub(crate) fn doubt_all(&mut self, at: Moment) {
+    pub(crate) fn doubt_all(&mut self, at: Moment, first_token: u64) {
         for record in self.by_name.values_mut().map(Arc::make_mut) {
             record.outage = None;
+            record.lease.iter_mut().for_each(|lease| lease.doubt(first_token));
             for region in Vec::from_iter(record.sides.keys().cloned()) {
                 record.change(at, &region, None, |side| {
                     let was_active = match side.activity {
@@ -236,7 +242,11 @@ impl Services {
         }
     }
 
-    pub(crate) fn note_activation(&mut self, (service, region): Place<'_>, by: Option<(String, StepIndex)>) {
+    pub(crate) fn note_activation(
+        &mut self,
+        (service, region): SideKey<'_>,
+        by: Option<(String, StepIndex)>,
+    ) {
         self.activations.push(Activation { service: service.to_owned(), region: region.to_owned(), by });
     }
 
@@ -259,7 +269,7 @@ impl Services {
     fn change(
         &mut self,
         at: Moment,
-        (name, region): Place<'_>,
+        (name, region): SideKey<'_>,
         by: Option<&str>,
         change: impl FnOnce(&mut Side),
     ) {
@@ -268,11 +278,11 @@ impl Services {
         }
     }
 
-    fn side_mut(&mut self, (name, region): Place<'_>) -> Option<&mut Side> {
+    fn side_mut(&mut self, (name, region): SideKey<'_>) -> Option<&mut Side> {
         self.get_mut(name)?.sides.get_mut(region)
     }
 
-    fn get_mut(&mut self, name: &str) -> Option<&mut ServiceState> {
+    pub(super) fn get_mut(&mut self, name: &str) -> Option<&mut ServiceState> {
         self.changed.insert(name.to_owned());
         self.by_name.get_mut(name).map(Arc::make_mut)
     }

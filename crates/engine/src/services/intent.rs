@@ -42,7 +42,7 @@ impl Intent {
         let render = |text: &Template| text.render_start(scope, MAX_NAME_BYTES).ok();
         let region = |text: &Template| render(text).map(|name| name_matching::normalize(&name));
         self.isolations.extend(step.isolates.0.as_deref().map(|text| region(text).unwrap_or_default()));
-        for change in &step.service_changes.0 {
+        for change in step.activity_changes() {
             let is_command = matches!(step.work.action, Action::Command(_));
             let wanted = step.agents.0.as_deref();
             self.changes.push(Planned {

@@ -1,5 +1,6 @@
 //! What the record of a service counts as now. An isolation or a silence is checked each time that it is used.
 
+use baton_lease::Health;
 use baton_plan::Automation;
 use baton_plan::automation::Kind;
 use baton_plan::params::ParamScope;
@@ -53,15 +54,20 @@ impl Regions<'_> {
     }
 
     pub(crate) fn serves(&self, region: &str, side: &Side) -> Serves {
-        self.serves_as(region, self.activity(region, side))
+        self.serves_as(region, side, self.activity(region, side))
     }
 
     /// Whether a side with this activity serves.
-    pub(crate) fn serves_as(&self, region: &str, activity: &Activity) -> Serves {
+    pub(crate) fn serves_as(&self, region: &str, side: &Side, activity: &Activity) -> Serves {
         match activity {
-            Activity::Active if !self.is_silent(region) => Serves::Yes,
+            Activity::Active => match side.history.health {
+                Health::Serving => Serves::Yes,
+                Health::Unwatched if !self.is_silent(region) => Serves::Yes,
+                Health::Down | Health::RunOut | Health::Closed => Serves::No,
+                _ => Serves::CannotTell,
+            },
             Activity::Inactive | Activity::Unknown(Doubt::Drift { found_active: false }) => Serves::No,
-            Activity::Active | Activity::Unknown(_) => Serves::CannotTell,
+            Activity::Unknown(_) => Serves::CannotTell,
         }
     }
 
@@ -132,12 +138,22 @@ impl<'a> Records<'a> {
 
     /// The regions in which a service serves.
     pub(crate) fn serving(&self, name: &str) -> impl Iterator<Item = &'a str> {
-        self.active(name).filter(|region| self.regions.serves_as(region, &Activity::Active) == Serves::Yes)
+        self.active(name).filter(move |region| {
+            self.services
+                .side(name, region)
+                .is_some_and(|side| self.regions.serves(region, side) == Serves::Yes)
+        })
     }
 
-    /// Since when the check has denied a side that was active.
+    /// Since when the check or the lease has denied a side that was active.
     pub(crate) fn down_since_ms(&self, name: &str, region: &str) -> Option<u64> {
         let side = self.services.side(name, region)?;
+        if side.activity == Activity::Active && self.is_lost_without_timer((name, region)) {
+            return Some(side.history.health_since_ms);
+        }
+        if side.history.health != Health::Unwatched {
+            return side.down_with_lease_ms();
+        }
         side.history
             .denied_ms
             .filter(|_| side.activity == Activity::Unknown(Doubt::Drift { found_active: false }))
@@ -146,6 +162,9 @@ impl<'a> Records<'a> {
     /// Since when a side that nothing has stopped on its host has had an agent again, if another side serves or is being activated.
     pub(crate) fn returned_since_ms(&self, name: &str, region: &str) -> Option<u64> {
         let side = self.services.side(name, region)?;
+        if side.history.health == Health::Closed {
+            return self.rejoinable_since_ms(name, region);
+        }
         let since_ms = side.history.returned_ms.filter(|_| !self.regions.is_isolated(region, side))?;
         let (service, record) = self.find(name)?;
         let is_successor = |(other, state): (&String, &Side)| {
@@ -184,6 +203,9 @@ impl Records<'_> {
     pub(crate) fn activity_after_check(&self, name: &str, region: &str, is_active: bool) -> Option<Activity> {
         let (service, record) = self.find(name).filter(|(_, record)| !record.is_changing())?;
         let side = record.sides.get(region)?;
+        // A server behind closed ports may still believe that it is active.
+        let is_active =
+            is_active && (side.activity == Activity::Active || !self.is_kept_closed((name, region)));
         let drift = Activity::Unknown(Doubt::Drift { found_active: is_active });
         let has_room = || {
             let others = record.sides.iter().filter(|(other, _)| *other != region);

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use baton_lease::{Health, Lease};
 use baton_plan::plan::StepIndex;
 use baton_plan::stored::since_5;
 use serde::{Deserialize, Serialize};
@@ -60,6 +61,8 @@ pub struct ServiceState {
     pub(crate) last_move: Option<Move>,
     #[serde(with = "since_5")]
     pub(crate) outage: Option<Outage>,
+    #[serde(with = "since_5")]
+    pub(super) lease: Option<Box<Lease>>,
 }
 
 /// A time in which a service is not known to serve as it should.
@@ -113,6 +116,11 @@ pub(crate) struct History {
     pub(crate) check_failure: Option<String>,
     /// The agents of the stops that Baton has given up and that may still act, by token.
     pub(crate) late_stops: BTreeMap<u64, String>,
+    /// What the service's lease shows about its clients, and since when.
+    pub(crate) health: Health,
+    pub(super) health_since_ms: u64,
+    /// The last opening without a permit that the audit has.
+    pub(super) opened_wall_ms: Option<i64>,
 }
 
 /// The activation of a side that was not active before.

@@ -47,6 +47,14 @@ pub(crate) enum Breach {
     NoChange,
     /// The plan would stop and activate the same side, because only one of its regions was given.
     Circle,
+    /// The lease cannot pass to the side without the keeper in this region.
+    NoKeeper(String),
+    /// The side has not followed the holder of the permit.
+    Stale,
+    /// The step would make a copy of the side that has the permit, or had it last.
+    HolderWouldFollow,
+    /// The side cannot be closed before it stops being a copy.
+    StaysOpen,
 }
 
 /// Why a side cannot take over.
@@ -61,6 +69,10 @@ pub(crate) enum Unfit {
     NoRoom(Vec<String>),
     /// A stop on this agent may still act.
     LateStop(String),
+    /// The lease cannot pass to it without the keeper in this region.
+    NoKeeper(String),
+    /// It has not followed the holder of the permit.
+    Stale,
 }
 
 impl LimitWarning {
@@ -85,6 +97,8 @@ impl fmt::Display for Unfit {
             Unfit::Absent => f.write_str("it is silent, isolated or lost"),
             Unfit::NoAgent(region) => write!(f, "no agent in {region} accepts a step that it needs"),
             Unfit::Copy(data) => write!(f, "its copy of {data} is not ready (`baton data show {data}`)"),
+            Unfit::NoKeeper(region) => write!(f, "the lease needs the keeper in {region}, which is missing"),
+            Unfit::Stale => f.write_str("no step with `follows` has made it a copy"),
             Unfit::NoRoom(others) => write!(f, "the service may be active in {} too", others.join(", ")),
             Unfit::LateStop(agent) => {
                 write!(f, "an earlier stop on {agent} may still act (`service set` says that it has ended)")
@@ -153,6 +167,23 @@ impl fmt::Display for LimitWarning {
             Breach::NoChange => {
                 write!(f, "{service} is already active in {region} only, so its work is done")
             }
+            Breach::NoKeeper(missing) => write!(
+                f,
+                "the lease of {service} cannot pass to {region}, because the keeper in {missing} is missing; an override says that the \
+                 other side is off, and the lease then no longer guarantees one writer"
+            ),
+            Breach::Stale => write!(
+                f,
+                "{region} may lack writes of {service}, because no step with `follows` has made it a copy"
+            ),
+            Breach::HolderWouldFollow => write!(
+                f,
+                "{region} may be the last side that has served {service}, and would lose its writes as a copy"
+            ),
+            Breach::StaysOpen => write!(
+                f,
+                "{region} could become a second writer of {service}, because the lease cannot close it without its keepers"
+            ),
             Breach::Circle => write!(f, "its plan would move {service} from {region} to {region}"),
             Breach::NoSuchSide => write!(
                 f,

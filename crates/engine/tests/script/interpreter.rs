@@ -166,6 +166,7 @@ impl Script {
                     state: state.into(),
                 }
             }
+            "keepers" => return self.keepers(&words),
             "pages" => return self.pages(),
             "service" => return self.service(words[1]),
             "routes" => {

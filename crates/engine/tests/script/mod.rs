@@ -2,6 +2,7 @@
 
 mod commands;
 mod interpreter;
+mod keepers;
 mod queries;
 
 use std::collections::BTreeMap;

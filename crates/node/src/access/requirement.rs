@@ -22,6 +22,8 @@ pub(crate) enum Requirement {
     Coordinator,
     /// The certificate of an agent.
     Agent,
+    /// The certificate of an agent, or of a coordinator.
+    Keeper,
     /// A role that includes this one.
     Role(&'static str),
     /// This role for all plans: it concerns everybody.
@@ -38,6 +40,7 @@ pub(crate) fn requirement_for(path: &str) -> Requirement {
         Some(("baton.v1.Peer", "Identify")) => Requirement::AnyCoordinator,
         Some(("baton.v1.Peer", _)) => Requirement::Coordinator,
         Some(("baton.v1.Agents", _)) => Requirement::Agent,
+        Some(("baton.v1.Leases", _)) => Requirement::Keeper,
         Some(("signals", _)) => Requirement::Role("operator"),
         _ => rpcs::find(path).map_or(Requirement::RoleForAll("admin"), |rpc| rpc.requirement),
     }
@@ -81,13 +84,17 @@ pub(crate) fn refusal(
         (_, Name::Coordinator(id)) if retired.contains(id) => {
             return Some(format!("{name} was removed from the cluster"));
         }
-        // Coordinators forward the signals that they receive.
-        (Requirement::Coordinator | Requirement::Signal, Name::Coordinator(_)) => return None,
-        (Requirement::Agent, Name::Agent { .. }) => return None,
+        // Coordinators forward the signals and renewals that they receive.
+        (Requirement::Coordinator | Requirement::Signal | Requirement::Keeper, Name::Coordinator(_)) => {
+            return None;
+        }
+        (Requirement::Agent | Requirement::Keeper, Name::Agent { .. }) => return None,
         (Requirement::Coordinator | Requirement::AnyCoordinator, _) => {
             return Some(format!("only coordinators may do this, and this is {name}"));
         }
-        (Requirement::Agent, _) => return Some(format!("only agents may do this, and this is {name}")),
+        (Requirement::Agent | Requirement::Keeper, _) => {
+            return Some(format!("only agents may do this, and this is {name}"));
+        }
         (Requirement::AnyRole, _) => None,
         (Requirement::Signal, _) => Some("operator"),
         (Requirement::Role(role) | Requirement::RoleForAll(role), _) => Some(role),

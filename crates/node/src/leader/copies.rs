@@ -144,8 +144,8 @@ async fn measure(term: &LeaderTerm, id: &CopyId) -> Option<()> {
     })?;
     let mut attempt = 0;
     let after = loop {
-        let (mut measurement, comparison) = run_probes(term, &probes, attempt).await;
-        measurement.home_heard_wall_ms = home_heard_wall_ms(term, data);
+        let (mut measurement, comparison) = run_probes(term, id, &probes, attempt).await;
+        measurement.home_heard_wall_ms = home_heard_wall_ms(term, data).filter(|_| !is_home_closed(term, id));
         let has_positions =
             comparison.copy.is_some() || !comparison.home.is_empty() || before.has_positions();
         let (after, is_worse) = term.cluster.read(|state| {
@@ -175,7 +175,12 @@ async fn measure(term: &LeaderTerm, id: &CopyId) -> Option<()> {
 }
 
 /// Asks the copy and its home. Each attempt prefers another agent.
-async fn run_probes(term: &LeaderTerm, probes: &Probes, attempt: usize) -> (Measurement, Comparison) {
+async fn run_probes(
+    term: &LeaderTerm,
+    id: &CopyId,
+    probes: &Probes,
+    attempt: usize,
+) -> (Measurement, Comparison) {
     let mut comparison = Comparison::default();
     let (asked, outputs) = ask(term, &probes.copy, attempt).await;
     let mut measurement =
@@ -189,7 +194,7 @@ async fn run_probes(term: &LeaderTerm, probes: &Probes, attempt: usize) -> (Meas
         comparison.home_asked_ms = term.clock.now().time_ms;
     }
     let (followed, named) =
-        tokio::join!(ask_home(term, followed.as_ref(), attempt), ask_home(term, named, attempt));
+        tokio::join!(ask_home(term, id, followed.as_ref(), attempt), ask_home(term, id, named, attempt));
     match followed {
         Ok(of_home) => outputs.extend(of_home),
         Err(reason) => measurement.home_error = Some(reason),
@@ -226,12 +231,31 @@ fn followed_home(probe: &LagProbe, outputs: &Outputs) -> Option<LagProbe> {
     Some(probe)
 }
 
-async fn ask_home(term: &LeaderTerm, probe: Option<&LagProbe>, attempt: usize) -> Result<Outputs, String> {
+async fn ask_home(
+    term: &LeaderTerm,
+    id: &CopyId,
+    probe: Option<&LagProbe>,
+    attempt: usize,
+) -> Result<Outputs, String> {
     let Some(probe) = probe else { return Ok(Outputs::new()) };
     let probe = LagProbe { timeout_ms: probe.timeout_ms.min(HOME_TIMEOUT_MS), ..probe.clone() };
     let limit = Duration::from_millis(HOME_TIMEOUT_MS) + RETRY_INTERVAL;
-    let answer = timeout(limit, ask(term, &probe, attempt)).await;
-    answer.map_or_else(|_| Err("it does not answer in time".to_owned()), |(_, outputs)| outputs)
+    let closed = async {
+        while !is_home_closed(term, id) {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = closed => Err("its lease has ended".to_owned()),
+        answer = timeout(limit, ask(term, &probe, attempt)) => {
+            answer.map_or_else(|_| Err("it does not answer in time".to_owned()), |(_, outputs)| outputs)
+        }
+    }
+}
+
+fn is_home_closed(term: &LeaderTerm, (data, region): &CopyId) -> bool {
+    term.cluster.read(|state| state.copy(data, region).is_some_and(|copy| copy.is_home_closed()))
 }
 
 /// Runs a probe. Returns when it was requested, and its outputs.

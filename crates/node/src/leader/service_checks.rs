@@ -57,8 +57,10 @@ fn regular_checks(state: &State) -> BTreeMap<String, RegularCheck> {
     let checks = state.service_names().filter_map(|name| {
         let (service, _) = state.service(name)?;
         let usual_ms = service.check.as_ref()?.interval_ms;
-        let is_due =
-            service.regions.iter().any(|region| state.is_check_due(name, region) && state.answers(region));
+        let is_due = service.regions.iter().any(|region| {
+            (state.is_check_due(name, region) || state.may_have_restarted(name, region))
+                && state.answers(region)
+        });
         let interval_ms = if is_due { usual_ms.min(DUE_INTERVAL_MS) } else { usual_ms };
         Some((name.to_owned(), RegularCheck { version: 0, first_ms: 0, interval_ms }))
     });

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::clock::Clock;
 use crate::config::Config;
+use crate::leader::keepers::Keepers;
 use crate::leader::measurements::Measurements;
 use crate::leader::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use crate::leader::questions::Questions;
@@ -48,6 +49,7 @@ pub(crate) struct LeaderTerm {
     pub(super) measurements: Measurements,
     pub(crate) room: Room,
     pub(crate) routes: watch::Sender<Routes>,
+    pub(super) keepers: Keepers,
 }
 
 /// The current term, if this coordinator leads.
@@ -83,6 +85,7 @@ impl LeaderTerm {
             measurements: Measurements::default(),
             room: Room::default(),
             routes: watch::Sender::new(cluster.read(Routes::of)),
+            keepers: Keepers::default(),
         }
     }
 

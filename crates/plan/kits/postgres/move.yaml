@@ -60,6 +60,7 @@ spec:
         primary-host: ${params.from-host}
         primary-port: ${params.from-port}
         lose-slots: ${params.lose-slots}
+        has-keeper: <<automatic>>
         user: "<<user>>"
         password: "<<password>>"
         tls: "<<tls>>"
@@ -87,6 +88,7 @@ spec:
         primary-host: ${params.from-host}
         primary-port: ${params.from-port}
         lose-slots: ${params.lose-slots}
+        has-keeper: <<automatic>>
         user: "<<user>>"
         password: "<<password>>"
         tls: "<<tls>>"
@@ -109,8 +111,25 @@ spec:
           - can-stop
           - ${params.from-data}
           - "<<bin>>"
-      # If the host is gone, the next step asks a person.
+          - "<<automatic>>"
+      # If the host is gone, confirm-fenced replaces this step.
       optional: true
+#if automatic
+    - name: foresee-loss
+      description: The primary may still serve. A person must accept a loss beyond the objective before its lease is revoked.
+      needs: [fence]
+      modes: [graceful, ungraceful]
+      when: &unfenced steps.fence.status != "succeeded" && services["<<name>>"].regions[params.from] != "inactive"
+      gate: run.mode == "ungraceful" && data["<<name>>"][params.to].loss_if_writing_ms <= objectives.rpo * 1000.0
+      timeout: 4h
+    - name: confirm-fenced
+      description: End the lease of the primary, so that it answers no client.
+      needs: [foresee-loss]
+      modes: [graceful, ungraceful]
+      when: *unfenced
+      revoke: {service: "<<name>>", region: "${params.from}"}
+      estimate: 1s
+#else
     - name: confirm-fenced
       needs: [fence]
       modes: [graceful, ungraceful]
@@ -119,6 +138,7 @@ spec:
       manual: The primary in ${params.from} could not be stopped. Turn its host off, or cut it off from all clients.
       timeout: 4h
       estimate: 5m
+#end
     - name: accept-loss
       description: A graceful move loses nothing, and an ungraceful one at most the objective. A person must accept more.
       needs: [confirm-fenced]
@@ -158,6 +178,9 @@ spec:
       optional: true
       timeout: 5m
       estimate: 2s
+#if automatic
+      follows: "<<name>>"
+#end
       uses: postgres-rebuild
       with:
         data: ${params.from-data}

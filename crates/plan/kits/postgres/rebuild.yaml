@@ -23,6 +23,7 @@ spec:
     primary-port: {type: integer, default: "${params.port-${params.primary}}"}
     standby-data: {type: string, default: "${params.data-${params.standby}}"}
     delete: {type: string, enum: [afterwards, first], default: afterwards, description: "When a copy replaces the old content. `first` needs no room for both."}
+    discard: {type: string, enum: [all, announced], default: all, description: "Which writes may be discarded. `announced` means those from before the promotion."}
   rules: [params.primary != params.standby]
   onFailure: pause
   steps:
@@ -48,6 +49,9 @@ spec:
       region: ${params.standby}
       agent: "${params.standby}<<agent-suffix>>"
       modes: [graceful, ungraceful]
+#if automatic
+      follows: "<<name>>"
+#end
       uses: postgres-rebuild
       with:
         data: ${params.standby-data}
@@ -59,6 +63,7 @@ spec:
         bin: "<<bin>>"
         scratch: "<<scratch>>"
         delete: ${params.delete}
+        discard: ${params.discard}
     - name: check-archive
       description: Record an exception if the archive has a gap.
       needs: [rebuild]

@@ -7,6 +7,11 @@ spec:
   active: ["<<from>>"]
   limits: {atMost: 1}
   data: ["<<name>>"]
+#if automatic
+  # Each database host needs a keeper: in <<from>> with `--protect <<name>>=<<primary-port>>`, and in <<to>> with `--protect <<name>>=<<standby-port>>`.
+  # The manual's leases.md describes their setup.
+  lease: {lasts: 6s}
+#end
   # Finds a primary that was promoted, started or stopped without Baton.
   check:
     every: 3s

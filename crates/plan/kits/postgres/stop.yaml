@@ -1,3 +1,5 @@
+#if automatic
+#else
 # Stops an old primary that a failover could not reach. Its data stays until <<name>>-rebuild.
 apiVersion: baton/v1
 kind: Plan
@@ -23,3 +25,4 @@ spec:
       retry: {attempts: 10, backoff: 1s, maxBackoff: 5s}
       uses: postgres-fence
       with: {data: "${params.side-data}", bin: "<<bin>>", mode: fast}
+#end

@@ -15,6 +15,7 @@ params:
   bin: {type: string, pattern: "/.+", default: /usr/lib/postgresql/15/bin, description: "The directory with pg_ctl, such as /usr/pgsql-17/bin."}
   scratch: {type: string, pattern: "/.*", default: /var/tmp, description: "Where the drill puts its copy of the database, such as /var/tmp."}
   rpo: {type: duration, default: 30s, description: "How much data a failover may lose without asking."}
+  automatic: {type: boolean, default: false, description: "Whether Baton fails over and rebuilds without a person. It needs a keeper on each database host."}
   commit-alone: {type: boolean, default: true, description: "Whether a synchronous pair commits without a standby from a failover until the rebuild."}
   lose-slots: {type: boolean, default: false, description: "Whether a graceful move may lose logical replication slots."}
 rules:

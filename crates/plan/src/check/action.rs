@@ -5,7 +5,7 @@ use super::fields::Fields;
 use super::open_number::read_open_duration;
 use super::texts::{condition, template};
 use super::values::read_scalar;
-use super::{kinds, native, people};
+use super::{kinds, native, people, service_change};
 use crate::document::Value;
 use crate::expression::ExpressionScope;
 use crate::fault::shortened;
@@ -72,6 +72,7 @@ impl ActionReader<'_> {
             "noop" => noop(field),
             "approval" => people::approval(field, self.timeout_ms).map(Action::Approval),
             "manual" => people::manual(field, self.timeout_ms).map(Action::Manual),
+            "revoke" => Some(service_change::fallback_fence(self.timeout_ms)),
             "gate" => condition(field, ExpressionScope::Run)
                 .map(|expression| Action::Gate(Gate { expression, timeout_ms: self.timeout_ms })),
             "barrier" => kinds::barrier(field, self.needs, self.timeout_ms).map(Action::Barrier),

@@ -64,7 +64,7 @@ fn assign_region(step: &mut Step, fields: &Fields<'_>, context: &StepContext<'_>
     if is_peoples && !needs_one && step.undo.is_none() {
         step.region = None;
         let message = format!("`region` has no effect on {}", action_name(&step.work.action));
-        if !fields.has("activates") && !fields.has("deactivates") {
+        if !["activates", "deactivates", "revoke", "follows"].into_iter().any(|key| fields.has(key)) {
             warn(fields, "region", &message);
         }
     }

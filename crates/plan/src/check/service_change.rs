@@ -1,20 +1,57 @@
-//! Reads `activates` and `deactivates`: the services that a step changes.
+//! Reads `activates`, `deactivates`, `revoke` and `follows`: the services that a step changes.
 
 use super::field::Field;
 use super::fields::Fields;
 use super::texts::region;
 use super::values::read_name;
 use crate::keys::SERVICE_CHANGE;
-use crate::plan::{Action, ServiceChange, Step};
+use crate::plan::{Action, LeaseChange, Manual, ServiceChange, Step, Work};
 use crate::reference::{Reference, Template};
 use crate::since;
 
-/// Reads both keys. `own_region` is the region of the step.
+const REVOKE_INSTRUCTIONS: &str = "If the lease of the old side cannot end by waiting, turn its host off, or cut it off from all clients. \
+    Your word then replaces the lease, which no longer guarantees one writer.";
+
+/// The action of a step with `revoke`.
+pub(super) fn fallback_fence(timeout_ms: Option<u64>) -> Action {
+    Action::Manual(Manual {
+        instructions: Template::literal(REVOKE_INSTRUCTIONS),
+        roles: Vec::new(),
+        timeout_ms,
+    })
+}
+
+/// The undo of a step with `revoke`. A person is asked only if the permit cannot be given back.
+pub(super) fn undo_of_revoke(work: &Work, fields: &Fields<'_>) -> Work {
+    if let Some(field) = fields.get("undo") {
+        field.report_at_key("a step with `revoke` has no `undo`", "remove it: an undo gives the permit back");
+    }
+    let instructions =
+        Template::literal("no keeper opens the side; let clients reach it again, and resolve this step");
+    Work {
+        action: Action::Manual(Manual { instructions, roles: Vec::new(), timeout_ms: None }),
+        ..work.clone()
+    }
+}
+
+/// Reads these keys. `own_region` is the region of the step.
 pub(super) fn read(step: &Step, own_region: Option<&Template>, fields: &Fields<'_>) -> Vec<ServiceChange> {
     let mut changes: Vec<ServiceChange> = Vec::new();
-    for (key, activates) in [("deactivates", false), ("activates", true)] {
+    for (key, activates, lease) in [
+        ("deactivates", false, None),
+        ("activates", true, None),
+        ("revoke", false, Some(LeaseChange::Revoke)),
+        ("follows", false, Some(LeaseChange::Follows)),
+    ] {
         let Some(field) = fields.get(key) else { continue };
-        field.diagnostics.needs_version(since::SERVICES);
+        field.diagnostics.needs_version(if lease.is_some() { since::LEASES } else { since::SERVICES });
+        if fields.has("revoke") && lease != Some(LeaseChange::Revoke) {
+            field.report_at_key(
+                format!("a step with `revoke` cannot have `{key}`"),
+                "remove it, or put it on another step",
+            );
+            continue;
+        }
         let acts =
             step.forward_works().any(|work| matches!(work.action, Action::Command(_) | Action::Manual(_)));
         if !acts || step.lasts_ms.0.is_some() {
@@ -22,7 +59,10 @@ pub(super) fn read(step: &Step, own_region: Option<&Template>, fields: &Fields<'
             field.report_at_key("this step has no lasting effect, so it cannot change a service", help);
         }
         let Some((service, region)) = service_and_region(field, own_region) else { continue };
-        if changes.iter().any(|other| other.service == service && other.region == region) {
+        if changes
+            .iter()
+            .any(|other| other.activates != activates && other.service == service && other.region == region)
+        {
             let message = format!("the step activates and deactivates `{service}` in the same region");
             field.report_at_key(message, "name the other region: `deactivates: {service: …, region: …}`");
         }
@@ -34,7 +74,7 @@ pub(super) fn read(step: &Step, own_region: Option<&Template>, fields: &Fields<'
             let help = "write `atLeast: 1` if one is enough; or put `activates` on a step before the fan-out, and `deactivates` on one after it";
             field.report_at_key(message, help);
         }
-        changes.push(ServiceChange { service, region, activates });
+        changes.push(ServiceChange { service, region, activates, lease });
     }
     changes
 }

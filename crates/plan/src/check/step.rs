@@ -6,6 +6,7 @@ use super::field::{Field, all_valid, optional};
 use super::fields::Fields;
 use super::open_number::read_open_duration;
 use super::outline::{Outline, StepBody};
+use super::service_change::undo_of_revoke;
 use super::texts::{condition, region, template};
 use super::values::{read_duration, read_flag, read_name, read_scalar};
 use super::work::{self, WorkDefaults, WorkSource};
@@ -168,7 +169,11 @@ fn read_plain_step(
     }
     let defaults = WorkDefaults { timeout_ms: context.timeout_ms, retry: context.retry, base: None };
     let work = work::read(fields, WorkSource { who, action, timeout_ms }, &defaults);
-    let undo = fields.get("undo").map(|field| work::undo(field, context.timeout_ms));
+    let undo = if fields.has("revoke") {
+        Some(work.as_ref().map(|work| undo_of_revoke(work, fields)))
+    } else {
+        fields.get("undo").map(|field| work::undo(field, context.timeout_ms))
+    };
     let estimate_ms = fields.get("estimate").and_then(read_duration);
     Some(StepBody {
         work: work?,

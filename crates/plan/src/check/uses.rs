@@ -21,7 +21,7 @@ use crate::stored::FIRST;
 use crate::template::StepTemplate;
 
 /// The keys that a step can have beside `uses`. The step template sets all others.
-const KEYS_BESIDE_USES: [&str; 26] = [
+const KEYS_BESIDE_USES: [&str; 27] = [
     "name",
     "description",
     "owner",
@@ -31,6 +31,7 @@ const KEYS_BESIDE_USES: [&str; 26] = [
     "isolates",
     "activates",
     "deactivates",
+    "follows",
     "agents",
     "agent",
     "when",

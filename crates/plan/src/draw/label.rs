@@ -41,7 +41,7 @@ fn action(step: &Step, plan: &Plan) -> String {
             format!("barrier {} of {}", plan.written_number(barrier.at_least), step.needs.len())
         }
         (Action::Child(child), _) => format!("plan {}", child.plan),
-        (action, _) => action.word().to_owned(),
+        (action, _) => step.action_word(action).to_owned(),
     };
     match &step.for_each {
         Some(for_each) => format!("{action} ×{}", items(&for_each.items)),

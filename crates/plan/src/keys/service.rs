@@ -30,6 +30,11 @@ pub(crate) static SERVICE_SPEC: Object = Object {
         key("limits", Shape::Object(&SERVICE_LIMITS), "In how many regions it may and must be active."),
         key("data", ListOf(&Name), "The datasets whose home follows the service."),
         key("check", Shape::Object(&SERVICE_CHECK), "Finds changes that no run has made."),
+        key(
+            "lease",
+            Shape::Object(&SERVICE_LEASE),
+            "Lets keepers close the ports of the side that may not serve. It needs two regions and `atMost: 1`.",
+        ),
     ],
 };
 
@@ -68,4 +73,10 @@ pub(crate) static SERVICE_CHANGE: Object = Object {
         required("service", Name, "The name of the service."),
         key("region", Region, "The region. Default: the region of the step."),
     ],
+};
+
+pub(crate) static SERVICE_LEASE: Object = Object {
+    name: "the lease of a service",
+    doc: "The active side serves only while the leader or the other side renews its lease.",
+    keys: &[required("lasts", Duration, "How long one renewal lasts, from 3s to 20s.")],
 };

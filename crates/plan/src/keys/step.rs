@@ -18,7 +18,7 @@ use super::{
 
 pub(crate) static STEP: Object = Object {
     name: "a step",
-    doc: "One node of the graph. It has a name, and exactly one action: command, http, postgres, dns, haproxy, wait, noop, approval, manual, gate, barrier, plan, or uses.",
+    doc: "One node of the graph. It has a name, and exactly one action: command, http, postgres, dns, haproxy, wait, noop, approval, manual, revoke, gate, barrier, plan, or uses.",
     keys: &[
         required("name", Name, "Its name, unique in the plan: lower-case letters, digits and dashes."),
         key("description", Text, "What the step is for."),
@@ -51,6 +51,11 @@ pub(crate) static STEP: Object = Object {
             Or(&Name, &SERVICE_CHANGE),
             "The service that is inactive in the step's region afterwards, and cannot start there by itself.",
         ),
+        key(
+            "follows",
+            Or(&Name, &SERVICE_CHANGE),
+            "The service whose side in the step's region is a copy of the active one afterwards. Its keeper then opens it for reading.",
+        ),
         COMMAND,
         HTTP_KEY,
         POSTGRES_KEY,
@@ -60,6 +65,11 @@ pub(crate) static STEP: Object = Object {
         NOOP,
         APPROVAL_KEY,
         MANUAL_KEY,
+        key(
+            "revoke",
+            Shape::Object(&SERVICE_CHANGE),
+            "Deactivates a side by ending its lease, without an agent. If waiting cannot end the lease, it asks a person.",
+        ),
         GATE,
         key(
             "barrier",

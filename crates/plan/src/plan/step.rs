@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::action::Action;
 use super::command::Command;
 use super::param::ParamKind;
 use super::work::Work;
 use crate::expression::Expression;
 use crate::ready::ReadyCheck;
 use crate::reference::{Reference, Template};
-use crate::stored::Since;
+use crate::stored::{Since, since_5};
 
 /// The position of a step in [`Plan::steps`](super::Plan::steps).
 pub type StepIndex = usize;
@@ -81,7 +82,7 @@ pub struct Step {
     pub service_changes: Since<4, Vec<ServiceChange>>,
 }
 
-/// `activates` or `deactivates` of a step.
+/// `activates`, `deactivates`, `revoke` or `follows` of a step.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ServiceChange {
@@ -91,16 +92,51 @@ pub struct ServiceChange {
     pub region: Template,
     /// Whether the service is active there after the step.
     pub activates: bool,
+    /// What it does to the service's lease.
+    #[serde(default, with = "since_5")]
+    pub lease: Option<LeaseChange>,
+}
+
+/// What a step does to the lease of a service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum LeaseChange {
+    /// It ends the permit of the side. Its action is the manual fence that is needed if that is impossible.
+    Revoke,
+    /// It makes the side a copy of the active one.
+    Follows,
 }
 
 impl ServiceChange {
     /// Its key in a plan file.
     pub fn key(&self) -> &'static str {
-        if self.activates { "activates" } else { "deactivates" }
+        match self.lease {
+            Some(LeaseChange::Revoke) => "revoke",
+            Some(LeaseChange::Follows) => "follows",
+            None if self.activates => "activates",
+            None => "deactivates",
+        }
     }
 }
 
 impl Step {
+    /// The changes that start or stop a side.
+    pub fn activity_changes(&self) -> impl Iterator<Item = &ServiceChange> {
+        self.service_changes.0.iter().filter(|change| change.lease != Some(LeaseChange::Follows))
+    }
+
+    /// Its `revoke` or its `follows`.
+    pub fn lease_change(&self, kind: LeaseChange) -> Option<&ServiceChange> {
+        self.service_changes.0.iter().find(|change| change.lease == Some(kind))
+    }
+
+    /// The key in a plan file of its action, or of the action of a variant.
+    pub fn action_word(&self, action: &Action) -> &'static str {
+        let revoke = self.lease_change(LeaseChange::Revoke).filter(|_| *action == self.work.action);
+        revoke.map_or(action.word(), ServiceChange::key)
+    }
+
     /// Whether its `modes` include a run in this mode. `[graceful, ungraceful]` names every real run, so it keeps the
     /// step out of drills.
     pub fn runs_in(&self, mode: Setting, drill: bool) -> bool {

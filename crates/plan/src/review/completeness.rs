@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::codes::{ESTIMATE, OWNER, TIMEOUT, UNDO};
 use super::safety::is_read_only;
 use super::{Reviewer, format_names};
+use crate::plan::LeaseChange;
 use crate::plan::work::DEFAULT_TIMEOUT_MS;
 use crate::plan::{Action, Role, Step, StepPart};
 
@@ -57,7 +58,9 @@ fn missing_timeout(
             format!("{name} waits for an answer without a timeout"),
             "add `timeout: 15m` to the approval, and choose the result with `onTimeout`",
         ),
-        Action::Manual(manual) if manual.timeout_ms.is_none() => {
+        Action::Manual(manual)
+            if manual.timeout_ms.is_none() && part.step.lease_change(LeaseChange::Revoke).is_none() =>
+        {
             (format!("{name} waits for a person without a timeout"), "add `timeout: 1h`; then the step fails")
         }
         Action::Gate(gate) if gate.timeout_ms.is_none() => (

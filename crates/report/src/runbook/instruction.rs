@@ -186,7 +186,7 @@ impl Writer<'_> {
     /// What the step or its undo does to services, and how the person tells Baton.
     fn service_changes(&self, is_undo: bool) -> Vec<Line> {
         let stands_in = self.scenario.drill && self.step.has_stand_in();
-        let changes = self.step.service_changes.0.iter().filter(|_| !stands_in).map(|change| {
+        let changes = self.step.activity_changes().filter(|_| !stands_in).map(|change| {
             let (label, state) = match (is_undo, change.activates) {
                 (false, true) => ("Activates", "active"),
                 (false, false) => ("Deactivates", "inactive"),

@@ -11,7 +11,7 @@ use nfq::Queue;
 use rustix::io::Errno;
 
 use super::Params;
-use super::nftables::{Chain, Condition, End, Rule, Verdict, create_table};
+use crate::os::nftables::{Chain, Condition, End, Rule, TCP, Verdict, create_table};
 
 /// All rules must fit into one netlink message.
 const MAX_NETWORKS: usize = 16;
@@ -22,7 +22,6 @@ const MAX_WAITING: u32 = 16_384;
 const QUEUES: std::ops::Range<u16> = 47_000..47_100;
 const QUEUE_INTERVAL: Duration = Duration::from_millis(1);
 
-const TCP: u8 = 6;
 const UDP: u8 = 17;
 const ICMP_V6: u8 = 58;
 /// The types of ICMPv6 with which a host finds its neighbours and routers. Traffic with a coordinator needs them.

@@ -106,7 +106,7 @@ fn steps(plan: &Plan) -> String {
 }
 
 fn describe_action(step: &Step) -> String {
-    let kind = step.work.action.word();
+    let kind = step.action_word(&step.work.action);
     let by = step.uses.as_ref().map(|uses| format!(" by {}", uses.name)).unwrap_or_default();
     let each = if step.for_each.is_some() { " for each item" } else { "" };
     format!("{kind}{by}{each}")

@@ -138,6 +138,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::RecordCopy { .. }
         | Command::RecordServiceCheck { .. }
         | Command::RecordFailedCheck { .. }
+        | Command::ObserveLease { .. }
         | Command::RecordForecast { .. }
         | Command::RecordReadiness { .. }
         | Command::WarnOfMiss { .. } => return None,

@@ -50,7 +50,7 @@ impl State {
                 None
             }
             Automation::Service(service) => {
-                self.register_service(service)?;
+                self.register_service(at, service)?;
                 None
             }
             Automation::Drill(drill) => {

@@ -32,7 +32,7 @@ impl State {
             self.reconciliation.began = at;
             self.reconciliation.unconfirmed = earlier.unconfirmed;
             self.contacts.forget_silences();
-            self.services.doubt_all(at);
+            self.services.doubt_all(at, epoch::base(epoch));
         }
         self.tokens = epoch::base(epoch);
         let waits_for: Vec<_> = self.reconciliation.unreported.keys().cloned().collect();

@@ -13,7 +13,7 @@ use crate::state::State;
 use crate::triggers::message::NotificationMessage;
 
 impl State {
-    pub(crate) fn register_service(&mut self, service: &Service) -> Result<(), Rejection> {
+    pub(crate) fn register_service(&mut self, at: Moment, service: &Service) -> Result<(), Rejection> {
         for data in &service.data {
             if let Some(other) = self.service_of(data).filter(|other| *other != service.about.name) {
                 return Err(Rejection::Refused(format!(
@@ -23,7 +23,9 @@ impl State {
         }
         if self.service(&service.about.name).is_none_or(|(old, _)| old != service) {
             self.records().require_active_regions(service)?;
+            self.records().check_lease_change(&service.about.name, Some(service))?;
             self.services.register(service);
+            self.services.register_lease(at, service, self.tokens);
         }
         Ok(())
     }
@@ -36,6 +38,7 @@ impl State {
                 lock.owner.run
             )));
         }
+        self.records().check_lease_change(name, None)?;
         self.services.delete(name);
         Ok(())
     }

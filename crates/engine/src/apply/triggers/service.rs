@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use baton_lease::Health;
 use baton_plan::automation::{Kind, ServiceCondition, ServiceEvent, Trigger, When};
 use baton_plan::duration::format;
 use baton_plan::service::lock_of_service;
@@ -21,7 +22,7 @@ impl State {
         let name = &condition.service;
         self.registered(Kind::Service, name)?;
         if condition.event == ServiceEvent::Down
-            && self.service(name).is_some_and(|(file, _)| file.check.is_none())
+            && self.service(name).is_some_and(|(file, _)| file.check.is_none() && file.lease_ms.is_none())
         {
             return Err(Rejection::Invalid(format!(
                 "service `{name}` has no `check`, so Baton cannot tell that it is down; add one, and register the service again"
@@ -54,7 +55,9 @@ impl State {
         let mut found = Vec::new();
         for side in 0..self.service(&condition.service).map_or(0, |(file, _)| file.regions.len()) {
             let Some((since_ms, cause)) = self.cause_on_side(at, condition, side) else { continue };
-            let due_ms = since_ms.saturating_add(condition.after_ms);
+            // The lease has waited for the side already.
+            let has_run_out = self.health_of(&condition.service, &cause.labels["region"]) == Health::RunOut;
+            let due_ms = since_ms.saturating_add(if has_run_out { 0 } else { condition.after_ms });
             if due_ms > at.stamp.time_ms {
                 self.automations.alarm_at(Some(due_ms));
             } else if !one.state.has_fired_for(side, since_ms)
@@ -81,14 +84,24 @@ impl State {
             let since_ms = records.down_since_ms(name, region)?;
             let began_wall_ms =
                 at.stamp.wall_ms.checked_sub_unsigned(at.stamp.time_ms.saturating_sub(since_ms));
-            let text = format!("{name} is down in {region}");
+            let text = match self.health_of(name, region) {
+                Health::RunOut => format!("the lease of {name} in {region} has run out"),
+                _ => format!("{name} is down in {region}"),
+            };
             return Some((since_ms, Cause { text, labels, began_wall_ms, began_ms: Some(since_ms) }));
         }
-        let text = format!("{region} answers again, and nothing has stopped {name} on its host");
+        let text = match self.health_of(name, region) {
+            Health::Closed => format!("{region} answers, and {name} is closed there"),
+            _ => format!("{region} answers again, and nothing has stopped {name} on its host"),
+        };
         Some((
             records.returned_since_ms(name, region)?,
             Cause { text, labels, began_wall_ms: None, began_ms: None },
         ))
+    }
+
+    fn health_of(&self, name: &str, region: &str) -> Health {
+        self.services.side(name, region).map(|side| side.history.health).unwrap_or_default()
     }
 
     fn holder_of_service(&self, name: &str) -> Option<&Run> {

@@ -87,8 +87,9 @@ impl<'a> PlanRequest<'a> {
                 return None;
             }
             stops.into_iter().find_map(|region| {
-                let activity = records.regions.activity(region, records.services.side(service, region)?);
-                let serves = records.regions.serves_as(region, activity);
+                let side = records.services.side(service, region)?;
+                let activity = records.regions.activity(region, side);
+                let serves = records.regions.serves_as(region, side, activity);
                 let last = LastStop {
                     service,
                     region,

@@ -29,7 +29,7 @@ pub(crate) fn is_strict(
     rules: Rules,
 ) -> bool {
     let (step, is_done) = (scope::step(run, plans, index), run.steps[index].direction == Direction::Do);
-    let mut activations = step.service_changes.0.iter().filter(|change| change.activates == is_done);
+    let mut activations = step.activity_changes().filter(|change| change.activates == is_done);
     let has_limit =
         |name: &str| standing::file(automations, name).is_some_and(|service| service.at_most.is_some());
     scope::work(run, plans, index).strict

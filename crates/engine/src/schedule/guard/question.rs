@@ -36,6 +36,10 @@ impl Transition<'_> {
                 self.repeat_fence(fence, &stop);
                 return Err(awaits_fence());
             }
+            Verdict::ChangeLease(service, lease) => {
+                self.services.set_lease(self.at, &service, *lease);
+                return self.obey(index, self.guard(index));
+            }
             Verdict::Restart(process) => {
                 let reason =
                     self.restart_process(process).err().map(|blocker| Blocker::Guard(blocker.reason()));

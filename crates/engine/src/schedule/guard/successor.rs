@@ -47,7 +47,7 @@ impl Transition<'_> {
         let side = self.services.side(service, region)?;
         let activity =
             self.earlier_activity(index, stop, all).unwrap_or_else(|| records.regions.activity(region, side));
-        let serves = records.regions.serves_as(region, activity);
+        let serves = records.regions.serves_as(region, side, activity);
         let is_stopped = |other: &str| {
             all.iter().any(|one| !one.activates && one.service == *service && one.region == other)
         };
@@ -73,8 +73,13 @@ impl Transition<'_> {
         }
         // A copy cannot be measured while its home is gone.
         let needs_measurement = last.serves;
-        let warning = last
-            .judge(&records, &successors, |region| self.judge_copies(service, region, needs_measurement))?;
+        let warning = last.judge(&records, &successors, |region| {
+            let stale = self
+                .services
+                .lease((service, region))
+                .filter(|(lease, own)| !is_undo && lease.is_stale(*own));
+            stale.map(|_| Unfit::Stale).or_else(|| self.judge_copies(service, region, needs_measurement))
+        })?;
         if !last.serves
             && self.run.guard.start_warnings().is_accepted(&warning, self.reconciliation.began.index)
         {
@@ -228,7 +233,7 @@ impl State {
         };
         let (step, is_done) =
             (scope::step(run, &self.plans, index), run.steps[index].direction == Direction::Do);
-        let stops = || step.service_changes.0.iter().filter(|change| change.activates != is_done);
+        let stops = || step.activity_changes().filter(|change| change.activates != is_done);
         let isolates = is_done && step.isolates.0.is_some();
         if !isolates && stops().next().is_none() {
             return Vec::new();

@@ -1,5 +1,6 @@
 //! The guard. It is asked when an attempt is granted, and again when the agent asks to begin.
 
+use baton_lease::Lease;
 use baton_plan::plan::{Action, StepIndex};
 
 use crate::run::reason::Reason;
@@ -26,6 +27,8 @@ pub(crate) enum Verdict {
     Restart(StepIndex),
     /// The step waits until this manual stop has been repeated.
     RepeatFence(StepIndex, Change),
+    /// The lease of this service changes, and the step is judged again.
+    ChangeLease(String, Box<Lease>),
     /// A person decides. Their consent is kept with the step that the question is about.
     Ask { question: Reason, about: StepIndex },
 }
@@ -46,6 +49,8 @@ impl Transition<'_> {
                     Self::judge_late_stops,
                     Self::judge_repeated_activation,
                     Self::judge_successors,
+                    Self::judge_following,
+                    Self::judge_permits,
                 ]
             } else if self.rules.guards_steps() {
                 &[Self::judge_isolation, Self::judge_protection, Self::judge_processes, Self::judge_limits]

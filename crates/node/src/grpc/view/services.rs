@@ -3,6 +3,7 @@
 use baton_api as api;
 use baton_engine::RegionStatus;
 use baton_engine::State;
+use baton_lease::Lease;
 
 use super::readiness::{problem, recoveries};
 use crate::clock::wall_ms;
@@ -23,6 +24,7 @@ pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
         plans: state.plans_changing(name),
         data: service.data.clone(),
         defaults: state.services.defaults(name, None).into_iter().collect(),
+        lease: record.lease().zip(state.describe_lease(name)).map(|(own, summary)| lease(own, summary)),
     })
 }
 
@@ -33,5 +35,21 @@ fn region(if_lost: Option<api::PlanReadiness>, status: RegionStatus) -> api::Ser
         reason: status.reason.unwrap_or_default(),
         silent: status.is_silent,
         if_lost,
+    }
+}
+
+fn lease(lease: &Lease, summary: String) -> api::ServiceLeaseView {
+    let granted = lease.permit().filter(|permit| permit.grants(permit.holder));
+    let keeper = |(side, region): (usize, &String)| {
+        let word =
+            lease.keeper(side).map_or("missing", |status| if status.is_open { "open" } else { "closed" });
+        (region.clone(), word.to_owned())
+    };
+    api::ServiceLeaseView {
+        summary,
+        holder: granted.map(|permit| lease.regions()[permit.holder].clone()).unwrap_or_default(),
+        permit: lease.permit().map_or(0, |permit| permit.number),
+        lasts_ms: lease.timer_ms(),
+        keepers: lease.regions().iter().enumerate().map(keeper).collect(),
     }
 }

@@ -39,6 +39,13 @@ spec:
 
 const WAITING: &str = "spec: {steps: [{name: a, wait: 1h}]}";
 
+const LEASED: &str = "
+apiVersion: baton/v1
+kind: Service
+metadata: {name: cache}
+spec: {regions: [east, west], active: [east], limits: {atMost: 1}, lease: {lasts: 6s}}
+";
+
 const RETURNED: &str = "
 apiVersion: baton/v1
 kind: Trigger
@@ -479,6 +486,19 @@ fn write_log(version: u32) -> Writer {
             writer
                 .apply(Command::RecordFailedCheck { service, region, reason })
                 .expect("the failure is kept");
+            writer.register_automation(LEASED);
+            let mut seen = baton_lease::Observation::default();
+            seen.number = writer.state.leases().next().expect("a lease").1.number();
+            seen.keepers = ["east", "west"].map(|region| {
+                let mut status = baton_lease::Status::default();
+                (status.keeper.region, status.is_listening) = (region.into(), true);
+                status.protected.push(([10, 0, 1, 7], 6379).into());
+                status.opening = Some(baton_lease::Opening::new("ana".into(), "alone".into(), 7));
+                Some(status)
+            });
+            let observe =
+                Command::ObserveLease { service: "cache".into(), seen: seen.into(), closed_for_ms: 3 };
+            writer.apply(observe).expect("the first permit is issued");
         }
         for name in ["old", "drilled"] {
             writer.register(&format!("\nkind: Plan\nmetadata: {{name: {name}}}\n{WAITING}"));

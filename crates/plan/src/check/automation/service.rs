@@ -1,6 +1,7 @@
 //! Reads `kind: Service`. Its `check` is read as the probe of a generated step.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use super::dataset::region;
 use crate::automation::About;
@@ -9,7 +10,7 @@ use crate::check::lists::is_valid_item;
 use crate::check::nodes::Nodes;
 use crate::check::values::{read_duration, read_integer, read_name};
 use crate::document::Node;
-use crate::keys::{PROBE, SERVICE_CHECK, SERVICE_LIMITS, SERVICE_SPEC};
+use crate::keys::{PROBE, SERVICE_CHECK, SERVICE_LEASE, SERVICE_LIMITS, SERVICE_SPEC};
 use crate::nearest::suggestion;
 use crate::plan::{AgentChoice, Plan};
 use crate::service::{Service, ServiceCheck};
@@ -18,6 +19,8 @@ use crate::service::{Service, ServiceCheck};
 const MAX_NAMES: u32 = 64;
 const DEFAULT_INTERVAL_MS: u64 = 10_000;
 const MIN_INTERVAL_MS: u64 = 1000;
+/// A shorter lease would not survive one lost renewal. With a longer one, people would be called before it has run out.
+const LEASE_MS: RangeInclusive<u64> = 3000..=20_000;
 
 pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) -> Option<Service> {
     let fields = spec.fields(&SERVICE_SPEC)?;
@@ -48,7 +51,21 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
         let message = format!("`active` lists {count} of the regions, but `limits.{key}` is {limit}");
         field.report(message, "correct the list or the limit");
     }
-    Some(Service { about: about?, regions, active, at_most, at_least, data: data?, check })
+    let lease_ms =
+        fields.get("lease").and_then(|field| lease(field, regions.len() == 2 && at_most == Some(1)));
+    Some(Service { about: about?, regions, active, at_most, at_least, data: data?, check, lease_ms })
+}
+
+fn lease(field: Field<'_>, is_pair: bool) -> Option<u64> {
+    if !is_pair {
+        field.report_at_key(
+            "a lease needs exactly two regions and one writer",
+            "list two regions, and write `limits: {atMost: 1}`",
+        );
+    }
+    let lasts = field.fields(&SERVICE_LEASE)?.get("lasts")?;
+    let lasts_ms = Some(read_duration(lasts)?).filter(|ms| LEASE_MS.contains(ms));
+    lasts_ms.or_else(|| lasts.refuse("a lease lasts from 3s to 20s", "write `lasts: 6s`"))
 }
 
 /// Reads a list of different names. `what` is the kind of thing that they name.

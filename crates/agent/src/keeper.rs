@@ -1,0 +1,184 @@
+//! The keeper: a process beside a server, which lets the kernel close the server's ports when its lease ends.
+//! The crate `lease` makes its decisions.
+//!
+//! | question | file |
+//! |---|---|
+//! | In which order do the kernel and the journal change? | `side` |
+//! | Which packets are stopped? | `table` |
+//! | What survives a boot? What do `keeper check` and `keeper open` do? | `journal` |
+//! | Whom does it ask, and whom does it answer? | `sources`, `peer` |
+//! | Does the server listen? | `listeners` |
+
+mod journal;
+mod listeners;
+mod observe;
+mod peer;
+mod side;
+mod sources;
+mod table;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, anyhow};
+use baton_identity::credentials::Credentials;
+use baton_identity::folder::Folder;
+use baton_identity::renewal::keep_renewed;
+use baton_lease::{KeeperId, RENEW_INTERVAL_MS};
+use futures::future::{BoxFuture, join_all};
+use rustix::io::Errno;
+use tokio::net::TcpListener;
+use tokio::sync::{Notify, watch};
+use tokio::time::{sleep, timeout};
+
+pub use self::journal::{check, open};
+use self::listeners::Listeners;
+use self::side::Side;
+use self::sources::{Renewal, Sources};
+use crate::data_dir::DataDir;
+
+const RENEW_INTERVAL: Duration = Duration::from_millis(RENEW_INTERVAL_MS);
+/// News that come together cause one request.
+const MIN_RENEW_INTERVAL: Duration = Duration::from_millis(10);
+const REPAIR_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The settings of a keeper.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Config {
+    /// The region of its host.
+    pub region: String,
+    /// Where it answers the other keepers.
+    pub listen: SocketAddr,
+    /// The address that they use, if that is another.
+    pub advertise: Option<String>,
+    /// The directory for its journals.
+    pub data_dir: PathBuf,
+    /// The ports of each service. An unspecified address stands for all addresses of the host.
+    pub protected: BTreeMap<String, Vec<SocketAddr>>,
+    /// The addresses of coordinators.
+    pub servers: Vec<String>,
+    /// Where it serves metrics.
+    pub observe: Option<SocketAddr>,
+    /// The directory with the certificate of an agent.
+    pub certs: Option<PathBuf>,
+}
+
+impl Config {
+    /// Settings without services and coordinators.
+    pub fn new(region: String, listen: SocketAddr, data_dir: PathBuf) -> Config {
+        let (protected, servers) = (BTreeMap::new(), Vec::new());
+        Config { region, listen, advertise: None, data_dir, protected, servers, observe: None, certs: None }
+    }
+}
+
+/// The state that the tasks of a keeper share.
+struct Shared {
+    sides: Mutex<BTreeMap<String, Side>>,
+    credentials: Option<Credentials>,
+    /// The addresses of the coordinators, as one of them has last named them.
+    members: watch::Sender<Vec<String>>,
+    /// Makes the keeper ask before its interval is over.
+    news: Notify,
+}
+
+impl Shared {
+    fn sides(&self) -> MutexGuard<'_, BTreeMap<String, Side>> {
+        self.sides.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Runs a keeper until `shutdown`. The rules and their timers stay in the kernel afterwards.
+///
+/// # Errors
+/// If it cannot start, for example without the right to change nftables.
+pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
+    let home = DataDir::open(&config.data_dir, "keeper")?;
+    let credentials =
+        config.certs.as_ref().map(|folder| Credentials::open(Folder::at(folder))).transpose()?;
+    let name = credentials.as_ref().and_then(Credentials::own).map(|own| own.name.to_string());
+    let address = config.advertise.clone().unwrap_or_else(|| config.listen.to_string());
+    let id = KeeperId::new(config.region.clone(), String::new(), name.unwrap_or_default(), address);
+    let mut sides = BTreeMap::new();
+    for (service, protected) in &config.protected {
+        sides.insert(service.clone(), Side::start(id.clone(), home.path(), service, protected)?);
+    }
+    let shared = Arc::new(Shared {
+        sides: Mutex::new(sides),
+        credentials,
+        members: watch::Sender::default(),
+        news: Notify::new(),
+    });
+    let listener = TcpListener::bind(config.listen)
+        .await
+        .with_context(|| format!("cannot listen on {}", config.listen))?;
+    if let Some(address) = config.observe {
+        baton_observe::serve(address, shared.clone())
+            .await
+            .with_context(|| format!("cannot listen on {address}"))?;
+    }
+    if let Some(credentials) = shared.credentials.clone() {
+        tokio::spawn(keep_renewed(credentials, config.servers.clone()));
+    }
+    baton_observe::started();
+    tokio::select! {
+        served = peer::serve(Arc::clone(&shared), listener) => served.context("cannot answer the other keepers"),
+        () = renew(&shared, &config) => Ok(()),
+        () = repair(&shared) => Ok(()),
+        () = shutdown => Ok(()),
+    }
+}
+
+async fn renew(shared: &Arc<Shared>, config: &Config) {
+    let mut sources = Sources::new(Arc::clone(shared), config.servers.clone());
+    loop {
+        let listeners = Listeners::read();
+        let of_service = |protected| {
+            join_all(Vec::clone(protected).into_iter().map(|address| listeners.contains(address)))
+        };
+        let listening = join_all(config.protected.values().map(of_service)).await;
+        let mut renewals = BTreeMap::new();
+        for ((service, side), listening) in shared.sides().iter_mut().zip(listening) {
+            log_failure(service, side.follow_request());
+            let timer = log_failure(service, side.start_timer());
+            let (report, peer) = (side.report(!listening.contains(&false)), side.keeper.peer().cloned());
+            renewals.insert(
+                service.clone(),
+                Renewal { report, timer, peer, misses_leader: side.misses_leader() },
+            );
+        }
+        sources.ask(&renewals);
+        sleep(MIN_RENEW_INTERVAL).await;
+        let _ = timeout(RENEW_INTERVAL - MIN_RENEW_INTERVAL, shared.news.notified()).await;
+    }
+}
+
+async fn repair(shared: &Shared) {
+    loop {
+        sleep(REPAIR_INTERVAL).await;
+        shared.sides().iter_mut().for_each(|(service, side)| log_failure(service, side.repair()));
+    }
+}
+
+/// A keeper that ended would close all of its services, so it tries again instead. It confirms nothing that has failed.
+fn log_failure<T: Default>(service: &str, result: anyhow::Result<T>) -> T {
+    result
+        .inspect_err(|error| tracing::error!(service, "cannot follow the lease: {error:#}"))
+        .unwrap_or_default()
+}
+
+fn now_ms() -> u64 {
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    START.elapsed().as_millis().try_into().unwrap_or(u64::MAX)
+}
+
+fn explain_kernel_error(error: Errno) -> anyhow::Error {
+    let need = match error {
+        Errno::PERM | Errno::ACCESS => "run it as root, or with the capability CAP_NET_ADMIN",
+        _ => "it needs Linux 5.12 or later, with the modules nf_tables, nft_fib_inet and nft_reject_inet",
+    };
+    anyhow!("the keeper cannot use nftables: {error}; {need}")
+}

@@ -1,0 +1,124 @@
+//! A keeper's durable record of one service, and the local commands that use it.
+
+use std::collections::BTreeSet;
+use std::fs::Permissions;
+use std::net::SocketAddr;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+use std::{fs, io};
+
+use anyhow::{Context, bail, ensure};
+use baton_lease::{Gate, Grant, Opening, Permit};
+use baton_storage::codec::{self, Record};
+use baton_storage::file::write_durably;
+use serde::{Deserialize, Serialize};
+
+use super::explain_kernel_error;
+use super::table::Table;
+
+/// How long a keeper may take to find a request to open a side.
+const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const MAX_REASON_BYTES: usize = 1000;
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Journal {
+    pub(super) id: String,
+    pub(super) region: String,
+    pub(super) permit: Option<Permit>,
+    pub(super) opening: Option<Opening>,
+    /// All ports that it has protected under this lease.
+    pub(super) protected: BTreeSet<SocketAddr>,
+}
+
+impl Record for Journal {
+    const MAGIC: u8 = 0xa8;
+    const VERSION: u16 = 1;
+}
+
+/// The files of one service.
+pub(super) struct Files {
+    journal: PathBuf,
+    /// A person's request to open the side.
+    request: PathBuf,
+}
+
+impl Files {
+    pub(super) fn of(data_dir: &Path, service: &str) -> Files {
+        let [journal, request] = ["lease", "open"].map(|ending| data_dir.join(format!("{service}.{ending}")));
+        Files { journal, request }
+    }
+
+    pub(super) fn read(&self) -> anyhow::Result<Option<Journal>> {
+        let shown = self.journal.display();
+        let bytes = match fs::read(&self.journal) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            read => read.with_context(|| format!("cannot read {shown}"))?,
+        };
+        let advice = "delete it, start the keeper, and confirm its new journal with `baton service set`";
+        codec::decode(&bytes).map(Some).with_context(|| format!("cannot use {shown}; {advice}"))
+    }
+
+    pub(super) fn write(&self, journal: &Journal) -> io::Result<()> {
+        write_durably(&self.journal, &codec::encode(journal))
+    }
+
+    pub(super) fn take_request(&self) -> Option<Opening> {
+        let bytes = fs::read(&self.request).ok()?;
+        fs::remove_file(&self.request).ok()?;
+        serde_json::from_slice(&bytes).ok()
+    }
+
+    /// The region and the permit of an enrolled keeper.
+    fn require_permit(&self, service: &str) -> anyhow::Result<(String, Permit)> {
+        self.read()?.and_then(|journal| Some((journal.region, journal.permit?))).with_context(|| {
+            format!("no keeper of {service} is enrolled: {} has no permit; `baton service show {service}` says why", self.journal.display())
+        })
+    }
+}
+
+/// Checks that a server may start on this host, because an enrolled keeper has installed its rules or the lease was removed.
+///
+/// # Errors
+/// Why it may not, and what to do.
+pub fn check(data_dir: &Path, service: &str) -> anyhow::Result<()> {
+    let (region, permit) = Files::of(data_dir, service).require_permit(service)?;
+    let (gate, _) = Table::open(service, &region, Vec::new())
+        .and_then(|table| table.read())
+        .map_err(explain_kernel_error)?;
+    ensure!(
+        gate != Gate::Absent || permit.grant == Grant::Released,
+        "nothing protects the ports of {service}, so it could become a second writer; start the keeper first"
+    );
+    Ok(())
+}
+
+/// Asks the running keeper to open a side until a source answers, and waits until it has done so.
+///
+/// # Errors
+/// If no enrolled keeper runs, or its directory cannot be written.
+pub async fn open(data_dir: &Path, service: &str, operator: String, reason: String) -> anyhow::Result<()> {
+    ensure!(
+        operator.len() + reason.len() <= MAX_REASON_BYTES,
+        "the reason is longer than {MAX_REASON_BYTES} bytes; shorten it"
+    );
+    let files = Files::of(data_dir, service);
+    files.require_permit(service)?;
+    let opening = Opening::new(operator, reason, SystemTime::UNIX_EPOCH.elapsed()?.as_millis().try_into()?);
+    write_durably(&files.request, &serde_json::to_vec(&opening)?)?;
+    // The keeper runs as another user, and only the directory keeps others out.
+    let _ = fs::set_permissions(&files.request, Permissions::from_mode(0o644));
+    for _ in 0..OPEN_TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if files.read()?.is_some_and(|journal| journal.opening.as_ref() == Some(&opening)) {
+            return Ok(());
+        }
+    }
+    if files.take_request().is_some() {
+        bail!("no keeper of {service} runs on {}; start it, and try again", data_dir.display());
+    }
+    bail!(
+        "the keeper has not opened {service}, because the leader or the other keeper answers it; use `baton service set` instead"
+    )
+}

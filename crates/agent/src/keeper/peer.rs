@@ -1,0 +1,52 @@
+//! Answers the keepers of the other sides.
+
+use std::sync::Arc;
+
+use baton_api::leases_server::{Leases, LeasesServer};
+use baton_api::{RenewLeasesRequest, RenewLeasesResponse, WatchLeasesRequest, WatchLeasesResponse};
+use baton_identity::accept::{Caller, accept};
+use baton_lease::Report;
+use tokio::net::TcpListener;
+use tonic::transport::Server;
+use tonic::transport::server::TcpIncoming;
+use tonic::{Request, Response, Status};
+
+use super::sources::ANSWER_TIMEOUT;
+use super::{Shared, now_ms};
+
+const MAX_REQUEST_BYTES: usize = 64 << 10;
+
+pub(super) async fn serve(shared: Arc<Shared>, listener: TcpListener) -> Result<(), tonic::transport::Error> {
+    let (credentials, incoming) =
+        (shared.credentials.clone(), TcpIncoming::from(listener).with_nodelay(Some(true)));
+    let service = LeasesServer::from_arc(shared).max_decoding_message_size(MAX_REQUEST_BYTES);
+    let server = Server::builder().http2_keepalive_interval(Some(ANSWER_TIMEOUT));
+    match credentials {
+        Some(credentials) => server.serve_with_incoming(service, accept(incoming, credentials, false)).await,
+        None => server.serve_with_incoming(service, incoming).await,
+    }
+}
+
+#[tonic::async_trait]
+impl Leases for Shared {
+    async fn renew_leases(
+        &self,
+        request: Request<RenewLeasesRequest>,
+    ) -> Result<Response<RenewLeasesResponse>, Status> {
+        let caller = request.extensions().get().cloned().unwrap_or(Caller::Unsecured);
+        let permits = request.into_inner().reports.into_iter().filter_map(|(service, text)| {
+            let asking = serde_json::from_str::<Report>(&text).ok()?.status;
+            let asking = caller.can_be_agent(&asking.keeper.name, &asking.keeper.region).then_some(asking)?;
+            let permit = self.sides().get_mut(&service)?.keeper.answer(&asking, now_ms())?;
+            Some((service, serde_json::to_string(&permit).ok()?))
+        });
+        Ok(Response::new(RenewLeasesResponse { permits: permits.collect(), servers: Vec::new() }))
+    }
+
+    async fn watch_leases(
+        &self,
+        _: Request<WatchLeasesRequest>,
+    ) -> Result<Response<WatchLeasesResponse>, Status> {
+        Err(Status::unimplemented("this is a keeper; give --servers the addresses of the coordinators"))
+    }
+}

@@ -1,0 +1,225 @@
+//! Carries out the decisions about one service: in the kernel first, and then in the journal.
+
+use anyhow::{Context, bail};
+use std::net::SocketAddr;
+use std::path::Path;
+
+use baton_lease::{
+    Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS, Report, Status,
+};
+use baton_storage::log::random_id;
+
+use super::journal::{Files, Journal};
+use super::table::{Setting, TIMERS, Table};
+use super::{explain_kernel_error, now_ms};
+
+/// A timer that was started for a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Timer {
+    slot: u8,
+    began_ms: u64,
+    lasts_ms: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Source {
+    Leader,
+    Peer,
+}
+
+/// A service on this host.
+pub(super) struct Side {
+    service: String,
+    pub(super) keeper: Keeper,
+    table: Table,
+    files: Files,
+    journal: Journal,
+    setting: Setting,
+    /// By slot.
+    timers: [Option<Timer>; TIMERS as usize],
+    started_ms: u64,
+    /// When each source last answered.
+    answered_ms: [Option<u64>; 2],
+}
+
+impl Side {
+    /// Reads the journal, and adopts the kernel's table with its timers. `id` lacks the journal.
+    pub(super) fn start(
+        mut id: KeeperId,
+        data_dir: &Path,
+        service: &str,
+        protected: &[SocketAddr],
+    ) -> anyhow::Result<Side> {
+        let files = Files::of(data_dir, service);
+        let stored = files.read()?;
+        let mut journal = match stored.clone() {
+            Some(journal) if journal.region == id.region => journal,
+            Some(Journal { region, permit: Some(_), .. }) => {
+                bail!(
+                    "{} has the journal of {service} in {region}; correct --region or --data-dir",
+                    data_dir.display()
+                )
+            }
+            _ => Journal { id: random_id()?, region: id.region.clone(), ..Journal::default() },
+        };
+        // A mistyped port must not open the real one.
+        let is_enrolled = journal.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released);
+        journal.protected.retain(|_| is_enrolled);
+        journal.protected.extend(protected);
+        let mut table = Table::open(service, &id.region, Vec::from_iter(journal.protected.clone()))
+            .map_err(explain_kernel_error)?;
+        table.probe_kernel().map_err(explain_kernel_error)?;
+        if stored.as_ref() != Some(&journal) {
+            files.write(&journal)?;
+        }
+        // Whoever left it has given up.
+        files.take_request();
+        id.journal.clone_from(&journal.id);
+        let keeper = Keeper::start(id, journal.permit.clone(), now_ms());
+        let setting = Some(table.read()?)
+            .filter(|(gate, _)| *gate != Gate::Absent)
+            .unwrap_or((keeper.gate_after_boot(), None));
+        if setting.0 != Gate::Absent {
+            let advice = "stop the other keeper of it on this host, or delete a table that a saved firewall has loaded";
+            table
+                .install(setting, None)
+                .with_context(|| format!("cannot adopt the nftables table of {service}; {advice}"))?;
+        }
+        tracing::info!(service, gate = ?setting.0, ports = ?journal.protected, "protects");
+        let (service, timers) = (service.to_owned(), Default::default());
+        Ok(Side {
+            service,
+            keeper,
+            table,
+            files,
+            journal,
+            setting,
+            timers,
+            started_ms: now_ms(),
+            answered_ms: [None; 2],
+        })
+    }
+
+    /// The timer that the gate reads, unless an earlier process started it.
+    fn timer(&self) -> Option<Timer> {
+        self.timers[usize::from(self.setting.1?)]
+    }
+
+    /// For how long a timed gate stays open at most.
+    pub(super) fn left_ms(&self) -> Option<u64> {
+        let adopted_ms = self.started_ms + self.keeper.timer_ms().unwrap_or(0);
+        let until_ms = self.timer().map_or(adopted_ms, |timer| timer.began_ms + timer.lasts_ms);
+        self.setting.1.map(|_| until_ms.saturating_sub(now_ms()))
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.setting.0 != Gate::Closed && self.left_ms() != Some(0)
+    }
+
+    /// Whether a source has answered lately.
+    pub(super) fn hears(&self, source: Source) -> bool {
+        self.answered_ms[source as usize].is_some_and(|at_ms| now_ms() < at_ms + HEARD_TIMEOUT_MS)
+    }
+
+    /// Whether the leader has left the last request of an enrolled keeper unanswered.
+    pub(super) fn misses_leader(&self) -> bool {
+        let answered_ms = self.answered_ms[Source::Leader as usize];
+        self.keeper.peer().is_some()
+            && answered_ms.is_none_or(|at_ms| now_ms() > at_ms + RENEW_INTERVAL_MS * 3 / 2)
+    }
+
+    /// Installs the table again if a reload of the firewall has deleted it.
+    pub(super) fn repair(&mut self) -> anyhow::Result<()> {
+        if self.table.can_be_flushed() && self.setting.0 != Gate::Absent && self.table.read()? != self.setting
+        {
+            tracing::warn!(service = self.service, "another program has changed the rules");
+            let kept = self.timer();
+            self.timers.iter_mut().for_each(|timer| *timer = timer.filter(|timer| Some(*timer) == kept));
+            self.table.install(self.setting, Some(kept.and(self.left_ms()).unwrap_or(0)))?;
+        }
+        Ok(())
+    }
+
+    /// Opens the side if a person asks for that, and no source can be asked.
+    pub(super) fn follow_request(&mut self) -> anyhow::Result<()> {
+        let is_alone = !self.hears(Source::Leader) && !self.hears(Source::Peer);
+        if let Some(opening) = self.files.take_request().filter(|_| is_alone) {
+            tracing::warn!(
+                service = self.service,
+                operator = opening.operator,
+                "opens the ports without a permit"
+            );
+            self.set((Gate::Open, None))?;
+            self.journal.opening = Some(opening);
+            self.files.write(&self.journal)?;
+        }
+        Ok(())
+    }
+
+    /// Starts the timer for the next request, in the slot that has been free for longest.
+    pub(super) fn start_timer(&mut self) -> anyhow::Result<Option<Timer>> {
+        let free = (0..TIMERS).filter(|slot| Some(*slot) != self.setting.1);
+        let slot = free.min_by_key(|slot| self.timers[usize::from(*slot)].map(|timer| timer.began_ms));
+        let Some((slot, lasts_ms)) = slot.zip(self.keeper.timer_ms()) else { return Ok(None) };
+        if self.setting.0 == Gate::Absent {
+            self.set((Gate::Open, None))?;
+        }
+        let timer = Timer { slot, began_ms: now_ms(), lasts_ms };
+        self.table.start_timer(slot, lasts_ms)?;
+        self.timers[usize::from(slot)] = Some(timer);
+        Ok(Some(timer))
+    }
+
+    pub(super) fn report(&self, is_listening: bool) -> Report {
+        let mut host = Status::default();
+        (host.is_open, host.is_listening, host.can_be_flushed) =
+            (self.is_open(), is_listening, self.table.can_be_flushed());
+        (host.protected, host.opening) = (self.table.protected.clone(), self.journal.opening.clone());
+        host.misses_peer = self.keeper.peer().is_some()
+            && !self.hears(Source::Peer)
+            && now_ms() > self.started_ms + HEARD_TIMEOUT_MS;
+        self.keeper.report(host, now_ms())
+    }
+
+    /// Takes the answer to the request with this timer. True if the keeper has news for the leader, or needs another timer.
+    pub(super) fn accept(
+        &mut self,
+        source: Source,
+        permit: Permit,
+        timer: Option<Timer>,
+    ) -> anyhow::Result<bool> {
+        let facts = |side: &Side| (side.keeper.clone(), side.is_open(), side.hears(source));
+        let before = facts(self);
+        self.answered_ms[source as usize] = Some(now_ms());
+        // A later request may have restarted the slot.
+        let timer = timer.filter(|timer| self.timers[usize::from(timer.slot)] == Some(*timer));
+        let is_new = self.keeper.permit() != Some(&permit);
+        let is_overtaken =
+            !is_new && timer.zip(self.timer()).is_some_and(|(own, used)| own.began_ms < used.began_ms);
+        let gate = self.keeper.judge(&permit, timer.map(|timer| timer.lasts_ms), self.setting.0);
+        if let Some(gate) = gate.filter(|_| !is_overtaken) {
+            self.set((gate, timer.filter(|_| gate == Gate::Timed).map(|timer| timer.slot)))?;
+            if is_new {
+                let journal = Journal { permit: Some(permit.clone()), ..self.journal.clone() };
+                self.files.write(&journal)?;
+                self.journal = journal;
+                self.keeper.adopt(permit);
+            }
+        }
+        Ok(facts(self) != before)
+    }
+
+    fn set(&mut self, setting: Setting) -> anyhow::Result<()> {
+        match (self.setting.0, setting.0) {
+            _ if self.setting == setting => {}
+            (_, Gate::Absent) => self.table.remove()?,
+            (Gate::Absent, _) => self.table.install(setting, None)?,
+            _ => self.table.set_gate(setting)?,
+        }
+        if self.setting.0 != setting.0 || self.left_ms() == Some(0) {
+            tracing::info!(service = self.service, was_open = self.is_open(), gate = ?setting.0, "the ports have changed");
+        }
+        self.setting = setting;
+        Ok(())
+    }
+}

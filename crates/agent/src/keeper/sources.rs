@@ -1,0 +1,162 @@
+//! Asks the coordinators and the other keepers. All coordinators are asked each time, so a new leader needs no search.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use baton_api::leases_client::LeasesClient;
+use baton_api::{RenewLeasesRequest, WatchLeasesRequest};
+use baton_identity::connect::Tls;
+use baton_lease::{KeeperId, Report};
+use baton_transport::connect::{Connect, Tcp, endpoint, root_cause};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tonic::transport::{Channel, Endpoint};
+
+use super::side::{Source, Timer};
+use super::{RENEW_INTERVAL, Shared, log_failure};
+
+/// After this time, the timer of a request is used again.
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// One request for one service.
+#[derive(Clone)]
+pub(super) struct Renewal {
+    pub(super) report: Report,
+    pub(super) timer: Option<Timer>,
+    pub(super) peer: Option<KeeperId>,
+    pub(super) misses_leader: bool,
+}
+
+/// The connection to one source.
+struct Link {
+    address: String,
+    client: LeasesClient<Channel>,
+    /// A failure is logged only once.
+    has_failed: AtomicBool,
+}
+
+pub(super) struct Sources {
+    shared: Arc<Shared>,
+    /// The addresses in the flags.
+    given: Vec<String>,
+    /// By address, each with the task that watches it.
+    coordinators: BTreeMap<String, (Arc<Link>, JoinSet<()>)>,
+    /// By service.
+    peers: BTreeMap<String, (KeeperId, Arc<Link>)>,
+}
+
+impl Sources {
+    pub(super) fn new(shared: Arc<Shared>, given: Vec<String>) -> Sources {
+        Sources { shared, given, coordinators: BTreeMap::new(), peers: BTreeMap::new() }
+    }
+
+    /// Sends the requests, by service. Their answers are handled whenever they come.
+    pub(super) fn ask(&mut self, renewals: &BTreeMap<String, Renewal>) {
+        for (service, renewal) in renewals {
+            if let Some(link) = renewal.peer.as_ref().and_then(|peer| self.link_to_peer(service, peer)) {
+                tokio::spawn(ask(
+                    Arc::clone(&self.shared),
+                    link,
+                    Source::Peer,
+                    [(service.clone(), renewal.clone())].into(),
+                ));
+            }
+        }
+        self.follow_members();
+        for (link, _) in self.coordinators.values() {
+            tokio::spawn(ask(Arc::clone(&self.shared), Arc::clone(link), Source::Leader, renewals.clone()));
+        }
+    }
+
+    fn follow_members(&mut self) {
+        let addresses = BTreeSet::from_iter(self.given.iter().chain(&*self.shared.members.borrow()).cloned());
+        self.coordinators.retain(|address, _| addresses.contains(address));
+        for address in addresses {
+            if !self.coordinators.contains_key(&address)
+                && let Some(link) = self.connect(&address, |tls, to| Some(tls.connect_lazy(to)))
+            {
+                let mut watching = JoinSet::new();
+                watching.spawn(watch(Arc::clone(&self.shared), link.client.clone()));
+                self.coordinators.insert(address, (link, watching));
+            }
+        }
+    }
+
+    fn link_to_peer(&mut self, service: &str, peer: &KeeperId) -> Option<Arc<Link>> {
+        if self.peers.get(service).is_none_or(|(known, _)| known != peer) {
+            let link = self.connect(&peer.address, |tls, to| tls.connect_to_agent(to, &peer.name))?;
+            self.peers.insert(service.to_owned(), (peer.clone(), link));
+        }
+        Some(Arc::clone(&self.peers[service].1))
+    }
+
+    fn connect(
+        &self,
+        address: &str,
+        secure: impl Fn(Tls, &Endpoint) -> Option<Channel>,
+    ) -> Option<Arc<Link>> {
+        // After a cut, TCP would wait ever longer before it tries the old connection again.
+        let to = endpoint(address)
+            .ok()?
+            .http2_keep_alive_interval(2 * RENEW_INTERVAL)
+            .keep_alive_timeout(ANSWER_TIMEOUT);
+        let to = to.keep_alive_while_idle(true).connect_timeout(ANSWER_TIMEOUT);
+        let channel = match self.shared.credentials.clone() {
+            Some(credentials) => secure(Tls::new(credentials), &to)?,
+            None => Tcp.connect_lazy(&to),
+        };
+        Some(Arc::new(Link {
+            address: address.to_owned(),
+            client: LeasesClient::new(channel),
+            has_failed: false.into(),
+        }))
+    }
+}
+
+async fn ask(shared: Arc<Shared>, link: Arc<Link>, source: Source, renewals: BTreeMap<String, Renewal>) {
+    let encode = |(service, renewal): (&String, &Renewal)| {
+        Some((service.clone(), serde_json::to_string(&renewal.report).ok()?))
+    };
+    let request = RenewLeasesRequest {
+        reports: renewals.iter().filter_map(encode).collect(),
+        forward: renewals.values().any(|renewal| renewal.misses_leader),
+    };
+    let answer = timeout(ANSWER_TIMEOUT, link.client.clone().renew_leases(request)).await;
+    let answer = answer
+        .map_err(|_| "no answer".to_owned())
+        .and_then(|answer| answer.map_err(|status| root_cause(&status)));
+    let had_failed = link.has_failed.swap(answer.is_err(), Ordering::Relaxed);
+    let response = match answer {
+        Ok(response) => response.into_inner(),
+        Err(_) if had_failed => return,
+        Err(error) => return tracing::warn!(address = link.address, error, "cannot ask for renewals there"),
+    };
+    if !response.servers.is_empty() {
+        shared.members.send_replace(response.servers);
+    }
+    for (service, text) in response.permits {
+        if let Ok(permit) = serde_json::from_str(&text)
+            && let Some((side, renewal)) = shared.sides().get_mut(&service).zip(renewals.get(&service))
+            && log_failure(&service, side.accept(source, permit, renewal.timer))
+        {
+            shared.news.notify_one();
+        }
+    }
+}
+
+/// Makes the keeper ask at once when a permit changes, because clients wait for that during a move.
+async fn watch(shared: Arc<Shared>, mut client: LeasesClient<Channel>) {
+    let mut request =
+        WatchLeasesRequest { services: shared.sides().keys().cloned().collect(), numbers: Vec::new() };
+    loop {
+        match client.watch_leases(request.clone()).await {
+            Ok(response) => {
+                request.numbers = response.into_inner().numbers;
+                shared.news.notify_one();
+            }
+            Err(_) => sleep(RENEW_INTERVAL).await,
+        }
+    }
+}

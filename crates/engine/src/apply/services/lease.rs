@@ -1,0 +1,33 @@
+//! Records what the leader has heard from the keepers of a service.
+
+use baton_lease::{Observation, Opening};
+
+use crate::access::audit::AuditedCommand;
+use crate::log::{Answer, Moment, Reply, Request};
+use crate::state::State;
+
+impl State {
+    pub(crate) fn observe_lease(
+        &mut self,
+        at: Moment,
+        name: &str,
+        seen: &Observation,
+        closed_for_ms: u64,
+    ) -> Reply {
+        self.services.observe_lease(at, name, seen, closed_for_ms);
+        for status in seen.keepers.iter().flatten() {
+            let region = &status.keeper.region;
+            if let Some(Opening { operator, reason, wall_ms, .. }) = &status.opening
+                && self.services.note_opening((name, region), *wall_ms)
+            {
+                let request = Request::new("", &format!("{operator} on the host in {region}"));
+                let about = format!("{name} in {region}");
+                self.audit(
+                    at,
+                    AuditedCommand { request: &request, what: "open without permit", about, reason },
+                );
+            }
+        }
+        Ok(Answer::Done)
+    }
+}

@@ -1,0 +1,187 @@
+//! Describes the lease of a service, for people, for the leader and for forecasts.
+
+use std::net::{IpAddr, SocketAddr};
+
+use baton_lease::{Grant, Health, Lease, Observation, Promises, Side, Status};
+use baton_plan::duration::format;
+use baton_plan::plan::LeaseChange;
+
+use crate::command::Command;
+use crate::log::Stamp;
+use crate::readiness_results::Problem;
+use crate::services::state::Activity;
+use crate::state::State;
+
+impl State {
+    /// The lease of a service, unless the state may be an old copy, which must permit nothing.
+    pub fn trusted_lease(&self, name: &str) -> Option<&Lease> {
+        self.services.by_name().get(name)?.lease().filter(|_| self.reconciliation.unconfirmed.is_none())
+    }
+
+    /// The services that have a lease, each with its lease.
+    pub fn leases(&self) -> impl Iterator<Item = (&str, &Lease)> {
+        self.services.by_name().iter().filter_map(|(name, record)| Some((name.as_str(), record.lease()?)))
+    }
+
+    /// Whether a side has an agent, and copies that could take over.
+    pub fn can_take_over(&self, name: &str, region: &str, now_wall_ms: i64) -> bool {
+        let datasets = self.service(name).into_iter().flat_map(|(service, _)| &service.data);
+        let mut copies =
+            datasets.filter_map(|data| self.copy(data, region)).filter(|copy| copy.copy.behind.is_some());
+        self.agents.has_live_in(region) && copies.all(|copy| copy.status(now_wall_ms).is_ready)
+    }
+
+    /// Whether the check has denied a side whose server listens again. A quick answer keeps `down` from firing.
+    pub fn may_have_restarted(&self, name: &str, region: &str) -> bool {
+        self.services.side(name, region).is_some_and(|side| side.history.health == Health::Serving)
+            && self.records().down_since_ms(name, region).is_some()
+    }
+
+    /// When the lease of its service closed the home of a dataset.
+    pub(crate) fn home_closed_at(&self, data: &str, home: &str) -> Option<Stamp> {
+        let time_ms = self.leases().find_map(|(name, lease)| {
+            let side = lease.side_in(home)?;
+            let closed_ms = lease
+                .closed_ms(side)
+                .filter(|_| matches!(lease.health(side), Health::RunOut | Health::Closed))?;
+            self.service(name)?.0.data.iter().any(|own| own == data).then_some(closed_ms)
+        })?;
+        Some(Stamp {
+            time_ms,
+            wall_ms: self.stamp.wall_ms.saturating_sub_unsigned(self.stamp.time_ms.saturating_sub(time_ms)),
+        })
+    }
+
+    /// The permit of a service in a few words.
+    pub fn describe_lease(&self, name: &str) -> Option<String> {
+        let lease = self.service(name)?.1.lease()?;
+        let Some(permit) = lease.permit() else { return Some("no permit yet".to_owned()) };
+        let holder = &lease.regions()[permit.holder];
+        Some(match (permit.grant, lease.timer_ms()) {
+            (Grant::Released, _) => "being removed".to_owned(),
+            (Grant::Revoked, _) => format!("revoked from {holder}"),
+            _ if lease.health(permit.holder) == Health::RunOut => format!("has run out in {holder}"),
+            (_, Some(ms)) => format!("held by {holder}, for {} at a time", format(ms)),
+            (_, None) => format!(
+                "held by {holder}, untimed until {} can take over",
+                lease.regions()[1 - permit.holder]
+            ),
+        })
+    }
+
+    /// What is wrong with the keepers of a service.
+    pub(crate) fn lease_problems(&self, name: &str) -> Vec<Problem> {
+        let Some(lease) = self.service(name).and_then(|(_, record)| record.lease()) else {
+            return Vec::new();
+        };
+        let problem = |side: Side| {
+            Some(Problem {
+                region: Some(lease.regions()[side].clone()),
+                ..self.keeper_problem(name, lease, side)?
+            })
+        };
+        (0..2).filter_map(problem).collect()
+    }
+
+    fn keeper_problem(&self, name: &str, lease: &Lease, side: Side) -> Option<Problem> {
+        let (region, health) = (&lease.regions()[side], lease.health(side));
+        let is_active = self.services.side(name, region)?.activity == Activity::Active;
+        let set =
+            format!("baton service set {name} {region} {} --reason \"…\"", Activity::of(is_active).word());
+        let on_host = format!("on the host in {region}: systemctl status baton-keeper");
+        let Some(status) = &lease.seen().keepers[side] else {
+            return Some(Problem::new(format!("the leader hears no keeper of {name} in {region}"), on_host));
+        };
+        let (what, next) = if !lease.is_bound(status) {
+            let address = &status.keeper.address;
+            (
+                format!(
+                    "the keeper of {name} at {address} has a new journal or name; confirm that it replaces the one in {region}"
+                ),
+                set,
+            )
+        } else if let Some(address) = self.unprotected_address(name, status) {
+            (
+                format!(
+                    "the keeper in {region} does not protect {address}, where {name} is; correct its --protect"
+                ),
+                on_host,
+            )
+        } else if let Some(peer) = lease.keeper(1 - side).filter(|_| status.misses_peer) {
+            let address = &peer.keeper.address;
+            (
+                format!(
+                    "the keeper in {region} does not reach the other at {address}, so {name} depends on the coordinators"
+                ),
+                on_host,
+            )
+        } else if self.is_being_moved(name) {
+            return None;
+        } else if is_active && matches!(health, Health::Closed | Health::Following) {
+            (format!("{name} is active in {region}, but has no permit there"), set)
+        } else if health == Health::Closed && self.records().active(name).next().is_some() {
+            let rebuild = self.plans_changing(name).into_iter().filter(|plan| self.only_rejoins(plan));
+            let next = rebuild.map(|plan| format!("baton run start {plan}")).next();
+            let what = format!("{name} is closed in {region} until a step with `follows` has made it a copy");
+            (what, next.unwrap_or_else(|| "baton plan list".to_owned()))
+        } else if !status.is_listening {
+            (format!("no server listens on a port that the keeper of {name} in {region} protects"), on_host)
+        } else {
+            return None;
+        };
+        Some(Problem::new(what, next))
+    }
+
+    fn only_rejoins(&self, plan: &str) -> bool {
+        let steps = self.newest_version(plan).into_iter().flat_map(|version| &version.plan.steps);
+        let mut changes = steps.flat_map(|step| &step.service_changes.0);
+        changes.clone().all(|change| !change.activates)
+            && changes.any(|change| change.lease == Some(LeaseChange::Follows))
+    }
+
+    /// A `host` and `port` at which a dataset measures the keeper's side, and which the keeper would leave open.
+    fn unprotected_address(&self, name: &str, status: &Status) -> Option<String> {
+        self.service(name)?.0.data.iter().find_map(|data| {
+            let params = &self.dataset(data)?.0.copies.get(&status.keeper.region)?.behind.as_ref()?.params;
+            let (host, port) = (params.get("host")?, params.get("port")?.parse::<u16>().ok()?);
+            let covers = |own: &SocketAddr| {
+                own.port() == port
+                    && (own.ip().is_unspecified()
+                        || host.parse::<IpAddr>().ok().is_none_or(|ip| ip == own.ip()))
+            };
+            (!status.protected.iter().any(covers)).then(|| format!("{host}:{port}"))
+        })
+    }
+
+    /// For a played run: the next news about leases, if keepers answer at once, apart from those in lost regions.
+    pub fn foresee_leases(&self, is_lost: impl Fn(&str) -> bool) -> Vec<Command> {
+        let commands = self.leases().filter_map(|(name, lease)| {
+            let seen = foresee(lease, &is_lost).filter(|seen| seen != lease.seen())?;
+            Some(Command::ObserveLease { service: name.to_owned(), seen: Box::new(seen), closed_for_ms: 0 })
+        });
+        commands.collect()
+    }
+}
+
+fn foresee(lease: &Lease, is_lost: impl Fn(&str) -> bool) -> Option<Observation> {
+    let (permit, mut seen) = (lease.permit()?, lease.seen().clone());
+    for (side, keeper) in seen.keepers.iter_mut().enumerate() {
+        keeper.take_if(|status| is_lost(&status.keeper.region) || !lease.is_bound(status));
+        keeper
+            .iter_mut()
+            .for_each(|status| (status.permit, status.is_open) = (Some(permit.clone()), permit.opens(side)));
+    }
+    (seen.number, seen.holder_answers) =
+        (permit.number, seen.keepers[permit.holder].as_ref().map(|status| status.is_open));
+    seen.promises = match permit.grant {
+        _ if seen.holder_answers.is_some()
+            || lease.timer_ms().is_none()
+            || seen.keepers[1 - permit.holder].is_none() =>
+        {
+            Promises::Running
+        }
+        Grant::Revoked => Promises::Over,
+        _ => Promises::RunOut,
+    };
+    Some(seen)
+}

@@ -1,0 +1,80 @@
+//! Checks whether the leases of a plan's services would let it move them without a person.
+
+use baton_lease::{Lease, MARGIN_MS};
+use baton_plan::automation::{Kind, ServiceEvent, Start};
+use baton_plan::duration::format;
+
+use crate::readiness::scenario::Survey;
+use crate::readiness::stage::Voter;
+use crate::readiness_results::Problem;
+use crate::state::State;
+
+impl Survey {
+    pub(super) fn check_leases(&mut self, state: &State, voters: &[Voter]) {
+        for (name, lease) in state.leases().filter(|(_, lease)| lease.lasts_ms().is_some()) {
+            let steps = state.plan_and_children(&self.version.plan).into_iter().flat_map(|plan| &plan.steps);
+            if steps
+                .flat_map(|step| step.activity_changes())
+                .any(|change| change.activates && change.service == name)
+            {
+                self.problems.extend(state.lease_problems(name));
+                self.check_permit(state, name, lease, voters);
+                self.warnings.extend(warnings(state, name, lease));
+            }
+        }
+    }
+
+    fn check_permit(&mut self, state: &State, name: &str, lease: &Lease, voters: &[Voter]) {
+        let show = format!("baton service show {name}");
+        let Some((permit, lasts_ms)) = lease.permit().zip(lease.timer_ms()) else {
+            let what =
+                format!("the lease of {name} is not timed, so a person would have to fence a lost side");
+            return self.problems.push(Problem::new(what, show));
+        };
+        let standby = &lease.regions()[1 - permit.holder];
+        if voters.iter().filter(|voter| voter.region != *standby).count() * 2 <= voters.len() {
+            let what = format!(
+                "the loss of {standby} would stop {name}, because its lease would lose both the standby and the majority of coordinators"
+            );
+            self.problems.push(Problem::new(what, "baton cluster status"));
+        }
+        let datasets = state.service(name).into_iter().flat_map(|(service, _)| &service.data);
+        for copy in datasets.filter_map(|data| state.copy(data, standby)) {
+            // The second margin is for the election of a new leader, whose promise begins anew.
+            let worst_ms = copy.interval_ms() + lasts_ms + 2 * MARGIN_MS;
+            if let Some(rpo_ms) = copy.dataset.objective_ms(&self.version.plan).filter(|ms| *ms < worst_ms) {
+                let what = format!(
+                    "a side that is cut off writes until its lease ends, so {} could lose {}, and the objective is {}",
+                    copy.dataset.about.name,
+                    format(worst_ms),
+                    format(rpo_ms)
+                );
+                self.problems.push(Problem::new(what, show.clone()));
+            }
+        }
+    }
+}
+
+fn warnings(state: &State, name: &str, lease: &Lease) -> Vec<Problem> {
+    let has_trigger = state.automations.enabled(Kind::Trigger).any(|(_, one)| {
+        let condition = one.automation.service_condition();
+        condition.is_some_and(|condition| condition.service == name && condition.event == ServiceEvent::Down)
+            && one.trigger().is_some_and(|trigger| trigger.then.start == Start::Run)
+    });
+    let of_triggers = (!has_trigger || state.automations.off().is_some()).then(|| {
+        let what = format!(
+            "no trigger with `down` would start a run, but {name} stops all the same when it is cut off"
+        );
+        Problem::new(what, "baton trigger list")
+    });
+    let of_kernels =
+        lease.seen().keepers.iter().flatten().filter(|status| status.can_be_flushed).map(|status| {
+            let region = &status.keeper.region;
+            let what = format!("a reload of the firewall in {region} opens the ports of {name} for a moment");
+            Problem::new(
+                what,
+                format!("on the host in {region}: upgrade to Linux 6.9, or reload without `flush ruleset`"),
+            )
+        });
+    of_triggers.into_iter().chain(of_kernels).collect()
+}

@@ -1,0 +1,167 @@
+//! Keeps the lease of a service beside its record. The crate `lease` decides about the permit.
+
+use baton_lease::{Health, Lease, Observation};
+use baton_plan::service::{Service, lock_of_service};
+
+use crate::log::{Moment, Rejection};
+use crate::services::changes::SideKey;
+use crate::services::standing::{Records, Serves, is_agent_of};
+use crate::services::state::{Activity, Doubt, ServiceState, Services, Side};
+
+impl ServiceState {
+    /// Its lease, also while that is being removed.
+    pub fn lease(&self) -> Option<&Lease> {
+        self.lease.as_deref()
+    }
+}
+
+impl Side {
+    /// Since when its keeper or its check has shown that an active side with a lease answers no client.
+    pub(super) fn down_with_lease_ms(&self) -> Option<u64> {
+        let history = &self.history;
+        let is_denied = self.activity == Activity::Unknown(Doubt::Drift { found_active: false });
+        let is_down = matches!(history.health, Health::Down | Health::RunOut)
+            && (is_denied || self.activity == Activity::Active);
+        let activated_ms = history.activation.as_ref().map_or(0, |activation| activation.at.stamp.time_ms);
+        // A server that listens again, and whose check cannot tell yet, is starting.
+        let is_starting = history.health == Health::Serving && history.check_failure.is_some();
+        let by_check = history.denied_ms.filter(|_| is_denied && !is_starting);
+        by_check.into_iter().chain(is_down.then(|| history.health_since_ms.max(activated_ms))).min()
+    }
+}
+
+impl Services {
+    /// The lease that governs a side, and the side's place in it.
+    pub(crate) fn lease(&self, (name, region): SideKey<'_>) -> Option<(&Lease, baton_lease::Side)> {
+        let lease = self.by_name.get(name)?.lease().filter(|lease| lease.lasts_ms().is_some())?;
+        Some((lease, lease.side_in(region)?))
+    }
+
+    /// Follows the `lease` of a new file. Tokens rise across restores, so the numbers of permits begin above `token`.
+    pub(crate) fn register_lease(&mut self, at: Moment, service: &Service, token: u64) {
+        let name = &service.about.name;
+        let new = || Some(Lease::new(service.regions.clone().try_into().ok()?, service.lease_ms?, token));
+        if let Some(mut lease) = self.by_name[name].lease().cloned().or_else(new) {
+            lease.set_terms(service.lease_ms, at.stamp.time_ms);
+            self.set_lease(at, name, lease);
+        }
+    }
+
+    /// Calls a method of the lease for one side.
+    pub(crate) fn change_lease(
+        &mut self,
+        at: Moment,
+        (name, region): SideKey<'_>,
+        change: fn(&mut Lease, baton_lease::Side, u64),
+    ) {
+        if let Some(mut lease) = self.by_name.get(name).and_then(|record| record.lease().cloned())
+            && let Some(side) = lease.side_in(region)
+        {
+            change(&mut lease, side, at.stamp.time_ms);
+            self.set_lease(at, name, lease);
+        }
+    }
+
+    pub(crate) fn observe_lease(&mut self, at: Moment, name: &str, seen: &Observation, closed_for_ms: u64) {
+        if let Some(mut lease) = self.by_name.get(name).and_then(|record| record.lease().cloned()) {
+            lease.observe(seen.clone(), closed_for_ms, at.stamp.time_ms);
+            self.set_lease(at, name, lease);
+        }
+    }
+
+    pub(super) fn set_permit_by_person(&mut self, at: Moment, key: SideKey<'_>, is_active: bool) {
+        self.change_lease(at, key, Lease::replace_keeper);
+        self.change_lease(at, key, if is_active { Lease::claim } else { Lease::declare_off });
+    }
+
+    /// Gives the permit back to its holder, if a run has revoked it and has then neither stopped nor replaced that side.
+    pub(crate) fn restore_permit(&mut self, at: Moment, name: &str) {
+        let Some(record) = self.by_name.get(name) else { return };
+        let Some(permit) = record.lease().and_then(Lease::permit) else { return };
+        let holder = permit.keepers[permit.holder].region.clone();
+        if record.sides.iter().all(|(region, side)| side.may_be_active() == (*region == holder)) {
+            self.change_lease(at, (name, &holder), Lease::claim);
+        }
+    }
+
+    /// Issues the first permit, once the record names the active side.
+    pub(crate) fn enroll(&mut self, at: Moment, name: &str) {
+        let Some(record) = self.by_name.get(name).filter(|record| record.lease.is_some()) else { return };
+        let standing = record.sides.iter().filter(|(_, side)| side.may_be_active() || side.is_only_fenced());
+        if let [(region, Side { activity: Activity::Active, .. })] = Vec::from_iter(standing)[..] {
+            self.change_lease(at, (name, &region.clone()), Lease::enroll);
+        }
+    }
+
+    pub(crate) fn set_lease(&mut self, at: Moment, name: &str, lease: Lease) {
+        if self.by_name.get(name).is_some_and(|record| record.lease() != Some(&lease))
+            && let Some(record) = self.get_mut(name)
+        {
+            for (region, Side { history, .. }) in &mut record.sides {
+                let health = lease.side_in(region).map(|side| lease.health(side)).unwrap_or_default();
+                if history.health != health {
+                    (history.health, history.health_since_ms) = (health, at.stamp.time_ms);
+                }
+            }
+            record.lease = (!lease.is_over()).then(|| Box::new(lease));
+            record.generation += 1;
+        }
+    }
+}
+
+impl Records<'_> {
+    /// Whether the keeper of a side without a permit is heard, and has closed it.
+    pub(super) fn is_kept_closed(&self, key: SideKey<'_>) -> bool {
+        self.services.lease(key).is_some_and(|(lease, side)| {
+            lease.health(side) == Health::Closed && lease.keeper(side).is_some_and(|keeper| !keeper.is_open)
+        })
+    }
+
+    /// Whether nobody hears a holder that has a copy, and waiting cannot show that it has closed. It may have, under terms that it never confirmed.
+    pub(super) fn is_lost_without_timer(&self, key: SideKey<'_>) -> bool {
+        self.services.lease(key).is_some_and(|(lease, side)| {
+            lease.permit().is_some_and(|permit| permit.grants(side) && permit.is_followed)
+                && lease.timer_ms().is_none()
+                && lease.seen().holder_answers.is_none()
+                && lease.keeper(1 - side).is_some()
+                && !self.regions.agents.has_live_in(key.1)
+        })
+    }
+
+    /// Since when a closed side has had an agent, if the other serves. It answers no client, so it can wait for the end of the move.
+    pub(super) fn rejoinable_since_ms(&self, name: &str, region: &str) -> Option<u64> {
+        let (service, record) = self.find(name)?;
+        let side = record.sides.get(region).filter(|side| side.activity != Activity::Active)?;
+        let agents = self.regions.agents.in_region(region);
+        let live =
+            agents.filter(|agent| agent.live && is_agent_of(service, region, &agent.join.instance.agent));
+        let is_served =
+            record.sides.iter().any(|(other, side)| self.regions.serves(other, side) == Serves::Yes);
+        let since_ms = live.map(|agent| agent.since_ms).min()?.max(side.history.health_since_ms);
+        (is_served && self.locks.holder(self.rules, &lock_of_service(name)).is_none()).then_some(since_ms)
+    }
+
+    /// Refuses a new file, or the deletion of a service, that would leave keepers with a permit or open a side that may write.
+    pub(crate) fn check_lease_change(&self, name: &str, new: Option<&Service>) -> Result<(), Rejection> {
+        let Some(lease) = self.find(name).and_then(|(_, record)| record.lease()) else { return Ok(()) };
+        let keeps_sides = |new: &&Service| lease.regions().iter().all(|region| new.regions.contains(region));
+        let Some(new) = new.filter(keeps_sides) else {
+            return Err(Rejection::Refused(format!(
+                "service `{name}` has a lease; register it with the same regions and without `lease` first, and wait until \
+                 `baton service show {name}` shows none"
+            )));
+        };
+        let may_write = |side: &usize| {
+            lease.health(*side) == Health::Closed
+                && lease.keeper(*side).map_or(!lease.is_declared_off(*side), |keeper| keeper.is_listening)
+        };
+        match (0..2).find(may_write).filter(|_| new.lease_ms.is_none()) {
+            None => Ok(()),
+            Some(side) => Err(Rejection::Refused(format!(
+                "without its lease, {name} would be open in {0}, where a server may take writes; rebuild or stop that server first, or \
+                 if its host is gone, say `baton service set {name} {0} inactive --reason \"…\"`",
+                lease.regions()[side]
+            ))),
+        }
+    }
+}

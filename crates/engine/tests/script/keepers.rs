@@ -1,0 +1,45 @@
+//! Plays the keepers of a service.
+
+use baton_engine::Command;
+use baton_lease::{Observation, Promises, Status};
+
+use super::Script;
+
+impl Script {
+    /// `keepers SERVICE [REGION…] [run-out|over] [down] [unfit]`: the keepers in these regions confirm each permit until none is new.
+    pub(super) fn keepers(&mut self, words: &[&str]) -> Vec<String> {
+        let mut lines = Vec::new();
+        while let Some(lease) = self.state.trusted_lease(words[1]) {
+            let (mut seen, permit) = (Observation::default(), lease.permit());
+            seen.keepers = [0, 1].map(|side| {
+                let mut status = Status::default();
+                status.keeper.region = lease.regions()[side].clone();
+                (status.permit, status.is_listening) = (permit.cloned(), true);
+                status.is_open = permit.is_none_or(|permit| permit.opens(side));
+                words.contains(&&*status.keeper.region).then_some(status)
+            });
+            let holder = permit.and_then(|permit| seen.keepers[permit.holder].as_ref());
+            seen.holder_answers = holder.map(|status| status.is_open && !words.contains(&"down"));
+            (seen.number, seen.has_successor) = (lease.number(), !words.contains(&"unfit"));
+            seen.promises = match *words.last().unwrap() {
+                "run-out" if permit.is_some_and(|permit| permit.grants(permit.holder)) => Promises::RunOut,
+                "over" if lease.timer_ms().is_some() => Promises::Over,
+                _ => Promises::Running,
+            };
+            if seen == *lease.seen() {
+                break;
+            }
+            lines.extend(self.apply(Command::ObserveLease {
+                service: words[1].into(),
+                seen: seen.into(),
+                closed_for_ms: 0,
+            }));
+        }
+        lines.retain(|line| line != "ok");
+        lines.push(format!(
+            "(lease: {})",
+            self.state.describe_lease(words[1]).unwrap_or_else(|| "none".into())
+        ));
+        lines
+    }
+}

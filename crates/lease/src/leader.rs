@@ -1,0 +1,129 @@
+//! The leader's memory of one lease. Renewals stay here, and only changes go into the log.
+
+use serde::{Deserialize, Serialize};
+
+use crate::lease::Lease;
+use crate::permit::{Grant, Permit, Side};
+use crate::report::{Report, Status};
+use crate::{HEARD_TIMEOUT_MS, MARGIN_MS, RENEW_INTERVAL_MS};
+
+/// The state of the last promises of both sources.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Promises {
+    /// The holder's timer may be running.
+    #[default]
+    Running,
+    /// The timer has run out, unless its clock is slow.
+    RunOut,
+    /// The margin has passed too, and neither source will promise again.
+    Over,
+}
+
+/// What the leader has seen of a lease.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Observation {
+    /// The number of the permit at that time.
+    pub number: u64,
+    /// The keeper of each side that is heard. It may not be the one that is bound.
+    pub keepers: [Option<Status>; 2],
+    /// Whether the holder answers clients, if either source hears it.
+    pub holder_answers: Option<bool>,
+    /// The state of the promises.
+    pub promises: Promises,
+    /// The other side could take over when the holder was last heard.
+    pub has_successor: bool,
+}
+
+/// The leader's memory during one term. Times are milliseconds of its monotonic clock.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Leader {
+    began_ms: u64,
+    promised_ms: u64,
+    /// The last report from each side, and when it came.
+    reports: [Option<(u64, Report)>; 2],
+}
+
+impl Leader {
+    /// Begins a term. The last leader may have promised a moment ago.
+    pub fn new(now_ms: u64) -> Leader {
+        Leader { began_ms: now_ms, promised_ms: now_ms, reports: [None, None] }
+    }
+
+    /// Answers a keeper. A quorum must have confirmed the leader and the lease since the request came.
+    pub fn answer(&mut self, lease: &Lease, report: Report, now_ms: u64) -> Option<Permit> {
+        let side = lease.side_in(&report.status.keeper.region)?;
+        let permit = lease.permit().cloned();
+        if permit.as_ref().is_some_and(|permit| permit.renews(&report.status.keeper)) {
+            self.promised_ms = now_ms;
+        }
+        let bound =
+            self.heard(side, now_ms).map(|(_, known)| &known.status).filter(|known| lease.is_bound(known));
+        // Another keeper, even one with a copy of the journal, is heard only when the first has become silent.
+        if bound.is_none_or(|known| {
+            lease.is_bound(&report.status) && known.keeper.address == report.status.keeper.address
+        }) {
+            self.reports[side] = Some((now_ms, report));
+        }
+        permit
+    }
+
+    /// The last report of a side that is heard, with its age.
+    fn heard(&self, side: Side, now_ms: u64) -> Option<(u64, &Report)> {
+        let (at_ms, report) = self.reports[side].as_ref()?;
+        Some((now_ms.saturating_sub(*at_ms), report)).filter(|(age_ms, _)| *age_ms < HEARD_TIMEOUT_MS)
+    }
+
+    /// The present facts, and for how long the holder's timer has been over. `can_take_over` judges all of a side but its keeper.
+    pub fn observe(
+        &self,
+        lease: &Lease,
+        can_take_over: impl Fn(Side) -> bool,
+        now_ms: u64,
+    ) -> (Observation, u64) {
+        let known = lease.seen();
+        // Keepers need a moment to find a new leader.
+        let is_new = now_ms < self.began_ms + HEARD_TIMEOUT_MS;
+        let keepers = [0, 1].map(|side| {
+            let status = self.heard(side, now_ms).map(|(_, report)| &report.status);
+            status.or(known.keepers[side].as_ref().filter(|_| is_new)).cloned()
+        });
+        let mut seen = Observation { number: lease.number(), keepers, ..Observation::default() };
+        let Some(permit) = lease.permit() else { return (seen, 0) };
+        let (holder, other) = (permit.holder, 1 - permit.holder);
+        let bound =
+            |side: Side| self.heard(side, now_ms).filter(|(_, report)| lease.is_bound(&report.status));
+
+        let direct = self.heard(holder, now_ms).map(|(_, report)| report.status.answers_clients());
+        let relayed = bound(other).filter(|(age_ms, report)| age_ms + report.quiet_ms < HEARD_TIMEOUT_MS);
+        seen.holder_answers = direct
+            .or(relayed.and_then(|(_, report)| report.holder_answers))
+            .or(known.holder_answers.filter(|_| is_new));
+
+        // A holder that has just died must keep its timer.
+        seen.has_successor = if bound(holder).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS) {
+            let is_fit = |status: &Status| lease.is_bound(status) && status.answers_clients();
+            permit.is_followed && seen.keepers[other].as_ref().is_some_and(is_fit) && can_take_over(other)
+        } else {
+            known.has_successor
+        };
+
+        let quiet_ms = bound(other).and_then(|(age_ms, report)| match permit.grant {
+            // A keeper that has journaled the revocation promises no more.
+            Grant::Revoked => {
+                (report.status.permit.as_ref() == Some(permit)).then_some(report.quiet_ms + age_ms)
+            }
+            _ => Some(report.quiet_ms),
+        });
+        let quiet_ms = quiet_ms.map(|ms| ms.min(now_ms.saturating_sub(self.promised_ms)));
+        let closed_ms =
+            quiet_ms.zip(lease.timer_ms()).and_then(|(quiet_ms, lasts_ms)| quiet_ms.checked_sub(lasts_ms));
+        seen.promises = match closed_ms {
+            None => Promises::Running,
+            Some(MARGIN_MS..) if permit.grant == Grant::Revoked => Promises::Over,
+            Some(_) => Promises::RunOut,
+        };
+        (seen, closed_ms.unwrap_or(0))
+    }
+}

@@ -1,0 +1,29 @@
+//! The protocol by which only one side of a service answers clients. It is pure; `README.md` has its rules.
+//!
+//! | question | file |
+//! |---|---|
+//! | What do keepers and the leader tell each other? | `permit`, `report` |
+//! | When does a keeper open its ports, and what does it promise? | `keeper` |
+//! | What has the leader promised, and what does it write to the log? | `leader` |
+//! | When does a permit end, and who gets the next one? | `lease` |
+//!
+//! Types with `Serialize` are stored since cluster version 5, and sent as JSON. Keep the names and the order of their fields.
+
+mod keeper;
+mod leader;
+mod lease;
+mod permit;
+mod report;
+
+pub use keeper::{Gate, Keeper};
+pub use leader::{Leader, Observation, Promises};
+pub use lease::{Health, Lease, Progress};
+pub use permit::{Grant, KeeperId, Permit, Side};
+pub use report::{Opening, Report, Status};
+
+/// How often a keeper asks both sources.
+pub const RENEW_INTERVAL_MS: u64 = 1000;
+/// A promise lasts this much longer than the holder's timer, because clocks run at different rates.
+pub const MARGIN_MS: u64 = 1000;
+/// A keeper that has not asked for this long counts as missing.
+pub const HEARD_TIMEOUT_MS: u64 = 4000;

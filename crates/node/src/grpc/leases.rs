@@ -1,0 +1,97 @@
+//! The coordinator's end of the requests of keepers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use baton_api::leases_client::LeasesClient;
+use baton_api::leases_server::Leases;
+use baton_api::{RenewLeasesRequest, RenewLeasesResponse, WatchLeasesRequest, WatchLeasesResponse};
+use baton_identity::accept::Caller;
+use baton_identity::name::{Name, VerifiedIdentity};
+use baton_lease::{Lease, Report};
+use baton_transport::connect::{Connect, endpoint};
+use tonic::{Request, Response, Status};
+
+use super::method::method;
+use crate::access::claims::caller_of;
+use crate::leader::keepers;
+use crate::leader::term::CurrentTerm;
+use crate::raft::Cluster;
+
+/// Two reports must fit into one command.
+const MAX_REPORT_BYTES: usize = 16 << 10;
+pub(crate) const MAX_REQUEST_BYTES: usize = 1 << 20;
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The `Leases` service of one coordinator.
+pub(crate) struct LeasesService {
+    pub(crate) cluster: Cluster,
+    pub(crate) leader_term: CurrentTerm,
+    pub(crate) connect: Arc<dyn Connect>,
+}
+
+impl Leases for LeasesService {
+    method!(LeasesService, renew_leases(RenewLeasesRequest) -> RenewLeasesResponse, handle_renew_leases);
+    method!(LeasesService, watch_leases(WatchLeasesRequest) -> WatchLeasesResponse, handle_watch_leases);
+}
+
+impl LeasesService {
+    async fn handle_renew_leases(
+        &self,
+        request: Request<RenewLeasesRequest>,
+    ) -> Result<Response<RenewLeasesResponse>, Status> {
+        let (caller, request) = (caller_of(request.extensions()), request.into_inner());
+        let reports =
+            request.reports.iter().map(|(service, text)| Ok((service, read_report(&caller, text)?)));
+        let reports: Vec<_> = reports.collect::<Result<_, Status>>()?;
+        let mut response = RenewLeasesResponse { servers: self.cluster.addresses(), ..Default::default() };
+        let is_confirmed = self.leader_term.borrow().is_some() && self.cluster.linearize().await.is_ok();
+        let Some(term) = self.leader_term.borrow().clone().filter(|_| is_confirmed) else {
+            return Ok(Response::new(self.forward(request).await.unwrap_or(response)));
+        };
+        response.permits.extend(reports.into_iter().filter_map(|(service, report)| {
+            Some((service.clone(), serde_json::to_string(&keepers::answer(&term, service, report)?).ok()?))
+        }));
+        Ok(Response::new(response))
+    }
+
+    /// If the leader is in the standby's region, one broken link would otherwise take both sources from the holder.
+    async fn forward(&self, request: RenewLeasesRequest) -> Option<RenewLeasesResponse> {
+        let leadership = self.cluster.leadership().borrow().clone();
+        let (_, leader) = leadership.leader.filter(|_| request.forward && !leadership.leads)?;
+        let mut client = LeasesClient::new(
+            self.connect.connect_lazy(&endpoint(&leader.address).ok()?.connect_timeout(FORWARD_TIMEOUT)),
+        );
+        let answer = client.renew_leases(RenewLeasesRequest { forward: false, ..request });
+        Some(tokio::time::timeout(FORWARD_TIMEOUT, answer).await.ok()?.ok()?.into_inner())
+    }
+
+    async fn handle_watch_leases(
+        &self,
+        request: Request<WatchLeasesRequest>,
+    ) -> Result<Response<WatchLeasesResponse>, Status> {
+        let (known, mut applied) = (request.into_inner(), self.cluster.machine().applied());
+        loop {
+            let numbers: Vec<u64> = self.cluster.read(|state| {
+                known.services.iter().map(|name| state.trusted_lease(name).map_or(0, Lease::number)).collect()
+            });
+            if numbers != known.numbers {
+                return Ok(Response::new(WatchLeasesResponse { numbers }));
+            }
+            applied.changed().await.map_err(|_| Status::unavailable("the coordinator is stopping"))?;
+        }
+    }
+}
+
+/// A coordinator that forwards a report has checked its sender.
+fn read_report(caller: &Caller, text: &str) -> Result<Report, Status> {
+    let report = serde_json::from_str::<Report>(text).ok().filter(|_| text.len() <= MAX_REPORT_BYTES);
+    let report = report.ok_or_else(|| Status::invalid_argument("a report is too long, or cannot be read"))?;
+    let is_forwarded = matches!(caller, Caller::Proven(VerifiedIdentity { name: Name::Coordinator(_), .. }));
+    if !is_forwarded && !caller.can_be_agent(&report.status.keeper.name, &report.status.keeper.region) {
+        return Err(Status::permission_denied(
+            "a keeper needs the certificate of an agent in its own region",
+        ));
+    }
+    Ok(report)
+}

@@ -1,0 +1,74 @@
+//! Answers the keepers of services, and writes to the log what changes about them.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use baton_engine::Command;
+use baton_lease::{Leader, Permit, Report};
+use futures::future::join_all;
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+
+use crate::clock::wall_ms;
+use crate::leader::propose::RETRY_INTERVAL;
+use crate::leader::term::LeaderTerm;
+use crate::locks::lock;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The promises and reports of one term.
+#[derive(Default)]
+pub(super) struct Keepers {
+    /// By service. The state is read under this lock, so that no promise can slip in after a revocation was seen.
+    leaders: Mutex<BTreeMap<String, Leader>>,
+    news: Notify,
+}
+
+/// The permit of a service. The caller has made a linearizable read since the request came.
+pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option<Permit> {
+    let mut leaders = lock(&term.keepers.leaders);
+    term.cluster.read(|state| {
+        let (lease, now_ms) = (state.trusted_lease(service)?, term.clock.now().time_ms);
+        if !lease.seen().keepers.iter().flatten().any(|known| *known == report.status) {
+            term.keepers.news.notify_one();
+        }
+        leaders.entry(service.to_owned()).or_insert_with(|| Leader::new(now_ms)).answer(lease, report, now_ms)
+    })
+}
+
+/// Records each change while this coordinator leads.
+pub(super) async fn follow(term: &LeaderTerm) {
+    loop {
+        let results = join_all(changes(term).into_iter().map(|command| term.proposer.propose(command))).await;
+        if results.iter().any(Result::is_err) {
+            sleep(RETRY_INTERVAL).await;
+        }
+        let _ = timeout(POLL_INTERVAL, term.keepers.news.notified()).await;
+    }
+}
+
+fn changes(term: &LeaderTerm) -> Vec<Command> {
+    let mut leaders = lock(&term.keepers.leaders);
+    // Without a quorum it answers no keeper, so their silence would mean nothing.
+    if !term.cluster.is_followed(QUORUM_TIMEOUT) {
+        leaders.clear();
+        return Vec::new();
+    }
+    term.cluster.read(|state| {
+        leaders.retain(|name, _| state.trusted_lease(name).is_some());
+        let changes = state.leases().filter_map(|(name, _)| {
+            let (lease, now_ms) = (state.trusted_lease(name)?, term.clock.now().time_ms);
+            let leader = leaders.entry(name.to_owned()).or_insert_with(|| Leader::new(now_ms));
+            let can_take_over = |side: usize| state.can_take_over(name, &lease.regions()[side], wall_ms());
+            let (seen, closed_for_ms) = leader.observe(lease, can_take_over, now_ms);
+            (seen != *lease.seen()).then(|| Command::ObserveLease {
+                service: name.to_owned(),
+                seen: Box::new(seen),
+                closed_for_ms,
+            })
+        });
+        changes.collect()
+    })
+}
