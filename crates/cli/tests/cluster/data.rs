@@ -114,3 +114,25 @@ fn the_final_position_is_void_once_the_stop_is_undone() {
     cluster.baton(&["run", "undo", "move-1", "--reason", "not today"]).success();
     wait_for_copy(&cluster, "a loss", |copy| copy["loss_ms"].as_u64() > Some(0));
 }
+
+#[test]
+fn a_gate_waits_for_no_regular_measurement() {
+    let cluster = Cluster::start(&[("w1", "west")], "");
+    let [hanging, healed, file] = ["hanging", "healed", "data.yaml"].map(|name| cluster.file(name));
+    let command = format!(
+        "test -e {healed} || {{ echo >> {hanging}; while test -e {hanging}; do sleep 1; done; }}; echo behind_ms=0 >> $BATON_OUTPUT"
+    );
+    let spec = format!(
+        "{{home: east, copies: {{west: {{by: log, behind: {{command: '{command}', timeout: 5m}}}}}}}}"
+    );
+    for number in 0..10 {
+        let text =
+            format!("{{apiVersion: baton/v1, kind: Dataset, metadata: {{name: d{number}}}, spec: {spec}}}");
+        fs::write(&file, text).unwrap();
+        cluster.baton(&["data", "register", &file]).success();
+    }
+    cluster.wait_until("eight probes that hang", || fs::read(&hanging).is_ok_and(|lines| lines.len() >= 8));
+    fs::write(&healed, "").unwrap();
+    let run = cluster.run_plan("move", "  steps: [{name: accept, gate: 'data.d9.west.loss_ms <= 1000.0'}]\n");
+    cluster.wait_for_run(&run, "succeeded");
+}

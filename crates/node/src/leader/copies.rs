@@ -1,6 +1,7 @@
 //! Measures the copies of datasets: regularly, before a condition reads them, and before a promotion.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::blocking::run_blocking;
 use crate::clock::wall_ms;
 use crate::leader::measurements::CopyId;
+use crate::leader::questions::Lane;
 use crate::leader::schedule::{LastCheck, RegularCheck, Schedule};
 use crate::leader::term::LeaderTerm;
 use crate::locks::lock;
@@ -55,7 +57,7 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
                 );
                 let term = Arc::clone(term);
                 tasks.spawn(async move {
-                    measure(&term, &id).await;
+                    measure(&term, Lane::Measurement, &id).await;
                     id
                 });
             }
@@ -96,7 +98,7 @@ pub(super) async fn add_facts(
         facts.data.entry(data.clone()).or_default();
         for region in regions {
             let id = (data.clone(), region);
-            measure(term, &id).await;
+            measure(term, Lane::Run, &id).await;
             let read = |state: &State| state.copy(&id.0, &id.1).map(|copy| copy.status(wall_ms()).facts());
             let known: CopyFacts = term.cluster.read(read).unwrap_or_default();
             let if_writing_ms = term.cluster.read(|state| state.loss_if_writing_ms(run, &id.0, &id.1, began));
@@ -113,13 +115,14 @@ pub(super) async fn measure_promoted(term: &LeaderTerm, run: &str, index: StepIn
             .cluster
             .read(|state| state.copy(&id.0, &id.1).is_some_and(|copy| !copy.is_measured_after_end()))
         {
-            measure(term, &id).await;
+            measure(term, Lane::Run, &id).await;
         }
     }
 }
 
 /// The probes of one measurement.
 struct Probes {
+    lane: Lane,
     copy: LagProbe,
     /// That of the dataset's entry for its home, unless the home's region is silent.
     home: Option<LagProbe>,
@@ -128,14 +131,19 @@ struct Probes {
 }
 
 /// Measures one copy, and writes the result to the log. The next leader needs it if this one dies with the home.
-async fn measure(term: &LeaderTerm, id: &CopyId) -> Option<()> {
+async fn measure(term: &LeaderTerm, lane: Lane, id: &CopyId) -> Option<()> {
     let (data, region) = id;
     let turn = Arc::clone(lock(&term.measurements).entry(id.clone()).or_default());
-    let _turn = turn.lock().await;
+    if lane == Lane::Run {
+        turn.wanted.notify_waiters();
+    }
+    let mut wanted = pin!(turn.wanted.notified());
+    let _turn = turn.lock.lock().await;
     let (generation, probes, before) = term.cluster.read(|state| {
         let copy = state.copy(data, region)?;
         let home = copy.dataset.copies.get(&copy.state.home).filter(|_| copy.home_lost_wall_ms.is_none());
         let probes = Probes {
+            lane,
             copy: copy.copy.behind.clone()?,
             home: home.and_then(|home| home.behind.clone()),
             compares: state.rules().compares_positions(),
@@ -144,7 +152,11 @@ async fn measure(term: &LeaderTerm, id: &CopyId) -> Option<()> {
     })?;
     let mut attempt = 0;
     let after = loop {
-        let (mut measurement, comparison) = run_probes(term, id, &probes, attempt).await;
+        let (mut measurement, comparison) = tokio::select! {
+            biased;
+            () = &mut wanted, if lane != Lane::Run => return None,
+            found = run_probes(term, id, &probes, attempt) => found,
+        };
         measurement.home_heard_wall_ms = home_heard_wall_ms(term, data).filter(|_| !is_home_closed(term, id));
         let has_positions =
             comparison.copy.is_some() || !comparison.home.is_empty() || before.has_positions();
@@ -182,7 +194,7 @@ async fn run_probes(
     attempt: usize,
 ) -> (Measurement, Comparison) {
     let mut comparison = Comparison::default();
-    let (asked, outputs) = ask(term, &probes.copy, attempt).await;
+    let (asked, outputs) = ask(term, probes.lane, &probes.copy, attempt).await;
     let mut measurement =
         Measurement { wall_ms: asked.wall_ms, outputs, home_error: None, home_heard_wall_ms: None };
     (comparison.copy_asked, comparison.home_asked_ms) = (asked, asked.time_ms);
@@ -193,8 +205,10 @@ async fn run_probes(
     if !outputs.contains_key("home_position") {
         comparison.home_asked_ms = term.clock.now().time_ms;
     }
-    let (followed, named) =
-        tokio::join!(ask_home(term, id, followed.as_ref(), attempt), ask_home(term, id, named, attempt));
+    let (followed, named) = tokio::join!(
+        ask_home(term, probes.lane, id, followed.as_ref(), attempt),
+        ask_home(term, probes.lane, id, named, attempt)
+    );
     match followed {
         Ok(of_home) => outputs.extend(of_home),
         Err(reason) => measurement.home_error = Some(reason),
@@ -213,7 +227,7 @@ async fn run_probes(
     for pause in [Duration::ZERO, RETRY_INTERVAL] {
         if comparison.is_behind() {
             sleep(pause).await;
-            let (asked, outputs) = ask(term, &probes.copy, attempt).await;
+            let (asked, outputs) = ask(term, probes.lane, &probes.copy, attempt).await;
             if let Ok(Some(copy)) = outputs.and_then(|outputs| Reading::parse(&outputs, "")) {
                 (comparison.copy_asked, comparison.copy) = (asked, Some(copy));
             }
@@ -233,6 +247,7 @@ fn followed_home(probe: &LagProbe, outputs: &Outputs) -> Option<LagProbe> {
 
 async fn ask_home(
     term: &LeaderTerm,
+    lane: Lane,
     id: &CopyId,
     probe: Option<&LagProbe>,
     attempt: usize,
@@ -248,7 +263,7 @@ async fn ask_home(
     tokio::select! {
         biased;
         () = closed => Err("its lease has ended".to_owned()),
-        answer = timeout(limit, ask(term, &probe, attempt)) => {
+        answer = timeout(limit, ask(term, lane, &probe, attempt)) => {
             answer.map_or_else(|_| Err("it does not answer in time".to_owned()), |(_, outputs)| outputs)
         }
     }
@@ -259,7 +274,12 @@ fn is_home_closed(term: &LeaderTerm, (data, region): &CopyId) -> bool {
 }
 
 /// Runs a probe. Returns when it was requested, and its outputs.
-async fn ask(term: &LeaderTerm, probe: &LagProbe, mut turn: usize) -> (Stamp, Result<Outputs, String>) {
+async fn ask(
+    term: &LeaderTerm,
+    lane: Lane,
+    probe: &LagProbe,
+    mut turn: usize,
+) -> (Stamp, Result<Outputs, String>) {
     let deadline = Instant::now() + CONNECT_TIMEOUT;
     loop {
         let agents = term.cluster.read(|state| live_agents(state, &probe.region, probe.agent.as_deref()));
@@ -271,7 +291,7 @@ async fn ask(term: &LeaderTerm, probe: &LagProbe, mut turn: usize) -> (Stamp, Re
             };
             return (asked, Err(reason));
         };
-        let answer = query(term, agent, probe).await;
+        let answer = query(term, lane, agent, probe).await;
         if answer.is_ok() || Instant::now() >= deadline {
             return (asked, outputs_of(agent, answer));
         }
@@ -299,10 +319,15 @@ pub(super) fn live_agents(state: &State, region: &str, only: Option<&str>) -> Ve
     agents.map(|(name, _)| name.clone()).collect()
 }
 
-async fn query(term: &LeaderTerm, agent: &str, probe: &LagProbe) -> Result<QueryAnswer, Unanswered> {
+async fn query(
+    term: &LeaderTerm,
+    lane: Lane,
+    agent: &str,
+    probe: &LagProbe,
+) -> Result<QueryAnswer, Unanswered> {
     let LagProbe { params, timeout_ms, .. } = probe;
     match Query::new(&probe.command, Purpose::Perform, *timeout_ms, |text| text.render(&ParamScope(params))) {
-        Ok(query) => term.questions.query(agent, &query.with_params(params.clone())).await,
+        Ok(query) => term.questions.query(lane, agent, &query.with_params(params.clone())).await,
         Err(missing) => Ok(QueryAnswer { message: missing.to_string(), ..QueryAnswer::default() }),
     }
 }

@@ -14,8 +14,8 @@ use tonic::Status;
 use crate::grpc::convert;
 use crate::locks::lock;
 
-/// Further queries for an agent wait here, so that their timeouts do not run.
-const MAX_QUERIES_PER_AGENT: usize = 8;
+/// Further queries in one lane of an agent wait here, so that their timeouts do not run.
+const MAX_QUERIES_PER_LANE: usize = 8;
 /// How long an answer may take beyond the timeout of its action.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a query that waits for its answer checks that the session is still open.
@@ -25,6 +25,17 @@ type Outgoing = Result<ToAgent, Status>;
 
 /// An agent's name and its answer.
 pub(crate) type Answer = (String, from_agent::Message);
+
+/// The purpose of a query. It never waits for queries with another purpose.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Lane {
+    /// A run waits for it.
+    Run,
+    /// The regular measurement of a copy.
+    Measurement,
+    /// The check of a service or of readiness.
+    Check,
+}
 
 /// The questions of one leader term.
 #[derive(Default)]
@@ -41,8 +52,8 @@ struct Inner {
 struct Connection {
     /// Weak, so that a session that is over does not stay open.
     outgoing: mpsc::WeakSender<Outgoing>,
-    /// One permit for each query that may run. `None` if the agent's release has no queries.
-    queries: Option<Arc<Semaphore>>,
+    /// By lane, one permit for each query that may run. `None` if the agent's release has no queries.
+    queries: Option<Arc<[Semaphore; 3]>>,
 }
 
 impl Connection {
@@ -62,15 +73,21 @@ pub(crate) struct OpenQuestion<'a> {
 impl Questions {
     /// Registers an agent's session for questions. It replaces an earlier one.
     pub(crate) fn connect(&self, agent: &str, outgoing: &mpsc::Sender<Outgoing>, answers_queries: bool) {
-        let queries = answers_queries.then(|| Arc::new(Semaphore::new(MAX_QUERIES_PER_AGENT)));
+        let queries =
+            answers_queries.then(|| Arc::new(std::array::from_fn(|_| Semaphore::new(MAX_QUERIES_PER_LANE))));
         lock(&self.0).agents.insert(agent.to_owned(), Connection { outgoing: outgoing.downgrade(), queries });
     }
 
     /// Lets an agent run one action outside of any run, and waits for the result.
-    pub(crate) async fn query(&self, agent: &str, query: &Query) -> Result<QueryAnswer, Unanswered> {
+    pub(crate) async fn query(
+        &self,
+        lane: Lane,
+        agent: &str,
+        query: &Query,
+    ) -> Result<QueryAnswer, Unanswered> {
         let connection = lock(&self.0).agents.get(agent).cloned();
         let connection = connection.filter(Connection::is_open).ok_or(Unanswered::NotConnected)?;
-        let _permit = connection.queries.as_ref().ok_or(Unanswered::OldAgent)?.acquire().await;
+        let _permit = connection.queries.as_ref().ok_or(Unanswered::OldAgent)?[lane as usize].acquire().await;
         let mut open = self.ask(&BTreeSet::from([agent.to_owned()]), |number| convert::query(number, query));
         let (sent, limit) = (Instant::now(), Duration::from_millis(query.timeout_ms) + ANSWER_TIMEOUT);
         while sent.elapsed() < limit {

@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::leader::copies::live_agents;
+use crate::leader::questions::Lane;
 use crate::leader::schedule::{LastCheck, RegularCheck, Schedule};
 use crate::leader::term::LeaderTerm;
 
@@ -108,8 +109,11 @@ async fn ask(term: &LeaderTerm, check: &ServiceCheck, region: &str, turn: usize)
         Query::new(&check.command, Purpose::Ask, check.timeout_ms, |text| text.render(&ParamScope(&params)));
     let mut query = query.map_err(|missing| missing.to_string())?.with_params(params);
     query.environment.insert("BATON_REGION".to_owned(), region.to_owned());
-    let answer =
-        term.questions.query(agent, &query).await.map_err(|_| format!("agent {agent} did not answer"))?;
+    let answer = term
+        .questions
+        .query(Lane::Check, agent, &query)
+        .await
+        .map_err(|_| format!("agent {agent} did not answer"))?;
     match answer.exit_code {
         Some(0) => Ok(true),
         Some(1) => Ok(false),

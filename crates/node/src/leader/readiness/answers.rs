@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_engine::effect::{Query, QueryAnswer, Unanswered};
 use futures::future::join_all;
 
-use crate::leader::questions::Questions;
+use crate::leader::questions::{Lane, Questions};
 
 /// How many checks an agent runs at the same time.
 const MAX_PER_AGENT: usize = 4;
@@ -62,7 +62,7 @@ impl Answers {
 async fn ask(questions: &Questions, agent: &str, queries: &[&Query]) -> Vec<Answer> {
     let mut answers = Vec::new();
     for some in queries.chunks(MAX_PER_AGENT) {
-        let asked: Vec<_> = some.iter().map(|query| questions.query(agent, query)).collect();
+        let asked: Vec<_> = some.iter().map(|query| questions.query(Lane::Check, agent, query)).collect();
         let new = join_all(asked).await;
         let is_silent = new.contains(&Err(Unanswered::Silent));
         answers.extend(new);
