@@ -76,8 +76,8 @@ pub(crate) enum Command {
     Plan(plan::Command),
     /// Check whether plans would work now, and how long they would take
     ///
-    /// Each agent that could get a step runs the step's checks, which change nothing. While a run executes commands,
-    /// nothing is checked, and a recorded `yes` becomes `unknown`.
+    /// Each agent that could get a step runs the step's checks, which change nothing. A plan is not checked while a run
+    /// with its locks executes commands, and its recorded `yes` becomes `unknown`.
     Ready(ready::ReadyArgs),
     /// Start and follow runs, and answer their questions
     #[command(subcommand)]

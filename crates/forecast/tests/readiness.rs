@@ -385,14 +385,15 @@ fn a_run_that_waits_pauses_no_check_and_keeps_its_lock() {
         " {locks: [db], steps: [{name: far, region: south, idempotent: true, command: [go]}]}",
     );
     cluster.start("own").unwrap();
-    assert_eq!(cluster.state.run_that_pauses_checks(), None);
+    assert_eq!(cluster.state.run_that_pauses_check("own"), None);
     assert_eq!(
         problems(&cluster.check(&Scenario::regular("own"))),
         ["-: lock `db` is held by run own-1; baton run show own-1"]
     );
     cluster.survey(PROMOTE);
     cluster.start("shop").unwrap();
-    assert_eq!(cluster.state.run_that_pauses_checks(), Some("shop-1"));
+    assert_eq!(cluster.state.run_that_pauses_check("shop"), Some("shop-1"));
+    assert_eq!(cluster.state.run_that_pauses_check("own"), None);
 }
 
 #[test]
@@ -495,7 +496,7 @@ fn only_a_new_problem_notifies() {
         cluster.apply(Command::RecordReadiness { plan: "shop".into(), result: Box::new(result) });
         assert_eq!(cluster.state.runs.len(), notifications);
     }
-    assert_eq!(cluster.state.run_that_pauses_checks(), None, "a notification is no recovery");
+    assert_eq!(cluster.state.run_that_pauses_check("shop"), None, "a notification is no recovery");
 }
 
 #[test]

@@ -138,7 +138,7 @@ fn a_yes_is_withdrawn_while_nothing_confirms_it() {
     let cluster = Cluster::start(&[("w1", "west")], "");
     let [script, gate] = ["go.sh", "gate"].map(|name| cluster.file(name));
     let step = format!("{{name: a, region: west, idempotent: true, command: [timeout, '5', sh, {script}]}}");
-    cluster.plan("shop", &format!("  ready: {{every: 1s}}\n  steps: [{step}]\n"));
+    cluster.plan("shop", &format!("  ready: {{every: 1s}}\n  locks: [db]\n  steps: [{step}]\n"));
     wait_for_problem(&cluster, Some("go.sh does not exist"));
     // A start does not wait long for its warning.
     cluster.wait_until("the warning", || {
@@ -153,10 +153,11 @@ fn a_yes_is_withdrawn_while_nothing_confirms_it() {
     assert_eq!(recorded()["checked_in_part"][0], "a");
 
     let command = format!("until test -e {gate}; do sleep 0.1; done");
-    let busy = cluster.run_plan(
-        "busy",
-        &format!("  steps: [{{name: a, region: west, idempotent: true, command: '{command}'}}]\n"),
-    );
+    let steps = format!("  steps: [{{name: a, region: west, idempotent: true, command: '{command}'}}]\n");
+    let other = cluster.run_plan("other", &steps);
+    cluster.wait_for_step(&other, "a", "running");
+    cluster.baton(&["ready", "shop", "--strict"]).success();
+    let busy = cluster.run_plan("busy", &format!("  locks: [db]\n{steps}"));
     cluster.wait_for_step(&busy, "a", "running");
     cluster.baton(&["ready", "shop", "--strict"]).with_code(3);
     cluster.wait_until("the end of the yes", || recorded()["ready"].is_null());

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use baton_plan::plan::Action;
+use baton_plan::service::lock_of_service;
 use baton_plan::shell::quoted;
 
 use crate::command::Command;
@@ -15,6 +16,7 @@ use crate::plans::versions::PlanVersion;
 use crate::readiness::memory::MemoryNeed;
 use crate::readiness_results::{ChildWithData, Problem, ServiceRevision};
 use crate::run::scope;
+use crate::run::state::Run;
 use crate::run::step::Status;
 use crate::state::State;
 
@@ -130,19 +132,39 @@ impl Survey {
 }
 
 impl State {
-    /// A run during which no plan is checked, because checks must not compete with a recovery or a drill: an agent is executing
-    /// one of its commands. A run that waits, for whatever, does not count.
+    /// A run that executes a command.
+    #[doc(hidden)]
+    #[deprecated(note = "use `run_that_pauses_check`")]
     pub fn run_that_pauses_checks(&self) -> Option<&str> {
-        let working = self.active_runs().filter(|run| !run.kind().is_internal()).find(|run| {
-            run.open.iter().any(|index| {
+        self.active_runs().find(|run| self.executes_command(run)).map(|run| run.id.as_str())
+    }
+
+    /// A run during which a plan is not checked, because its commands are changing the plan's targets: it is a run of that plan, or
+    /// shares a lock with it. A run that waits does not count.
+    pub fn run_that_pauses_check(&self, name: &str) -> Option<&str> {
+        let plans = self.plan_and_children(&self.newest_version(name)?.plan);
+        let locks = plans.iter().flat_map(|plan| {
+            let named = plan.locks.iter().filter_map(|lock| lock.as_literal().map(str::to_owned));
+            named.chain(plan.changed_services().into_iter().map(lock_of_service))
+        });
+        let holders = BTreeSet::from_iter(
+            locks.filter_map(|lock| Some(&self.locks.holder(self.rules(), &lock)?.owner.run)),
+        );
+        self.active_runs()
+            .filter(|run| holders.contains(&run.id) || run.frames.iter().any(|frame| frame.plan == name))
+            .find(|run| self.executes_command(run))
+            .map(|run| run.id.as_str())
+    }
+
+    fn executes_command(&self, run: &Run) -> bool {
+        !run.kind().is_internal()
+            && run.open.iter().any(|index| {
                 let step = &run.steps[*index];
                 matches!(step.status, Status::Running | Status::Undoing)
                     && !step.is_holding()
                     && step.current().is_some_and(|attempt| attempt.is_under_way() && !attempt.lapsed)
                     && matches!(scope::work(run, &self.plans, *index).action, Action::Command(_))
             })
-        });
-        working.map(|run| run.id.as_str())
     }
 
     /// A copy of the parts that a survey reads, at this time, so that it does not hold up the log.

@@ -26,8 +26,6 @@ use crate::raft::Cluster;
 
 /// How many plans are checked together.
 pub(crate) const MAX_PLANS: usize = 8;
-/// How soon a check notices that a recovery has begun.
-const PAUSE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const EXPIRY_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Agents need a moment to find a new leader, and a new plan is often started at once.
@@ -109,7 +107,9 @@ async fn check_in_turn(term: &LeaderTerm, began_ms: u64) {
     loop {
         let owed = rested_at.saturating_duration_since(Instant::now() + MAX_OWED_REST);
         sleep(if is_idle { owed.max(POLL_INTERVAL) } else { owed }).await;
+        let began = Instant::now();
         recoveries.refresh(&term.cluster);
+        rested_at = rested_at.max(began) + began.elapsed() * REST_FACTOR;
         let due = term.cluster.read(|state| due_checks(state, term, &recoveries.scenarios, began_ms));
         is_idle = true;
         if let Some(fresh_ms) = due.iter().map(|(_, fresh_ms)| *fresh_ms).max() {
@@ -128,7 +128,7 @@ fn due_checks(
     recoveries: &[Scenario],
     began_ms: u64,
 ) -> Vec<(Scenario, u64)> {
-    if !state.rules().checks_readiness() || state.run_that_pauses_checks().is_some() {
+    if !state.rules().checks_readiness() {
         return Vec::new();
     }
     let plans = state.plans.keys().filter(|name| PlanKind::of(name) == PlanKind::Registered);
@@ -145,19 +145,26 @@ fn due_checks(
     let mut schedule = lock(&term.readiness.schedule);
     // A change of a service ends the results of its plans.
     schedule.retain(|scenario| state.recorded_check(scenario).is_some());
-    schedule.poll(&checks.collect(), term.clock.now().time_ms).into_iter().take(MAX_PLANS).collect()
+    schedule
+        .poll(&checks.collect(), term.clock.now().time_ms)
+        .into_iter()
+        .filter(|(scenario, _)| !is_paused(state, scenario))
+        .take(MAX_PLANS)
+        .collect()
 }
 
 /// Checks some plans, and records the regular checks whose result has changed. Reuses the answers that agents have given
 /// since the cluster time `fresh_ms`.
-pub(crate) async fn check(term: &LeaderTerm, scenarios: Vec<Scenario>, fresh_ms: u64) -> Round {
+pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh_ms: u64) -> Round {
     let checker = &term.readiness;
     let mut answers = checker.answers.lock().await;
     let machine = term.cluster.machine();
     let now = term.clock.now();
     let time_ms = now.time_ms;
-    let state =
-        machine.read(|state| state.run_that_pauses_checks().is_none().then(|| state.copy_for_survey(now)));
+    let state = machine.read(|state| {
+        scenarios.retain(|scenario| !is_paused(state, scenario));
+        (!scenarios.is_empty()).then(|| state.copy_for_survey(now))
+    });
     let voters = voters(&term.cluster);
     let Some(state) = state else { return Round::default() };
     let outlooks = Arc::clone(&checker.outlooks);
@@ -170,19 +177,18 @@ pub(crate) async fn check(term: &LeaderTerm, scenarios: Vec<Scenario>, fresh_ms:
             scenarios.iter().filter_map(|scenario| kept.get(&history, scenario)).unzip();
         (surveys, outlooks, began.elapsed())
     };
-    // At a low priority, a busy host would keep a person waiting for minutes. No run needs the processor now.
+    // At a low priority, a busy host would keep a person waiting for minutes.
     let Ok((mut surveys, outlooks, cost)) = run_blocking(prepare).await else {
         return Round::default();
     };
     machine.read(|state| surveys.iter_mut().for_each(|survey| survey.check_data(state, wall_ms())));
     let queries = surveys.iter().flat_map(Survey::queries);
-    tokio::select! {
-        biased;
-        () = wait_for_run(&term.cluster) => return Round { cost, ..Round::default() },
-        () = answers.refresh(&term.questions, queries, fresh_ms, time_ms) => {}
-    }
+    answers.refresh(&term.questions, queries, fresh_ms, time_ms).await;
     let mut results = BTreeMap::new();
     for (survey, outlook) in surveys.iter().zip(outlooks) {
+        if machine.read(|state| is_paused(state, &survey.scenario)) {
+            continue;
+        }
         let result = survey.judge(|agent, query| answers.get(agent, query), outlook, wall_ms());
         if record(term, survey, &result).await {
             let CheckResult { version, wall_ms, ready, .. } = result;
@@ -210,10 +216,8 @@ fn voters(cluster: &Cluster) -> Vec<Voter> {
         .collect()
 }
 
-async fn wait_for_run(cluster: &Cluster) {
-    while cluster.read(|state| state.run_that_pauses_checks().is_none()) {
-        sleep(PAUSE_CHECK_INTERVAL).await;
-    }
+fn is_paused(state: &State, scenario: &Scenario) -> bool {
+    state.run_that_pauses_check(&scenario.plan).is_some()
 }
 
 /// Writes the result of a regular check to the log if it has changed. Returns whether the log has it.

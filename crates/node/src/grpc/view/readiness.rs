@@ -145,8 +145,8 @@ fn plan(state: &State, survey: &Survey, mut result: CheckResult, now_wall_ms: i6
     }
 }
 
-fn pause(state: &State) -> Option<Problem> {
-    let run = state.run_that_pauses_checks()?;
+fn pause(state: &State, scenario: &Scenario) -> Option<Problem> {
+    let run = state.run_that_pauses_check(&scenario.plan)?;
     Some(Problem::new(
         format!("no check is made while run {run} executes steps"),
         format!("baton run show {run}"),
@@ -160,7 +160,7 @@ fn aged(state: &State, survey: &Survey, freshness: &Freshness, now_wall_ms: i64)
     match freshness {
         _ if result.wall_ms == 0 => result,
         Freshness::Unchecked => result.outdated(
-            pause(state)
+            pause(state, scenario)
                 .unwrap_or_else(|| Problem::new("a run has interrupted the check", scenario.command())),
         ),
         Freshness::Watched(wall_ms) => {
@@ -181,7 +181,8 @@ fn recorded(state: &State, survey: &Survey) -> CheckResult {
         state.recorded_check(scenario).or_else(regular).filter(|known| known.if_lost == survey.if_lost);
     known.cloned().unwrap_or_else(|| {
         let unchecked = || Problem::new("it has not been checked yet", scenario.command());
-        let problems = vec![pause(state).or_else(|| survey.obstacle().cloned()).unwrap_or_else(unchecked)];
+        let problems =
+            vec![pause(state, scenario).or_else(|| survey.obstacle().cloned()).unwrap_or_else(unchecked)];
         CheckResult { if_lost: survey.if_lost.clone(), problems, ..CheckResult::default() }
     })
 }

@@ -12,10 +12,9 @@ pub(super) struct Recoveries {
 }
 
 impl Recoveries {
-    /// Holds the state for one service at a time. Does nothing while a run pauses the checks.
+    /// Holds the state for one service at a time.
     pub(super) fn refresh(&mut self, cluster: &Cluster) {
-        let inputs = cluster.read(|state| state.run_that_pauses_checks().is_none().then(|| inputs(state)));
-        let Some(inputs) = inputs.filter(|inputs| *inputs != self.inputs) else { return };
+        let Some(inputs) = Some(cluster.read(inputs)).filter(|inputs| *inputs != self.inputs) else { return };
         let names: Vec<_> = cluster.read(|state| state.service_names().map(str::to_owned).collect());
         let recoveries = names.iter().flat_map(|name| cluster.read(|state| state.recoveries(name)));
         *self = Recoveries { scenarios: recoveries.filter_map(|(_, recovery)| recovery).collect(), inputs };
