@@ -233,6 +233,8 @@ changes! {
     DEAD_HOMES = 5 => discounts_downtime;
     /// A question notifies people whatever else runs, and each cause notifies once.
     PROMPT_QUESTIONS = 5 => notifies_each_question;
+    /// `copy_behind` and `not_ready` do not repeat that a region is silent.
+    SINGLE_SILENCES = 5 => notifies_silence_once;
     /// A restore pauses the runs that change a service, isolate or promote, and journals say which attempts were undos.
     PAUSING_RESTORES = 5 => pauses_restored_runs;
     /// `finally` is guarded and limited like other steps.

@@ -27,7 +27,11 @@ impl State {
         let is_known = |problem: &Problem| {
             known.clone().any(|known| (&known.step, &known.agent) == (&problem.step, &problem.agent))
         };
-        let new = result.problems.iter().find(|problem| !is_known(problem));
+        let is_away =
+            |region: &String| self.contacts.expects_return(region) && self.is_silence_reported(region);
+        let lacks_region = self.regions_of(result).any(is_away);
+        let is_explained = |problem: &Problem| problem.region.as_ref().map_or(lacks_region, is_away);
+        let new = result.problems.iter().find(|problem| !is_known(problem) && !is_explained(problem));
         let replaced = valid.iter().filter(|(_, known)| known.version != result.version);
         for key in Vec::from_iter(outdated.iter().chain(replaced).map(|(key, _)| (*key).clone())) {
             self.readiness.results.remove(&key);
@@ -45,6 +49,26 @@ impl State {
             self.notify(at, &message);
         }
         Ok(Answer::Done)
+    }
+
+    /// The regions of a result's services and problems.
+    fn regions_of<'a>(&'a self, result: &'a CheckResult) -> impl Iterator<Item = &'a String> {
+        let services = result.services.keys().filter_map(|name| self.service(name));
+        services
+            .flat_map(|(service, _)| &service.regions)
+            .chain(result.problems.iter().flat_map(|problem| &problem.region))
+    }
+
+    /// Lets plans be checked again when a region returns. A problem that remains then notifies people.
+    pub(crate) fn forget_problems_in(&mut self, region: &str) {
+        let concerned = self.readiness.results.iter().filter(|(_, result)| {
+            self.rules().notifies_silence_once()
+                && result.ready == Some(false)
+                && self.regions_of(result).any(|own| own == region)
+        });
+        for key in Vec::from_iter(concerned.map(|(key, _)| key.clone())) {
+            self.readiness.results.remove(&key);
+        }
     }
 
     /// Remembers when a plan was last practised, and whether it met its objective.

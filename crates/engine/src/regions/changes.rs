@@ -40,6 +40,12 @@ impl Contacts {
         }
     }
 
+    /// Whether a region counts as silent for notifications, or only has to stay silent for the usual time.
+    pub(crate) fn is_falling_silent(&self, region: &str, now_ms: u64) -> bool {
+        self.silent_from(region, SILENCE_TO_NOTIFY)
+            .is_some_and(|from_ms| from_ms <= now_ms + SILENCE_TO_NOTIFY.after_ms)
+    }
+
     /// Notes which regions are silent. Returns those that have just fallen silent, and when the next one may.
     pub(crate) fn mark_silent_regions(&mut self, agents: &Agents, now_ms: u64) -> (Vec<String>, Option<u64>) {
         let (mut fell_silent, mut later) = (Vec::new(), Vec::new());
@@ -100,6 +106,10 @@ impl Contacts {
 
     pub(crate) fn expect_return(&mut self, region: &str) {
         self.reported_silent.insert(region.to_owned());
+    }
+
+    pub(crate) fn expects_return(&self, region: &str) -> bool {
+        self.reported_silent.contains(region)
     }
 
     /// The expected returns that this entry has brought.

@@ -30,11 +30,13 @@ impl State {
         let Some(copy) = copy.filter(|_| !self.is_being_promoted(data)) else { return Ok(Answer::Done) };
         let problems = copy.status_of(measured, at.stamp.wall_ms).problems;
         let flaws = |copy: &CopyState| (copy.problem.is_some(), copy.failure.is_some());
+        let is_explained = self.is_silence_reported(region)
+            || self.is_silence_reported(&copy.state.home) && flaws(measured) == (false, false);
         if copy.recorded().map(flaws) != Some(flaws(measured)) {
             let service = self.service_of(data).map(str::to_owned);
             self.services.mark_changed(service);
         }
-        if self.datasets.record_copy((data, region), measured, !problems.is_empty())
+        if self.datasets.record_copy((data, region), measured, !problems.is_empty() && !is_explained)
             && let Some(first) = problems.first()
         {
             let plans = self.plans_recovering(data);

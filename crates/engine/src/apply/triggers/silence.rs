@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_plan::automation::{Kind, NotificationEvent, When};
+use baton_plan::automation::{Automation, Kind, NotificationEvent, When};
 
 use crate::automations::state::{REGION_SILENT, ReceivedSignal, Registered};
 use crate::log::{Moment, SYSTEM_OPERATOR, Signal};
@@ -54,6 +54,17 @@ impl State {
         self.notify(at, &NotificationMessage { region, reason, next: "baton region list".into(), ..message });
     }
 
+    /// Whether `region_silent` tells people about a region, so that other notifications need not.
+    pub(crate) fn is_silence_reported(&self, region: &str) -> bool {
+        self.rules().notifies_silence_once()
+            && self.contacts.is_falling_silent(region, self.stamp.time_ms)
+            && !self.agents.has_live_in(region)
+            && self.automations.enabled(Kind::Notification).any(|(_, one)| match &one.automation {
+                Automation::Notification(one) => one.on.contains(&NotificationEvent::RegionSilent),
+                _ => false,
+            })
+    }
+
     /// Notes that people must be notified when the region is heard again.
     pub(crate) fn expect_return(&mut self, region: &str) {
         if self.rules().notifies_returns() {
@@ -64,6 +75,7 @@ impl State {
     /// Notifies people of the regions that were silent or isolated, and are heard again.
     pub(crate) fn report_returns(&mut self, at: Moment) {
         for region in self.contacts.take_returns(at) {
+            self.forget_problems_in(&region);
             let message =
                 NotificationMessage::of(NotificationEvent::RegionReturned, &format!("{region}/{}", at.index));
             let reason = format!("region {region} answers again");
