@@ -34,6 +34,9 @@ use crate::locks::lock;
 
 /// The largest body, bytes. Alertmanager sends all alerts of a group at once, and does not resend a body that is too large.
 const MAX_BODY_BYTES: usize = 32 << 20;
+/// Once it is parsed, an object takes some 700 bytes, however short its text is.
+const MAX_BRACKETS: usize = 250_000;
+const MAX_COMMAS: usize = 1_000_000;
 /// How much of a larger body is read, bytes. A sender that is cut off while it sends never sees the answer.
 const MAX_DISCARDED_BYTES: usize = 64 << 20;
 /// How many signals of one message are on their way into the log at a time. As many fit into one entry.
@@ -128,7 +131,13 @@ impl SignalService {
         }
         let caller = caller_of(&head.extensions);
         let body = read_body(body).await?;
-        let signals = in_place(|| read(&head.headers, &body)).map_err(bad_request)?;
+        let signals = in_place(move || {
+            // Only one message at a time takes that memory.
+            static PARSING: Mutex<()> = Mutex::new(());
+            check_values(&body)?;
+            let _turn = lock(&PARSING);
+            read(&head.headers, &body).map_err(bad_request)
+        })?;
         let (count, at_once) = (signals.len(), if has_repeats(&signals) { 1 } else { MAX_IN_FLIGHT });
         let leaders = Leaders::default();
         let recorded = stream::iter(signals).map(|signal| async {
@@ -211,6 +220,17 @@ async fn read_body(mut body: Body) -> Result<Bytes, Refusal> {
     while let Some(Ok(_)) = rest.frame().await {}
     let text = format!("the body cannot be read, or is over {MAX_BODY_BYTES} bytes: {error}");
     Err((StatusCode::PAYLOAD_TOO_LARGE, text))
+}
+
+fn check_values(body: &[u8]) -> Result<(), Refusal> {
+    let count = |marks: &[u8]| body.iter().filter(|byte| marks.contains(byte)).count();
+    if count(b"{[") > MAX_BRACKETS || count(b",") > MAX_COMMAS {
+        let text = format!(
+            "the body has over {MAX_BRACKETS} opening brackets or {MAX_COMMAS} commas; send fewer signals at once, or less data in each"
+        );
+        return Err((StatusCode::PAYLOAD_TOO_LARGE, text));
+    }
+    Ok(())
 }
 
 /// The error text for a message with invalid signals. The valid ones are recorded.

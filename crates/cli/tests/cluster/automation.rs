@@ -89,6 +89,8 @@ fn an_alert_starts_a_plan_once_despite_several_senders_and_repeats() {
     assert_eq!(post(&cluster, cluster.address(1), "/signals/nagios", alert), "404");
     let large = " ".repeat(40 << 20);
     assert_eq!(post(&cluster, cluster.address(1), "/signals/alertmanager", &large), "413");
+    let nested = format!(r#"{{"id":"1","source":"s","type":"t","data":[{}1]}}"#, "{},".repeat(250_000));
+    assert_eq!(post(&cluster, cluster.address(1), "/signals/cloudevents", &nested), "413");
 
     cluster.baton(&["automation", "off", "--reason", "we move house"]).success();
     let send = ["signal", "send", "EastDown", "--label", "region=east"];
