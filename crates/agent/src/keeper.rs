@@ -28,14 +28,14 @@ use baton_identity::credentials::Credentials;
 use baton_identity::folder::Folder;
 use baton_identity::renewal::keep_renewed;
 use baton_lease::{KeeperId, RENEW_INTERVAL_MS};
-use futures::future::{BoxFuture, join_all};
+use futures::future::BoxFuture;
 use rustix::io::Errno;
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
 pub use self::journal::{check, open};
-use self::listeners::Listeners;
+use self::listeners::find_unserved;
 use self::side::Side;
 use self::sources::{Renewal, Sources};
 use crate::data_dir::DataDir;
@@ -135,16 +135,13 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
 async fn renew(shared: &Arc<Shared>, config: &Config) {
     let mut sources = Sources::new(Arc::clone(shared), config.servers.clone());
     loop {
-        let listeners = Listeners::read();
-        let of_service = |protected| {
-            join_all(Vec::clone(protected).into_iter().map(|address| listeners.contains(address)))
-        };
-        let listening = join_all(config.protected.values().map(of_service)).await;
+        let unserved = find_unserved(config.protected.values().flatten().copied().collect()).await;
         let mut renewals = BTreeMap::new();
-        for ((service, side), listening) in shared.sides().iter_mut().zip(listening) {
+        for (service, side) in shared.sides().iter_mut() {
+            let is_listening = config.protected[service].iter().all(|address| !unserved.contains(address));
             log_failure(service, side.follow_request());
             let timer = log_failure(service, side.start_timer());
-            let (report, peer) = (side.report(!listening.contains(&false)), side.keeper.peer().cloned());
+            let (report, peer) = (side.report(is_listening), side.keeper.peer().cloned());
             renewals.insert(
                 service.clone(),
                 Renewal { report, timer, peer, misses_leader: side.misses_leader() },

@@ -6,6 +6,7 @@ use std::io::{BufRead, BufReader};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use futures::future::join_all;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
@@ -13,29 +14,31 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(200);
 /// The state `LISTEN` in the kernel's list.
 const LISTEN: &str = "0A";
 
-/// The listening sockets of this host. Servers count connections that send nothing, and some then block the client.
-pub(super) struct Listeners(BTreeSet<SocketAddr>);
+/// Those of the addresses at which no server listens.
+pub(super) async fn find_unserved(wanted: BTreeSet<SocketAddr>) -> BTreeSet<SocketAddr> {
+    let tried = find_unlisted(wanted).into_iter().map(|address| async move {
+        // Only a connection finds a server that is in a container.
+        let ip = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address.ip() };
+        let connected = timeout(CONNECT_TIMEOUT, TcpStream::connect((ip, address.port()))).await;
+        (!matches!(connected, Ok(Ok(_)))).then_some(address)
+    });
+    join_all(tried).await.into_iter().flatten().collect()
+}
 
-impl Listeners {
-    pub(super) fn read() -> Listeners {
-        let files = ["/proc/net/tcp", "/proc/net/tcp6"].into_iter().filter_map(|path| File::open(path).ok());
-        // The listeners come first, and there may be very many connections after them.
-        let of_file = |file: File| {
-            BufReader::with_capacity(256, file).lines().skip(1).map_while(|line| parse_listener(&line.ok()?))
-        };
-        Listeners(files.flat_map(of_file).collect())
+/// Asks the kernel first. Servers count connections that send nothing, and some then block the client.
+fn find_unlisted(mut wanted: BTreeSet<SocketAddr>) -> BTreeSet<SocketAddr> {
+    let files = ["/proc/net/tcp", "/proc/net/tcp6"].into_iter().filter_map(|path| File::open(path).ok());
+    // The listeners come first. For any line after them, the kernel searches its whole table of connections.
+    let mut listeners = files.flat_map(|file| {
+        BufReader::with_capacity(64, file).lines().skip(1).map_while(|line| parse_listener(&line.ok()?))
+    });
+    while !wanted.is_empty()
+        && let Some(own) = listeners.next()
+    {
+        let fits = |ip: IpAddr| ip.is_unspecified() || own.ip().is_unspecified() || own.ip() == ip;
+        wanted.retain(|address| address.port() != own.port() || !fits(address.ip()));
     }
-
-    /// Whether a server has this address. Only a connection finds one that is in a container.
-    pub(super) async fn contains(&self, wanted: SocketAddr) -> bool {
-        let is_any = wanted.ip().is_unspecified();
-        let fits = |own: &SocketAddr| {
-            own.port() == wanted.port() && (is_any || own.ip().is_unspecified() || own.ip() == wanted.ip())
-        };
-        let ip = if is_any { Ipv4Addr::LOCALHOST.into() } else { wanted.ip() };
-        self.0.iter().any(fits)
-            || matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect((ip, wanted.port()))).await, Ok(Ok(_)))
-    }
+    wanted
 }
 
 /// An address is written as words of 32 bits, each in the order of this machine.
@@ -57,6 +60,8 @@ mod tests {
     #[test]
     fn a_listener_is_found_without_a_connection() {
         let server = std::net::TcpListener::bind("127.0.0.7:0").unwrap();
-        assert!(Listeners::read().0.contains(&server.local_addr().unwrap()));
+        let served = server.local_addr().unwrap();
+        let other = SocketAddr::from(([127, 0, 0, 8], served.port()));
+        assert_eq!(find_unlisted([served, other].into()), [other].into());
     }
 }
