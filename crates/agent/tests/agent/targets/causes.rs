@@ -98,7 +98,9 @@ fn serve(stream: &mut TcpStream, kind: &str, target: Target, asks: bool) -> io::
     }
     // `haproxy` asks for the state before it sets it.
     if kind == "haproxy" && request.starts_with(b"show") && !asks {
-        return stream.write_all(b"# srv_name srv_op_state srv_admin_state srv_uweight\na 2 0 1\n");
+        return stream.write_all(
+            b"# srv_name srv_op_state srv_admin_state srv_uweight srv_iweight srv_check_state\na 2 0 1 1 0\n",
+        );
     }
     match (target, kind) {
         (Target::NeverAnswers, _) => io::copy(stream, &mut io::sink()).map(drop),
