@@ -133,6 +133,9 @@ fn a_gate_waits_for_no_regular_measurement() {
     }
     cluster.wait_until("eight probes that hang", || fs::read(&hanging).is_ok_and(|lines| lines.len() >= 8));
     fs::write(&healed, "").unwrap();
-    let run = cluster.run_plan("move", "  steps: [{name: accept, gate: 'data.d9.west.loss_ms <= 1000.0'}]\n");
+    let run = cluster.run_plan(
+        "move",
+        "  data: [d9]\n  steps: [{name: accept, gate: 'data.d9.west.loss_ms <= 1000.0'}]\n",
+    );
     cluster.wait_for_run(&run, "succeeded");
 }
