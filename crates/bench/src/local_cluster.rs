@@ -43,6 +43,7 @@ struct Manifest {
 #[derive(Deserialize)]
 struct Entry {
     role: String,
+    region: String,
     id: Option<u64>,
     pid: u32,
     log: PathBuf,
@@ -167,10 +168,31 @@ impl LocalCluster {
         Ok(kill_process(pid, signal)?)
     }
 
+    /// Kills the coordinator and the agent of a region.
+    pub(crate) fn kill_region(&self, region: &str) -> anyhow::Result<()> {
+        for process in self.manifest.processes.iter().filter(|process| process.region == region) {
+            kill_process(Pid::from_raw(process.pid.cast_signed()).context("no such process")?, Signal::KILL)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn restart_region(&mut self, region: &str) -> anyhow::Result<()> {
+        for index in 0..self.manifest.processes.len() {
+            if self.manifest.processes[index].region == region {
+                self.restart_process(index).await?;
+            }
+        }
+        self.wait_until_healthy().await
+    }
+
     /// Restarts a coordinator that has exited.
     pub(crate) async fn restart(&mut self, id: u64) -> anyhow::Result<()> {
-        let found = self.manifest.processes.iter_mut().find(|process| process.id == Some(id));
-        let process = found.context("no such coordinator")?;
+        let found = self.manifest.processes.iter().position(|process| process.id == Some(id));
+        self.restart_process(found.context("no such coordinator")?).await
+    }
+
+    async fn restart_process(&mut self, index: usize) -> anyhow::Result<()> {
+        let process = &mut self.manifest.processes[index];
         while Path::new(&format!("/proc/{}/fd/0", process.pid)).exists() {
             sleep(POLL_INTERVAL).await;
         }
@@ -198,7 +220,14 @@ impl LocalCluster {
         let command: Vec<_> = [baton.clone(), role.clone()].into_iter().chain(flags).collect();
         let log = self.dir.path().join("logs").join(format!("server-{id}.log"));
         let child = Process::spawn_baton(&command, &log)?;
-        self.manifest.processes.push(Entry { role, id: Some(id), pid: child.0.id(), log, command });
+        self.manifest.processes.push(Entry {
+            role,
+            region: region.to_owned(),
+            id: Some(id),
+            pid: child.0.id(),
+            log,
+            command,
+        });
         self.children.push(child);
         Ok((id, address))
     }

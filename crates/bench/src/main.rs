@@ -8,6 +8,7 @@
 //! | How many steps are done per second, and how long does one take? | `steps`; `against` compares two builds |
 //! | Where does the time of one step go? | `trace` |
 //! | How long does a takeover or a restart take? | `takeover`, `restart` |
+//! | How long do the services of a lost region take to move? | `region` |
 //! | What do large runs cost? | `large`, `growth` |
 //! | What does a long history cost? | `idle`, `scale`, `join` |
 //! | What do thousands of agents cost? | `agents`; `crowd` simulates them |
@@ -39,6 +40,7 @@ mod peers;
 mod plans;
 mod plot;
 mod process;
+mod region;
 mod report;
 mod requests;
 mod restart;
@@ -88,6 +90,9 @@ struct BenchArgs {
     /// Runs that have ended before the part `scale` measures
     #[arg(long, value_name = "N", default_value_t = 10_000)]
     runs: usize,
+    /// Services of the part `region`
+    #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "20,200,1000", value_parser = at_least_one)]
+    services: Vec<usize>,
     /// Agents of the part `agents`
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = at_least_one)]
     agents: usize,
@@ -133,6 +138,8 @@ enum Part {
     Agents,
     /// What certificates cost
     Secured,
+    /// The services of a lost region, beside xargs
+    Region,
     /// Regions that are far apart
     Wan,
 }
@@ -150,6 +157,7 @@ impl Part {
             Part::Scale => scale::measure(bench, report).await,
             Part::Agents => agents::measure(bench, report).await,
             Part::Secured => secured::measure(bench, report).await,
+            Part::Region => region::measure(bench, report).await,
             Part::Wan => wan::measure(bench, report).await,
         }
     }

@@ -10,6 +10,7 @@ mod data;
 mod events;
 mod forecast;
 mod members;
+mod moves;
 mod plans;
 mod readiness;
 mod reason;
@@ -36,6 +37,7 @@ pub(crate) use forecast::{Simulated, Sweep};
 pub(crate) use members::{
     BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole, Restored, Retention,
 };
+pub(crate) use moves::{format_move_counts, render_move_questions};
 pub(crate) use reason::{approval_progress, status_details};
 pub(crate) use remaining_effects::{has_undone_effects, join_names, remaining_effects, run_badge};
 pub(crate) use remaining_time::{forecast, objective_warning, remaining_time};

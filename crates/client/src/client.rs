@@ -6,6 +6,7 @@ mod compatibility;
 mod drills;
 mod loss;
 mod members;
+mod moves;
 mod plans;
 mod readiness;
 mod runs;
@@ -14,6 +15,7 @@ mod shared;
 mod status;
 
 pub use access::AccessChange;
+pub use moves::MoveOptions;
 pub use runs::{EventFilter, Filter, Search, Start, StartOptions};
 
 use std::any::Any;

@@ -31,7 +31,7 @@ pub enum DecisionKind {
     Decline,
     /// Manual work is done. The reason says what proves it.
     Finish,
-    /// Let the run pass a gate whose condition does not hold.
+    /// Let the run pass a gate whose condition does not hold. Without a step, begin a move without its needs.
     Override,
     /// Continue the run without the step, or without its undo.
     Skip,

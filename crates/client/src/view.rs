@@ -8,6 +8,7 @@ mod dataset;
 mod drill;
 mod event;
 mod footprint;
+mod moves;
 mod outline;
 mod output;
 mod plan;
@@ -30,6 +31,7 @@ pub use dataset::{CopyProblem, DataCopy, Dataset, DatasetList, Promotion};
 pub use drill::{Coverage, DrillMark, DrillMarks, DrillTerms, LeaderDrill, Verdict};
 pub use event::{Event, EventList};
 pub use footprint::Footprint;
+pub use moves::{Move, MoveList, MoveQuestion};
 pub use outline::{Outline, OutlinedParam, OutlinedStep};
 pub use output::{OutputLine, OutputPiece};
 pub use plan::{
@@ -46,7 +48,7 @@ pub use shared::{
 };
 pub use status::{
     AgentStatus, AutomationChange, AutomationKind, Direction, EventKind, FiringResult, MemberRole, Mode,
-    Outcome, RegionStatus, RunKind, RunStatus, ServiceState, StepKind, StepStatus,
+    MoveStatus, Outcome, RegionStatus, RunKind, RunStatus, ServiceState, StepKind, StepStatus,
 };
 pub use step::{Approval, AttemptView, Choice, Danger, Doubt, StepView};
 pub use time::{DurationRange, Time};

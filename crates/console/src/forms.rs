@@ -1,18 +1,23 @@
 //! Handles submitted forms. A refused form is shown again, with its input and the reason.
 
+use std::collections::BTreeSet;
+
 use axum::extract::{Form, Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
-use baton_client::view::Danger;
-use baton_client::{DecisionKind, Error, Origin, Start, StartOptions, is_terminal_control, new_request_id};
+use baton_client::view::{Danger, Move, MoveStatus};
+use baton_client::{
+    DecisionKind, Error, MoveOptions, Origin, Start, StartOptions, is_terminal_control, new_request_id,
+};
 use baton_http::MAX_NAME_CHARS;
 use serde::Deserialize;
 
 use crate::app::{App, AppState, PageOptions};
 use crate::pages::PageId;
 use crate::pages::form::{Draft, Fields, Notice};
+use crate::pages::moves::question_id;
 use crate::pages::plan::START_CHOICES;
-use crate::{address, decision};
+use crate::{address, decision, format};
 
 fn field<'a>(fields: &'a Fields, name: &str) -> &'a str {
     fields.get(name).map_or("", |value| value.trim())
@@ -100,6 +105,55 @@ pub(crate) async fn decide(
     };
     let result = result.await;
     respond(&app, (PageId::Run(run), step), fields, result).await
+}
+
+/// Moves the services of a lost region, confirms that it is off, or answers a question that moves share.
+pub(crate) async fn decide_moves(State(app): AppState, Form(fields): Form<Fields>) -> Response {
+    let result = async {
+        let (client, reason, origin) =
+            (&app.console.client, field(&fields, "reason"), origin(&app, &fields)?);
+        let (list, region) =
+            (client.list_moves(Vec::new(), false).await?, field(&fields, "region").to_owned());
+        match field(&fields, "choice") {
+            "move" | "lost" if !list.lost_regions.contains(&region) => {
+                return Err(Notice::Refusal(format!("{region} answers again, so nothing was done")));
+            }
+            "lost" => _ = client.declare_lost(&region, reason, &origin).await?,
+            "move" => {
+                let mut options = MoveOptions::default();
+                options.from = Some(region);
+                let moves = client.move_services(&options, &origin).await?.moves.into_iter();
+                let refused = Vec::from_iter(moves.filter(|one| one.status() == MoveStatus::Refused));
+                if let Some(Move { service, reason: Some(why), .. }) = refused.first() {
+                    return Err(Notice::Refusal(format!(
+                        "{} cannot move; any others do. {service}: {why}",
+                        format::count(refused.len(), "service")
+                    )));
+                }
+            }
+            choice => {
+                let (decision, _) = decision::parse(choice, "").ok_or_else(missing_choice_error)?;
+                let (seen, mut group) = (
+                    BTreeSet::from_iter(field(&fields, "questions").split(' ')),
+                    list.shared_questions().concat(),
+                );
+                group.retain(|asked| {
+                    asked.1.topic == field(&fields, "topic") && seen.contains(&*question_id(asked))
+                });
+                if group.is_empty() {
+                    return Err(Notice::Refusal("this question is no longer asked".to_owned()));
+                }
+                client
+                    .answer_all(&group, decision, reason, &origin)
+                    .await
+                    .into_iter()
+                    .try_for_each(|result| result.map(drop))?;
+            }
+        }
+        Ok("/".to_owned())
+    };
+    let result = result.await;
+    respond(&app, (PageId::Home, None), fields, result).await
 }
 
 /// Starts a plan.

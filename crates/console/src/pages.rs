@@ -9,6 +9,7 @@ pub(crate) mod form;
 pub(crate) mod graph;
 mod home;
 pub(crate) mod layout;
+pub(crate) mod moves;
 mod outlook;
 mod page_clock;
 pub(crate) mod plan;

@@ -21,7 +21,7 @@ use crate::{forms, guard, http, live};
 
 pub(crate) fn router(app: Arc<App>) -> Router {
     Router::new()
-        .route("/", page_route(PageId::Home))
+        .route("/", page_route(PageId::Home).post(forms::decide_moves))
         .route("/runs", get(runs))
         .route("/runs/{run}", get(run).post(forms::decide))
         .route("/runs/{run}/steps", get(find_step))

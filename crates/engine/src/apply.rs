@@ -275,6 +275,11 @@ impl State {
                     state.set_service(at, request, (service, region), *active, reason)
                 })
             }
+            Command::MoveServices { request, wanted, allowed_plans, salt } => {
+                self.apply_once(at, request, &("move services", wanted), |state| {
+                    state.move_services(at, request, wanted, allowed_plans.as_ref(), salt)
+                })
+            }
             Command::RecordServiceCheck { service, region, generation, active } => {
                 self.record_service_check(at, (service, region), *generation, *active)
             }

@@ -23,6 +23,7 @@ use crate::run::forecast::Forecast;
 pub use crate::log::agent::{AgentInstance, AttemptKey, AttemptResult, Join};
 pub use crate::log::answer::{Answer, Reply};
 pub use crate::log::drill::{Disturbances, LeaderDrill, LeaderFault};
+pub use crate::log::moves::{MoveRequest, MoveResult, ServiceMove};
 pub use crate::log::observation::{ALERTMANAGER, ContactUpdate, Signal, SilentCoordinators};
 pub use crate::log::request::{
     AdminAction, AgentChange, AutomationChange, Cause, Choice, Decision, Mode, Request, Resolution, Subject,
@@ -446,5 +447,16 @@ pub enum Command {
         seen: Box<baton_lease::Observation>,
         /// For how long the holder's timer has been over, in milliseconds.
         closed_for_ms: u64,
+    },
+    /// Start a run for each service that must move.
+    MoveServices {
+        /// Who asks.
+        request: Request,
+        /// The services and their destination.
+        wanted: MoveRequest,
+        /// The plans for which the sender has a role; `None` means all.
+        allowed_plans: Option<BTreeSet<String>>,
+        /// As for `StartRun`.
+        salt: String,
     },
 }

@@ -45,6 +45,7 @@
 //! | What fires a trigger? Why does a repeated alert fire only once? | `triggers/alerts`; `apply/triggers/signal`, `silence`, `watch`, `service` |
 //! | When does a trigger start a run, ask, or hold back? | `apply/triggers/fire`, `held` |
 //! | Does a side serve? May it be stopped? When does an outage call a person? | `services/standing`; `guard/successor`; `apply/services/outage` |
+//! | Which services move where, and in which order? Which questions do they share? | `services/selection`, `moves`; `run/view/moving`, `apply/triggers/shared_questions` |
 //! | Which side should a load balancer use? | `query/routes` |
 //! | When is a notification sent? | `apply/triggers/notify` |
 //! | How are roles kept and changed? What is in the audit? | `access/state`, `apply/access/change`; `access/audit` |
@@ -98,6 +99,7 @@ pub use log::stamp::Stamp;
 pub use log::{chain, event, stamp};
 pub use plans::retention;
 pub use query::choices;
+pub use query::moves::MoveQuestion;
 pub use query::routes::Route;
 pub use query::services::{RegionStatus, ServiceStatus};
 pub use restore::epoch;

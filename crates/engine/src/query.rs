@@ -6,6 +6,7 @@ pub(crate) mod data;
 pub(crate) mod evidence;
 pub(crate) mod forecast_copy;
 pub(crate) mod leases;
+pub(crate) mod moves;
 pub(crate) mod regions;
 pub(crate) mod routes;
 pub(crate) mod services;

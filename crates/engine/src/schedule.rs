@@ -30,6 +30,7 @@ pub(crate) mod leases;
 pub(crate) mod limits;
 pub(crate) mod measure;
 pub(crate) mod missing_outputs;
+pub(crate) mod moves;
 pub(crate) mod objective;
 pub(crate) mod open_steps;
 pub(crate) mod pass;

@@ -8,13 +8,16 @@
 //! | `leases` | the lease of a service, and its meaning for the record |
 //! | `intent` | the changes that steps are expected to make |
 //! | `direction`, `usage` | the values that a run takes from services, and its part of their state |
+//! | `selection`, `moves` | the moves that a request needs, and the order of their runs |
 //! | `warning` | the questions about a service |
 
 pub(crate) mod changes;
 pub(crate) mod direction;
 pub(crate) mod intent;
 pub(crate) mod leases;
+pub(crate) mod moves;
 pub(crate) mod outage;
+pub(crate) mod selection;
 pub(crate) mod standing;
 pub(crate) mod state;
 pub(crate) mod usage;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use baton_plan::plan::StepIndex;
 use baton_plan::since::Rules;
-use baton_plan::stored::{FormatVersion, since_2, since_3, since_4};
+use baton_plan::stored::{FormatVersion, since_2, since_3, since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::access::audit::Audit;
@@ -30,6 +30,7 @@ use crate::run::state::Run;
 use crate::services::state::Services;
 use crate::triggers::alerts::Alerts;
 use crate::triggers::held_starts::HeldStarts;
+use crate::triggers::shared_questions::SharedQuestions;
 
 /// The leader, as recorded in the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,6 +123,9 @@ pub struct State {
     /// Where each service is active.
     #[serde(with = "since_4")]
     pub services: Services,
+    /// The questions of moves that people were notified of.
+    #[serde(with = "since_5")]
+    pub(crate) shared_questions: SharedQuestions,
     /// Runs that the last entry changed.
     #[serde(skip)]
     pub touched: Derived<BTreeSet<String>>,

@@ -4,4 +4,5 @@ pub(crate) mod alerts;
 pub(crate) mod firing;
 pub(crate) mod held_starts;
 pub(crate) mod message;
+pub(crate) mod shared_questions;
 pub(crate) mod state;

@@ -38,7 +38,7 @@ pub use history::{History, PastRun};
 pub use path::critical_steps;
 pub use peaks::{Peak, StepMemory, peaks};
 pub use readiness::{Rehearsal, past_run, rehearse};
-pub use running::{can_forecast, forecast_run, remaining};
+pub use running::{can_forecast, forecast_one_of, forecast_run, remaining};
 pub use summary::{BarrierCost, Failing, Forecast, StepForecast, SweepPoint, Tasks, forecast};
 pub use workload::Workload;
 

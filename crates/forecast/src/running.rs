@@ -57,6 +57,11 @@ fn setup(state: &State, run: &Run, history: History) -> Setup {
 /// Forecasts a run that has just begun. `state` is [`State::with_only`] for this run, and `past` has earlier runs of
 /// its plan. `None` if the run is too large, or will probably need an unplanned decision.
 pub fn forecast_run(state: &State, run: &str, past: &[PastRun]) -> Option<Forecast> {
+    forecast_one_of(1, state, run, past)
+}
+
+/// The same for one of `count` runs, which share the effort.
+pub fn forecast_one_of(count: usize, state: &State, run: &str, past: &[PastRun]) -> Option<Forecast> {
     let seen = state.runs.get(run).filter(|run| can_forecast(run))?;
     let history = History::of(past);
     let steps = history.spreads();
@@ -65,7 +70,7 @@ pub fn forecast_run(state: &State, run: &str, past: &[PastRun]) -> Option<Foreca
     if let Some((takes, met_permille)) = forecast_from_whole_runs(past, setup.plan.recovery.rto_ms()) {
         return Some(Forecast { takes, met_permille, runs, steps });
     }
-    let played = play(&setup, state, run, draw_count(seen.steps.len(), MAX_BACKGROUND_STEPS))?;
+    let played = play(&setup, state, run, draw_count(seen.steps.len(), MAX_BACKGROUND_STEPS / count))?;
     let met = chance_met(&setup.plan, &played);
     #[expect(
         clippy::cast_possible_truncation,

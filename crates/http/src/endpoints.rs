@@ -5,10 +5,10 @@ use std::num::NonZeroU32;
 use std::sync::LazyLock;
 
 use baton_client::view::{
-    ClusterStatus, Dataset, DatasetList, DecisionResult, EventList, OutputPiece, PlanList, ReadinessList,
-    RegionList, RunList, RunView, ServiceDetails, ServiceList, StartedRun,
+    ClusterStatus, Dataset, DatasetList, DecisionResult, EventList, MoveList, OutputPiece, PlanList,
+    ReadinessList, RegionList, RunList, RunView, ServiceDetails, ServiceList, StartedRun,
 };
-use baton_client::{DecisionKind, Error, Filter, Search, Start, StartOptions};
+use baton_client::{DecisionKind, Error, Filter, MoveOptions, Search, Start, StartOptions};
 use baton_plan::CheckReport;
 use baton_plan::shell::quoted;
 use baton_report::{Report, fetch_report};
@@ -19,8 +19,8 @@ use serde::Serialize;
 
 use crate::check;
 use crate::input::{
-    CheckRequest, DecisionRequest, EventsQuery, LogsQuery, NoQuery, PlanQuery, ReadQuery, ReadyQuery,
-    RunsQuery, StartRequest,
+    CheckRequest, DecisionRequest, EventsQuery, LogsQuery, MoveRequest, NoQuery, PlanQuery, ReadQuery,
+    ReadyQuery, RunsQuery, StartRequest,
 };
 use crate::operation::{BASE_PATH, HandlerResult, Operation, Route};
 use crate::plan_details::PlanDetails;
@@ -34,6 +34,7 @@ pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
         route("/runs/{run}/decisions", "decide", "Decide about a run or a step", "baton run show {}");
     let check =
         route("/plans/{plan}/check", "checkPlan", "Check a plan, and change nothing", "baton plan list");
+    let moves = route("/moves", "moveServices", "Move services", "baton service list");
     vec![
         route("/runs", "listRuns", "List runs, newest first", "baton run list").get(list_runs),
         Operation { status: StatusCode::CREATED, is_write: true, ..start.post(start_run) },
@@ -53,6 +54,14 @@ pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
         route("/services", "listServices", "List services, and where they are active", "baton service list")
             .get(list_services),
         route("/services/{service}", "getService", "Show a service", "baton service list").get(get_service),
+        route(
+            "/moves",
+            "listMoves",
+            "List moves under way, and those out of lost regions",
+            "baton service list",
+        )
+        .get(list_moves),
+        Operation { is_write: true, ..moves.post(move_services) },
         route("/datasets", "listDatasets", "List datasets with their copies", "baton data list")
             .get(list_datasets),
         route("/datasets/{dataset}", "getDataset", "Show a dataset", "baton data list").get(get_dataset),
@@ -173,6 +182,25 @@ async fn list_services(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerRes
 
 async fn get_service(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<ServiceDetails> {
     Ok(Response::new(call.client(stale)?.get_service(&call.name, stale).await?))
+}
+
+async fn list_moves(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<MoveList> {
+    Ok(Response::new(call.client(stale)?.list_moves(Vec::new(), stale).await?))
+}
+
+async fn move_services(call: Call, request: MoveRequest) -> HandlerResult<MoveList> {
+    let MoveRequest { services, from, to, home, mode, dry_run, operator } = request;
+    if services.as_ref().is_some_and(Vec::is_empty) {
+        return Err(Error::Usage(
+            "`services` is empty; name a service, or leave the field out to move all".into(),
+        )
+        .into());
+    }
+    let mut options = MoveOptions::default();
+    (options.services, options.from, options.to) = (services.unwrap_or_default(), from, to);
+    (options.home, options.mode, options.dry_run) = (home, mode, dry_run);
+    let origin = call.origin(operator, Vec::new())?;
+    Ok(Response::new(call.client(false)?.move_services(&options, &origin).await?))
 }
 
 async fn list_datasets(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<DatasetList> {

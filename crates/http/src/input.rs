@@ -134,6 +134,29 @@ pub(crate) struct StartRequest {
     pub(crate) roles: Vec<String>,
 }
 
+/// The services to move.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[schemars(example = json!({"from": "east", "dry_run": true}))]
+pub(crate) struct MoveRequest {
+    /// Leave it out to move all services that `from` or `home` selects.
+    #[schemars(length(min = 1))]
+    pub(crate) services: Option<Vec<String>>,
+    /// The region that they leave.
+    pub(crate) from: Option<String>,
+    /// The region that takes over; by default the first of each service that can.
+    pub(crate) to: Option<String>,
+    /// Move them back to the `active` of their files.
+    pub(crate) home: bool,
+    /// By default, a move is graceful unless its old side is down or silent.
+    pub(crate) mode: Option<Mode>,
+    /// Change nothing, and add forecasts.
+    pub(crate) dry_run: bool,
+    /// Who moves them. A certificate overrides it.
+    #[schemars(length(min = 1, max = MAX_NAME_CHARS), pattern(PRINTABLE))]
+    pub(crate) operator: Option<String>,
+}
+
 /// A decision about a run or one of its steps.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -185,7 +208,6 @@ const FIELD_RULES: [FieldRule; 4] = [
             Approve,
             Decline,
             Finish,
-            Override,
             Skip,
             ResolveSucceeded,
             ResolveFailed,

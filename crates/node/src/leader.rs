@@ -6,7 +6,7 @@ mod contacts;
 mod copies;
 pub(crate) mod drills;
 pub(crate) mod duties;
-mod forecasts;
+pub(crate) mod forecasts;
 mod handover;
 pub(crate) mod keepers;
 mod measurements;

@@ -485,6 +485,8 @@ pub enum NotificationEvent {
     RegionReturned,
     /// A service may be active, or inactive, in a region although no run has changed it. Since cluster version 4.
     ServiceDrift,
+    /// All services that the loss of a region has stopped serve again. Since cluster version 5.
+    ServicesRecovered,
 }
 
 impl NotificationEvent {
@@ -507,7 +509,11 @@ impl NotificationEvent {
 
     /// Every event, with its word in files.
     pub fn keywords() -> impl Iterator<Item = (&'static str, NotificationEvent)> {
-        let later = [("region_returned", Self::RegionReturned), ("service_drift", Self::ServiceDrift)];
+        let later = [
+            ("region_returned", Self::RegionReturned),
+            ("service_drift", Self::ServiceDrift),
+            ("services_recovered", Self::ServicesRecovered),
+        ];
         Self::WORDS.into_iter().chain(later)
     }
 

@@ -32,6 +32,22 @@ pub struct Service {
     /// How long one renewal of its lease lasts, in milliseconds.
     #[serde(default, with = "since_5")]
     pub lease_ms: Option<u64>,
+    /// The plan that takes it out of a region.
+    #[serde(default, with = "since_5")]
+    pub move_plan: Option<String>,
+    /// The plan that adds a region.
+    #[serde(default, with = "since_5")]
+    pub join_plan: Option<String>,
+    /// The services that must serve before it moves.
+    #[serde(default, with = "since_5")]
+    pub needs: Vec<String>,
+}
+
+impl Service {
+    /// The plans of `move` and `join`.
+    pub fn plans(&self) -> impl Iterator<Item = &String> {
+        self.move_plan.iter().chain(&self.join_plan)
+    }
 }
 
 /// The question whether a service is active in a region. Its only parameter is `region`.

@@ -227,6 +227,8 @@ changes! {
     SERVING = 5 => judges_serving;
     /// Services can have a lease, and steps `revoke` and `follows`.
     LEASES = 5;
+    /// Services have `move`, `join` and `needs`, one command moves many, and they share their notifications.
+    MOVES = 5 => moves_services;
     /// Conditions can read `loss_if_writing_ms`.
     SECOND_BOUND = 5;
     /// The time for which a home was found dead before its stop is no loss.

@@ -85,11 +85,14 @@ pub(crate) enum Command {
     /// Continue although a gate does not hold, or a service's limit would be broken
     ///
     /// The run continues although the condition stays false. The timeline records who overrode the gate and why.
+    /// Without a step, a move begins without the services that it needs.
+    #[command(mut_args(|arg| if arg.get_id() == "step" { arg.required(false) } else { arg }))]
     Override(decide::OverrideArgs),
     /// Continue without a step, or without a step's undo
     ///
     /// A step that has failed or has not started is skipped, and the steps that need it treat it as done. If a step's
     /// undo has failed, the step is left as it is and the rest of the run is undone.
+    #[command(mut_arg("alike", |arg| arg.hide(true)))]
     Skip(decide::OverrideArgs),
     /// Retry a failed step, a failed undo, or a whole failed run
     ///
@@ -117,6 +120,7 @@ pub(crate) enum Command {
     ///
     /// You can also resolve the undo of a step, and a failed step whose real outcome you know.
     #[command(verbatim_doc_comment)]
+    #[command(mut_arg("alike", |arg| arg.hide(true)))]
     Resolve(decide::ResolveArgs),
     /// Start no new steps until the run is resumed
     ///

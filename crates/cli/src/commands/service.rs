@@ -1,5 +1,7 @@
 //! `baton service …`: services, and where they are active.
 
+mod moves;
+
 use clap::{Subcommand, ValueEnum};
 
 use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
@@ -21,6 +23,10 @@ pub(crate) enum Command {
     List(ReadArgs),
     /// Show a service, what would happen if an active region were lost, and its file
     Show(ShowArgs),
+    /// Move services to another region, each after those that it needs
+    ///
+    /// Each service gets a run of its `move` or `join` plan. Repeating the command starts no move twice.
+    Move(moves::MoveArgs),
     /// Record that a service is active or inactive in a region, after a change by hand
     ///
     /// This starts and stops nothing. Baton relies on the record, so set `inactive` only if the service cannot start
@@ -63,6 +69,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Show(ShowArgs { name, query }) => {
             output::print(&query.connection.client()?.get_service(&name, false).await?, query.output)
         }
+        Command::Move(arguments) => moves::run(arguments).await,
         Command::Set(arguments) => set(arguments).await,
         Command::Delete(arguments) => automation::change(KIND, "delete", arguments).await,
     }

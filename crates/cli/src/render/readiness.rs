@@ -129,14 +129,14 @@ pub(super) fn finding(subject: &str, problem: &ReadinessProblem, is_warning: boo
 }
 
 /// A duration as `1:10` or `2:01:10`, rounded up to seconds.
-fn clock(ms: u64) -> String {
+pub(super) fn clock(ms: u64) -> String {
     match ms.div_ceil(1000) {
         seconds @ ..3600 => format!("{}:{:02}", seconds / 60, seconds % 60),
         seconds => format!("{}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60),
     }
 }
 
-fn loss(loss: &DataLoss) -> String {
+pub(super) fn loss(loss: &DataLoss) -> String {
     let amount = match loss.ms {
         None => "unknown".to_owned(),
         Some(0) => "nothing".to_owned(),

@@ -42,6 +42,16 @@ views! {
         registered_at = registered_at_ms,
     }
 
+    // Moves
+    MoveList => MoveList { moves, lost_regions, offers, revision }
+    MoveView => Move {
+        service, tier, plan, from, to, mode, status, run, reason, steps, steps_done, forecast_ms, loss, questions,
+    }
+    MoveQuestionView => MoveQuestion {
+        topic, step, question, text, fence;
+        decisions: wire.decisions.iter().filter_map(|name| crate::DecisionKind::from_name(name)).collect(),
+    }
+
     // Runs
     ListRunsResponse => RunList { runs, more, revision }
     RunSummary => RunSummary {

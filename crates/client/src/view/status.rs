@@ -45,6 +45,9 @@ macro_rules! named_enums {
 }
 
 named_enums! {
+    /// The status of the move of a service.
+    MoveStatus { Planned, InPlace, Refused, Waiting, Moving, NeedsPerson, Succeeded, Failed }
+
     /// The status of a run.
     RunStatus { Running, Paused, Unwinding, Stuck, Succeeded, Failed, Canceled, Undone }
 

@@ -216,6 +216,8 @@ impl Operator for Fake {
         register_automation(RegisterAutomationRequest) -> RegisterAutomationResponse;
         list_automations(ListAutomationsRequest) -> ListAutomationsResponse;
         change_automation(ChangeAutomationRequest) -> ChangeAutomationResponse;
+        move_services(MoveServicesRequest) -> MoveList;
+        list_moves(ListMovesRequest) -> MoveList;
         set_service(SetServiceRequest) -> SetServiceResponse;
         switch_automation(SwitchAutomationRequest) -> SwitchAutomationResponse;
         send_signal(SendSignalRequest) -> SendSignalResponse;

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_client::view::{
-    ClusterStatus, PlanList, ReadinessList, Region, RegionList, RegionStatus, RunSummary, RunView,
+    ClusterStatus, MoveList, PlanList, ReadinessList, Region, RegionList, RegionStatus, RunSummary, RunView,
     StepStatus, Time,
 };
-use baton_client::{Client, Error};
+use baton_client::{Client, Error, Search};
 use futures::future::try_join_all;
 use maud::{Markup, html};
 use tokio::sync::watch;
@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use super::cluster::fetch_status;
 use super::form::FormOptions;
 use super::layout::{Card, render_risk, stale_warning};
+use super::moves;
 use super::outlook::Outlook;
 use super::page_clock::{PageClock, date_time, system_time_ms, time};
 use super::plans::is_generated;
@@ -37,6 +38,7 @@ use crate::text::prose;
 
 /// This many active runs are read in full, for their questions and their time left.
 const MAX_DETAILED_RUNS: usize = 20;
+const MAX_ASKING_RUNS: u32 = 5000;
 const MAX_ENDED_RUNS: usize = 10;
 const MAX_PLAN_RISKS: usize = 10;
 /// The status of the cluster is expensive: the leader asks every coordinator.
@@ -67,6 +69,7 @@ struct Runs {
     active: RunPage,
     detailed: Vec<(RunView, RunForecast)>,
     ended: Vec<RunSummary>,
+    moves: MoveList,
 }
 
 impl Health {
@@ -95,6 +98,18 @@ impl Runs {
         }
         // A coordinator of an older release ignores the filter.
         active.runs.retain(|run| run.ended_at.is_none());
+        // It has no moves either.
+        let moves = client.list_moves(Vec::new(), true).await.unwrap_or_default();
+        let covered = moves::covered_runs(&moves);
+        if active.next.is_some() && !covered.is_empty() {
+            // Many moves must not hide the question of another run.
+            let mut search = Search::default();
+            (search.filter.limit, search.needs_person, search.or_question) = (MAX_ASKING_RUNS, true, true);
+            let mut asking = client.find_runs(&search, true).await?.runs;
+            asking.retain(|run| active.runs.iter().all(|listed| listed.run != run.run));
+            active.runs.extend(asking);
+        }
+        active.runs.retain(|run| !covered.contains(&*run.run));
         active.runs.sort_by_key(|run| !run.needs_operator);
         let detailed = active.runs.iter().take(MAX_DETAILED_RUNS).map(|run| client.get_run(&run.run, true));
         let newest = RunQuery::default();
@@ -103,7 +118,7 @@ impl Runs {
         let detailed = detailed.into_iter().zip(forecasts).collect();
         let ended =
             newest.runs.into_iter().filter(|run| run.ended_at.is_some()).take(MAX_ENDED_RUNS).collect();
-        Ok(Arc::new(Runs { fetched_at: Instant::now(), active, detailed, ended }))
+        Ok(Arc::new(Runs { fetched_at: Instant::now(), active, detailed, ended, moves }))
     }
 
     fn details(&self, id: &str) -> Option<&(RunView, RunForecast)> {
@@ -141,7 +156,7 @@ impl Data {
         let is_asking = |run: &RunSummary| questions.iter().any(|question| question.run.run == run.run);
         let blocked: Vec<_> =
             runs.active.runs.iter().filter(|run| run.needs_operator && !is_asking(run)).collect();
-        let count = questions.len() + blocked.len();
+        let count = questions.len() + blocked.len() + moves::count_questions(&runs.moves);
         let headline = match count {
             0 => "No open questions".to_owned(),
             count => format::count(count, "open question"),
@@ -165,6 +180,7 @@ impl Data {
         let parts = vec![
             stale_warning(health.status.leader.is_none().then_some(health.fetched_ms)),
             Part::new("lead", lead),
+            moves::render(&runs.moves, &health.regions, forms),
             Part::new("questions", cards),
             services::render(outlook.services.as_deref(), &health.regions),
             render_active(runs, clock),
@@ -174,10 +190,11 @@ impl Data {
             render_risks(health, &outlook.readiness),
         ];
         let arrange = |parts: &[Markup]| {
-            let [stale, lead, questions, services, active, if_lost, regions, ended, risks] = parts else {
+            let [stale, lead, moves, questions, services, active, if_lost, regions, ended, risks] = parts
+            else {
                 return html! {};
             };
-            html! { (stale) (lead) (questions) (services) (active) (if_lost) div class="half" { div class="stack" { (regions) (ended) } (risks) } }
+            html! { (stale) (lead) (moves) (questions) (services) (active) (if_lost) div class="half" { div class="stack" { (regions) (ended) } (risks) } }
         };
         RenderedPage { arrange, ..RenderedPage::new(if count == 0 { "Overview" } else { &headline }, parts) }
     }
@@ -259,7 +276,7 @@ fn render_active(runs: &Runs, clock: PageClock) -> Part {
         ]
     };
     Card::new("active", "Active runs").render(html! {
-        @if runs.active.runs.is_empty() { p { "No run is active." } } @else { (table(columns, runs.active.runs.iter().map(row))) }
+        @if runs.active.runs.is_empty() { p { "No " @if !moves::covered_runs(&runs.moves).is_empty() { "other " } "run is active." } } @else { (table(columns, runs.active.runs.iter().map(row))) }
         @if runs.active.next.is_some() { p class="links" { a href="/runs?status=active" { "All active runs" } } }
     })
 }

@@ -5,6 +5,7 @@ use crate::log::Moment;
 use crate::run::intent::{can_change_services, changed_services};
 use crate::run::isolating;
 use crate::run::state::Run;
+use crate::services::standing::file;
 use crate::state::State;
 
 impl State {
@@ -34,7 +35,10 @@ impl State {
             changed.iter().for_each(|name| self.services.enroll(at, name));
             let is_concerned = |run: &Run| {
                 let read = run.services.defaults().keys().map(String::as_str);
-                read.chain(changed_services(run, &self.plans)).any(|name| changed.contains(name))
+                let waiting = run.services.moving().filter(|moving| moving.wait.is_some());
+                let needs = waiting.and_then(|moving| file(&self.automations, &moving.service));
+                let needs = needs.into_iter().flat_map(|service| &service.needs).map(String::as_str);
+                read.chain(changed_services(run, &self.plans)).chain(needs).any(|name| changed.contains(name))
             };
             for id in self.active_ids(is_concerned) {
                 self.transition_and_wake(at, &id, |_| ());

@@ -114,6 +114,7 @@ impl State {
             run.salt = start.salt.to_owned();
         }
         run.services = self.service_use(&run, &chosen, start.lost);
+        run.services.set_moving(self.move_state(at, &run));
         self.require_service_work(&run, start.not_before_wall_ms > at.stamp.wall_ms)?;
         run.locks = self.locks_for(&run, start).map_err(Rejection::Invalid)?;
         self.admit_drill(at, &mut run, start.queue)?;
@@ -230,7 +231,10 @@ impl State {
         queue: bool,
     ) -> Result<(), Rejection> {
         let owner = Owner { run: run.id.clone(), step: None };
+        let wait =
+            run.services.moving().and_then(|moving| self.records().judge_needs(&moving.service, at.index));
         match self.locks.blocker(self.rules(), &run.awaited_locks(), |holder| *holder == owner) {
+            None if wait.is_some() => run.queued = true,
             None => drop(self.locks.take(&run.locks, &owner, None, at)),
             Some((name, lock)) if queue => {
                 run.queued = true;

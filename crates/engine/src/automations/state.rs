@@ -8,6 +8,7 @@ use std::sync::Arc;
 use baton_plan::Automation;
 use baton_plan::automation::{Drill, Kind, Trigger, When};
 use baton_plan::dataset::Dataset;
+use baton_plan::service::Service;
 use serde::{Deserialize, Serialize};
 
 use crate::log::{Moment, Signal};
@@ -109,6 +110,14 @@ impl Automations {
         } else {
             None
         }
+    }
+
+    /// The files of all services.
+    pub fn services(&self) -> impl Iterator<Item = &Service> {
+        self.by_name.range((Kind::Service, String::new())..).map_while(|(_, one)| match &one.automation {
+            Automation::Service(service) => Some(service),
+            _ => None,
+        })
     }
 
     pub(crate) fn add(&mut self, one: Arc<Registered>) {

@@ -8,7 +8,7 @@ use baton_plan::{Automation, StepTemplate};
 
 use crate::access::state::AccessChange;
 use crate::command::Command;
-use crate::log::Request;
+use crate::log::{Decision, Request};
 
 // The limits of sizes, in bytes.
 const SMALL: usize = 64 << 10;
@@ -56,6 +56,9 @@ impl Command {
                 let version = if disturbances.is_empty() { FIRST } else { DISTURBANCES };
                 (version, PARAMS, Some(request), PlanBehind(plan), false)
             }
+            Decide { request, run, decision: Decision::Override, .. } => {
+                (MOVES, SMALL, Some(request), Run(run), false)
+            }
             Decide { request, run, .. } => (FIRST, SMALL, Some(request), Run(run), false),
             DeclareLost { request, .. } => (FIRST, SMALL, Some(request), All, true),
             RestoreRegion { request, .. } => (FIRST, SMALL, Some(request), All, true),
@@ -102,6 +105,7 @@ impl Command {
             }
             RecordServiceCheck { .. } => (SERVICES, OUTPUTS, None, All, true),
             RecordFailedCheck { .. } => (SERVING, OUTPUTS, None, All, false),
+            MoveServices { request, .. } => (MOVES, PARAMS, Some(request), All, false),
             ObserveLease { .. } => (LEASES, SMALL, None, All, false),
         };
         Properties { version, max_bytes, request, team, concerns_guard }
@@ -136,6 +140,8 @@ fn kind_version(kind: Kind) -> u32 {
 
 fn automation_version(automation: &Automation) -> u32 {
     match automation {
+        Automation::Service(service) if service.plans().chain(&service.needs).next().is_some() => MOVES,
+        Automation::Notification(one) if one.on.contains(&NotificationEvent::ServicesRecovered) => MOVES,
         Automation::Service(service) if service.lease_ms.is_some() => LEASES,
         _ if automation.service_condition().is_some() => SERVING,
         _ if automation.has_matchers() => MATCHERS,

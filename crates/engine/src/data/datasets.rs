@@ -24,6 +24,12 @@ impl Deref for Datasets {
 }
 
 impl Datasets {
+    /// Whether no flaw is known of a copy. Its lag does not count.
+    pub(crate) fn can_take_over(&self, data: &str, region: &str, needs_measurement: bool) -> bool {
+        let copy = self.get(data).and_then(|state| state.copies.get(region));
+        !copy.is_some_and(|copy| copy.problem.is_some() || needs_measurement && copy.failure.is_some())
+    }
+
     /// Prepares for a new or changed file. A home that a run has moved stays, unless the file names another one than before.
     pub(crate) fn register(&mut self, at: Moment, old: Option<&Dataset>, dataset: &Dataset) {
         let name = &dataset.about.name;

@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::log::moves::ServiceMove;
 use crate::log::rejection::Rejection;
 
 /// The answer to a command, or why it was rejected.
@@ -42,6 +43,8 @@ pub enum Answer {
         /// Whom it names.
         name: String,
     },
+    /// The moves of services, in their order.
+    Moves(Vec<ServiceMove>),
 }
 
 /// The reply to a decision about a run.

@@ -78,6 +78,8 @@ pub enum Decision {
     },
     /// Try a failed run again, from its current state. Since cluster version 2.
     Reopen,
+    /// Begin a move without the services that it needs. Since cluster version 5.
+    Override,
 }
 
 /// A person's decision about one step.

@@ -12,6 +12,7 @@ use crate::command::{Batch, Command};
 use crate::log::AttemptKey;
 use crate::run::finally_id;
 use crate::run::state::Run;
+use crate::schedule::group::MAX_NODES;
 use crate::state::State;
 
 /// How many steps a run is assumed to have if its plan does not say.
@@ -35,6 +36,7 @@ impl State {
                 let newest = self.newest_version(plan);
                 newest.map_or(0, |version| most_steps(&version.plan))
             }
+            Command::MoveServices { .. } => LARGE_RUN_STEPS,
             Command::BeginTerm { .. }
             | Command::DeclareLost { .. }
             | Command::RestoreRegion { .. }
@@ -43,6 +45,17 @@ impl State {
             other => run_ids(other).map(steps_of).max().unwrap_or(0),
         };
         batch.commands.iter().map(reach).max().unwrap_or(0)
+    }
+
+    /// How many steps the runs have that have not ended.
+    pub fn active_steps(&self) -> usize {
+        self.active_runs().map(|run| run.steps.len()).sum()
+    }
+
+    /// The most steps that a new run of a plan can get.
+    pub fn most_steps_of(&self, plan: &str) -> usize {
+        let steps = self.newest_version(plan).map_or(0, |version| most_steps(&version.plan));
+        if steps == LARGE_RUN_STEPS { MAX_NODES } else { steps }
     }
 
     /// Puts an archived run back.
@@ -132,6 +145,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordServiceCheck { .. }
         | Command::RecordFailedCheck { .. }
         | Command::ObserveLease { .. }
+        | Command::MoveServices { .. }
         | Command::SetService { .. }
         | Command::RegisterAutomation { .. }
         | Command::ChangeAutomation { .. }

@@ -60,6 +60,18 @@ impl State {
         recovering.map(|(plan, _)| plan.clone()).filter(|plan| !PlanKind::of(plan).is_internal()).collect()
     }
 
+    /// Whether the home of a dataset cannot answer: its lease has ended, or its silent region is isolated, lost or fenced by hand.
+    pub fn is_home_fenced(&self, data: &str) -> bool {
+        let Some((_, DatasetState { home, .. })) = self.dataset(data) else { return false };
+        let side = || self.services.side(self.service_of(data)?, home);
+        let is_fenced = || {
+            self.lost.contains_key(home)
+                || self.contacts.isolated().keys().any(|(region, _)| region == home)
+                || side().is_some_and(|side| !side.may_be_active())
+        };
+        self.home_closed_at(data, home).is_some() || self.regions().is_silent(home) && is_fenced()
+    }
+
     /// When a region was last heard, if it is silent or was declared lost.
     pub fn lost_since_wall_ms(&self, region: &str) -> Option<i64> {
         let silent_ms = self.contacts.by_region().get(region).and_then(|contact| contact.last_answer_wall_ms);

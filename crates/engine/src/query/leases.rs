@@ -39,13 +39,10 @@ impl State {
 
     /// When the lease of its service closed the home of a dataset.
     pub(crate) fn home_closed_at(&self, data: &str, home: &str) -> Option<Stamp> {
-        let time_ms = self.leases().find_map(|(name, lease)| {
-            let side = lease.side_in(home)?;
-            let closed_ms = lease
-                .closed_ms(side)
-                .filter(|_| matches!(lease.health(side), Health::RunOut | Health::Closed))?;
-            self.service(name)?.0.data.iter().any(|own| own == data).then_some(closed_ms)
-        })?;
+        let (lease, side) = self.services.lease((self.service_of(data)?, home))?;
+        let time_ms = lease
+            .closed_ms(side)
+            .filter(|_| matches!(lease.health(side), Health::RunOut | Health::Closed))?;
         Some(Stamp {
             time_ms,
             wall_ms: self.stamp.wall_ms.saturating_sub_unsigned(self.stamp.time_ms.saturating_sub(time_ms)),

@@ -66,6 +66,7 @@ impl State {
             }));
         }
         problems.extend(self.lease_problems(name));
+        problems.extend(self.missing_parts(name));
         let named = |counts: fn(&RegionStatus) -> bool| {
             Vec::from_iter(regions.iter().filter(|one| counts(one)).map(|one| &*one.region))
         };
@@ -88,6 +89,22 @@ impl State {
             problems.push(Problem::new(what, "baton ready"));
         }
         Some(ServiceStatus { regions, problems })
+    }
+
+    /// The plans and the services that the file of a service names, and that are not registered.
+    pub fn missing_parts(&self, name: &str) -> Vec<Problem> {
+        let Some((service, _)) = self.service(name) else { return Vec::new() };
+        let plans =
+            service.plans().filter(|plan| self.newest_version(plan).is_none()).map(|plan| ("plan", plan));
+        let needs =
+            service.needs.iter().filter(|need| self.service(need).is_none()).map(|need| ("service", need));
+        let problem = |(kind, other)| {
+            Problem::new(
+                format!("{name} needs {kind} {other}, which is not registered"),
+                format!("baton {kind} list"),
+            )
+        };
+        plans.chain(needs).map(problem).collect()
     }
 
     /// The values that conditions read as `services.NAME.regions`.

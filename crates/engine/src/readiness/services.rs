@@ -122,15 +122,17 @@ impl Survey {
 
 impl State {
     /// The run that would take a service out of a region if that region were lost: that of a trigger for the region, or else
-    /// of the first plan that can.
+    /// of its `move`. Without that key, it is the first plan that can.
     pub fn recovery_of(&self, name: &str, region: &str) -> Option<Scenario> {
-        let has_one_side = self.service(name)?.0.at_most.is_some();
-        let plans = self.plans_changing(name);
+        let (service, _) = self.service(name)?;
+        let has_one_side = service.at_most.is_some();
+        let plans = service.move_plan.clone().map_or_else(|| self.plans_changing(name), |plan| vec![plan]);
         let labels =
             BTreeMap::from([("region".to_owned(), region.to_owned()), ("since".to_owned(), "0".to_owned())]);
         let triggers = self.automations.enabled(Kind::Trigger).filter_map(|(_, one)| one.trigger());
         let triggered = triggers.filter_map(|trigger| {
-            let is_for_region = silent_region(trigger) == Some(region);
+            let is_for_region = silent_region(trigger) == Some(region)
+                && service.move_plan.as_ref().is_none_or(|plan| *plan == trigger.then.plan);
             let plan = &self.newest_version(&trigger.then.plan).filter(|_| is_for_region)?.plan;
             let is_related = plans.contains(&plan.name) || plan.children().next().is_some();
             Some((plan, trigger.params(&labels).ok().filter(|_| is_related)?))

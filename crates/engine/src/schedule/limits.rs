@@ -48,6 +48,10 @@ impl Transition<'_> {
             }
             return true;
         }
+        // A change of the needed service wakes it.
+        if self.await_needs() {
+            return false;
+        }
         let owner = self.owner(None);
         let going = self.run.is_on_course();
         let awaited = self.run.awaited_locks();

@@ -28,7 +28,9 @@ impl Transition<'_> {
         let state = &self.run.steps[index];
         if state.status == Status::AwaitingApproval {
             // A keeper may return while a person is asked to replace it.
-            if self.is_asked_by_guard(index) || self.revoke(index) != Ok(false) {
+            if !self.confirm_by_declaration(index)
+                && (self.is_asked_by_guard(index) || self.revoke(index) != Ok(false))
+            {
                 self.review_question(index);
                 self.check_approval_deadline(index);
             }

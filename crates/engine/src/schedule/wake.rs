@@ -118,6 +118,7 @@ impl State {
         };
         act(&mut transition);
         let is_blocked = transition.settle();
+        transition.note_newest_move();
         let needs_evaluation = evaluation::needs_evaluation(transition.run, transition.plans, rules);
         let alarm = run.alarm_ms;
         let ended = run.status.has_ended();

@@ -41,6 +41,8 @@ impl Services {
 
     pub(crate) fn delete(&mut self, name: &str) {
         self.by_name.remove(name);
+        self.set_stranded(name, None);
+        self.changed.insert(name.to_owned());
     }
 
     /// Takes the record of one service, if the others have it.

@@ -1,9 +1,33 @@
 //! Notices that no side of a service serves.
 
+use std::collections::BTreeSet;
+
 use baton_plan::service::Service;
 
 use crate::services::standing::{Regions, Serves};
-use crate::services::state::{Activity, Doubt, Outage, OutageKind, ServiceState};
+use crate::services::state::{Activity, Doubt, Outage, OutageKind, ServiceState, Services};
+
+impl Services {
+    /// Notes the region whose loss has stopped a service, or that it serves. Returns the regions that have no such service left.
+    pub(crate) fn set_stranded(&mut self, name: &str, lost: Option<String>) -> Vec<String> {
+        if let Some(region) = lost {
+            self.stranded.entry(region).or_default().insert(name.to_owned());
+            return Vec::new();
+        }
+        let ended = self
+            .stranded
+            .iter_mut()
+            .filter_map(|(region, names)| (names.remove(name) && names.is_empty()).then(|| region.clone()))
+            .collect();
+        self.stranded.retain(|_, names| !names.is_empty());
+        ended
+    }
+
+    /// The services that the loss of a region has stopped together with this one.
+    pub(crate) fn stranded_with(&self, name: &str) -> Option<&BTreeSet<String>> {
+        self.stranded.values().find(|names| names.contains(name))
+    }
+}
 
 impl ServiceState {
     /// The outage that the record shows. A stop on purpose begins none.

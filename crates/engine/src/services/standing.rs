@@ -87,6 +87,11 @@ impl Regions<'_> {
         self.agents.by_name.get(agent).is_some_and(|agent| agent.live)
     }
 
+    /// Whether the region is silent or lost.
+    pub(crate) fn is_gone(&self, region: &str) -> bool {
+        self.is_silent(region) || self.lost.contains_key(region)
+    }
+
     /// Whether the region has stopped answering. A region without any process of Baton is never silent.
     pub(crate) fn is_silent(&self, region: &str) -> bool {
         let is_known =

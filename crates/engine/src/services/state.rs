@@ -12,12 +12,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::derived::Derived;
 use crate::log::{Direction, Moment};
+use crate::services::moves::NewestMove;
 
 /// The records of all services.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Services {
     pub(super) by_name: BTreeMap<String, Arc<ServiceState>>,
+    /// By lost region: the services that have not served since its loss.
+    #[serde(with = "since_5")]
+    pub(super) stranded: BTreeMap<String, BTreeSet<String>>,
     /// The activations of the entry under way, which datasets have not followed yet.
     #[serde(skip)]
     pub(super) activations: Derived<Vec<Activation>>,
@@ -63,6 +67,8 @@ pub struct ServiceState {
     pub(crate) outage: Option<Outage>,
     #[serde(with = "since_5")]
     pub(super) lease: Option<Box<Lease>>,
+    #[serde(with = "since_5")]
+    pub(super) newest_move: Option<Box<NewestMove>>,
 }
 
 /// A time in which a service is not known to serve as it should.

@@ -10,6 +10,7 @@ use baton_plan::stored::{since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::services::direction::Requested;
+use crate::services::moves::{MoveState, Wait};
 use crate::services::state::Progress;
 
 /// What a run has taken from services, and done to them.
@@ -24,11 +25,36 @@ pub struct ServiceUse {
     /// Its request, if its plans use services.
     #[serde(with = "since_5")]
     requested: Option<Box<Requested>>,
+    #[serde(with = "since_5")]
+    moving: Option<Box<MoveState>>,
 }
 
 impl ServiceUse {
     pub(crate) fn new(defaults: ServiceDefaults, requested: Option<Requested>) -> ServiceUse {
-        ServiceUse { defaults, progress: BTreeMap::new(), requested: requested.map(Box::new) }
+        ServiceUse { defaults, progress: BTreeMap::new(), requested: requested.map(Box::new), moving: None }
+    }
+
+    /// Its state as a move, if its plan is the `move` or `join` of a service.
+    pub(crate) fn moving(&self) -> Option<&MoveState> {
+        self.moving.as_deref()
+    }
+
+    pub(crate) fn set_moving(&mut self, moving: Option<MoveState>) {
+        self.moving = moving.map(Box::new);
+    }
+
+    pub(crate) fn wait(&self) -> Option<&Wait> {
+        self.moving()?.wait.as_ref()
+    }
+
+    pub(crate) fn set_wait(&mut self, wait: Option<Wait>) {
+        if let Some(moving) = &mut self.moving {
+            moving.wait = wait;
+        }
+    }
+
+    pub(crate) fn override_needs(&mut self) {
+        self.moving.iter_mut().for_each(|moving| moving.is_overridden = true);
     }
 
     /// The defaults that services supplied when the run was requested.

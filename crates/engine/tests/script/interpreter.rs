@@ -72,6 +72,7 @@ impl Script {
             "approve" => self.choose(words[1], Choice::Approve, rest(2)),
             "decline" => self.choose(words[1], Choice::Decline, rest(2)),
             "done" => self.choose(words[1], Choice::Finish, rest(2)),
+            "override" if !words[1].contains('/') => self.decide(words[1], Decision::Override, rest(2)),
             "override" => self.choose(words[1], Choice::Override, rest(2)),
             "skip" => self.choose(words[1], Choice::Skip, rest(2)),
             "reopen" => self.decide(words[1], Decision::Reopen, rest(2)),
@@ -125,6 +126,28 @@ impl Script {
                     signal: Signal { name, labels, source, resolved },
                     since_wall_ms: since,
                     spared_plans: spared,
+                }
+            }
+            // `move [services=A,B] [from=REGION] [to=REGION] [home=yes] [allowed=PLAN,PLAN]`
+            "move" => {
+                let mut given = pairs(&words[1..]);
+                let [services, allowed] = ["services", "allowed"].map(|key| {
+                    given.remove(key).map(|list| Vec::from_iter(list.split(',').map(str::to_owned)))
+                });
+                let (from, to, is_home) =
+                    (given.remove("from"), given.remove("to"), given.contains_key("home"));
+                let wanted = baton_engine::command::MoveRequest {
+                    services: services.unwrap_or_default(),
+                    from,
+                    to,
+                    is_home,
+                    mode: None,
+                };
+                Command::MoveServices {
+                    request: self.request(),
+                    wanted,
+                    allowed_plans: allowed.map(FromIterator::from_iter),
+                    salt: String::new(),
                 }
             }
             // `set SERVICE REGION active|inactive REASON…`

@@ -79,6 +79,10 @@ impl Script {
                         lines.push(format!("registered {name} version {version}{unchanged}"));
                     }
                     Answer::Started { run } => lines.push(format!("started {run}")),
+                    Answer::Moves(moves) => lines.extend(moves.iter().map(|one| {
+                        let [from, to] = [&one.from, &one.to].map(|region| region.as_deref().unwrap_or("-"));
+                        format!("{}: {from} > {to}, {:?}, {:?}", one.service, one.mode, one.result)
+                    })),
                     Answer::Accepted { name } => lines.push(format!("{name} is let in")),
                     Answer::Decided { .. } | Answer::Begun | Answer::Recorded | Answer::Done => {}
                 }

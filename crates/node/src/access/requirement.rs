@@ -229,11 +229,11 @@ mod tests {
             false,
             "ListPlans GetPlan ListTemplates GetTemplate GetReadiness GetAnsweringRegions ListRuns GetRun WatchRun \
              GetEvents GetOutput ListAutomations TestTrigger ListRegions ListLocks ListResources GetClusterStatus \
-             GetUpgrade GetDrillTerms GetDrillMarks",
+             GetUpgrade GetDrillTerms GetDrillMarks ListMoves",
         ),
         (Requirement::AnyRole, true, "Decide"),
         (Requirement::Signal, true, "SendSignal"),
-        (Requirement::Role("operator"), true, "StartRun SetService"),
+        (Requirement::Role("operator"), true, "StartRun SetService MoveServices"),
         (
             Requirement::RoleForAll("operator"),
             true,

@@ -9,6 +9,7 @@ mod drills;
 mod list_runs;
 mod logins;
 mod members;
+mod moves;
 mod output;
 mod plans;
 mod readiness;

@@ -3,6 +3,7 @@
 mod automations;
 mod contacts;
 mod datasets;
+pub(crate) mod moves;
 mod plans;
 mod readiness;
 mod remaining;

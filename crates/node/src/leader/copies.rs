@@ -256,13 +256,13 @@ async fn ask_home(
     let probe = LagProbe { timeout_ms: probe.timeout_ms.min(HOME_TIMEOUT_MS), ..probe.clone() };
     let limit = Duration::from_millis(HOME_TIMEOUT_MS) + RETRY_INTERVAL;
     let closed = async {
-        while !is_home_closed(term, id) {
+        while !term.cluster.read(|state| state.is_home_fenced(&id.0)) {
             sleep(POLL_INTERVAL).await;
         }
     };
     tokio::select! {
         biased;
-        () = closed => Err("its lease has ended".to_owned()),
+        () = closed => Err("it is fenced".to_owned()),
         answer = timeout(limit, ask(term, lane, &probe, attempt)) => {
             answer.map_or_else(|_| Err("it does not answer in time".to_owned()), |(_, outputs)| outputs)
         }

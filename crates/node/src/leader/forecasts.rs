@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use baton_engine::forecast::Forecast;
 use baton_engine::run::{Run, Status};
 use baton_engine::{Command, State};
-use baton_forecast::{PastRun, can_forecast, forecast_run};
+use baton_forecast::{PastRun, can_forecast, forecast_one_of};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
@@ -48,7 +48,7 @@ pub(super) async fn follow(LeaderTerm { cluster, proposer, clock, .. }: &LeaderT
             },
         };
         let (machine, began) = (cluster.machine().clone(), Instant::now());
-        let (id, forecast) = (run.clone(), move || compute_forecast(&machine, &state, &run));
+        let (id, forecast) = (run.clone(), move || compute_forecast(1, &machine, &state, &run));
         if let Some(Ok(Some(forecast))) = run_low_priority(forecast).await {
             // It fails if the run has ended meanwhile, or if another coordinator leads.
             let _ = proposer.propose(Command::RecordForecast { run: id, forecast: Box::new(forecast) }).await;
@@ -93,7 +93,13 @@ fn next(state: &State, seen: &mut u64, now_ms: u64) -> NextAction {
     NextAction::Nothing
 }
 
-fn compute_forecast(machine: &Machine, state: &State, run: &str) -> io::Result<Option<Forecast>> {
+/// The forecast for one of `count` runs, which share the effort.
+pub(crate) fn compute_forecast(
+    count: usize,
+    machine: &Machine,
+    state: &State,
+    run: &str,
+) -> io::Result<Option<Forecast>> {
     let Some(this) = state.runs.get(run) else { return Ok(None) };
     let archive = machine.archive();
     let wanted = |_, row: &Row| *row.plan == *this.plan && row.status == Status::Succeeded;
@@ -101,7 +107,7 @@ fn compute_forecast(machine: &Machine, state: &State, run: &str) -> io::Result<O
     for (_, row) in archive.newest_first(this.number, MAX_PAST_RUNS, wanted) {
         past.extend(machine.read_archived(row.count, |known, run| PastRun::of(known, run, this))?);
     }
-    Ok(forecast_run(state, run, &past))
+    Ok(forecast_one_of(count, state, run, &past))
 }
 
 /// Pauses after a forecast that began then.

@@ -33,7 +33,9 @@ pub(crate) enum Lane {
     Run,
     /// The regular measurement of a copy.
     Measurement,
-    /// The check of a service or of readiness.
+    /// The check of a service.
+    Service,
+    /// The check of readiness.
     Check,
 }
 
@@ -53,7 +55,7 @@ struct Connection {
     /// Weak, so that a session that is over does not stay open.
     outgoing: mpsc::WeakSender<Outgoing>,
     /// By lane, one permit for each query that may run. `None` if the agent's release has no queries.
-    queries: Option<Arc<[Semaphore; 3]>>,
+    queries: Option<Arc<[Semaphore; 4]>>,
 }
 
 impl Connection {

@@ -16,6 +16,8 @@ use crate::raft::formats::SnapshotState;
 const MAX_BYTES_FOR_FILES: usize = 128 << 20;
 /// No run starts beyond this size. The last one can still grow to its own limit.
 const MAX_BYTES_FOR_RUNS: usize = 176 << 20;
+/// No run starts while the active ones have this many steps. Each takes about 1 KiB of memory, and far less in a snapshot.
+const MAX_ACTIVE_STEPS: usize = 400_000;
 /// A request of this size gets a new measurement, and the next request waits until it is applied.
 const MIN_LARGE_BYTES: usize = 1 << 20;
 /// A measurement counts for this many times as long as it took.
@@ -30,6 +32,7 @@ pub(crate) struct Room(Mutex<Estimate>);
 #[derive(Default)]
 pub(crate) struct Estimate {
     bytes: usize,
+    steps: usize,
     valid_until: Option<Instant>,
 }
 
@@ -47,6 +50,7 @@ impl Room {
         let began = Instant::now();
         if is_large || estimate.valid_until.is_none_or(|until| until <= began) {
             estimate.bytes = in_place(|| SnapshotState(cluster.read(State::clone)).bytes());
+            estimate.steps = cluster.read(State::active_steps);
             let lifetime = MIN_MEASUREMENT_INTERVAL.max(began.elapsed() * MEASUREMENT_LIFETIME);
             estimate.valid_until = Some(began + lifetime);
         }
@@ -58,6 +62,18 @@ impl Room {
                 "with this request, the cluster's plans, alerts and active runs would exceed the limit of \
                  {limit}; nothing was done: {advice}"
             )));
+        }
+        if let Command::StartRun { plan, request, .. } = command {
+            if estimate.steps >= MAX_ACTIVE_STEPS {
+                estimate.steps = cluster.read(State::active_steps);
+            }
+            if estimate.steps >= MAX_ACTIVE_STEPS && !is_repeated(request) {
+                return Err(Rejection::Refused(format!(
+                    "the active runs have {} steps, and none starts beyond {MAX_ACTIVE_STEPS}; nothing was done: {advice}",
+                    estimate.steps
+                )));
+            }
+            estimate.steps += cluster.read(|state| state.most_steps_of(plan));
         }
         estimate.bytes += bytes;
         Ok(is_large.then_some(estimate))
@@ -74,7 +90,7 @@ fn limit_of(command: &Command) -> Option<(usize, &'static str)> {
             MAX_BYTES_FOR_FILES,
             "cancel large runs, or let `baton cluster retention` delete old versions of plans",
         )),
-        Command::StartRun { .. } | Command::ReceiveSignal { .. } => {
+        Command::StartRun { .. } | Command::MoveServices { .. } | Command::ReceiveSignal { .. } => {
             Some((MAX_BYTES_FOR_RUNS, "cancel large runs, or wait until they have ended"))
         }
         _ => None,

@@ -21,8 +21,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const CONFIRM_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval while the check of a side is awaited.
 const DUE_INTERVAL_MS: u64 = 1000;
-/// How many services are checked at once.
-const MAX_RUNNING: usize = 8;
 
 /// Checks each service at its interval while this coordinator leads.
 pub(super) async fn follow(term: &Arc<LeaderTerm>) {
@@ -30,13 +28,13 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
     let mut running = BTreeSet::new();
     let mut tasks = JoinSet::new();
     loop {
-        tokio::select! {
-            () = sleep(POLL_INTERVAL) => {}
-            Some(Ok(name)) = tasks.join_next() => drop(running.remove(&name)),
+        sleep(POLL_INTERVAL).await;
+        while let Some(Ok(name)) = tasks.try_join_next() {
+            running.remove(&name);
         }
         let Stamp { time_ms, wall_ms } = term.clock.now();
         for (name, _) in schedule.poll(&term.cluster.read(regular_checks), time_ms) {
-            if running.len() < MAX_RUNNING && running.insert(name.clone()) {
+            if running.insert(name.clone()) {
                 schedule.record(
                     name.clone(),
                     LastCheck { version: 0, began_ms: time_ms, wall_ms, needs_retry: false },
@@ -111,7 +109,7 @@ async fn ask(term: &LeaderTerm, check: &ServiceCheck, region: &str, turn: usize)
     query.environment.insert("BATON_REGION".to_owned(), region.to_owned());
     let answer = term
         .questions
-        .query(Lane::Check, agent, &query)
+        .query(Lane::Service, agent, &query)
         .await
         .map_err(|_| format!("agent {agent} did not answer"))?;
     match answer.exit_code {

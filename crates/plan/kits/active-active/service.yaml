@@ -6,6 +6,10 @@ spec:
   regions: [<<regions>>]
   active: [<<regions>>]
   limits: {atLeast: 1}
+  move: "<<name>>-leave"
+  join: "<<name>>-return"
+  # The services that must move first, such as its database.
+  needs: []
   # Finds changes by hand, and a reload that has brought a drained region back. Health does not count here.
   check:
     command:

@@ -6,6 +6,7 @@ spec:
   regions: ["<<from>>", "<<to>>"]
   active: ["<<from>>"]
   limits: {atMost: 1}
+  move: "<<name>>-move"
   data: ["<<name>>"]
 #if automatic
   # Each database host needs a keeper: in <<from>> with `--protect <<name>>=<<primary-port>>`, and in <<to>> with `--protect <<name>>=<<standby-port>>`.

@@ -311,6 +311,7 @@ pub(crate) static NOTIFICATION_SPEC: Object = Object {
                 "copy_behind",
                 "region_returned",
                 "service_drift",
+                "services_recovered",
             ]),
             "The events that it reports.",
         ),

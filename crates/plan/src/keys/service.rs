@@ -25,9 +25,12 @@ pub(crate) static SERVICE_SPEC: Object = Object {
         required(
             "active",
             ListOf(&Region),
-            "The regions in which it is active. Counts only at the first registration.",
+            "Its home: the regions in which it is active at the first registration, and after `service move --home`.",
         ),
         key("limits", Shape::Object(&SERVICE_LIMITS), "In how many regions it may and must be active."),
+        key("move", Name, "The plan that takes it out of a region. It gets `from` and `to`, if it has them."),
+        key("join", Name, "For active-active: the plan that adds the region `to`."),
+        key("needs", ListOf(&Name), "The services whose moves come before its own."),
         key("data", ListOf(&Name), "The datasets whose home follows the service."),
         key("check", Shape::Object(&SERVICE_CHECK), "Finds changes that no run has made."),
         key(

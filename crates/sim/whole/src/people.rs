@@ -118,6 +118,9 @@ fn convert_decision(decision: command::Decision) -> Result<Decision, Error> {
         command::Decision::Reopen => {
             Decision::Step { step: String::new(), choice: baton_client::Choice::Retry }
         }
+        command::Decision::Override => {
+            Decision::Step { step: String::new(), choice: baton_client::Choice::Override }
+        }
         command::Decision::Escalate { step } => Decision::Escalate { step },
         command::Decision::Step { step, choice } => Decision::Step { step, choice: convert_choice(choice)? },
     })

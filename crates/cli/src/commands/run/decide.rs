@@ -1,6 +1,6 @@
 //! The commands by which a person decides about a run or a step. All of them send the same request.
 
-use baton_client::view::{Danger, DecisionResult as Answer, RunView, StepStatus};
+use baton_client::view::{Danger, DecisionResult as Answer, Move, MoveQuestion, RunView, StepStatus};
 use baton_client::{Client, DecisionKind, Error, Origin};
 use clap::ValueEnum;
 
@@ -17,10 +17,14 @@ struct StepArgs {
     /// The run's id
     run: String,
     /// The step's name, as `baton run show` prints it
-    step: String,
+    #[arg(required = true)]
+    step: Option<String>,
     /// Refuse if this question of the step is out of date; `baton run show` prints its number
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", requires = "step")]
     question: Option<u64>,
+    /// Give the same answer to all moves that ask this question for the same cause
+    #[arg(long)]
+    alike: bool,
 }
 
 /// Flags of a decision about a whole run, or about several.
@@ -132,7 +136,7 @@ pub(crate) struct DoneArgs {
     #[arg(long, value_name = "TEXT", value_parser = parse_non_blank)]
     evidence: String,
     /// Also accept the loss of data that the question states, by overriding the next gate if it does not hold
-    #[arg(long)]
+    #[arg(long, conflicts_with = "alike")]
     accept_loss: bool,
     #[command(flatten)]
     terms: DecisionArgs,
@@ -182,6 +186,8 @@ pub(super) struct DecisionRequest {
 enum Runs {
     One(String),
     Found(RunSelection),
+    /// This move, and the others with its question.
+    Alike(String),
 }
 
 impl Runs {
@@ -249,8 +255,9 @@ impl StepDecisionArgs {
 
 impl OverrideArgs {
     pub(super) fn into_request(self, decision: DecisionKind) -> DecisionRequest {
-        let Self { which: StepArgs { run, step, question }, reason, yes, terms } = self;
-        DecisionRequest { runs: Runs::One(run), decision, step: Some(step), question, reason, yes, terms }
+        let Self { which: StepArgs { run, step, question, alike }, reason, yes, terms } = self;
+        let runs = if alike { Runs::Alike(run) } else { Runs::One(run) };
+        DecisionRequest { runs, decision, step, question, reason, yes, terms }
     }
 }
 
@@ -273,8 +280,15 @@ pub(super) async fn done(arguments: DoneArgs) -> Result<Exit, Failure> {
         return run(arguments.into_request(DecisionKind::Finish)).await;
     }
     let (origin, client) = (terms.decider.origin()?, terms.connection.client()?);
-    let answer =
-        client.finish_accepting_loss(&which.run, &which.step, which.question, &evidence, &origin).await?;
+    let answer = client
+        .finish_accepting_loss(
+            &which.run,
+            &which.step.unwrap_or_default(),
+            which.question,
+            &evidence,
+            &origin,
+        )
+        .await?;
     output::print(&answer, terms.output)?;
     for warning in &answer.warnings {
         stderr::notice(&printable(warning), terms.output.format);
@@ -290,6 +304,22 @@ pub(super) async fn run(decided: DecisionRequest) -> Result<Exit, Failure> {
     let client = terms.connection.client()?;
     let run = match runs {
         Runs::One(run) => run,
+        Runs::Alike(run) => {
+            let list = client.list_moves(Vec::new(), false).await?;
+            let is_meant = |(one, asked): &(&Move, &MoveQuestion)| {
+                one.run.as_ref() == Some(&run)
+                    && asked.step.as_deref() == step
+                    && question.is_none_or(|number| asked.question == Some(number))
+            };
+            let group = list.shared_questions().into_iter().find(|group| group.iter().any(is_meant));
+            let missing = || {
+                Failure::refused(format!("run {run} is no move that asks this question; nothing was decided"))
+            };
+            return print_all(
+                client.answer_all(&group.ok_or_else(missing)?, decision, &reason, &origin).await,
+                terms.output,
+            );
+        }
         Runs::Found(which) => {
             let runs = which.find(&client, decision == DecisionKind::Retry).await?;
             return decide_all(&client, &runs, decision, step, &reason, &origin, terms.output).await;
@@ -336,11 +366,25 @@ async fn decide_all(
     origin: &Origin,
     output: Output,
 ) -> Result<Exit, Failure> {
-    let (mut answers, mut refused) = (Vec::new(), Vec::new());
+    let mut results = Vec::new();
     for run in runs {
-        match client.send_decision(decision, run, step, None, reason, &derived_origin(origin, run)).await {
+        results.push(
+            match client.send_decision(decision, run, step, None, reason, &derived_origin(origin, run)).await
+            {
+                Err(Error::Refused(why)) => Err(Error::Refused(format!("{run}: {why}"))),
+                other => Ok(other?),
+            },
+        );
+    }
+    print_all(results, output)
+}
+
+fn print_all(results: Vec<Result<Answer, Error>>, output: Output) -> Result<Exit, Failure> {
+    let (mut answers, mut refused) = (Vec::new(), Vec::new());
+    for result in results {
+        match result {
             Ok(answer) => answers.push(answer),
-            Err(Error::Refused(why)) => refused.push(format!("{run}: {why}")),
+            Err(Error::Refused(why)) => refused.push(why),
             Err(error) => return Err(error.into()),
         }
     }

@@ -5,6 +5,7 @@ use crate::access::state::{AccessChange, Account};
 use crate::command::Command;
 use crate::log::{AdminAction, AgentChange, Answer, Decision, Moment, Reply};
 use crate::plans::retention::DAY_MS;
+use crate::run::view::summary::listed;
 use crate::state::State;
 
 impl State {
@@ -83,6 +84,14 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         }
         Command::SwitchAutomation { request, off, reason } => {
             (request, "switch automation", if *off { "off" } else { "on" }.to_owned(), reason.as_str())
+        }
+        Command::MoveServices { request, wanted, .. } => {
+            let names =
+                if wanted.services.is_empty() { "all".to_owned() } else { listed(&wanted.services, ", ") };
+            let from = wanted.from.iter().map(|region| format!(" from {region}"));
+            let to = wanted.to.iter().map(|region| format!(" to {region}"));
+            let home = wanted.is_home.then(|| " home".to_owned());
+            (request, "move services", names + &String::from_iter(from.chain(to).chain(home)), "")
         }
         Command::SetService { request, service, region, active, reason } => {
             let state = if *active { "active" } else { "inactive" };
@@ -174,6 +183,7 @@ fn describe_decision(decision: &Decision) -> (&'static str, Option<&str>) {
         Decision::Resume => ("resume", None),
         Decision::Cancel { .. } => ("cancel", None),
         Decision::Undo => ("undo", None),
+        Decision::Override => ("override", None),
         Decision::Reopen => ("retry", None),
         Decision::Escalate { step } => ("escalate", step.as_deref()),
         Decision::Step { step, choice } => (choice.word(), Some(step)),

@@ -13,7 +13,8 @@ use crate::state::State;
 use crate::triggers::state::TriggerState;
 
 /// The number of automations is limited, because many commands check each of them.
-const MAX_AUTOMATIONS: usize = 1000;
+const MAX_AUTOMATIONS: usize = 10_000;
+const MAX_AUTOMATIONS_BEFORE_MOVES: usize = 1000;
 
 impl State {
     /// Keeps a checked trigger or notification, in place of an earlier one of its name.
@@ -27,9 +28,10 @@ impl State {
         let name = automation.about().name.clone();
         let place = (automation.kind(), name.clone());
         let known = self.automations.by_name().get(&place).cloned();
-        if known.is_none() && self.automations.by_name().len() >= MAX_AUTOMATIONS {
+        let most = if self.rules().moves_services() { MAX_AUTOMATIONS } else { MAX_AUTOMATIONS_BEFORE_MOVES };
+        if known.is_none() && self.automations.by_name().len() >= most {
             return Err(Rejection::Refused(format!(
-                "there are {MAX_AUTOMATIONS} triggers, notifications and drills, which is the most; delete one that is not needed"
+                "there are {most} triggers, notifications and drills, which is the most; delete one that is not needed"
             )));
         }
         // The plan that carries it out gets a name that no other plan can have.

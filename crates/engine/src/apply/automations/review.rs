@@ -25,6 +25,7 @@ impl State {
         }
         if self.rules().judges_serving() {
             self.follow_service_conditions(at);
+            self.remind_of_questions(at);
             // The alarm was reset, so each open outage must set it again.
             self.report_outages(at, &self.service_names().map(str::to_owned).collect());
         }

@@ -29,6 +29,7 @@ impl State {
             Decision::Resume => self.resume_run(at, request, run, reason),
             Decision::Cancel { undo } => self.cancel_run(at, request, run, *undo, reason),
             Decision::Undo => self.undo_run(at, request, run, reason),
+            Decision::Override => self.override_needs(at, request, run, reason),
             Decision::Reopen => self.reopen_run(at, request, run, reason),
             Decision::Escalate { step } => self.escalate(at, request, run, step.as_deref(), reason),
             Decision::Step { step, choice } => {

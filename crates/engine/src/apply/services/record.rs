@@ -1,5 +1,7 @@
 //! Changes the records of services for files, people, checks and restores, and when an isolation begins or ends.
 
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use baton_plan::automation::{Kind, NotificationEvent};
@@ -7,7 +9,8 @@ use baton_plan::params::is_region;
 use baton_plan::service::{Service, lock_of_service};
 
 use crate::log::{Answer, Join, Moment, Rejection, Reply, Request};
-use crate::services::standing::is_agent_of;
+use crate::run::view::summary::listed;
+use crate::services::standing::{file, is_agent_of};
 use crate::services::state::{Activity, Doubt, ServiceState};
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
@@ -23,6 +26,7 @@ impl State {
         }
         if self.service(&service.about.name).is_none_or(|(old, _)| old != service) {
             self.records().require_active_regions(service)?;
+            self.records().check_order(service)?;
             self.records().check_lease_change(&service.about.name, Some(service))?;
             self.services.register(service);
             self.services.register_lease(at, service, self.tokens);
@@ -45,10 +49,10 @@ impl State {
 
     /// The service that a dataset follows.
     pub fn service_of(&self, data: &str) -> Option<&str> {
-        let has_data = |name: &&str| {
-            self.service(name).is_some_and(|(service, _)| service.data.iter().any(|own| own == data))
-        };
-        self.service_names().find(has_data)
+        // Most datasets have the name of their service.
+        let mut services = file(&self.automations, data).into_iter().chain(self.automations.services());
+        let service = services.find(|service| service.data.iter().any(|own| own == data))?;
+        Some(&service.about.name)
     }
 
     /// Takes a person's word on whether a service is active in a region.
@@ -145,7 +149,7 @@ impl State {
             let is_drift = matches!(next, Activity::Unknown(_));
             self.services.set_by_check(at, (name, region), next, self.rules());
             if is_drift {
-                self.report_drift(at, name, region);
+                self.report_drift(at, &[name.to_owned()], region);
             }
         }
         if is_current {
@@ -175,32 +179,49 @@ impl State {
                 .filter(|(region, side)| regions.is_isolated(region, side) != side.is_isolated);
             sides.map(|(region, _)| (name.clone(), region.clone())).collect::<Vec<_>>()
         };
+        let mut returned = BTreeMap::<String, Vec<String>>::new();
         for (name, region) in Vec::from_iter(self.services.by_name().iter().flat_map(flipped)) {
-            if self.services.flip_isolation(at, (&name, &region), self.rules()) {
-                self.report_drift(at, &name, &region);
+            match self.services.flip_isolation(at, (&name, &region), self.rules()) {
+                true if self.rules().moves_services() => returned.entry(region).or_default().push(name),
+                true => self.report_drift(at, &[name], &region),
+                false => {}
             }
         }
+        returned.iter().for_each(|(region, names)| self.report_drift(at, names, region));
     }
 
-    pub(crate) fn report_drift(&mut self, at: Moment, name: &str, region: &str) {
-        let Some(problem) = self.problem_of_side(name, region) else { return };
-        let message = NotificationMessage {
-            region: region.to_owned(),
-            reason: problem.what,
-            ..NotificationMessage::of(
+    pub(crate) fn report_drift(&mut self, at: Moment, names: &[String], region: &str) {
+        let describe = |name: &String| {
+            let message = NotificationMessage::of(
                 NotificationEvent::ServiceDrift,
                 &format!("{name}/{region}/{}", at.index),
-            )
+            );
+            let reason = self.problem_of_side(name, region)?.what;
+            Some((name.clone(), NotificationMessage { region: region.to_owned(), reason, ..message }))
         };
-        self.notify_about_service(at, name, message);
+        self.notify_about_services(at, &Vec::from_iter(names.iter().filter_map(describe)));
     }
 
-    /// Notifies those who follow a service, or a plan that changes it.
-    pub(super) fn notify_about_service(&mut self, at: Moment, name: &str, mut message: NotificationMessage) {
-        let plans = self.plans_changing(name);
-        message.next = format!("baton service show {name}");
-        self.notify_selected(at, &message, |one| {
-            one.concerns(name) || plans.iter().any(|plan| one.concerns(plan))
-        });
+    /// Sends one message about services with the same problem to each who follows one of them, or a plan that changes one.
+    pub(super) fn notify_about_services(&mut self, at: Moment, messages: &[(String, NotificationMessage)]) {
+        let mut by_subscriber = BTreeMap::<String, (&NotificationMessage, Vec<String>)>::new();
+        for (name, message) in messages {
+            let plans = LazyCell::new(|| self.plans_changing(name));
+            for subscriber in self.subscribers(message.occasion, |one| {
+                one.concerns(name) || plans.iter().any(|plan| one.concerns(plan))
+            }) {
+                by_subscriber.entry(subscriber).or_insert((message, Vec::new())).1.push(name.clone());
+            }
+        }
+        for (subscriber, (first, names)) in by_subscriber {
+            let (reason, next) = match &names[..] {
+                [name] => (first.reason.clone(), format!("baton service show {name}")),
+                _ => (
+                    format!("{}. The same applies to {}", first.reason, listed(&names[1..], ", ")),
+                    "baton service list".to_owned(),
+                ),
+            };
+            self.send(at, &NotificationMessage { reason, next, ..first.clone() }, vec![subscriber]);
+        }
     }
 }

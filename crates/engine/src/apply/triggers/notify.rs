@@ -28,12 +28,24 @@ impl State {
         notice: &NotificationMessage,
         selects: impl Fn(&Notification) -> bool,
     ) {
+        self.send(at, notice, self.subscribers(notice.occasion, selects));
+    }
+
+    /// The names of the notifications for an event that `selects` accepts.
+    pub(crate) fn subscribers(
+        &self,
+        event: NotificationEvent,
+        selects: impl Fn(&Notification) -> bool,
+    ) -> Vec<String> {
         let subscribed =
             self.automations.enabled(Kind::Notification).filter(|(_, one)| match &one.automation {
-                Automation::Notification(one) => one.on.contains(&notice.occasion) && selects(one),
+                Automation::Notification(one) => one.on.contains(&event) && selects(one),
                 _ => false,
             });
-        let names: Vec<_> = subscribed.map(|(name, _)| name.clone()).collect();
+        subscribed.map(|(name, _)| name.clone()).collect()
+    }
+
+    pub(crate) fn send(&mut self, at: Moment, notice: &NotificationMessage, names: Vec<String>) {
         for name in names {
             let id = match notice.occasion {
                 NotificationEvent::RegionSilent => format!("{}/{}", notice.id, at.index),
@@ -66,33 +78,40 @@ impl State {
         for id in BTreeSet::clone(&self.touched) {
             let Some(run) = self.runs.get(&id).filter(|run| !run.kind().is_unlisted()) else { continue };
             let mut notices = messages_for_new_events(run, at);
-            let drilled = run.drilled.clone();
-            if self.take_new_call(&id) {
-                let run = &self.runs[&id];
-                let reason = self.why(run).unwrap_or_default();
-                let message = about(run, NotificationEvent::NeedsPerson, run.timeline.len() as u64);
-                let gate =
-                    run.open.iter().find_map(|index| Some((*index, run.gate_question(&self.plans, *index)?)));
-                let objection = run.notified.iter().find_map(|call| match call {
-                    Call::Objection(index) | Call::FailedUndo(index) => {
-                        Some((*index, run.steps[*index].reason_text()?))
-                    }
-                    _ => None,
-                });
-                notices.push(match gate.or(objection) {
-                    None => NotificationMessage { reason, ..message },
-                    Some((index, question)) => NotificationMessage {
-                        step: scope::name(run, &self.plans, index),
-                        reason: format!("{question} ({reason})"),
-                        ..message
-                    },
-                });
+            let (drilled, known) = (run.drilled.clone(), run.notified.clone());
+            let is_new = self.take_new_call(&id);
+            let run = &self.runs[&id];
+            if run.services.moving().is_some() {
+                self.notify_about_move(at, &id, &known);
+            } else if is_new {
+                notices.push(self.describe_call(run));
             }
             for notice in notices {
                 self.notify_selected(at, &notice, |one| {
                     drilled.iter().chain([&notice.plan]).any(|plan| one.concerns(plan))
                 });
             }
+        }
+    }
+
+    /// The message with which a run calls a person.
+    pub(super) fn describe_call(&self, run: &Run) -> NotificationMessage {
+        let reason = self.why(run).unwrap_or_default();
+        let message = about(run, NotificationEvent::NeedsPerson, run.timeline.len() as u64);
+        let gate = run.open.iter().find_map(|index| Some((*index, run.gate_question(&self.plans, *index)?)));
+        let objection = run.notified.iter().find_map(|call| match call {
+            Call::Objection(index) | Call::FailedUndo(index) => {
+                Some((*index, run.steps[*index].reason_text()?))
+            }
+            _ => None,
+        });
+        match gate.or(objection) {
+            None => NotificationMessage { reason, ..message },
+            Some((index, question)) => NotificationMessage {
+                step: scope::name(run, &self.plans, index),
+                reason: format!("{question} ({reason})"),
+                ..message
+            },
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_plan::automation::{Automation, Kind, NotificationEvent, When};
+use baton_plan::automation::{Kind, NotificationEvent, When};
 
 use crate::automations::state::{REGION_SILENT, ReceivedSignal, Registered};
 use crate::log::{Moment, SYSTEM_OPERATOR, Signal};
@@ -59,10 +59,7 @@ impl State {
         self.rules().notifies_silence_once()
             && self.contacts.is_falling_silent(region, self.stamp.time_ms)
             && !self.agents.has_live_in(region)
-            && self.automations.enabled(Kind::Notification).any(|(_, one)| match &one.automation {
-                Automation::Notification(one) => one.on.contains(&NotificationEvent::RegionSilent),
-                _ => false,
-            })
+            && !self.subscribers(NotificationEvent::RegionSilent, |_| true).is_empty()
     }
 
     /// Notes that people must be notified when the region is heard again.
@@ -76,6 +73,7 @@ impl State {
     pub(crate) fn report_returns(&mut self, at: Moment) {
         for region in self.contacts.take_returns(at) {
             self.forget_problems_in(&region);
+            self.shared_questions.end_loss(&region);
             let message =
                 NotificationMessage::of(NotificationEvent::RegionReturned, &format!("{region}/{}", at.index));
             let reason = format!("region {region} answers again");

@@ -26,6 +26,8 @@ pub(crate) enum Call {
     Wait,
     /// A recovery has been unable to start a step, for none of the other causes.
     Stall,
+    /// A move lacks a service that it needs.
+    Needs,
 }
 
 impl Run {
@@ -58,6 +60,8 @@ impl Run {
         if self.status == RunStatus::Paused {
             let pause = self.timeline.iter().rfind(|entry| matches!(entry.event, Event::RunPaused { .. }));
             calls.insert(Call::Pause(pause.map_or(0, |entry| entry.sequence)));
+        } else if self.lacks_needs() {
+            calls.insert(Call::Needs);
         } else if self.needs_data_confirmation() || self.is_overdue() && !self.expects_isolation {
             calls.insert(Call::Wait);
         }

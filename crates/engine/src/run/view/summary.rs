@@ -93,7 +93,10 @@ impl Run {
         if self.status.has_ended() {
             return false;
         }
-        if self.needs_data_confirmation() || self.guard.stall().is_some_and(|stall| stall.is_overdue) {
+        if self.lacks_needs()
+            || self.needs_data_confirmation()
+            || self.guard.stall().is_some_and(|stall| stall.is_overdue)
+        {
             return true;
         }
         match self.status {

@@ -41,12 +41,14 @@ pub(crate) fn is_strict(
 impl State {
     /// An agent is back after a silence or a boot, so a server that a person has turned off may run again.
     pub(crate) fn lapse_fences(&mut self, at: Moment, join: &Join) {
-        for service in self.services_of_agent(join) {
-            if self.services.lapse_fence(at, (&service, &join.region)) {
-                self.report_drift(at, &service, &join.region);
-            }
-            let stop = Change { service, region: join.region.clone(), activates: false };
-            for id in self.active_ids(|run| changed_services(run, &self.plans).contains(&*stop.service)) {
+        let services = self.services_of_agent(join);
+        let lapsed = services.iter().filter(|service| self.services.lapse_fence(at, (service, &join.region)));
+        let lapsed = Vec::from_iter(lapsed.cloned());
+        self.report_drift(at, &lapsed, &join.region);
+        for id in self.active.clone() {
+            let changed = changed_services(&self.runs[&id], &self.plans).into_iter().map(str::to_owned);
+            for service in Vec::from_iter(changed.filter(|name| services.binary_search(name).is_ok())) {
+                let stop = Change { service, region: join.region.clone(), activates: false };
                 self.transition_and_wake(at, &id, |transition| {
                     // An answer to the open question could be about the time before the boot.
                     if let Some(fence) = transition.find_fence(Status::AwaitingApproval, |own| *own == stop) {

@@ -38,6 +38,7 @@ impl Transition<'_> {
     pub(crate) fn may_go_ahead(&self) -> bool {
         if !self.rules.guards_steps()
             || self.run.precedence.awaited().is_empty()
+            || self.run.services.wait().is_some()
             || !self.run.is_due(self.at.stamp.wall_ms)
         {
             return false;

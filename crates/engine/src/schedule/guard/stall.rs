@@ -45,6 +45,7 @@ impl Transition<'_> {
             && matches!(run.status, RunStatus::Running | RunStatus::Unwinding)
             && run.is_due(self.at.stamp.wall_ms)
             && !run.expects_isolation
+            && run.services.wait().is_none()
             && !self.is_progressing()
             && !run.runnable.iter().map(|(_, index)| index).chain(&run.open).any(pauses)
     }

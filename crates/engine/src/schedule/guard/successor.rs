@@ -108,10 +108,7 @@ impl Transition<'_> {
     }
 
     fn judge_copies(&self, service: &str, region: &str, needs_measurement: bool) -> Option<Unfit> {
-        let is_broken = |data: &&String| {
-            let copy = self.datasets.get(*data).and_then(|state| state.copies.get(region));
-            copy.is_some_and(|copy| copy.problem.is_some() || needs_measurement && copy.failure.is_some())
-        };
+        let is_broken = |data: &&String| !self.datasets.can_take_over(data, region, needs_measurement);
         self.records().find(service)?.0.data.iter().find(is_broken).cloned().map(Unfit::Copy)
     }
 

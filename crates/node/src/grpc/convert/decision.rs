@@ -23,6 +23,7 @@ fn decisions(step: &str) -> Vec<(&'static str, Decision)> {
             ("cancel", Decision::Cancel { undo: false }),
             ("cancel_undo", Decision::Cancel { undo: true }),
             ("undo", Decision::Undo),
+            ("override", Decision::Override),
             ("retry", Decision::Reopen),
             ("escalate", Decision::Escalate { step: None }),
         ],

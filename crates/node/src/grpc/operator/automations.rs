@@ -89,6 +89,8 @@ impl OperatorService {
         let findings = baton_plan::review_automation(&automation, &source);
         warnings.extend(findings.iter().map(|one| format!("{}: {}; {}", one.code, one.message, one.help)));
         let command = Command::RegisterAutomation { request, automation: Box::new(automation), source };
+        let refusal = "the file has keys that this cluster does not support yet: upgrade all members, then run `baton cluster upgrade finalize`";
+        self.require_version(command.needs_version(), refusal)?;
         match self.propose(command).await? {
             (revision, Answer::Registered { name, unchanged, .. }) => {
                 Ok(RegisterAutomationResponse { kind, name, unchanged, revision, warnings })

@@ -54,6 +54,9 @@ impl OperatorService {
                            upgrade finalize`";
             self.require_version(since::REOPENING, refusal)?;
         }
+        if decision == Decision::Override {
+            self.require_version(since::MOVES, "`override` applies to a step; name one")?;
+        }
         let step = match &decision {
             Decision::Step { step, .. } => Some(step.clone()),
             Decision::Escalate { step } => step.clone(),

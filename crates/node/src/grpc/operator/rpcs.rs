@@ -105,6 +105,10 @@ rpcs! {
         Changes, Role("author"), handle_change_automation with caller, claims(operator);
     set_service(SetServiceRequest) -> SetServiceResponse:
         Changes, Role("operator"), handle_set_service with caller, claims(operator);
+    move_services(MoveServicesRequest) -> MoveList:
+        Changes, Role("operator"), handle_move_services with caller, claims(operator);
+    list_moves(ListMovesRequest) -> MoveList:
+        Reads, Role("viewer"), handle_list_moves;
     switch_automation(SwitchAutomationRequest) -> SwitchAutomationResponse:
         Changes, RoleForAll("operator"), handle_switch_automation, claims(operator);
     send_signal(SendSignalRequest) -> SendSignalResponse:

@@ -43,8 +43,11 @@ impl ServiceLoss {
         now_wall_ms: i64,
     ) -> api::PlanReadiness {
         let ServiceLoss { service, region, recovery } = self;
+        let missing = state.missing_parts(service).into_iter().map(problem);
         if let Some(survey) = recovery {
-            return plan(state, survey, result(survey), now_wall_ms);
+            let mut view = plan(state, survey, result(survey), now_wall_ms);
+            view.warnings.extend(missing);
+            return view;
         }
         let (what, next) = match region {
             Some(region) => {
@@ -58,7 +61,7 @@ impl ServiceLoss {
         api::PlanReadiness {
             if_lost: region.clone().unwrap_or_default(),
             ready: Some(false),
-            problems: vec![problem(Problem::new(what, next))],
+            problems: missing.chain([problem(Problem::new(what, next))]).collect(),
             ..api::PlanReadiness::default()
         }
     }
@@ -221,7 +224,7 @@ fn backup_warning(state: &State, now_wall_ms: i64) -> Option<Problem> {
     Some(Problem::new(what, "baton cluster backup baton.backup"))
 }
 
-fn loss(DataLoss { data, copy, ms, objective_ms }: DataLoss) -> api::DataLoss {
+pub(super) fn loss(DataLoss { data, copy, ms, objective_ms }: DataLoss) -> api::DataLoss {
     api::DataLoss { data, copy, ms, objective_ms }
 }
 

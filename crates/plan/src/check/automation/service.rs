@@ -15,7 +15,7 @@ use crate::nearest::suggestion;
 use crate::plan::{AgentChoice, Plan};
 use crate::service::{Service, ServiceCheck};
 
-/// The most regions of a service, and the most datasets.
+/// The most regions, datasets or needs of a service.
 const MAX_NAMES: u32 = 64;
 const DEFAULT_INTERVAL_MS: u64 = 10_000;
 const MIN_INTERVAL_MS: u64 = 1000;
@@ -53,7 +53,26 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     }
     let lease_ms =
         fields.get("lease").and_then(|field| lease(field, regions.len() == 2 && at_most == Some(1)));
-    Some(Service { about: about?, regions, active, at_most, at_least, data: data?, check, lease_ms })
+    let [move_plan, join_plan] = ["move", "join"].map(|key| fields.get(key).and_then(read_name));
+    let other = |item: Field<'_>| {
+        let name =
+            Some(read_name(item)?).filter(|name| about.as_ref().is_none_or(|about| about.name != *name));
+        name.or_else(|| item.refuse("a service cannot need itself", "remove its name from the list"))
+    };
+    let needs = fields.get("needs").map_or(Some(Vec::new()), |field| names(field, "service", &other))?;
+    Some(Service {
+        about: about?,
+        regions,
+        active,
+        at_most,
+        at_least,
+        data: data?,
+        check,
+        lease_ms,
+        move_plan,
+        join_plan,
+        needs,
+    })
 }
 
 fn lease(field: Field<'_>, is_pair: bool) -> Option<u64> {

@@ -1,0 +1,194 @@
+//! One card for each lost region: its services in their order, the questions that they share, and the decisions about all of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use baton_client::view::{Move, MoveList, MoveQuestion, MoveStatus, RegionList, RegionStatus};
+use maud::{Markup, html};
+
+use super::form::{Form, FormOptions, Offer};
+use super::table::Column::{Short, Text};
+use super::table::table;
+use crate::badge::{Badge, glyph};
+use crate::rendered_page::Part;
+use crate::rights::ALL_PLANS;
+use crate::text::prose;
+use crate::{address, format};
+
+const MAX_OPEN_ROWS: usize = 10;
+const MAX_NAMED_SERVICES: usize = 5;
+
+/// The moves of one card. Without a region, they leave regions that answer.
+struct Card<'a> {
+    region: Option<&'a str>,
+    list: MoveList,
+}
+
+fn cards(all: &MoveList) -> Vec<Card<'_>> {
+    let regions = all.lost_regions.iter().map(|region| Some(region.as_str())).chain([None]);
+    let cards = regions.map(|region| {
+        let is_own = |one: &&Move| {
+            one.from.as_ref().filter(|from| all.lost_regions.contains(from)).map(String::as_str) == region
+        };
+        let mut list = MoveList::default();
+        list.moves.extend(all.moves.iter().filter(is_own).cloned());
+        Card { region, list }
+    });
+    cards.filter(|card| card.list.moves.iter().any(|one| one.status() != MoveStatus::Refused)).collect()
+}
+
+/// The runs whose questions the cards show.
+pub(super) fn covered_runs(all: &MoveList) -> BTreeSet<&str> {
+    let offers =
+        all.offers.iter().filter(|_| all.moves.iter().any(|one| one.status() == MoveStatus::Planned));
+    all.moves.iter().filter_map(|one| one.run.as_ref()).chain(offers).map(String::as_str).collect()
+}
+
+pub(super) fn count_questions(all: &MoveList) -> usize {
+    cards(all).iter().map(Card::count_questions).sum()
+}
+
+/// Identifies the question of one run in a form, so that an answer covers only the questions that the visitor has seen.
+pub(crate) fn question_id((one, asked): &(&Move, &MoveQuestion)) -> String {
+    format!("{}/{}", one.run.as_deref().unwrap_or_default(), asked.question.unwrap_or(0))
+}
+
+pub(super) fn render(all: &MoveList, regions: &RegionList, forms: &FormOptions) -> Part {
+    Part::new(
+        "moves",
+        html! { div class="stack" id="moves" { @for card in cards(all) { (card.render(regions, forms)) } } },
+    )
+}
+
+impl Card<'_> {
+    fn planned(&self) -> Vec<&str> {
+        self.list
+            .moves
+            .iter()
+            .filter(|one| one.status() == MoveStatus::Planned)
+            .map(|one| &*one.service)
+            .collect()
+    }
+
+    fn count_questions(&self) -> usize {
+        self.list.shared_questions().len() + usize::from(!self.planned().is_empty())
+    }
+
+    fn render(&self, regions: &RegionList, forms: &FormOptions) -> Markup {
+        let (moves, id) = (&self.list.moves, format!("moves-{}", self.region.unwrap_or_default()));
+        let done = moves.iter().filter(|one| one.is_done()).count();
+        let is_declared = regions
+            .regions
+            .iter()
+            .any(|one| Some(&*one.region) == self.region && one.status() == RegionStatus::Lost);
+        let services = format::count(moves.len(), "service");
+        let title = match self.region {
+            Some(region) => format!(
+                "{region} is {}: {done} of {services} moved",
+                if is_declared { "lost" } else { "silent" }
+            ),
+            None => format!("{services} being moved"),
+        };
+        let mut counts = BTreeMap::<MoveStatus, usize>::new();
+        moves.iter().for_each(|one| *counts.entry(one.status()).or_default() += 1);
+        // A long list shows the flaws first, and then the moves that are next.
+        let mut open =
+            Vec::from_iter(moves.iter().filter(|one| moves.len() <= MAX_OPEN_ROWS || !one.is_done()));
+        open.sort_by_key(|one| {
+            moves.len() <= MAX_OPEN_ROWS || !matches!(one.status(), MoveStatus::Refused | MoveStatus::Failed)
+        });
+        let asks = self.count_questions() > 0;
+        html! {
+            section class={ "moves " (if asks { "question" } else { "card" }) } id=(id) {
+                h2 { @if asks { (glyph("asks")) } span { (title) } }
+                @if self.region.is_some() { progress max=(moves.len()) value=(done) aria-label="Services moved" {} }
+                p class="counts" { @for (status, count) in counts { (badge(status, &format!("{count} "))) " " } }
+                @if let Some(region) = self.region.filter(|_| done < moves.len()) { (self.render_decisions(region, is_declared, forms)) }
+                @for group in self.list.shared_questions() { (render_question(&group, forms)) }
+                @if !open.is_empty() { (render_table(open.into_iter().take(MAX_OPEN_ROWS))) }
+                @if moves.len() > MAX_OPEN_ROWS { details id={ (id) "-all" } { summary { "All " (services) ", in their order" } (render_table(moves.iter())) } }
+            }
+        }
+    }
+
+    fn render_decisions(&self, region: &str, is_declared: bool, forms: &FormOptions) -> Markup {
+        let planned = self.planned();
+        let effect = format!(
+            "Takes {} out of {region}, each after the services that it needs.",
+            format::count(planned.len(), "service")
+        );
+        let off = format!(
+            "Nothing in {region} can act any more, so no move asks for a fence. If that is wrong, two sides can write."
+        );
+        let form = |offer: Offer| Form {
+            hidden: vec![("region", region)],
+            omits_reason: offer.value == "move",
+            ..Form::new(
+                format!("{}-{region}", offer.value),
+                "/",
+                vec![Offer { is_preselected: true, ..offer }],
+            )
+        };
+        html! {
+            div class="half" {
+                @if !planned.is_empty() && forms.rights.has_role("operator", None) { (form(Offer::new("move", "Move the services", &effect)).render(forms)) }
+                @if !is_declared && forms.rights.has_role("operator", ALL_PLANS) { (form(Offer::new("lost", "Confirm that it is off", &off)).render(forms)) }
+            }
+        }
+    }
+}
+
+fn render_question(group: &[(&Move, &MoveQuestion)], forms: &FormOptions) -> Markup {
+    let (first, asked) = group[0];
+    let ids = Vec::from_iter(group.iter().map(question_id)).join(" ");
+    let effect = format!("For {}.", format::count(group.len(), "service"));
+    let offers = Vec::from_iter(asked.decisions.iter().map(|decision| Offer::decision(*decision, &effect)));
+    let can_answer = !offers.is_empty() && forms.rights.has_role("operator", None);
+    let form = Form {
+        hidden: vec![("topic", &asked.topic), ("questions", &ids)],
+        ..Form::new(format!("topic-{}", asked.topic), "/", offers)
+    };
+    html! {
+        div class="body" {
+            div {
+                p { b { (format::names(&Vec::from_iter(group.iter().map(|(one, _)| &*one.service)), MAX_NAMED_SERVICES)) } }
+                p { (render_service(first)) " asks: " (prose(&asked.text)) }
+            }
+            @if can_answer { (form.render(forms)) }
+        }
+    }
+}
+
+fn render_service(one: &Move) -> Markup {
+    html! { @match &one.run { Some(run) => a href=(address::run(run)) { (one.service) }, None => b { (one.service) } } }
+}
+
+fn render_table<'a>(moves: impl Iterator<Item = &'a Move>) -> Markup {
+    let row = |one: &Move| {
+        let losses = Vec::from_iter(one.loss.iter().map(|loss| format::data_loss(loss.ms)));
+        [
+            render_service(one),
+            html! { (one.tier) },
+            html! { (one.to.as_deref().unwrap_or("–")) },
+            html! { (badge(one.status(), "")) @if one.steps_done > 0 && !one.is_done() { " " small { (one.steps_done) " of " (one.steps) " steps" } } },
+            html! { @if losses.is_empty() { "–" } @else { (losses.join(", ")) } },
+            html! { @match one.reason.as_ref().filter(|_| one.questions.is_empty()) { Some(reason) => p { (prose(reason)) }, None => "–" } },
+        ]
+    };
+    table(
+        [Text("Service"), Short("Tier"), Short("To"), Short("Status"), Short("Loss"), Text("Remark")],
+        moves.map(row),
+    )
+}
+
+fn badge(status: MoveStatus, prefix: &str) -> Badge {
+    let (class, glyph, word) = match status {
+        MoveStatus::Succeeded | MoveStatus::InPlace => ("done", "done", "moved"),
+        MoveStatus::Moving => ("work", "running", "moving"),
+        MoveStatus::NeedsPerson => ("you", "asks", "asking"),
+        MoveStatus::Failed => ("bad", "failed", "failed"),
+        MoveStatus::Refused => ("bad", "risk", "cannot move"),
+        MoveStatus::Waiting => ("rest", "wait", "waiting"),
+        _ => ("rest", "wait", "not begun"),
+    };
+    Badge::new(class, glyph, format!("{prefix}{word}"))
+}

@@ -1,0 +1,295 @@
+//! Applies `baton service move`: gives each service that must move one run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use baton_plan::automation::Kind;
+use baton_plan::params::is_region;
+
+use crate::apply::services::start::FROM;
+use crate::apply::start::Start;
+use crate::log::{
+    Answer, Event, Mode, Moment, MoveCause, MoveRequest, MoveResult, Rejection, Reply, Request, RunStatus,
+    ServiceMove, decided,
+};
+use crate::plans::kind::PlanKind;
+use crate::run::intent::changed_services;
+use crate::run::state::Run;
+use crate::services::intent::Intent;
+use crate::services::moves::MoveState;
+use crate::services::selection::Selection;
+use crate::state::State;
+
+/// The parameter that names the region which a plan enters.
+const TO: &str = "to";
+
+impl State {
+    /// The moves that a request needs, by tier. One that is under way has its run.
+    pub fn plan_moves(&self, wanted: &MoveRequest) -> Result<Vec<ServiceMove>, Rejection> {
+        self.check_move_request(wanted)?;
+        let (named, runs) =
+            (BTreeSet::from_iter(wanted.services.iter().map(String::as_str)), self.moving_runs());
+        let mut order = Vec::from_iter(self.records().tiers());
+        order.retain(|(name, _)| named.is_empty() || named.contains(name));
+        order.sort_by_key(|(_, tier)| *tier);
+        let moves = order.into_iter().flat_map(|(name, _)| {
+            self.moves_of(name, wanted, runs.get(name).map_or(&[], Vec::as_slice)).unwrap_or_else(|why| {
+                let (from, to) = (wanted.from.clone(), wanted.to.clone());
+                vec![ServiceMove {
+                    service: name.to_owned(),
+                    from,
+                    to,
+                    result: MoveResult::Refused(why),
+                    ..ServiceMove::default()
+                }]
+            })
+        });
+        Ok(moves.collect())
+    }
+
+    fn check_move_request(
+        &self,
+        MoveRequest { services, from, to, is_home, .. }: &MoveRequest,
+    ) -> Result<(), Rejection> {
+        let is_clear = match (from, to) {
+            (None, None) => *is_home,
+            _ => !is_home && from != to && (from.is_some() || !services.is_empty()),
+        };
+        if !is_clear {
+            return Err(Rejection::Invalid(
+                "give services and a region to move them to, or a region to move them from, or move them home; the two regions must differ".into(),
+            ));
+        }
+        for region in from.iter().chain(to) {
+            if !self.automations.services().any(|service| service.regions.contains(region)) {
+                let region = if is_region(region) { region } else { "of that name" };
+                return Err(Rejection::NotFound(format!(
+                    "no service has a region {region}; `baton service list` shows their regions"
+                )));
+            }
+        }
+        services.iter().try_for_each(|name| self.registered(Kind::Service, name).map(drop))
+    }
+
+    /// The moves that have not ended and do not wait for their time, by service.
+    pub(crate) fn moving_runs(&self) -> BTreeMap<&str, Vec<&Run>> {
+        let mut runs = BTreeMap::<_, Vec<_>>::new();
+        for run in self.active_runs().filter(|run| run.not_before_wall_ms <= self.stamp.wall_ms) {
+            if let Some(moving) = run.services.moving() {
+                runs.entry(&*moving.service).or_default().push(&**run);
+            }
+        }
+        runs
+    }
+
+    fn moves_of(&self, name: &str, wanted: &MoveRequest, runs: &[&Run]) -> Result<Vec<ServiceMove>, String> {
+        let records = self.records();
+        let Some((service, record)) = records.find(name) else { return Ok(Vec::new()) };
+        let fits = |one: &ServiceMove| match wanted.is_home {
+            true => {
+                one.to.iter().all(|to| service.active.contains(to))
+                    && !one.from.iter().any(|from| service.active.contains(from))
+            }
+            false => {
+                [(&wanted.from, &one.from), (&wanted.to, &one.to)]
+                    .into_iter()
+                    .filter_map(|(asked, own)| Some(asked.as_ref()? == own.as_ref()?))
+                    .reduce(|a, b| a && b)
+                    == Some(true)
+            }
+        };
+        let has_copies =
+            |region: &str| service.data.iter().all(|data| self.datasets.can_take_over(data, region, false));
+        let plan = service.move_plan.as_ref().and_then(|plan| self.newest_version(plan));
+        let has_successor = plan.map_or(service.join_plan.is_none(), |version| {
+            let steps = self.plan_and_children(&version.plan).into_iter().flat_map(|plan| &plan.steps);
+            steps
+                .flat_map(|step| step.activity_changes())
+                .any(|change| change.activates && change.service == name)
+        });
+        let selection =
+            Selection { records: &records, service, record, has_successor, has_copies: &has_copies };
+        let decided = runs.iter().filter(|run| !run.is_offer());
+        let (same, other): (Vec<_>, Vec<_>) =
+            decided.filter_map(|run| Some((&run.id, run.as_move()?))).partition(|(_, one)| fits(one));
+        if !same.is_empty() {
+            return Ok(same.into_iter().map(|(_, one)| one).collect());
+        }
+        let is_arriving = other.iter().any(|(_, one)| one.to.is_some() && one.to == wanted.from);
+        if wanted.services.is_empty() && !selection.is_selected(wanted) && !is_arriving {
+            let has_left = self.services.newest_move(name).map(|newest| newest.of(name));
+            return Ok(Vec::from_iter(
+                has_left.filter(|one| wanted.from.is_some() && one.from == wanted.from),
+            ));
+        }
+        match other.first() {
+            Some((run, _)) => Err(format!(
+                "{run} moves it in another direction; wait for its end, or run `baton run cancel {run}`"
+            )),
+            None => selection.moves(wanted),
+        }
+    }
+
+    /// Starts the moves of a request. One that is refused does not stop the others.
+    pub(crate) fn move_services(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        wanted: &MoveRequest,
+        allowed_plans: Option<&BTreeSet<String>>,
+        salt: &str,
+    ) -> Reply {
+        let mut moves = self.plan_moves(wanted)?;
+        let offers = self.moving_runs().into_iter().map(|(name, runs)| {
+            (
+                name.to_owned(),
+                Vec::from_iter(runs.into_iter().filter(|run| run.is_offer()).map(|run| run.id.clone())),
+            )
+        });
+        let mut offers = BTreeMap::from_iter(offers);
+        for one in &mut moves {
+            let is_allowed = allowed_plans.is_none_or(|plans| plans.contains(&one.plan));
+            match &one.result {
+                MoveResult::Planned if is_allowed => {
+                    let started = self.start_move(
+                        at,
+                        request,
+                        one,
+                        offers.remove(&one.service).unwrap_or_default(),
+                        salt,
+                    );
+                    one.result =
+                        started.map_or_else(|why| MoveResult::Refused(why.to_string()), MoveResult::Run);
+                }
+                MoveResult::Planned => {
+                    one.result = MoveResult::Refused(format!(
+                        "{} needs the role `operator` for plan `{}`",
+                        request.operator, one.plan
+                    ));
+                }
+                MoveResult::Run(id) if is_allowed && self.active.contains(id) => {
+                    let is_gone = one.from.as_ref().is_some_and(|from| self.regions().is_gone(from));
+                    if wanted.mode.map_or(is_gone, |mode| mode == Mode::Ungraceful)
+                        && self.escalate(at, request, id, None, "the move was requested again").is_ok()
+                    {
+                        one.mode = Mode::Ungraceful;
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(Answer::Moves(moves))
+    }
+
+    /// Answers a trigger's question about the same move, or else starts a run. Other questions about leaving that region are withdrawn.
+    fn start_move(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        one: &ServiceMove,
+        mut offers: Vec<String>,
+        salt: &str,
+    ) -> Result<String, Rejection> {
+        offers.retain(|id| self.runs[id].services.moving().is_some_and(|moving| moving.from == one.from));
+        let is_same = |id: &&String| {
+            let run = &self.runs[*id];
+            run.as_move().is_some_and(|own| *one == ServiceMove { result: MoveResult::Planned, ..own })
+                && run.guard.start_warnings().shown.is_empty()
+                && run.started.index > self.reconciliation.began.index
+                && self.newest_version(&run.plan).is_some_and(|newest| newest.version == run.version)
+        };
+        let id = match offers.iter().find(is_same) {
+            Some(id) => {
+                self.clear_drills_for(at, id);
+                self.transition_and_wake(at, id, |transition| {
+                    transition.run.guard.confirm(Some(at.index));
+                    transition.resume(request.operator.clone(), "the move was requested".to_owned());
+                });
+                id.clone()
+            }
+            None => self.start_run_for(at, request, one, salt)?,
+        };
+        for other in offers.iter().filter(|other| **other != id) {
+            self.cancel_unasked(at, other, false, &format!("{id} moves {}", one.service));
+        }
+        Ok(id)
+    }
+
+    pub(crate) fn start_run_for(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        one: &ServiceMove,
+        salt: &str,
+    ) -> Result<String, Rejection> {
+        let ServiceMove { service, plan, from, to, mode, .. } = one;
+        let declared = &self.require_plan(plan)?.plan.params;
+        let given = [(FROM, from), (TO, to)]
+            .into_iter()
+            .filter(|(name, _)| declared.iter().any(|param| param.name == *name));
+        let params = given.filter_map(|(name, region)| Some((name.to_owned(), region.clone()?))).collect();
+        let start = Start { mode: *mode, queue: true, ..Start::new(request, plan, &params, salt) };
+        let is_right = |own: MoveState| own.service == *service && own.from == *from && own.to == *to;
+        if self.draft_run(at, &start).is_some_and(|run| {
+            self.pin_child_plans(&self.version_of(&run).plan).is_ok()
+                && !self.move_state(at, &run).is_some_and(is_right)
+        }) {
+            return Err(Rejection::Refused(format!(
+                "plan `{plan}` would not make this move; let its steps deactivate {service} in `${{params.from}}`, and activate it in `${{params.to}}`"
+            )));
+        }
+        match self.start_run(at, &start)? {
+            Answer::Started { run } => Ok(run),
+            _ => Err(Rejection::Refused("the run did not begin".into())),
+        }
+    }
+
+    /// The state of a new run as a move, whoever has started it.
+    pub(crate) fn move_state(&self, at: Moment, run: &Run) -> Option<MoveState> {
+        run.services.requested().filter(|_| !run.drill && run.kind() == PlanKind::Registered)?;
+        let mut changed =
+            changed_services(run, &self.plans).into_iter().filter_map(|name| self.service(name));
+        let (file, record) = changed.find(|(file, _)| file.plans().any(|plan| *plan == run.plan))?;
+        let (service, intent) = (file.about.name.clone(), Intent::of_run(run, &self.plans, self.rules()));
+        // Among several regions, or if only an output names the region, the parameter decides.
+        let choose = |param: &str, regions: BTreeSet<&str>| {
+            let given = run.frames[0]
+                .params
+                .get(param)
+                .filter(|given| regions.contains(given.as_str()) || regions.contains(""));
+            given
+                .cloned()
+                .or_else(|| regions.into_iter().find(|region| !region.is_empty()).map(str::to_owned))
+        };
+        let to = choose(TO, intent.activations(&service).map(|one| &*one.change.region).collect());
+        let from = choose(
+            FROM,
+            intent.stops(&service).into_iter().filter(|region| Some(*region) != to.as_deref()).collect(),
+        );
+        let from = from.or_else(|| run.frames[0].params.get(FROM).or(record.last_active.first()).cloned());
+        let from = from.filter(|_| file.move_plan.as_ref() == Some(&run.plan));
+        let lost = from.clone().filter(|from| {
+            self.regions().is_gone(from) || self.contacts.is_falling_silent(from, at.stamp.time_ms)
+        });
+        let cause = lost.map_or(MoveCause::Request(at.index), MoveCause::Loss);
+        Some(MoveState { service, from, to, cause, wait: None, is_overridden: false })
+    }
+
+    /// Begins a move without the services that it needs.
+    pub(crate) fn override_needs(&mut self, at: Moment, request: &Request, id: &str, reason: &str) -> Reply {
+        let run = self.run(id)?;
+        if run.status != RunStatus::Running || run.services.wait().is_none() {
+            return Err(Rejection::Refused(format!(
+                "run `{id}` does not wait for another service; to override a step, name it as `baton run show {id}` does"
+            )));
+        }
+        if reason.trim().is_empty() {
+            return Err(Rejection::Invalid("a decision needs a reason; give it with `--reason`".into()));
+        }
+        self.transition_and_wake(at, id, |transition| {
+            transition.run.services.override_needs();
+            transition
+                .record(Event::RunResumed { operator: request.operator.clone(), reason: reason.to_owned() });
+        });
+        decided(id)
+    }
+}

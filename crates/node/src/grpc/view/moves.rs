@@ -1,0 +1,81 @@
+//! Moves of services for people and programs.
+
+use baton_api as api;
+use baton_engine::command::{Mode, MoveResult, ServiceMove};
+use baton_engine::run::{Run, Status};
+use baton_engine::{MoveQuestion, State};
+
+use super::readiness::loss;
+use crate::clock::wall_ms;
+use crate::grpc::convert::decision_name;
+
+/// A move as far as it is known without its run.
+pub(crate) fn planned(state: &State, one: &ServiceMove) -> api::MoveView {
+    let ServiceMove { service, plan, from, to, mode, result } = one.clone();
+    let (status, reason) = match result {
+        MoveResult::Planned => ("planned", String::new()),
+        // Only the run of an old move can be missing.
+        MoveResult::InPlace | MoveResult::Run(_) => ("in_place", String::new()),
+        MoveResult::Refused(why) => ("refused", why),
+    };
+    api::MoveView {
+        service,
+        mode: if plan.is_empty() {
+            ""
+        } else if mode == Mode::Graceful {
+            "graceful"
+        } else {
+            "ungraceful"
+        }
+        .into(),
+        plan,
+        from: from.unwrap_or_default(),
+        to: to.unwrap_or_default(),
+        status: status.into(),
+        reason,
+        loss: state.move_loss(one, None, wall_ms()).into_iter().map(loss).collect(),
+        ..api::MoveView::default()
+    }
+}
+
+/// The move that a run makes.
+pub(crate) fn of_run(state: &State, run: &Run, now_ms: u64) -> Option<api::MoveView> {
+    let (one, summary, questions) = (run.as_move()?, state.summary(run), state.move_questions(run, now_ms));
+    let status = match run.status {
+        Status::Succeeded => "succeeded",
+        status if status.has_ended() => "failed",
+        _ if !questions.is_empty() => "needs_person",
+        _ if run.queued => "waiting",
+        _ => "moving",
+    };
+    Some(api::MoveView {
+        status: status.into(),
+        run: summary.id,
+        reason: summary.reason.unwrap_or_default(),
+        steps: summary.steps,
+        steps_done: summary.done,
+        loss: state.move_loss(&one, Some(run), wall_ms()).into_iter().map(loss).collect(),
+        questions: questions.into_iter().map(question).collect(),
+        ..planned(state, &one)
+    })
+}
+
+/// What a person should know before a run begins.
+pub(crate) fn warning(state: &State, run: &Run) -> Option<String> {
+    let isolation =
+        state.answering(run).pop_first().map(|region| format!("it can isolate {region}, which answers"));
+    run.reason.clone().filter(|_| run.calls_person()).or(isolation)
+}
+
+fn question(
+    MoveQuestion { topic, step, number, text, decisions, is_fence, .. }: MoveQuestion,
+) -> api::MoveQuestionView {
+    api::MoveQuestionView {
+        topic: format!("{topic:016x}"),
+        step: step.unwrap_or_default(),
+        question: number,
+        text,
+        decisions: decisions.iter().filter_map(decision_name).map(str::to_owned).collect(),
+        fence: is_fence,
+    }
+}
