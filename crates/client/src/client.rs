@@ -3,6 +3,7 @@
 mod access;
 mod automations;
 mod compatibility;
+mod corrections;
 mod drills;
 mod loss;
 mod members;
@@ -15,6 +16,7 @@ mod shared;
 mod status;
 
 pub use access::AccessChange;
+pub use corrections::Correction;
 pub use moves::MoveOptions;
 pub use runs::{EventFilter, Filter, Search, Start, StartOptions};
 

@@ -4,6 +4,7 @@
 mod access;
 mod automation;
 mod cluster;
+mod correction;
 mod dataset;
 mod drill;
 mod event;
@@ -27,6 +28,7 @@ pub use automation::{
     Automation, AutomationChanged, AutomationList, DisabledBy, Firing, SignalEffect, SignalSent, TriggerTest,
 };
 pub use cluster::{Agent, AgentRelease, ClusterStatus, Member, MemberRelease, Upgrade};
+pub use correction::CorrectedRun;
 pub use dataset::{CopyProblem, DataCopy, Dataset, DatasetList, Promotion};
 pub use drill::{Coverage, DrillMark, DrillMarks, DrillTerms, LeaderDrill, Verdict};
 pub use event::{Event, EventList};

@@ -26,7 +26,8 @@ pub use crate::log::drill::{Disturbances, LeaderDrill, LeaderFault};
 pub use crate::log::moves::{MoveRequest, MoveResult, ServiceMove};
 pub use crate::log::observation::{ALERTMANAGER, ContactUpdate, Signal, SilentCoordinators};
 pub use crate::log::request::{
-    AdminAction, AgentChange, AutomationChange, Cause, Choice, Decision, Mode, Request, Resolution, Subject,
+    AdminAction, AgentChange, AutomationChange, Cause, Choice, Correction, Decision, Mode, Request,
+    Resolution, Subject,
 };
 
 /// One log entry: all commands that waited at the leader, with one stamp.
@@ -458,5 +459,18 @@ pub enum Command {
         allowed_plans: Option<BTreeSet<String>>,
         /// As for `StartRun`.
         salt: String,
+    },
+    /// Correct a run, and attempt its failed steps again.
+    CorrectRun {
+        /// Who asks.
+        request: Request,
+        /// The run.
+        run: String,
+        /// The new values.
+        correction: Correction,
+        /// Why.
+        reason: String,
+        /// The number of a warning that the person has read.
+        question: Option<u64>,
     },
 }

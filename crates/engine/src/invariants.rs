@@ -103,10 +103,13 @@ pub fn needs_are_respected(run: &Run, plans: &Plans) -> Result<(), Violation> {
         let too_early = needs(run, plans, index).any(|need| {
             !run.steps[need].done && !isolates(&need) && !was_runnable(need) && !is_taken_back(need)
         });
-        // A fence that lapses is repeated, whatever has begun after it.
-        let repeats_fence =
-            || run.timeline.iter().any(|entry| matches!(entry.event, Event::FenceLapsed { .. }));
-        if too_early && began && !is_to_be_repeated(run, state) && !repeats_fence() {
+        // A fence that lapses, or an approval before a correction, is repeated, whatever has begun after it.
+        let repeats_need = || {
+            run.timeline
+                .iter()
+                .any(|entry| matches!(entry.event, Event::FenceLapsed { .. } | Event::RunCorrected { .. }))
+        };
+        if too_early && began && !is_to_be_repeated(run, state) && !repeats_need() {
             return Err(format!("{}/{} was attempted before what it needs was done", run.id, name()));
         }
         let done = match state.status {

@@ -46,6 +46,7 @@
 //! | When does a trigger start a run, ask, or hold back? | `apply/triggers/fire`, `held` |
 //! | Does a side serve? May it be stopped? When does an outage call a person? | `services/standing`; `guard/successor`; `apply/services/outage` |
 //! | Which services move where, and in which order? Which questions do they share? | `services/selection`, `moves`; `run/view/moving`, `apply/triggers/shared_questions` |
+//! | Which corrections of a run are allowed? | `apply/decide/correct`, `differences` |
 //! | Which side should a load balancer use? | `query/routes` |
 //! | When is a notification sent? | `apply/triggers/notify` |
 //! | How are roles kept and changed? What is in the audit? | `access/state`, `apply/access/change`; `access/audit` |

@@ -28,7 +28,8 @@ pub(crate) use self::outcome::{Direction, Outcome, ProbeAnswer};
 pub(crate) use self::rejection::Rejection;
 pub(crate) use self::request::SYSTEM_OPERATOR;
 pub(crate) use self::request::{
-    AdminAction, AgentChange, AutomationChange, Cause, Choice, Decision, Mode, Request, Resolution, Subject,
+    AdminAction, AgentChange, AutomationChange, Cause, Choice, Correction, Decision, Mode, Request,
+    Resolution, Subject,
 };
 pub(crate) use self::run_status::RunStatus;
 pub(crate) use self::stamp::{Moment, Stamp};

@@ -4,6 +4,7 @@ pub(crate) mod archivable;
 pub mod choices;
 pub(crate) mod data;
 pub(crate) mod evidence;
+pub(crate) mod failed_commands;
 pub(crate) mod forecast_copy;
 pub(crate) mod leases;
 pub(crate) mod moves;

@@ -229,6 +229,8 @@ changes! {
     LEASES = 5;
     /// Services have `move`, `join` and `needs`, one command moves many, and they share their notifications.
     MOVES = 5 => moves_services;
+    /// A paused or failed run can continue with other parameters, or another version of a plan.
+    CORRECTIONS = 5;
     /// Conditions can read `loss_if_writing_ms`.
     SECOND_BOUND = 5;
     /// The time for which a home was found dead before its stop is no loss.

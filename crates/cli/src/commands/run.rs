@@ -99,6 +99,9 @@ pub(crate) enum Command {
     /// In a fan-out, only the failed items are retried. A failed run continues where it stopped: completed steps stay
     /// done, and failed or canceled steps start again. Filters such as --all-of select several runs.
     ///
+    /// --param and --plan-version correct a paused or failed run, and retry all that has failed. With a step, they apply to
+    /// the child plan of that step. No step that has acted can change.
+    ///
     /// --from-start also repeats the steps that only this step depends on, from the first step of its branch; for a
     /// child plan, it repeats all of its steps. Steps with `idempotent: false` are undone first. If such a step has no
     /// undo, the command names it and exits with 7. If you know that it may happen twice, add --despite-effects.
@@ -168,7 +171,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Done(arguments) => return decide::done(arguments).await,
         Command::Override(arguments) => arguments.into_request(DecisionKind::Override),
         Command::Skip(arguments) => arguments.into_request(DecisionKind::Skip),
-        Command::Retry(arguments) => arguments.into_request(),
+        Command::Retry(arguments) => return decide::retry(arguments).await,
         Command::Resolve(arguments) => arguments.into_request(),
         Command::Pause(arguments) => arguments.into_request(DecisionKind::Pause),
         Command::Resume(arguments) => arguments.into_request(DecisionKind::Resume),

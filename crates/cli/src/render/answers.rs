@@ -1,6 +1,6 @@
 //! The results of commands, in one line each.
 
-use baton_client::view::{DecisionResult, OutputPiece, StartedRun, StepStatus};
+use baton_client::view::{CorrectedRun, DecisionResult, OutputPiece, StartedRun, StepStatus};
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
@@ -42,6 +42,17 @@ impl Data for DecisionResult {
 #[derive(Debug, Serialize)]
 pub(crate) struct DecidedRuns {
     pub(crate) runs: Vec<DecisionResult>,
+}
+
+impl Data for CorrectedRun {
+    fn table(&self) -> String {
+        let changes = String::from_iter(self.changes.iter().map(|change| format!("{}\n", printable(change))));
+        format!("{changes}run {}: {}\n", self.run, self.status)
+    }
+
+    fn names(&self) -> Vec<String> {
+        vec![self.run.clone()]
+    }
 }
 
 impl Data for DecidedRuns {

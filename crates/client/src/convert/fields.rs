@@ -53,6 +53,7 @@ views! {
     }
 
     // Runs
+    CorrectRunResponse => CorrectedRun { run, status, changes, revision }
     ListRunsResponse => RunList { runs, more, revision }
     RunSummary => RunSummary {
         run, plan, plan_version, status, reason, started_at = started_at_ms, ended_at = ended_at_ms, steps,

@@ -216,6 +216,7 @@ impl Operator for Fake {
         register_automation(RegisterAutomationRequest) -> RegisterAutomationResponse;
         list_automations(ListAutomationsRequest) -> ListAutomationsResponse;
         change_automation(ChangeAutomationRequest) -> ChangeAutomationResponse;
+        correct_run(CorrectRunRequest) -> CorrectRunResponse;
         move_services(MoveServicesRequest) -> MoveList;
         list_moves(ListMovesRequest) -> MoveList;
         set_service(SetServiceRequest) -> SetServiceResponse;

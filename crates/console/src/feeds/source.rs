@@ -83,6 +83,9 @@ async fn follow_changes(client: &Client, id: &str, feed: &Feed) {
                 let has_ended = run.has_ended();
                 let mut data = run::Data::new(run, &events);
                 data.measured_loss_ms = fetch_measured_loss(client, &data.run).await;
+                data.failed_commands = timeout(LEADER_TIMEOUT, client.get_failed_commands(&data.run, false))
+                    .await
+                    .unwrap_or_default();
                 feed.publish(PageData::Run(match published_run(feed) {
                     _ if has_ended => data,
                     Some(before) => data.keep_forecast_of(&before),

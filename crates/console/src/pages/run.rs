@@ -9,6 +9,7 @@ mod questions;
 mod step;
 mod timeline;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use baton_client::view::{Event, RunView, StepStatus};
@@ -43,6 +44,7 @@ pub(crate) struct Data {
     events: Arc<events::EventGroups>,
     /// The loss of data that a step has measured, in a run that has promoted no copy of a dataset.
     pub(crate) measured_loss_ms: Option<u64>,
+    pub(crate) failed_commands: BTreeMap<String, String>,
     /// The cluster has no leader, and this is the last known state.
     pub(crate) is_stale: bool,
 }
@@ -51,7 +53,15 @@ impl Data {
     pub(crate) fn new(run: Arc<RunView>, events: &[Event]) -> Data {
         let (forecast, forecast_at) = (RunForecast::of(&run), Instant::now());
         let events = events::EventGroups::new(events).into();
-        Data { run, forecast, forecast_at, events, measured_loss_ms: None, is_stale: false }
+        Data {
+            run,
+            forecast,
+            forecast_at,
+            events,
+            measured_loss_ms: None,
+            failed_commands: BTreeMap::new(),
+            is_stale: false,
+        }
     }
 
     pub(super) fn into_stale(self) -> Data {
@@ -80,7 +90,15 @@ impl Data {
     fn context<'a>(&'a self, clock: PageClock, forms: &'a FormOptions) -> Context<'a> {
         let (run, forecast) = (&*self.run, self.forecast);
         let questions = open_questions(run, &forecast);
-        Context { run, forecast, questions, clock, forms, is_stale: self.is_stale }
+        Context {
+            run,
+            forecast,
+            questions,
+            clock,
+            forms,
+            failed_commands: &self.failed_commands,
+            is_stale: self.is_stale,
+        }
     }
 
     pub(super) fn render(&self, clock: PageClock, forms: &FormOptions) -> RenderedPage {

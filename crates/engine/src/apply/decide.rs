@@ -3,7 +3,9 @@
 pub(crate) mod approve;
 pub(crate) mod bypass;
 pub(crate) mod cancel;
+pub(crate) mod correct;
 pub(crate) mod decision;
+pub(crate) mod differences;
 pub(crate) mod escalate;
 pub(crate) mod pause;
 pub(crate) mod reopen;

@@ -105,6 +105,7 @@ impl Command {
             }
             RecordServiceCheck { .. } => (SERVICES, OUTPUTS, None, All, true),
             RecordFailedCheck { .. } => (SERVING, OUTPUTS, None, All, false),
+            CorrectRun { request, run, .. } => (CORRECTIONS, PARAMS, Some(request), Run(run), false),
             MoveServices { request, .. } => (MOVES, PARAMS, Some(request), All, false),
             ObserveLease { .. } => (LEASES, SMALL, None, All, false),
         };

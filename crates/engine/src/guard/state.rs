@@ -31,6 +31,9 @@ pub struct GuardState {
     /// The warnings with which it has asked whether to begin.
     #[serde(with = "since_5")]
     start_warnings: StartWarnings,
+    /// The approvals that a correction has asked for again.
+    #[serde(with = "since_5")]
+    renewed_approvals: BTreeSet<usize>,
 }
 
 /// A time in which a recovery can start no step.
@@ -89,6 +92,14 @@ impl GuardState {
 
     pub(crate) fn set_start_warnings(&mut self, warnings: StartWarnings) {
         self.start_warnings = warnings;
+    }
+
+    pub(crate) fn renewed_approvals(&self) -> &BTreeSet<usize> {
+        &self.renewed_approvals
+    }
+
+    pub(crate) fn set_renewed_approvals(&mut self, steps: BTreeSet<usize>) {
+        self.renewed_approvals = steps;
     }
 
     pub(crate) fn leave_start_to_person(&mut self) {

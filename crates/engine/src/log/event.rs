@@ -371,6 +371,12 @@ pub enum Event {
         step: String,
         region: String,
     },
+    /// Since cluster version 5.
+    RunCorrected {
+        operator: String,
+        reason: String,
+        changes: Vec<String>,
+    },
 }
 
 #[cfg(test)]

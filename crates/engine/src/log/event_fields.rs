@@ -17,6 +17,7 @@ impl Event {
             Event::RunStarted { .. }
             | Event::RunTakenOver { .. }
             | Event::RunPaused { .. }
+            | Event::RunCorrected { .. }
             | Event::RunResumed { .. }
             | Event::RunCanceling { .. }
             | Event::RunFailing { .. }
@@ -127,6 +128,7 @@ impl Event {
             | Event::StopAsked { attempt, agent, .. }
             | Event::LateReport { attempt, agent, .. } => put(&[("attempt", attempt), ("agent", agent)]),
             Event::RunStarted { operator, .. }
+            | Event::RunCorrected { operator, .. }
             | Event::RunResumed { operator, .. }
             | Event::RunCanceling { operator, .. }
             | Event::CapacitySet { operator, .. }

@@ -19,6 +19,9 @@ impl Event {
                 format!("coordinator {node} took the run over in term {term}")
             }
             Event::RunPaused { reason } => format!("the run is paused: {reason}"),
+            Event::RunCorrected { operator, reason, changes } => {
+                format!("{operator} corrected the run ({}){}", changes.join("; "), reason_suffix(reason))
+            }
             Event::RunResumed { operator, reason } => {
                 format!("{operator} resumed the run{}", reason_suffix(reason))
             }

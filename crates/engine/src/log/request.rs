@@ -2,6 +2,8 @@
 //!
 //! The order of the fields and variants is the format on disk: only append.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -80,6 +82,17 @@ pub enum Decision {
     Reopen,
     /// Begin a move without the services that it needs. Since cluster version 5.
     Override,
+}
+
+/// New values for a run that is paused or has failed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Correction {
+    /// A step of the plan that is corrected, or the step that carries it out. `None` means the run's own plan.
+    pub step: Option<String>,
+    /// The parameters that change.
+    pub params: BTreeMap<String, String>,
+    /// The version with which that plan continues. It must be the newest.
+    pub version: Option<u32>,
 }
 
 /// A person's decision about one step.

@@ -108,6 +108,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
     let (one, held, over): (_, &[AttemptKey], &[AttemptKey]) = match command {
         Command::Decide { run, .. }
         | Command::Evaluate { run, .. }
+        | Command::CorrectRun { run, .. }
         | Command::CloseGate { run, .. }
         | Command::RecordLeaderDrill { run, .. }
         | Command::RecordForecast { run, .. }

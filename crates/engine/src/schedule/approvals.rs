@@ -14,6 +14,7 @@ use crate::run::scope::{self, RunScope};
 use crate::run::state::Run;
 use crate::run::step::{Signoff, Status};
 use crate::schedule::blocker::Blocker;
+use crate::schedule::guard::protection::depends_on;
 use crate::schedule::transition::Transition;
 
 /// A question has only the start of a longer description.
@@ -45,6 +46,24 @@ impl Transition<'_> {
             Ok(text) => self.await_people(index, text, timeout_ms),
             Err(reason) => self.fail(index, reason),
         }
+    }
+
+    /// An approval that a correction has asked for again, and that precedes this step. The steps between them may be done.
+    pub(super) fn missing_approval(&self, index: StepIndex) -> Option<StepIndex> {
+        self.run.guard.renewed_approvals().iter().copied().find(|approval| {
+            !self.run.steps[*approval].done
+                && !self.run.is_replaced(*approval)
+                && depends_on(self.run, self.plans, index, *approval)
+        })
+    }
+
+    pub(super) fn await_approval(&mut self, index: StepIndex, approval: StepIndex) -> Option<Blocker> {
+        let name = self.name(approval);
+        if self.run.steps[approval].status.is_settled() {
+            self.fail(index, format!("{name} has not approved the correction"));
+            return None;
+        }
+        Some(Blocker::Guard(format!("it waits until {name} has approved the correction").into()))
     }
 
     fn render_question(&mut self, index: StepIndex, message: &Template) -> Result<String, String> {

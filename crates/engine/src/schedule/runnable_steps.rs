@@ -63,7 +63,11 @@ impl Transition<'_> {
         }
         let before_ms = self.run.alarm_ms.take();
         let has_turn = next_in_shuffle == Some(index) || !self.is_shuffled(index);
-        let blocker = if has_turn { self.grant(index).err() } else { Some(Blocker::Shuffle) };
+        let blocker = match self.missing_approval(index) {
+            Some(approval) => self.await_approval(index, approval),
+            None if has_turn => self.grant(index).err(),
+            None => Some(Blocker::Shuffle),
+        };
         let is_blocked = blocker.as_ref().is_some_and(|blocker| self.note_blocker(index, blocker));
         let until_ms = self.run.alarm_ms;
         if let Some(alarm_ms) = before_ms {

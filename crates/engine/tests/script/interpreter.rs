@@ -150,6 +150,20 @@ impl Script {
                     salt: String::new(),
                 }
             }
+            // `correct RUN[/STEP] [version=N] PARAM=VALUE…`
+            "correct" => {
+                let ((run, step), mut params) = (place(words[1]), pairs(&words[2..]));
+                let version = params.remove("version").map(|version| number(&version) as u32);
+                let correction =
+                    baton_engine::command::Correction { step: step.map(str::to_owned), params, version };
+                Command::CorrectRun {
+                    request: self.request(),
+                    run: run.into(),
+                    correction,
+                    reason: "a typo".into(),
+                    question: None,
+                }
+            }
             // `set SERVICE REGION active|inactive REASON…`
             "set" => {
                 let (service, region, active) = (words[1].into(), words[2].into(), words[3] == "active");

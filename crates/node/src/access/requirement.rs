@@ -233,7 +233,7 @@ mod tests {
         ),
         (Requirement::AnyRole, true, "Decide"),
         (Requirement::Signal, true, "SendSignal"),
-        (Requirement::Role("operator"), true, "StartRun SetService MoveServices"),
+        (Requirement::Role("operator"), true, "StartRun SetService MoveServices CorrectRun"),
         (
             Requirement::RoleForAll("operator"),
             true,

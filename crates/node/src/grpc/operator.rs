@@ -4,6 +4,7 @@
 
 mod access;
 mod automations;
+mod corrections;
 mod decisions;
 mod drills;
 mod list_runs;

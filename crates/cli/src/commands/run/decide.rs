@@ -1,12 +1,13 @@
 //! The commands by which a person decides about a run or a step. All of them send the same request.
 
 use baton_client::view::{Danger, DecisionResult as Answer, Move, MoveQuestion, RunView, StepStatus};
-use baton_client::{Client, DecisionKind, Error, Origin};
-use clap::ValueEnum;
+use baton_client::{Client, Correction, DecisionKind, Error, Origin};
+use clap::{ArgGroup, ValueEnum};
 
 use crate::arguments::operator::derived_origin;
 use crate::commands::flags::{DecisionArgs, parse_non_blank};
 use crate::commands::run::selection::RunSelection;
+use crate::commands::run::start::parse_key_value;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Format, Output, prompt, stderr};
 use crate::render::{DecidedRuns, advice, has_undone_effects, join_names, printable};
@@ -78,6 +79,7 @@ pub(crate) struct EscalateArgs {
 
 /// Flags of `baton run retry`.
 #[derive(Debug, clap::Args)]
+#[command(group(ArgGroup::new("correction").multiple(true).requires_all(["run", "reason"]).conflicts_with_all(["from_start", "all_of", "all_status", "all_since", "all_needing"])))]
 pub(crate) struct RetryArgs {
     #[command(flatten)]
     which: RunSelection,
@@ -93,6 +95,15 @@ pub(crate) struct RetryArgs {
     /// Also repeat steps that are not idempotent and have no undo
     #[arg(long, requires = "from_start", requires = "reason")]
     despite_effects: bool,
+    /// Continue with another value of a parameter; may be repeated
+    #[arg(long = "param", value_name = "K=V", value_parser = parse_key_value, group = "correction")]
+    params: Vec<(String, String)>,
+    /// Continue with this version of the plan, which must be the newest
+    #[arg(long, value_name = "N", group = "correction")]
+    plan_version: Option<u32>,
+    /// Print the changes of a correction, and change nothing
+    #[arg(long, requires = "correction")]
+    dry_run: bool,
     /// Reason, recorded in the timeline
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
@@ -234,7 +245,7 @@ impl EscalateArgs {
 }
 
 impl RetryArgs {
-    pub(super) fn into_request(self) -> DecisionRequest {
+    fn into_request(self) -> DecisionRequest {
         let decision = match (self.from_start, self.despite_effects) {
             (false, _) => DecisionKind::Retry,
             (true, false) => DecisionKind::Repeat,
@@ -270,6 +281,35 @@ impl ResolveArgs {
             Verdict::Retry => DecisionKind::ResolveRetry,
         })
     }
+}
+
+/// Retries a step or a run, with a correction if there is one.
+pub(super) async fn retry(arguments: RetryArgs) -> Result<Exit, Failure> {
+    if arguments.params.is_empty() && arguments.plan_version.is_none() {
+        return run(arguments.into_request()).await;
+    }
+    let RetryArgs { which, step, question, params, plan_version, dry_run, reason, terms, .. } = arguments;
+    let (origin, client, run) =
+        (terms.decider.origin()?, terms.connection.client()?, which.named().unwrap_or_default());
+    let mut correction = Correction::default();
+    (correction.step, correction.question, correction.plan_version) = (step, question, plan_version);
+    correction.reason = parse_non_blank(&reason.unwrap_or_default())
+        .map_err(|why| Failure::usage(format!("--reason: {why}")))?;
+    for (name, value) in params {
+        if correction.params.insert(name.clone(), value).is_some() {
+            return Err(Failure::usage(format!("parameter `{name}` is given twice")));
+        }
+    }
+    if !dry_run && !which.yes && prompt::is_at_terminal() {
+        correction.dry_run = true;
+        stderr::print_line(output::text(
+            &client.correct_run(run, &correction, &origin).await?,
+            Format::Table,
+        )?);
+        prompt::confirm("Type the run's id to continue it with these changes:", run, "nothing was changed")?;
+    }
+    correction.dry_run = dry_run;
+    output::print(&client.correct_run(run, &correction, &origin).await?, terms.output)
 }
 
 /// Confirms manual work.

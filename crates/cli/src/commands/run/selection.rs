@@ -30,9 +30,9 @@ pub(crate) struct RunSelection {
     /// All runs that cannot continue until a person decides
     #[arg(long, conflicts_with = "run")]
     all_needing: bool,
-    /// Do not ask for confirmation of the runs that a filter selects
+    /// Do not ask for confirmation
     #[arg(long)]
-    yes: bool,
+    pub(super) yes: bool,
 }
 
 impl RunSelection {

@@ -9,7 +9,8 @@ use tokio::time::timeout;
 
 use crate::commands::flags::ReadArgs;
 use crate::failure::{Exit, Failure};
-use crate::output;
+use crate::output::{self, Format};
+use crate::render::printable;
 
 /// How many running attempts are measured.
 const MAX_MEASURED: usize = 10;
@@ -31,7 +32,14 @@ pub(crate) async fn run(ShowArgs { run, read }: ShowArgs) -> Result<Exit, Failur
     if !read.stale {
         measure_running(&client, &mut run).await;
     }
-    output::print(&run, read.output)
+    output::print(&run, read.output)?;
+    if read.output.format == Format::Table {
+        for (step, command) in client.get_failed_commands(&run, read.stale).await {
+            let lines = String::from_iter(command.lines().map(|line| format!("  {}\n", printable(line))));
+            output::write(&format!("\nthe command of {}:\n{lines}", printable(&step)))?;
+        }
+    }
+    Ok(Exit::Done)
 }
 
 /// Adds what the running attempts have used so far. Only their agents know that.

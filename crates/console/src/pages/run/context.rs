@@ -1,5 +1,7 @@
 //! What all parts of a run's page are rendered from.
 
+use std::collections::BTreeMap;
+
 use baton_client::view::{RunView, Time};
 
 use crate::forecast::{RunForecast, offset_ms};
@@ -14,6 +16,7 @@ pub(super) struct Context<'a> {
     /// The most urgent first.
     pub(super) questions: Vec<Question<'a>>,
     pub(super) clock: PageClock,
+    pub(super) failed_commands: &'a BTreeMap<String, String>,
     pub(super) forms: &'a FormOptions,
     /// The cluster has no leader, so nothing can be decided.
     pub(super) is_stale: bool,

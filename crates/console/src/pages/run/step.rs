@@ -66,6 +66,7 @@ pub(super) fn render(context: &Context<'_>, step: &StepView) -> Markup {
                 @for (name, value) in &step.outputs { dt { "Output" } dd { code { (name) "=" (value) } } }
             }
             (render_members(run, step))
+            @if let Some(command) = context.failed_commands.get(&step.step) { h3 { "Command" } pre { (command) } }
             @if !step.attempts.is_empty() { (render_attempts(&step.attempts, clock)) }
             (decisions::render_for_step(context, step))
         }

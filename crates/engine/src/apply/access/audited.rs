@@ -85,6 +85,9 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         Command::SwitchAutomation { request, off, reason } => {
             (request, "switch automation", if *off { "off" } else { "on" }.to_owned(), reason.as_str())
         }
+        Command::CorrectRun { request, run, reason, .. } => {
+            (request, "correct run", run.clone(), reason.as_str())
+        }
         Command::MoveServices { request, wanted, .. } => {
             let names =
                 if wanted.services.is_empty() { "all".to_owned() } else { listed(&wanted.services, ", ") };

@@ -145,9 +145,13 @@ impl Transition<'_> {
         if approval.two_person
             && self.run.initiators(self.rules).any(|name| is_same_person(self.rules, you, name))
         {
-            return Err(decision.refused(&format!(
-                "{subject} takes two people, and you sent the signal for the run or resumed it"
-            )));
+            let has_corrected =
+                self.run.timeline.iter().any(
+                    |entry| matches!(&entry.event, Event::RunCorrected { operator, .. } if operator == you),
+                );
+            let role =
+                if has_corrected { "corrected the run" } else { "sent the signal for the run or resumed it" };
+            return Err(decision.refused(&format!("{subject} takes two people, and you {role}")));
         }
         Ok(())
     }

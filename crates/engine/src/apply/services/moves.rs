@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_plan::automation::Kind;
 use baton_plan::params::is_region;
 
-use crate::apply::services::start::FROM;
+use crate::apply::services::start::{FROM, TO};
 use crate::apply::start::Start;
 use crate::log::{
     Answer, Event, Mode, Moment, MoveCause, MoveRequest, MoveResult, Rejection, Reply, Request, RunStatus,
@@ -18,9 +18,6 @@ use crate::services::intent::Intent;
 use crate::services::moves::MoveState;
 use crate::services::selection::Selection;
 use crate::state::State;
-
-/// The parameter that names the region which a plan enters.
-const TO: &str = "to";
 
 impl State {
     /// The moves that a request needs, by tier. One that is under way has its run.

@@ -16,6 +16,8 @@ use crate::state::State;
 
 /// The parameter that names the region which a plan leaves.
 pub(crate) const FROM: &str = "from";
+/// The parameter that names the region which a plan enters.
+pub(crate) const TO: &str = "to";
 
 impl State {
     /// The defaults that a plan and its child plans take from services.

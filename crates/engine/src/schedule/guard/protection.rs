@@ -182,7 +182,7 @@ impl Transition<'_> {
 
 /// Whether a step depends on another one, directly or through other steps and child plans. A barrier passes on only
 /// the steps that are done.
-pub(super) fn depends_on(run: &Run, plans: &Plans, index: StepIndex, other: StepIndex) -> bool {
+pub(crate) fn depends_on(run: &Run, plans: &Plans, index: StepIndex, other: StepIndex) -> bool {
     let targets: BTreeSet<_> = run.chain(other).collect();
     let mut open: Vec<_> = run.chain(index).collect();
     let mut seen = BTreeSet::new();

@@ -105,6 +105,8 @@ rpcs! {
         Changes, Role("author"), handle_change_automation with caller, claims(operator);
     set_service(SetServiceRequest) -> SetServiceResponse:
         Changes, Role("operator"), handle_set_service with caller, claims(operator);
+    correct_run(CorrectRunRequest) -> CorrectRunResponse:
+        Changes, Role("operator"), handle_correct_run with caller, claims(operator);
     move_services(MoveServicesRequest) -> MoveList:
         Changes, Role("operator"), handle_move_services with caller, claims(operator);
     list_moves(ListMovesRequest) -> MoveList:

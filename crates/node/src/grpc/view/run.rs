@@ -97,6 +97,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
     let has_succeeded = run.has_succeeded();
     api::RunView {
         summary: Some(summary(state, run)),
+        failed_commands: state.failed_commands(run),
         kind: run.kind().word().into(),
         canceled: cancel.is_some(),
         for_expected_recovery: cancel.is_some_and(|cancel| run.was_canceled_for_expected_recovery(cancel)),

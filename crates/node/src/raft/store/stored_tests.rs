@@ -654,6 +654,11 @@ fn every_event(version: u32) -> Vec<Event> {
     }
     if version >= 5 {
         events.push(event!(FenceLapsed, step, region));
+        events.push(Event::RunCorrected {
+            operator: "ana".into(),
+            reason: "a typo".into(),
+            changes: vec!["port".into()],
+        });
     }
     events
 }
