@@ -20,7 +20,7 @@ pub(crate) const READ_ONLY: &str = "BATON_READ_ONLY";
 
 const DIRECTORY: &str = "queries";
 /// Twice the limit of one leader, because the queries of its predecessor may still be running.
-const MAX_RUNNING: usize = 48;
+const MAX_RUNNING: usize = 64;
 const MAX_MESSAGE_CHARS: usize = 300;
 
 /// Runs the queries of an agent.

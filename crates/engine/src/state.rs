@@ -157,7 +157,8 @@ impl State {
 
     /// The runs that have not ended, in the order of their ids.
     pub(crate) fn active_runs(&self) -> impl Iterator<Item = &Arc<Run>> {
-        self.active.iter().map(|id| &self.runs[id])
+        // Ended runs soon leave the state, so this is cheaper than looking each one up.
+        self.runs.values().filter(|run| !run.status.has_ended()).take(self.active.len())
     }
 
     /// The ids of the active runs that fulfil a condition.
@@ -191,6 +192,7 @@ impl State {
     /// disk. The outcome is the same.
     pub fn rebuild_indexes(&mut self) {
         self.slot_waiters.forget();
+        self.services.compare_all_again();
         for id in &self.active {
             if let Some(run) = self.runs.get_mut(id) {
                 Arc::make_mut(run).dirty_steps.forget();

@@ -76,7 +76,7 @@ impl Services {
                     .datasets
                     .iter()
                     .flat_map(|data| &data.copies)
-                    .all(|copy| copy.loss_ms.is_some()),
+                    .all(|copy| copy.measured_at.is_some()),
             )
         };
         while !is_measured().await? {

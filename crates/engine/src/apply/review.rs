@@ -1,16 +1,31 @@
 //! Judges waiting runs again when a fact changes that the guard reads.
 
+use baton_plan::automation::Kind;
+
 use crate::command::Command;
 use crate::log::Moment;
 use crate::run::intent::{can_change_services, changed_services};
 use crate::run::isolating;
 use crate::run::state::Run;
-use crate::services::standing::file;
+use crate::services::moves::Wait;
 use crate::state::State;
 
 impl State {
     /// Lets the runs that can isolate a region or change a service follow a command that changed a fact of the guard.
     pub(crate) fn review_guards(&mut self, at: Moment, command: &Command) {
+        // These concern one service, and come by the thousand. `review_services` follows them.
+        let service = match command {
+            _ if !self.rules().moves_services() => None,
+            Command::RecordServiceCheck { service, .. } => Some(service.as_str()),
+            Command::RegisterAutomation { automation, .. } => {
+                let name = &automation.about().name;
+                (automation.kind() == Kind::Dataset).then(|| self.service_of(name)).flatten().or(Some(name))
+            }
+            _ => None,
+        };
+        if let Some(name) = service.map(str::to_owned) {
+            return self.services.mark_changed([name]);
+        }
         let changes_facts = command.properties().concerns_guard;
         if changes_facts && self.rules().guards_steps() {
             for id in self.active_ids(|run| {
@@ -35,10 +50,14 @@ impl State {
             changed.iter().for_each(|name| self.services.enroll(at, name));
             let is_concerned = |run: &Run| {
                 let read = run.services.defaults().keys().map(String::as_str);
-                let waiting = run.services.moving().filter(|moving| moving.wait.is_some());
-                let needs = waiting.and_then(|moving| file(&self.automations, &moving.service));
-                let needs = needs.into_iter().flat_map(|service| &service.needs).map(String::as_str);
-                read.chain(changed_services(run, &self.plans)).chain(needs).any(|name| changed.contains(name))
+                let mut read = read.chain(run.services.wait().map(Wait::service));
+                match run.services.moving().filter(|_| run.locks.len() == 1) {
+                    // Its only lock is that of its service, so it changes no other.
+                    Some(moving) => {
+                        changed.contains(&moving.service) || read.any(|name| changed.contains(name))
+                    }
+                    None => read.chain(changed_services(run, &self.plans)).any(|name| changed.contains(name)),
+                }
             };
             for id in self.active_ids(is_concerned) {
                 self.transition_and_wake(at, &id, |_| ());
@@ -47,7 +66,7 @@ impl State {
                     self.resume_if_ready(at, &id);
                 }
             }
-            self.follow_service_conditions(at);
+            self.follow_service_conditions(at, |name| changed.contains(name));
             self.report_outages(at, &changed);
         }
     }

@@ -133,7 +133,7 @@ impl State {
         let triggered = triggers.filter_map(|trigger| {
             let is_for_region = silent_region(trigger) == Some(region)
                 && service.move_plan.as_ref().is_none_or(|plan| *plan == trigger.then.plan);
-            let plan = &self.newest_version(&trigger.then.plan).filter(|_| is_for_region)?.plan;
+            let plan = &is_for_region.then(|| self.newest_version(&trigger.then.plan))??.plan;
             let is_related = plans.contains(&plan.name) || plan.children().next().is_some();
             Some((plan, trigger.params(&labels).ok().filter(|_| is_related)?))
         });

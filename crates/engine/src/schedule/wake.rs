@@ -22,6 +22,8 @@ use crate::state::State;
 pub(crate) enum WakeScope {
     /// Only slots of agents.
     Slots,
+    /// Locks or units of resources, and perhaps slots.
+    Holdings,
     /// Anything that a run can wait for.
     Anything,
 }
@@ -143,7 +145,8 @@ impl State {
             let before = self.release_counts();
             match freed {
                 WakeScope::Slots => self.wake_where_slots_are_free(at),
-                WakeScope::Anything => self.wake_all(at),
+                WakeScope::Holdings => self.wake_for_holdings(at),
+                WakeScope::Anything => self.wake_by_age(at, self.blocked.iter().cloned().collect()),
             }
             match released_between(before, self.release_counts()) {
                 Some(next) => freed = next,
@@ -152,8 +155,30 @@ impl State {
         }
     }
 
-    fn wake_all(&mut self, at: Moment) {
-        let mut by_age: Vec<_> = self.blocked.iter().map(|id| (self.runs[id].number, id.clone())).collect();
+    /// Hundreds of moves can wait for slots, and each that ends releases a lock that none of them needs.
+    fn wake_for_holdings(&mut self, at: Moment) {
+        let may_need = |run: &Run| run.queued || run.services.moving().is_none() || self.takes_more(run);
+        let ids = Vec::from_iter(self.blocked.iter().filter(|id| may_need(&self.runs[*id])).cloned());
+        let has_left_out = ids.len() < self.blocked.len();
+        self.wake_by_age(at, ids);
+        if has_left_out {
+            self.wake_where_slots_are_free(at);
+        }
+    }
+
+    /// Whether a step of the run can take a lock or units of a resource.
+    fn takes_more(&self, run: &Run) -> bool {
+        !run.pins.is_empty()
+            || self
+                .version_of(run)
+                .plan
+                .steps
+                .iter()
+                .any(|step| !step.locks.is_empty() || !step.draws.is_empty())
+    }
+
+    fn wake_by_age(&mut self, at: Moment, ids: Vec<String>) {
+        let mut by_age: Vec<_> = ids.into_iter().map(|id| (self.runs[&id].number, id)).collect();
         by_age.sort_unstable();
         for (_, id) in by_age {
             self.transition(at, &id, |_| ());
@@ -188,8 +213,14 @@ impl State {
             let run = &self.runs[id];
             run.open.iter().filter(|index| run.steps[**index].current().is_some()).count()
         };
-        let (number, id) = waiting.min_by_key(|(number, id)| (held(id), *number))?;
-        Some((number, id.to_owned()))
+        let mut first = None;
+        for (number, id) in waiting {
+            // No later run comes before one that holds nothing.
+            if first.is_none_or(|first| (0, number, id) < first && (held(id), number, id) < first) {
+                first = Some((held(id), number, id));
+            }
+        }
+        first.map(|(_, number, id)| (number, id.to_owned()))
     }
 
     /// Whether a free slot in the region could be of use.
@@ -239,7 +270,7 @@ fn slot_regions(run: &Run, rules: Rules) -> BTreeSet<SlotRegion> {
 /// What was released between two counts.
 fn released_between(before: (u64, u64), after: (u64, u64)) -> Option<WakeScope> {
     match (before.0 != after.0, before.1 != after.1) {
-        (_, true) => Some(WakeScope::Anything),
+        (_, true) => Some(WakeScope::Holdings),
         (true, false) => Some(WakeScope::Slots),
         (false, false) => None,
     }

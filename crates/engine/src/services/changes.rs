@@ -10,7 +10,7 @@ use baton_plan::since::Rules;
 use crate::log::Moment;
 use crate::services::intent::Change;
 use crate::services::state::{
-    Activation, Activity, Doubt, History, Move, Outage, ServiceState, Services, Side,
+    Activation, Activity, Doubt, History, IsolationFacts, Move, Outage, ServiceState, Services, Side,
 };
 
 /// A service and one of its regions.
@@ -19,6 +19,7 @@ pub(super) type SideKey<'a> = (&'a str, &'a str);
 impl Services {
     /// Prepares for a new or changed file. `active` counts only at the first registration, so a later region is inactive.
     pub(crate) fn register(&mut self, service: &Service) {
+        self.compare_all_again();
         let is_new = !self.by_name.contains_key(&service.about.name);
         let record = Arc::make_mut(self.by_name.entry(service.about.name.clone()).or_default());
         let is_dropped = |region: &String| !service.regions.contains(region);
@@ -187,6 +188,17 @@ impl Services {
         }
     }
 
+    /// The services whose isolations may have begun or ended since the last call.
+    pub(crate) fn take_uncompared(&mut self, facts: IsolationFacts) -> BTreeSet<String> {
+        let known = self.compared.take().filter(|(known, _)| *known == facts);
+        *self.compared = Some((facts, BTreeSet::new()));
+        known.map_or_else(|| self.by_name.keys().cloned().collect(), |(_, names)| names)
+    }
+
+    pub(crate) fn compare_all_again(&mut self) {
+        *self.compared = None;
+    }
+
     /// Notes that the isolation of a side has begun or ended. True if the side may act again.
     pub(crate) fn flip_isolation(&mut self, at: Moment, key: SideKey<'_>, rules: Rules) -> bool {
         let mut has_returned = false;
@@ -221,6 +233,7 @@ impl Services {
 
     /// After a restore: the backup does not know what has happened to any service since.
     pub(crate) fn doubt_all(&mut self, at: Moment, first_token: u64) {
+        self.compare_all_again();
         for record in self.by_name.values_mut().map(Arc::make_mut) {
             record.outage = None;
             record.lease.iter_mut().for_each(|lease| lease.doubt(first_token));
@@ -286,6 +299,7 @@ impl Services {
 
     pub(super) fn get_mut(&mut self, name: &str) -> Option<&mut ServiceState> {
         self.changed.insert(name.to_owned());
+        self.compared.iter_mut().for_each(|(_, names)| _ = names.insert(name.to_owned()));
         self.by_name.get_mut(name).map(Arc::make_mut)
     }
 

@@ -61,6 +61,15 @@ impl NewestMove {
 }
 
 impl Wait {
+    /// The service whose change can end the wait.
+    pub(crate) fn service(&self) -> &str {
+        let (Wait::Moving { need: name, .. }
+        | Wait::Unfinished { need: name, .. }
+        | Wait::Down(name)
+        | Wait::Serves(name)) = self;
+        name
+    }
+
     pub(crate) fn asks(&self) -> bool {
         !matches!(self, Wait::Moving { .. })
     }

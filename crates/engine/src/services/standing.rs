@@ -12,7 +12,7 @@ use crate::automations::state::Automations;
 use crate::locks::Locks;
 use crate::log::Rejection;
 use crate::regions::state::{Contacts, Lost, LostRegions};
-use crate::services::state::{Activity, Doubt, ServiceState, Services, Side};
+use crate::services::state::{Activity, Doubt, IsolationFacts, ServiceState, Services, Side};
 
 /// Whether a side serves. This never permits an activation: only `atMost` does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,6 +46,17 @@ impl Regions<'_> {
                 || self.contacts.confirmed().iter().any(|(new, _)| new.region == region && new.run == *run)
         };
         self.lost.get(region).is_some_and(holds) || side.isolated_by.as_ref().is_some_and(is_isolated_by)
+    }
+
+    pub(crate) fn isolation_facts(&self) -> IsolationFacts {
+        let lost = self.lost.iter().map(|(region, lost)| {
+            (region.clone(), lost.at.index, self.contacts.is_still_declared(region, lost))
+        });
+        IsolationFacts {
+            lost: lost.collect(),
+            isolations: self.contacts.isolated().len(),
+            restored: self.restored,
+        }
     }
 
     /// The value that counts.

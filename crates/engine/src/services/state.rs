@@ -28,6 +28,19 @@ pub struct Services {
     /// The services whose facts have changed since their runs and triggers were last judged.
     #[serde(skip)]
     pub(super) changed: Derived<BTreeSet<String>>,
+    /// The facts with which all sides were last compared, and the services that have changed since.
+    #[serde(skip)]
+    pub(super) compared: Derived<Option<(IsolationFacts, BTreeSet<String>)>>,
+}
+
+/// The facts outside of a service on which the isolation of its sides depends.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct IsolationFacts {
+    /// Each lost region, its log entry, and whether it is still declared lost.
+    pub(super) lost: Vec<(String, u64, bool)>,
+    /// The number of isolations of single runs. A new one calls `compare_all_again`.
+    pub(super) isolations: usize,
+    pub(super) restored: u64,
 }
 
 impl Services {

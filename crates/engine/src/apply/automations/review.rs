@@ -24,10 +24,15 @@ impl State {
             self.report_stalled_triggers(at);
         }
         if self.rules().judges_serving() {
-            self.follow_service_conditions(at);
+            self.follow_service_conditions(at, |_| true);
             self.remind_of_questions(at);
             // The alarm was reset, so each open outage must set it again.
-            self.report_outages(at, &self.service_names().map(str::to_owned).collect());
+            let open = self
+                .services
+                .by_name()
+                .iter()
+                .filter(|(_, record)| record.outage.is_some_and(|outage| !outage.is_reported));
+            self.report_outages(at, &open.map(|(name, _)| name.clone()).collect());
         }
     }
 }

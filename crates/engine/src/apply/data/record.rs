@@ -64,7 +64,7 @@ impl State {
 
     fn is_being_promoted(&self, name: &str) -> bool {
         self.is_being_activated(name)
-            || self.active.iter().filter_map(|id| self.runs.get(id)).any(|run| {
+            || self.active_runs().filter(|run| !run.open.is_empty()).any(|run| {
                 let is_open =
                     |frame: usize, step: usize| run.steps[run.frames[frame].first + step].status.is_open();
                 self.recovered_by(run).any(|(frame, data)| {

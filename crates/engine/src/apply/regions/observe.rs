@@ -87,6 +87,7 @@ impl State {
     pub(crate) fn spread_isolations(&mut self, at: Moment) {
         self.end_undone_isolations(at);
         while let Some((isolation, stops_machines)) = self.contacts.take_confirmed() {
+            self.services.compare_all_again();
             let region = isolation.region.clone();
             let run = isolation.run.clone();
             if self.lost.contains_key(&region) {

@@ -171,6 +171,7 @@ impl State {
 
     /// Notes the isolations that have begun or ended. A service that nothing has deactivated may act again afterwards.
     pub(crate) fn follow_service_isolations(&mut self, at: Moment) {
+        let names = self.services.take_uncompared(self.regions().isolation_facts());
         let regions = self.regions();
         let flipped = |(name, record): (&String, &Arc<ServiceState>)| {
             let sides = record
@@ -180,7 +181,9 @@ impl State {
             sides.map(|(region, _)| (name.clone(), region.clone())).collect::<Vec<_>>()
         };
         let mut returned = BTreeMap::<String, Vec<String>>::new();
-        for (name, region) in Vec::from_iter(self.services.by_name().iter().flat_map(flipped)) {
+        for (name, region) in Vec::from_iter(
+            names.iter().filter_map(|name| self.services.by_name().get_key_value(name)).flat_map(flipped),
+        ) {
             match self.services.flip_isolation(at, (&name, &region), self.rules()) {
                 true if self.rules().moves_services() => returned.entry(region).or_default().push(name),
                 true => self.report_drift(at, &[name], &region),

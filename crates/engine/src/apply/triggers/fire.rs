@@ -325,10 +325,10 @@ impl State {
         let does_same = |run: &&Arc<Run>| {
             let mut frames = run.frames.iter().filter(|frame| !frame.ended && frame.plan == new.plan);
             // One open question about the same work is enough.
-            let counts = run.is_due(at.stamp.wall_ms) || how == How::Ask && self.is_open_question(&run.id);
+            let counts = || run.is_due(at.stamp.wall_ms) || how == How::Ask && self.is_open_question(&run.id);
             run.operator != new.operator
                 && frames.any(|frame| frame.params == new.frames[0].params)
-                && (counts || !self.rules().guards_steps())
+                && (counts() || !self.rules().guards_steps())
                 && !self.gives_way(run, new)
         };
         if let Some(run) = self.active_runs().find(does_same) {

@@ -153,7 +153,9 @@ impl State {
         let triggers = self.automations.by_name().iter().filter(|((kind, _), _)| *kind == Kind::Trigger);
         let runs = triggers.flat_map(|(_, one)| one.state.firings()).filter_map(|firing| firing.result.run());
         let is_same = |run: &Run| run.plan == done.plan && run.frames[0].params == done.frames[0].params;
-        let open = runs.filter(|run| self.is_open_question(run) && is_same(&self.runs[*run]));
+        let open = runs.filter(|run| {
+            run.starts_with(&done.plan) && self.is_open_question(run) && is_same(&self.runs[*run])
+        });
         let number = self.rules().guards_steps().then_some(done.number);
         for question in open.map(str::to_owned).collect::<Vec<_>>() {
             self.transition_and_wake(at, &question, |transition| {

@@ -32,9 +32,11 @@ impl State {
     }
 
     /// Fires the triggers that watch a service, once for each time that their condition begins on a side.
-    pub(crate) fn follow_service_conditions(&mut self, at: Moment) {
+    pub(crate) fn follow_service_conditions(&mut self, at: Moment, is_concerned: impl Fn(&str) -> bool) {
         let triggers = self.automations.enabled(Kind::Trigger);
-        let watching = triggers.filter(|(_, one)| one.automation.service_condition().is_some());
+        let watching = triggers.filter(|(_, one)| {
+            one.automation.service_condition().is_some_and(|one| is_concerned(&one.service))
+        });
         for name in Vec::from_iter(watching.map(|(name, _)| name.clone())) {
             for (condition, cause) in self.take_new_conditions(at, &name) {
                 self.fire_or_hold(at, &name, condition, &cause);

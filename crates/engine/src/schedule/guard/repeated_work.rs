@@ -1,5 +1,6 @@
 //! Guard rule 5: a trigger, or a run that begins late, asks a person if another run may have done its work.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use baton_plan::automation::{Kind, Trigger, When};
@@ -58,10 +59,11 @@ impl Transition<'_> {
             return;
         }
         let triggers = self.automations.by_name().iter().filter(|((kind, _), _)| *kind == Kind::Trigger);
-        let triggered: BTreeSet<&str> =
-            triggers.filter_map(|(_, one)| Some(&*one.trigger()?.then.plan)).collect();
-        let concerns_trigger = self.run.frames.iter().any(|frame| triggered.contains(&*frame.plan));
-        if !concerns_trigger && self.run.locks.is_empty() && !isolating::can_isolate(self.run, self.plans) {
+        let triggered = LazyCell::new(|| {
+            BTreeSet::from_iter(triggers.filter_map(|(_, one)| Some(&*one.trigger()?.then.plan)))
+        });
+        let concerns_trigger = || self.run.frames.iter().any(|frame| triggered.contains(&*frame.plan));
+        if self.run.locks.is_empty() && !isolating::can_isolate(self.run, self.plans) && !concerns_trigger() {
             return;
         }
         self.recent_work.forget(self.run.number);
