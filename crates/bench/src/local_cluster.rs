@@ -71,6 +71,7 @@ impl LocalCluster {
     async fn start_with(bench: &BenchArgs, secure: bool, log: &str) -> anyhow::Result<LocalCluster> {
         let dir = tempfile::Builder::new().prefix("baton-").tempdir_in(&bench.dir)?;
         let mut dev = Command::new(&bench.binary);
+        dev.env("XDG_CONFIG_HOME", dir.path());
         dev.args(["dev", "--dir"]).arg(dir.path()).args(secure.then_some("--secure")).env("BATON_LOG", log);
         dev.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         // Its own children die with it in the same way.

@@ -11,8 +11,9 @@ pub(crate) mod region_name;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::commands::{
-    access, agent, audit, automation, cert, cluster, completion, console, data, dev, drill, keeper, lock,
-    login, notification, plan, ready, region, report, resource, run, server, service, signal, trigger,
+    access, agent, apply, audit, automation, cert, cluster, completion, console, context, data, dev, drill,
+    keeper, lock, login, notification, plan, ready, region, report, resource, run, server, service, signal,
+    trigger,
 };
 use crate::demo;
 use crate::failure::{Exit, Failure};
@@ -71,7 +72,13 @@ pub(crate) enum Command {
     /// The console runs on this machine, acts in your name, and works as long as one coordinator can be reached. The
     /// printed link opens it in one browser.
     Console(console::ConsoleArgs),
-    /// Write, check, simulate and register plans
+    /// Check files of any kind together, and register all of them or none
+    ///
+    /// Files that the cluster has already change nothing. No service moves, and what a person has disabled stays disabled.
+    ///
+    /// Exit codes: 3 a file is wrong; 7 a role is missing, or the state of the cluster forbids a change.
+    Apply(apply::ApplyArgs),
+    /// Write, check and simulate plans
     #[command(subcommand)]
     Plan(plan::Command),
     /// Check whether plans would work now, and how long they would take
@@ -126,6 +133,9 @@ pub(crate) enum Command {
     Audit(audit::Command),
     /// Get your certificate with an invitation or from your identity provider
     Login(login::LoginArgs),
+    /// List your clusters, and choose one
+    #[command(subcommand)]
+    Context(context::Command),
     /// Practise recovery with drills of plans and of the leader
     #[command(subcommand)]
     Drill(drill::Command),
@@ -141,6 +151,8 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Server(arguments) => server::run(arguments).await,
         Command::Agent(arguments) => agent::run(arguments).await,
         Command::Keeper(arguments) => keeper::run(arguments).await,
+        Command::Apply(arguments) => apply::run(arguments).await,
+        Command::Context(command) => context::run(command),
         Command::Plan(command) => plan::run(command).await,
         Command::Ready(arguments) => ready::run(arguments).await,
         Command::Run(command) => run::run(command).await,

@@ -2,12 +2,14 @@
 
 pub(crate) mod access;
 pub(crate) mod agent;
+pub(crate) mod apply;
 pub(crate) mod audit;
 pub(crate) mod automation;
 pub(crate) mod cert;
 pub(crate) mod cluster;
 pub(crate) mod completion;
 pub(crate) mod console;
+pub(crate) mod context;
 pub(crate) mod data;
 pub(crate) mod dev;
 pub(crate) mod drill;

@@ -8,7 +8,7 @@
 //! | What does a table look like? | `render`, which has no side effects; `render::status` has the glyph and colour of each status |
 //! | How is a run shown while it changes? | `follow` |
 //! | How is text from elsewhere kept from controlling the terminal? | `output::terminal` |
-//! | Which cluster is asked, and in whose name? | `arguments::connection`, `arguments::operator` |
+//! | Which cluster is asked, and in whose name? | `arguments::connection`, `arguments::operator`; `contexts` keeps the logins |
 //! | Is an argument a file or a registered plan? Where do its step templates come from? | `plans::plan_file`, `plans::templates` |
 //! | What do reports and runbooks say? | the crate `report` |
 //! | How are reviews read? How long did steps take before? | `report`, `plans::history` |
@@ -28,6 +28,7 @@
 
 mod arguments;
 mod commands;
+mod contexts;
 mod demo;
 mod drills;
 mod failure;
@@ -53,13 +54,14 @@ fn main() -> ExitCode {
     if let Some(exit) = commands::internal::run() {
         return exit;
     }
-    let parsed = arguments::help::command()
-        .try_get_matches()
-        .and_then(|matches| Ok((Arguments::from_arg_matches(&matches)?, Format::requested(&matches))));
-    let (arguments, format) = match parsed {
+    let parsed = arguments::help::command().try_get_matches().and_then(|matches| {
+        Ok((Arguments::from_arg_matches(&matches)?, Format::requested(&matches), matches))
+    });
+    let (arguments, format, matches) = match parsed {
         Ok(parsed) => parsed,
         Err(error) => return failure::usage(&error),
     };
+    arguments::connection::warn_of_ignored_context(&matches, format);
     run(arguments.command).map_or_else(|failure| failure.print(format), ExitCode::from)
 }
 

@@ -15,6 +15,8 @@ fn nobody() -> String {
 
 fn baton(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_baton"));
+    // The contexts of the person who runs the tests must stay out of them.
+    command.env("XDG_CONFIG_HOME", "/dev/null").env_remove("BATON_CONTEXT");
     command.args(arguments).env_remove("BATON_SERVERS").env_remove("NO_COLOR").stdin(Stdio::null());
     command
 }
@@ -229,9 +231,26 @@ fn a_kit_is_written_completely_or_not_at_all() {
     std::fs::create_dir(folder.path().join("orders")).expect("a folder");
     std::fs::write(folder.path().join("orders/west-lost.trigger.yaml"), "edited").expect("a file");
     assert_eq!((code(&run(new)), files()), (7, 1));
-    assert!(stdout(&run(&format!("{new} --force"))).contains("baton service register orders/service.yaml"));
+    assert!(stdout(&run(&format!("{new} --force"))).contains("baton apply orders"));
     assert_eq!(files(), 12);
     stdout(&run("plan check --strict orders/dataset.yaml orders/move.yaml orders/rebuild.yaml"));
+}
+
+#[test]
+fn kits_pass_the_checks_for_ci_until_a_file_is_missing() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let run = |line: &str| run_in(&folder, line);
+    stdout(&run("plan new --from postgres all/db --param primary-host=db.east --param standby-host=db.west"));
+    stdout(&run("plan new --from active-active all/web --param regions=east,west --param balancers=lb:9999"));
+    stdout(&run("plan check --strict all"));
+    for plan in ["db/move", "db/rebuild", "web/leave"] {
+        stdout(&run(&format!("plan simulate --strict all/{plan}.yaml")));
+    }
+    std::fs::remove_file(folder.path().join("all/db/dataset.yaml")).expect("the file");
+    stdout(&run("plan check all/db/service.yaml"));
+    let whole = run("plan check all");
+    assert_eq!(code(&whole), 3);
+    assert!(String::from_utf8_lossy(&whole.stderr).contains("there is no dataset `db`"), "{whole:?}");
 }
 
 #[test]

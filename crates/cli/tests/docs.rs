@@ -21,7 +21,8 @@ use tempfile::TempDir;
 const EXAMPLES: &str = "cluster/scenarios/README.md";
 
 /// Page, beginning of the block, and why it is not run.
-const NOT_RUN: [(&str, &str, &str); 5] = [
+const NOT_RUN: [(&str, &str, &str); 6] = [
+    ("cluster/apply.md", "baton plan check", "needs a repository; command_line.rs runs it on the kits"),
     ("README.md", "cargo run", "would run the demo and all tests within a test"),
     ("cluster/drills.md", "baton drill", "has a limit for time; cluster/drills.rs runs it without one"),
     ("cluster/drills.md", "baton plan", "needs a plan that these pages do not register"),
@@ -42,7 +43,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 fn plans_and_runs() {
     let mut reader = Reader::new();
     std::os::unix::fs::symlink(project().join("cluster"), reader.path("cluster")).expect("a link");
-    for page in ["README.md", "cluster/plans/README.md", "cluster/outage.md", EXAMPLES] {
+    for page in ["README.md", "cluster/plans/README.md", "cluster/outage.md", EXAMPLES, "cluster/apply.md"] {
         reader.follow(page);
     }
     assert_eq!(reader.read("baton/greetings"), "hello\n", "the leader was killed, and nothing was repeated");
@@ -57,7 +58,7 @@ fn failing_over_postgres() {
     let mut reader = Reader::new();
     // Like /tmp, because root runs the databases as another user.
     fs::set_permissions(reader.path(""), Permissions::from_mode(0o1777)).expect("permissions");
-    for heading in ["Start two databases and a cluster", "Register the kit", "Lose east, and fail over"] {
+    for heading in ["Start two databases and a cluster", "Apply the kit", "Lose east, and fail over"] {
         reader.follow_section("cluster/postgres.md", heading);
     }
     let mut blocks = blocks("cluster/postgres.md");
@@ -202,7 +203,7 @@ impl Reader {
         match word_after(command, "--listen") {
             Some(address) => self.until(place, "a server to listen", || TcpStream::connect(address).is_ok()),
             None if command.starts_with("baton dev") => {
-                self.until(place, "the cluster", || self.path("baton/cluster.json").exists());
+                self.until(place, "the cluster", || self.path("config/baton/dev/dev/servers").exists());
             }
             None => {}
         }
@@ -254,6 +255,7 @@ impl Reader {
         let path = format!("{}:{}", binary.display(), std::env::var("PATH").expect("PATH"));
         let mut command = Command::new("bash");
         command.args(["-euxc", script]).current_dir(self.folder.path()).env("PATH", path);
+        command.env("XDG_CONFIG_HOME", self.path("config")).env_remove("BATON_CONTEXT");
         match self.read("servers").trim() {
             "" => command.env_remove("BATON_SERVERS"),
             servers => command.env("BATON_SERVERS", servers),

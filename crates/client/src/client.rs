@@ -1,6 +1,7 @@
 //! The client's requests: finds the leader, repeats unanswered requests, and gives up at the deadline.
 
 mod access;
+mod apply;
 mod automations;
 mod compatibility;
 mod drills;
@@ -14,6 +15,7 @@ mod shared;
 mod status;
 
 pub use access::AccessChange;
+pub use apply::ApplyOptions;
 pub use runs::{EventFilter, Filter, Search, Start, StartOptions};
 
 use std::any::Any;
@@ -63,6 +65,7 @@ pub struct Client {
     members: Arc<Mutex<Vec<String>>>,
     /// The certificate folder from which `servers` were read.
     folder: Option<Arc<Folder>>,
+    cluster_name: Option<Arc<str>>,
     connections: Connections,
     leader: Arc<Mutex<Option<String>>>,
     deadline: Duration,
@@ -114,6 +117,7 @@ impl Client {
             servers: Arc::new(servers),
             members: Arc::default(),
             folder: None,
+            cluster_name: None,
             connections: Connections::new(connect, endpoint),
             leader: Arc::default(),
             deadline: DEFAULT_DEADLINE,
@@ -142,6 +146,16 @@ impl Client {
     /// The same client, which sets `reused` when a request is refused because its ID was used for another request.
     pub fn with_reuse_flag(self, reused: Arc<AtomicBool>) -> Self {
         Self { reused, ..self }
+    }
+
+    /// The same client with another name for its cluster.
+    pub fn with_cluster_name(self, name: &str) -> Self {
+        Self { cluster_name: Some(name.into()), ..self }
+    }
+
+    /// The name of the cluster for people: by default, the one in the client's certificate.
+    pub fn cluster_name(&self) -> Option<&str> {
+        self.cluster_name.as_deref()
     }
 
     /// The configured addresses of the coordinators.

@@ -40,7 +40,7 @@ mod watch;
 
 pub use aliases::{Choice, Decision, Resolution};
 pub use baton_transport::connect::check_address;
-pub use client::{AccessChange, Client, EventFilter, Filter, Search, Start, StartOptions};
+pub use client::{AccessChange, ApplyOptions, Client, EventFilter, Filter, Search, Start, StartOptions};
 pub use decision::DecisionKind;
 pub use error::{Error, NoQuorum};
 pub use origin::{Origin, new_request_id};

@@ -2,6 +2,7 @@
 //! out.
 
 mod access;
+mod applied;
 mod automation;
 mod cluster;
 mod dataset;
@@ -22,6 +23,7 @@ mod time;
 pub use access::{
     Access, Administrator, Audit, AuditRecord, Grant, IdentityProvider, Invited, Permit, Revoked,
 };
+pub use applied::{Applied, AppliedDocument, DocumentChange};
 pub use automation::{
     Automation, AutomationChanged, AutomationList, DisabledBy, Firing, SignalEffect, SignalSent, TriggerTest,
 };

@@ -7,6 +7,7 @@ pub(crate) mod capacity;
 pub(crate) mod cluster;
 pub(crate) mod data;
 pub(crate) mod decide;
+pub(crate) mod documents;
 pub(crate) mod drills;
 pub(crate) mod finally;
 pub(crate) mod plans;
@@ -129,6 +130,11 @@ impl State {
             Command::DeletePlan { request, plan, reason: _ } => {
                 self.apply_once_for(&team, at, request, &("delete plan", plan), |state| {
                     state.delete_plan(at, plan)
+                })
+            }
+            Command::Apply { request, digest, changes } => {
+                self.apply_once_for(&team, at, request, digest, |state| {
+                    state.apply_changes(at, request, changes)
                 })
             }
             Command::RegisterTemplate { request, template, source } => {

@@ -17,6 +17,7 @@ use crate::access::state::AccessChange;
 use crate::data::state::CopyState;
 use crate::log::outcome::{Direction, ProbeAnswer};
 use crate::log::stamp::Stamp;
+use crate::plans::document::ChangeSet;
 use crate::readiness_results::CheckResult;
 use crate::run::forecast::Forecast;
 
@@ -446,5 +447,14 @@ pub enum Command {
         seen: Box<baton_lease::Observation>,
         /// For how long the holder's timer has been over, in milliseconds.
         closed_for_ms: u64,
+    },
+    /// Register and delete many documents: all of them, or none.
+    Apply {
+        /// Who asks.
+        request: Request,
+        /// Covers the files and the flags. The changes cannot identify a request, because they depend on the state.
+        digest: String,
+        /// What differs from the state.
+        changes: Box<ChangeSet>,
     },
 }

@@ -53,6 +53,7 @@
 //! | When does a drill start, and what does it check while it runs? | `apply/drills/schedule`, `schedule/drills/checks` |
 //! | What does a drill do when a real run starts? | `apply/drills/real_runs`, `schedule/drills/give_way` |
 //! | How much did a drill execute, and when does it prove nothing? | `query/evidence` |
+//! | Which documents name which others? When is an apply refused? | `plans/references`; `apply/documents` |
 //! | Which version of a plan has succeeded? | `apply/plans/proof` |
 //! | In which order does a shuffled drill go? When does a drill lose the leader? | `schedule/drills/shuffle`; `apply/drills/leader` |
 //! | How does a drill restore what it moved? | `schedule/drills/afterwards` |

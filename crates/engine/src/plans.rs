@@ -1,7 +1,9 @@
 //! Registered plans and step templates: their versions, their limits, and how long they are kept.
 
+pub mod document;
 pub(crate) mod kind;
 pub(crate) mod param_flags;
+pub mod references;
 pub mod retention;
 pub(crate) mod size_limits;
 pub(crate) mod versions;

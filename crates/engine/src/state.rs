@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use baton_plan::plan::StepIndex;
 use baton_plan::since::Rules;
-use baton_plan::stored::{FormatVersion, since_2, since_3, since_4};
+use baton_plan::stored::{FormatVersion, since_2, since_3, since_4, since_5};
 use serde::{Deserialize, Serialize};
 
 use crate::access::audit::Audit;
@@ -18,6 +18,7 @@ use crate::derived::Derived;
 use crate::guard::recent_work::RecentWork;
 use crate::locks::Locks;
 use crate::log::{AttemptKey, Rejection, Stamp};
+use crate::plans::document::DocumentId;
 use crate::plans::retention::Retention;
 use crate::plans::versions::{PlanVersion, Plans, TemplateVersion};
 use crate::readiness_results::Readiness;
@@ -122,6 +123,9 @@ pub struct State {
     /// Where each service is active.
     #[serde(with = "since_4")]
     pub services: Services,
+    /// The set of each document that has one.
+    #[serde(with = "since_5")]
+    pub sets: BTreeMap<DocumentId, String>,
     /// Runs that the last entry changed.
     #[serde(skip)]
     pub touched: Derived<BTreeSet<String>>,

@@ -11,6 +11,7 @@ use baton_engine::step::{Attempt, Status};
 use baton_engine::{State, scope};
 use baton_plan::plan::Action;
 
+use crate::PEOPLE_MS;
 use crate::workload::Workload;
 
 /// How long the steps of one run took.
@@ -160,6 +161,7 @@ pub struct History {
     run_factors: Vec<f64>,
 }
 
+const MIN_QUICK_ANSWERS: usize = 3;
 /// With fewer runs, no slowdown is estimated.
 const MIN_RUNS_FOR_SLOWDOWN: usize = 3;
 /// The medians of nine equally likely slices of the standard normal distribution.
@@ -221,6 +223,13 @@ impl History {
     /// How long a step took before, milliseconds.
     pub fn step(&self, name: &str) -> &[u64] {
         self.steps.get(&*kind(name)).map(Vec::as_slice).unwrap_or_default()
+    }
+
+    /// How long people took for a step. One or two quick answers do not replace its estimate.
+    pub(crate) fn answers(&self, name: &str, estimate_ms: Option<u64>) -> &[u64] {
+        let past_ms = self.step(name);
+        let is_quick = |took_ms: &u64| *took_ms < estimate_ms.unwrap_or(PEOPLE_MS);
+        if past_ms.len() < MIN_QUICK_ANSWERS && past_ms.iter().all(is_quick) { &[] } else { past_ms }
     }
 
     /// How long the `when` of a step took before, milliseconds.

@@ -469,7 +469,7 @@ impl SimulatedRun<'_> {
             };
             let name = scope::name(&run, plans, index);
             let setup = self.simulation.setup;
-            let past_ms = setup.history.step(&name);
+            let past_ms = setup.history.answers(&name, self.simulation.estimate_ms(&name));
             let is_known = self.simulation.estimate_ms(&name).is_some() || !past_ms.is_empty();
             let began = run.steps[index].times().0;
             let passed_ms = self.now_ms.saturating_sub(began.map_or(self.now_ms, |began| began.time_ms));

@@ -281,7 +281,11 @@ fn forecast_step(setup: &Setup, played: &[DrawResult], index: usize, on_path: f6
     let step = &setup.plan.steps[index];
     let spans: Vec<_> =
         played.iter().filter_map(|one| one.steps[index]).map(|(start, end)| end - start).collect();
-    let samples = setup.history.step(&step.name).len();
+    let waits_for_person = matches!(step.work.action, Action::Approval(_) | Action::Manual(_));
+    let samples = match waits_for_person {
+        true => setup.history.answers(&step.name, step.estimate_ms).len(),
+        false => setup.history.step(&step.name).len(),
+    };
     let class = match on_path {
         _ if spans.is_empty() => "skipped",
         on_path if on_path >= 0.5 => "critical",
@@ -293,7 +297,6 @@ fn forecast_step(setup: &Setup, played: &[DrawResult], index: usize, on_path: f6
         (0, Some(_)) => "estimate",
         (0, None) => "none",
     };
-    let waits_for_person = matches!(step.work.action, Action::Approval(_) | Action::Manual(_));
     let (step, takes) = (step.name.clone(), duration_range(spans.into_iter()));
     StepForecast { step, class, waits_for_person, on_path, takes, saved_if_halved_ms: 0, from, samples }
 }

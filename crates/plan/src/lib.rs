@@ -48,6 +48,7 @@ mod fault;
 pub mod graph;
 mod keys;
 mod kits;
+mod locate;
 pub mod matcher;
 pub mod native;
 mod nearest;

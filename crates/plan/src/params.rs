@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use crate::fault::shortened;
 use crate::nearest::suggestion;
-use crate::plan::{Param, ParamKind, Plan};
+use crate::plan::{Child, Param, ParamKind, Plan};
 use crate::reference::Missing;
 use crate::rule::Rule;
 use crate::service::ServiceDefault;
@@ -63,6 +63,30 @@ impl Plan {
         self.judge(values, problems, is_open)
     }
 
+    /// The parameters for which a step that runs this plan is certain to fail, each with a sentence.
+    pub fn wrong_params(&self, call: &Child, version: u32) -> Vec<(String, String)> {
+        let given = call.params.iter().filter_map(|(name, value)| {
+            let Some(param) = self.params.iter().find(|param| param.name == *name) else {
+                return Some((name.clone(), self.describe_unknown_param(name)));
+            };
+            let value = value.as_literal().filter(|value| Some(*value) != param.default.as_deref())?;
+            Some((name.clone(), format!("plan `{}`: {}", self.name, param.normalize(value, version).err()?)))
+        });
+        let is_missing = |param: &&Param| {
+            param.default.is_none() && call.params.iter().all(|(name, _)| *name != param.name)
+        };
+        let missing = self.params.iter().filter(is_missing).map(|param| {
+            (param.name.clone(), format!("plan `{}` gets no value for `{}`", self.name, param.name))
+        });
+        given.chain(missing).collect()
+    }
+
+    fn describe_unknown_param(&self, name: &str) -> String {
+        let help =
+            suggestion(name, "the parameters are", self.params.iter().map(|param| param.name.as_str()));
+        format!("plan `{}` has no parameter `{}`; {help}", self.name, shortened(name))
+    }
+
     fn judge(
         &self,
         values: BTreeMap<String, String>,
@@ -88,11 +112,7 @@ impl Plan {
         let mut problems: Vec<_> = given
             .keys()
             .filter(|name| !self.params.iter().any(|param| param.name == **name))
-            .map(|name| {
-                let names = self.params.iter().map(|param| param.name.as_str());
-                let help = suggestion(name, "the parameters are", names);
-                (None, format!("plan `{}` has no parameter `{}`; {help}", self.name, shortened(name)))
-            })
+            .map(|name| (None, self.describe_unknown_param(name)))
             .collect();
         let mut values = BTreeMap::new();
         for (position, param) in self.params.iter().enumerate() {

@@ -4,8 +4,8 @@
 use serde_json::{Map, Value, json};
 
 use crate::keys::{
-    DATASET, Key, Object, PERFORMED, PLAN, PROBE, SERVICE, STEP, STEP_TEMPLATE, Shape, TEMPLATE_SPEC, UNDO,
-    UNTIL, VARIANT,
+    DATASET, DRILL, Key, NOTIFICATION, Object, PERFORMED, PLAN, PROBE, SERVICE, STEP, STEP_TEMPLATE, Shape,
+    TEMPLATE_SPEC, TRIGGER, UNDO, UNTIL, VARIANT,
 };
 
 const NAME: &str = "^[a-z0-9][a-z0-9-]{0,62}$";
@@ -14,28 +14,29 @@ const DURATION: &str = "^([0-9]+(ms|s|m|h))+$";
 const PARAM: &str = r"^\$\{ *params\..+\}$";
 const REGION: &str = r"^[a-z0-9-]{1,63}$|\$\{.+\}";
 
-/// The schema (draft 2020-12) of plans, step templates, datasets and services. It has only the keys that this build supports, because
-/// `check` refuses all others.
+/// The schema (draft 2020-12) of all kinds of files. It has only the keys that this build supports, because `check`
+/// refuses all others.
 pub fn schema() -> Value {
     let mut known = Map::new();
     define(&PLAN, &mut known);
-    define(&STEP_TEMPLATE, &mut known);
-    define(&DATASET, &mut known);
-    define(&SERVICE, &mut known);
-    let has_kind = |kind: &str| json!({"properties": {"kind": {"const": kind}}, "required": ["kind"]});
-    json!({
-        "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "$id": "https://baton/v1/plan",
-        "title": "Baton plan",
-        "if": has_kind("StepTemplate"),
-        "then": reference(&STEP_TEMPLATE),
-        "else": {
-            "if": has_kind("Dataset"),
-            "then": reference(&DATASET),
-            "else": {"if": has_kind("Service"), "then": reference(&SERVICE), "else": reference(&PLAN)},
-        },
-        "$defs": known,
-    })
+    let mut schema = reference(&PLAN);
+    for (kind, object) in [
+        ("Drill", &DRILL),
+        ("Notification", &NOTIFICATION),
+        ("Trigger", &TRIGGER),
+        ("Service", &SERVICE),
+        ("Dataset", &DATASET),
+        ("StepTemplate", &STEP_TEMPLATE),
+    ] {
+        define(object, &mut known);
+        let has_kind = json!({"properties": {"kind": {"const": kind}}, "required": ["kind"]});
+        schema = json!({"if": has_kind, "then": reference(object), "else": schema});
+    }
+    schema["$schema"] = json!("https://json-schema.org/draft/2020-12/schema");
+    schema["$id"] = json!("https://baton/v1/plan");
+    schema["title"] = json!("Baton plan");
+    schema["$defs"] = Value::Object(known);
+    schema
 }
 
 /// The name of a mapping among the definitions: `approval` for `an approval`.

@@ -229,6 +229,10 @@ changes! {
     LEASES = 5;
     /// Conditions can read `loss_if_writing_ms`.
     SECOND_BOUND = 5;
+    /// Many documents can be registered and deleted at once, and belong to sets.
+    CHANGE_SETS = 5;
+    /// A drill that executed only stand-ins does not prove its plan.
+    UNPROVEN_STAND_INS = 5 => discounts_stand_ins;
     /// The time for which a home was found dead before its stop is no loss.
     DEAD_HOMES = 5 => discounts_downtime;
     /// A question notifies people whatever else runs, and each cause notifies once.

@@ -147,6 +147,27 @@ fn the_schema_takes_what_check_takes() {
 }
 
 #[test]
+fn the_schema_takes_the_other_kinds_and_the_kits() {
+    let validator = jsonschema::validator_for(&baton_plan::schema()).unwrap();
+    let mut texts = Vec::from_iter(plans("automation").iter().map(|path| fs::read_to_string(path).unwrap()));
+    texts.retain(|text| baton_plan::check_automation(text, baton_plan::builtin()).is_ok());
+    for (kit, values) in [
+        ("postgres", [("name", "db"), ("primary-host", "a"), ("standby-host", "b")]),
+        ("active-active", [("name", "web"), ("regions", "east,west"), ("balancers", "lb:9999")]),
+    ] {
+        let values = values.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        let filled = baton_plan::Kit::find(kit).unwrap().fill(&values).unwrap();
+        texts.extend(filled.files.into_iter().map(|file| file.text));
+    }
+    for text in texts {
+        let mut instance = baton_plan::parse_yaml(&text).unwrap();
+        validator.validate(&instance).unwrap_or_else(|error| panic!("{error} in\n{text}"));
+        instance["spec"]["misspelt"] = true.into();
+        assert!(!validator.is_valid(&instance), "{text}");
+    }
+}
+
+#[test]
 fn the_schema_refuses_what_an_editor_can_see() {
     let validator = jsonschema::validator_for(&baton_plan::schema()).unwrap();
     for file in [

@@ -87,6 +87,13 @@ impl Practice {
     /// Computes the statistics from ended runs, which must be sorted newest first.
     pub fn of(plan: &Plan, runs: &[RunView], now: Time) -> Practice {
         let counted = runs.iter().filter(|run| run.missed_fault.is_none());
+        let passed: Vec<_> = counted.clone().filter(|run| is_success(run)).collect();
+        // The time of a stand-in says nothing about a recovery, so such a drill counts only against its plan.
+        let counted = counted.filter(|run| {
+            run.coverage.is_none_or(|coverage| coverage.stand_ins == 0)
+                || !is_success(run)
+                || run.drill_verdict(span).0 == Verdict::Failed
+        });
         let succeeded: Vec<_> = counted.clone().filter(|run| is_success(run)).collect();
         let mut took: Vec<_> = succeeded.iter().map(|run| run.recovery.elapsed_ms).collect();
         took.sort_unstable();
@@ -113,7 +120,7 @@ impl Practice {
         let runs_met = judged.iter().filter(|run| meets(run)).count();
         let outages =
             judged.iter().filter(|run| run.recovery.over).filter_map(|run| run.recovery.since_outage_ms);
-        let last = |drill| succeeded.iter().find(|run| run.drill == drill).and_then(|run| run.ended_at);
+        let last = |drill| passed.iter().find(|run| run.drill == drill).and_then(|run| run.ended_at);
         let foreseen = succeeded.iter().filter_map(|run| Some((run.forecast?, run.recovery.elapsed_ms)));
         let median_ms = took.get(took.len() / 2).copied();
         let point = |run: &&RunView| Some((run.ended_at?.as_ms(), run.recovery.elapsed_ms));
@@ -304,6 +311,22 @@ mod tests {
         let practice = Practice::of(&plan, &runs, Time::from_ms(0));
         assert_eq!((practice.met_count().as_deref(), practice.met), (Some("3 of 5"), Some(0.6)));
         assert_eq!((practice.latest_met, practice.mean_since_outage_ms), (false, Some(15_000)));
+    }
+
+    #[test]
+    fn a_drill_with_a_stand_in_counts_only_against_its_plan() {
+        let plan = "{apiVersion: baton/v1, kind: Plan, metadata: {name: shop}, spec: {objectives: {rto: 40s}, steps: [{name: a, wait: 1s}]}}";
+        let plan = baton_plan::check(plan).unwrap().plan;
+        let judge = |status: &str, stand_ins| {
+            let mut run = RunView { status: status.into(), ..running() };
+            (run.recovery.elapsed_ms, run.recovery.over) = (32, true);
+            run.coverage.get_or_insert_default().stand_ins = stand_ins;
+            let practice = Practice::of(&plan, &[run], Time::from_ms(0));
+            (practice.runs_met, practice.runs, practice.median_ms)
+        };
+        assert_eq!(judge("succeeded", 0), (1, 1, Some(32)));
+        assert_eq!(judge("succeeded", 1), (0, 0, None));
+        assert_eq!(judge("failed", 1), (0, 1, None));
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice)>, now
                         td { (or_dash(ms.map(span))) }
                     }
                     td { (or_dash(practice.worst_loss())) }
-                    td.day { (day(practice.last_run.max(practice.last_drill))) }
+                    td.day { (day(practice.last_run.max(practice.last_drill.filter(|_| practice.runs > 0)))) }
                     td { (state(practice)) }
                 }
             }

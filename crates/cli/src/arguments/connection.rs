@@ -5,19 +5,23 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use baton_client::{Client, check_address};
-use baton_identity::folder::Folder;
+use clap::{ArgMatches, FromArgMatches};
 
+use crate::contexts::{Context, Contexts, identity};
 use crate::failure::Failure;
+use crate::output::{Format, prompt, stderr};
 
 /// The default of `--timeout`.
-const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
-const SERVERS_HINT: &str =
-    "give --servers HOST:PORT,… or set BATON_SERVERS; `baton dev` starts a cluster and prints its own";
+const SERVERS_HINT: &str = "run `baton login`, give --servers HOST:PORT,… or set BATON_SERVERS; `baton dev` starts a cluster on this machine";
 
 /// How to reach the cluster.
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Connection {
+    /// The cluster, by its name in `baton context list`; --servers and --certs take precedence
+    #[arg(long, env = "BATON_CONTEXT", value_name = "NAME", hide_env_values = true)]
+    context: Option<String>,
     /// Addresses of the coordinators; one is enough to find the leader
     #[arg(long, env = "BATON_SERVERS", value_name = "HOST:PORT,…", hide_env_values = true)]
     servers: Option<String>,
@@ -30,26 +34,40 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// The value that names the coordinators. An empty variable counts as not set.
-    fn server_list(&self) -> Option<&str> {
-        self.servers.as_deref().filter(|servers| !split_list(servers).is_empty())
+    fn context_name(&self) -> Option<&str> {
+        self.context.as_deref().map(unquoted).filter(|name| !name.is_empty())
     }
 
-    /// The folder of the caller's certificate. The folder of `baton login` is used only if no coordinators are named,
-    /// because they may belong to a cluster without certificates.
-    pub(crate) fn certs(&self) -> Option<PathBuf> {
-        // An empty variable counts as not set.
+    /// The cluster that `--servers` or `--certs` names. An empty variable counts as not set.
+    fn given_target(&self) -> Option<Target> {
         let plain =
             |certs: &OsString| certs.to_str().map_or_else(|| certs.clone(), |text| unquoted(text).into());
-        let given = self.certs.as_ref().map(plain).filter(|certs| !certs.is_empty()).map(PathBuf::from);
-        let own =
-            || default_certs_dir().filter(|own| self.server_list().is_none() && Folder::at(own).is_filled());
-        given.or_else(own)
+        let certs = self.certs.as_ref().map(plain).filter(|certs| !certs.is_empty()).map(PathBuf::from);
+        let servers = split_list(self.servers.as_deref().unwrap_or_default());
+        (certs.is_some() || !servers.is_empty()).then_some(Target { context: None, servers, certs })
     }
 
-    /// A client if coordinators are named, for commands that usually need none.
+    /// A context supplies nothing if coordinators are named, because they may belong to another cluster.
+    pub(crate) fn target(&self) -> Result<Target, Failure> {
+        if let Some(given) = self.given_target() {
+            return Ok(given);
+        }
+        let missing = || Failure::usage("no coordinator address was given").hint(SERVERS_HINT);
+        read_contexts()
+            .map_err(|_| missing())?
+            .select(self.context_name())?
+            .map(Target::of)
+            .ok_or_else(missing)
+    }
+
+    /// The folder of the caller's certificate.
+    pub(crate) fn certs(&self) -> Option<PathBuf> {
+        self.target().ok()?.certs
+    }
+
+    /// A client if a cluster is configured, for commands that usually need none.
     pub(crate) fn client_if_named(&self) -> Result<Option<Client>, Failure> {
-        (self.server_list().is_some() || self.certs().is_some()).then(|| self.client()).transpose()
+        (self.context_name().is_some() || self.target().is_ok()).then(|| self.client()).transpose()
     }
 
     /// Whether `--timeout` was given.
@@ -59,15 +77,67 @@ impl Connection {
 
     /// Creates a client, which connects at the first request.
     pub(crate) fn client(&self) -> Result<Client, Failure> {
-        let servers = split_list(self.server_list().unwrap_or_default());
-        let client = match self.certs() {
-            Some(certs) => Client::connect_as(&certs, &servers)?,
-            None if servers.is_empty() => {
-                return Err(Failure::usage("no coordinator address was given").hint(SERVERS_HINT));
-            }
-            None => Client::connect(&servers)?,
+        let target = self.target()?;
+        prompt::set_heading(|| target.describe());
+        Ok(target.connect()?.with_deadline(self.timeout.unwrap_or(DEFAULT_TIMEOUT)))
+    }
+}
+
+/// The cluster that a command asks.
+#[derive(Debug)]
+pub(crate) struct Target {
+    pub(crate) context: Option<String>,
+    pub(crate) servers: Vec<String>,
+    pub(crate) certs: Option<PathBuf>,
+}
+
+impl Target {
+    pub(crate) fn of(context: &Context) -> Target {
+        Target { context: Some(context.name.clone()), servers: context.servers(), certs: context.certs() }
+    }
+
+    pub(crate) fn connect(&self) -> Result<Client, Failure> {
+        let client = match &self.certs {
+            Some(certs) => Client::connect_as(certs, &self.servers)?,
+            None => Client::connect(&self.servers)?,
         };
-        Ok(client.with_deadline(self.timeout.unwrap_or(DEFAULT_TIMEOUT)))
+        Ok(match &self.context {
+            Some(name) => client.with_cluster_name(name),
+            None => client,
+        })
+    }
+
+    pub(crate) fn name(&self) -> Option<String> {
+        self.context.clone().or_else(|| Some(identity(self.certs.as_ref()?)?.cluster))
+    }
+
+    pub(crate) fn user(&self) -> Option<String> {
+        Some(identity(self.certs.as_ref()?)?.name.to_string())
+    }
+
+    /// Such as "cluster staging, as person/ana".
+    pub(crate) fn describe(&self) -> String {
+        let name = self.name().unwrap_or_else(|| format!("at {}", self.servers.join(",")));
+        let user = self.user().map_or("without a login".to_owned(), |user| format!("as {user}"));
+        format!("cluster {name}, {user}")
+    }
+}
+
+/// A forgotten variable must not lead to another cluster in silence.
+pub(crate) fn warn_of_ignored_context(mut matches: &ArgMatches, format: Format) {
+    while let Some((_, below)) = matches.subcommand() {
+        matches = below;
+    }
+    if matches.ids().any(|id| id == "Connection")
+        && let Ok(connection) = Connection::from_arg_matches(matches)
+        && let Some((name, given)) = connection.context_name().zip(connection.given_target())
+    {
+        let cause =
+            if given.servers.is_empty() { "--certs or BATON_CERTS" } else { "--servers or BATON_SERVERS" };
+        stderr::notice(
+            &format!("warning: {cause} takes precedence over context `{name}`: this is {}", given.describe()),
+            format,
+        );
     }
 }
 
@@ -87,10 +157,13 @@ impl IssuerArgs {
     }
 }
 
-/// Where `baton login` keeps its certificate.
-pub(crate) fn default_certs_dir() -> Option<PathBuf> {
+/// The contexts in the user's configuration directory.
+pub(crate) fn read_contexts() -> Result<Contexts, Failure> {
     let home = || Some(PathBuf::from(variable("HOME")?).join(".config"));
-    Some(variable("XDG_CONFIG_HOME").map(PathBuf::from).or_else(home)?.join("baton"))
+    let config = variable("XDG_CONFIG_HOME").map(PathBuf::from).or_else(home);
+    let missing =
+        || Failure::usage("there is no home directory").hint("set HOME, or name a directory with --certs");
+    Ok(Contexts::read(&config.ok_or_else(missing)?.join("baton")))
 }
 
 /// The value of an environment variable. An empty one counts as not set.

@@ -14,7 +14,7 @@ const TASKS: [(&str, &[&str]); 6] = [
             "demo",
             "plan new",
             "plan check",
-            "plan register",
+            "apply",
             "ready",
             "drill run",
             "run start",
@@ -26,16 +26,16 @@ const TASKS: [(&str, &[&str]); 6] = [
     ("Handle an outage", &["run", "region"]),
     ("Describe a recovery", &["plan", "service", "data"]),
     ("Practise", &["dev", "drill", "report"]),
-    ("Automate", &["trigger", "notification", "automation"]),
-    ("Operate Baton", &["server", "agent", "cluster", "cert", "access", "login"]),
+    ("Automate", &["trigger", "automation"]),
+    ("Operate Baton", &["server", "agent", "cluster", "cert", "access", "login", "context"]),
 ];
 
 /// Commands that only `baton help all` lists: their group, their names, and the topics that the group's help mentions.
 const RARE: [(&str, &[&str], &str); 14] = [
     (
         "baton",
-        &["keeper", "signal", "lock", "resource", "audit", "completion"],
-        "keepers, signals, locks, resources, the audit log and shell completion",
+        &["keeper", "notification", "signal", "lock", "resource", "audit", "completion"],
+        "keepers, notifications, signals, locks, resources, the audit log and shell completion",
     ),
     ("baton access", &["revoke", "list", "provider", "account"], "existing roles and identity providers"),
     ("baton agent", &["drain", "resume", "remove"], "taking an agent out of service"),
@@ -47,31 +47,27 @@ const RARE: [(&str, &[&str], &str); 14] = [
     ),
     (
         "baton cluster",
-        &["transfer-leader", "prefer-leader", "confirm-data", "retention", "upgrade"],
+        &["leader", "transfer-leader", "prefer-leader", "confirm-data", "retention", "upgrade"],
         "upgrades, the leader, old runs and restored machines",
     ),
-    ("baton data", &["show", "delete"], "showing and deleting a dataset"),
+    ("baton data", &["register", "show", "delete"], "showing and deleting a dataset"),
     (
         "baton drill",
-        &["leader", "report", "disable", "enable", "delete"],
+        &["register", "leader", "report", "disable", "enable", "delete"],
         "earlier verdicts, leader changes, and disabling or deleting a drill",
     ),
-    (
-        "baton notification",
-        &["list", "show", "disable", "enable", "delete"],
-        "listing, disabling and deleting notifications",
-    ),
+    ("baton notification", &["register"], "registering a single file"),
     (
         "baton plan",
-        &["schema", "graph", "show", "compare", "tabletop", "history", "get", "template"],
+        &["register", "schema", "graph", "show", "compare", "tabletop", "history", "get", "template"],
         "printing plans and templates, graphs, step times, costs and editors",
     ),
     ("baton report", &["reviews"], "the actions in reviews"),
     ("baton run", &["graph", "watch", "trace", "verify"], "graphs, traces and the integrity of a timeline"),
-    ("baton service", &["show", "delete"], "showing and deleting a service"),
+    ("baton service", &["register", "show", "delete"], "showing and deleting a service"),
     (
         "baton trigger",
-        &["show", "test", "disable", "enable", "delete"],
+        &["register", "show", "test", "disable", "enable", "delete"],
         "a trigger's history, and testing, disabling or deleting it",
     ),
 ];

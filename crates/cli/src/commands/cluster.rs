@@ -8,12 +8,14 @@ use baton_node::raft::restore::{Founder, Source, restore as make};
 use clap::Subcommand;
 
 use crate::arguments::address::parse_address;
+use crate::arguments::connection::Connection;
 use crate::arguments::region_name;
 use crate::commands::flags::{DecisionArgs, QueryArgs};
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Output, prompt, stderr};
 use crate::render::{
-    BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NewRole, Restored, Retention,
+    BackedUp, DataConfirmed, LeaderPreferred, LeaderTransferred, MemberChanged, NamedStatus, NewRole,
+    Restored, Retention,
 };
 
 /// Subcommands of `baton cluster`.
@@ -23,6 +25,8 @@ pub(crate) enum Command {
     ///
     /// A cluster of several coordinators can lose any one of them if the status names a leader and has no warning.
     Status(QueryArgs),
+    /// Print the id of the leader
+    Leader(Connection),
     /// Add a coordinator as a learner
     ///
     /// Start the new coordinator first, with `baton server --join` and an empty data directory. It waits until it is
@@ -201,7 +205,23 @@ pub(crate) struct RestoreArgs {
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
         Command::Status(QueryArgs { connection, output }) => {
-            output::print(&connection.client()?.cluster_status().await.map_err(status_failure)?, output)
+            let status = connection.client()?.cluster_status().await.map_err(status_failure)?;
+            let target = connection.target()?;
+            output::print(
+                &NamedStatus {
+                    heading: target.describe(),
+                    cluster_name: target.name(),
+                    user: target.user(),
+                    status,
+                },
+                output,
+            )
+        }
+        Command::Leader(connection) => {
+            let leader = connection.client()?.cluster_status().await.map_err(status_failure)?.leader;
+            let missing =
+                || Failure::new(Exit::NoQuorum, "there is no leader").hint("see `baton cluster status`");
+            output::print_text(&format!("{}\n", leader.ok_or_else(missing)?))
         }
         Command::Add { id, region, address, query } => {
             let client = query.connection.client()?;

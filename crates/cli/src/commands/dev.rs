@@ -9,6 +9,7 @@ use owo_colors::OwoColorize;
 use tokio::net::TcpListener;
 use tokio::time::{interval, sleep};
 
+use crate::arguments::connection::read_contexts;
 use crate::arguments::region_name;
 use crate::commands::console::open_console;
 use crate::commands::shutdown_signal;
@@ -51,8 +52,12 @@ pub(crate) async fn run(arguments: DevArgs) -> Result<Exit, Failure> {
         cluster = Cluster::start(layout) => cluster?,
         () = &mut end => return Ok(Exit::Done),
     };
+    let offer =
+        read_contexts().ok().and_then(|all| all.offer("dev", cluster.servers(), cluster.certs().as_deref()));
+    let context = offer.as_ref().map(|(name, _lock)| name.as_str());
+    cluster.set_name(context.unwrap_or("dev"));
     let console = spawn_console(&mut cluster).await?;
-    output::write(&format_instructions(&cluster, &folder, &console))?;
+    output::write(&format_instructions(&cluster, &folder, &console, context))?;
     let mut looks = interval(POLL_INTERVAL);
     let mut ended = Vec::new();
     loop {
@@ -91,13 +96,21 @@ pub(super) async fn spawn_console(cluster: &mut Cluster) -> Result<String, Failu
     Ok(address)
 }
 
-fn format_instructions(cluster: &Cluster, folder: &Folder, console: &str) -> String {
+fn format_instructions(cluster: &Cluster, folder: &Folder, console: &str, context: Option<&str>) -> String {
+    let current = read_contexts().ok().and_then(|all| Some(all.select(None).ok()??.name.clone()));
+    let advice = match context {
+        Some(name) if context == current.as_deref() => {
+            format!("Your commands use it, as the context {name}. Other users need:")
+        }
+        Some(name) => format!("Your commands do not use it yet. Run `export BATON_CONTEXT={name}`, or:"),
+        None => "To use it:".to_owned(),
+    };
     let dir = folder.path.display();
     let kept = if folder.temporary.is_some() { " (deleted on exit; use --dir to keep it)" } else { "" };
     let certs = cluster.certs().map(|certs| format!("  export BATON_CERTS={}\n", certs.display()));
     format!(
-        "{}\n\n  export BATON_SERVERS={}\n{}\n  baton cluster status\n  baton run start PLAN.yaml --wait\n\nConsole: {console}\n\
-         Processes, their pids and command lines: {dir}/cluster.json\nLogs: {dir}/logs{kept}\n\
+        "{} {advice}\n\n  export BATON_SERVERS={}\n{}\n  baton cluster status\n  baton run start PLAN.yaml --wait\n\nConsole: {console}\n\
+         Process ids: {dir}/pids\nCommand lines: {dir}/cluster.json\nLogs: {dir}/logs{kept}\n\
          You can kill any of these processes; only one that a drill kills is restarted. Ctrl-C stops them all.\n",
         "The cluster is up.".bold(),
         cluster.servers().join(","),

@@ -33,10 +33,11 @@ pub(crate) enum Command {
     ///
     /// Example: baton plan new --from postgres-failover --param standby-host=db.west orders.yaml
     New(new::NewArgs),
-    /// Check plan files for errors, and with --strict for risky choices
+    /// Check files for errors, and with --strict for risky choices
     ///
-    /// Files can contain plans and step templates. A step's `uses` can refer to a built-in template or to one in the
-    /// other files that you pass. Any other template is fetched from the cluster, if one is configured.
+    /// A step's `uses` can refer to a built-in template or to one in the other files that you pass. Any other template is
+    /// fetched from the cluster, if one is configured. With a directory, the files are checked together, as `baton apply`
+    /// would check them for an empty cluster.
     ///
     /// Exits with 3 if a file is invalid. Warnings and findings do not make a file invalid, but with --strict, findings
     /// also cause exit code 3, which is useful in CI. To accept a finding, write `# accept B101: why that is right
@@ -49,7 +50,7 @@ pub(crate) enum Command {
         #[arg(value_name = "FIELD|CODE", default_value = "", hide_default_value = true)]
         about: String,
     },
-    /// Print the JSON Schema of plan files, for editors
+    /// Print the JSON Schema of all kinds of files, for editors
     Schema,
     /// Draw a plan's steps and their dependencies
     Graph {

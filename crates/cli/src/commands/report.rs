@@ -194,7 +194,7 @@ impl Report {
         let unproven = judged.filter_map(|Line { plan, practice, .. }| {
             Some(match (practice.runs, practice.unproven_version) {
                 (0, _) if practice.last_run.or(practice.last_drill).is_some() => {
-                    format!("no run of plan {plan} that is still kept has proven its objective")
+                    format!("no run of plan {plan} that is still kept has proven its objective; drills with stand-ins do not count")
                 }
                 (0, _) => format!("plan {plan} has never proven its objective"),
                 _ if !practice.latest_met => format!("plan {plan} did not meet its objective the last time"),

@@ -1,6 +1,8 @@
 //! Formats the results of drills.
 
-use baton_client::view::{Coverage, Direction, Firing, Outcome, RunView, StepKind, StepView, Time, Verdict};
+use baton_client::view::{
+    Coverage, Direction, DisabledBy, Firing, Outcome, RunView, StepKind, StepView, Time, Verdict,
+};
 use serde::Serialize;
 
 use super::suspects::{self, Suspect};
@@ -160,6 +162,7 @@ pub(crate) struct Row {
     pub(crate) drill: String,
     pub(crate) when: String,
     pub(crate) then: String,
+    pub(crate) disabled: Option<DisabledBy>,
     pub(crate) last: Option<DrillReport>,
     /// Why the drill did not start at its last scheduled time.
     pub(crate) skipped: Option<Firing>,
@@ -168,11 +171,14 @@ pub(crate) struct Row {
 impl Data for DrillList {
     fn table(&self) -> String {
         if self.drills.is_empty() {
-            return "no drills; register one with: baton drill register FILE\n".into();
+            return "no drills; register one with: baton apply FILE\n".into();
         }
         Table::of(&self.drills)
             .column("DRILL", |row| &row.drill)
-            .column("WHEN", |row| &row.when)
+            .column("WHEN", |row| match &row.disabled {
+                Some(by) => format!("{}; disabled by {}", row.when, printable(&by.operator)),
+                None => row.when.clone(),
+            })
             .column("PLAN", |row| &row.then)
             .column("LAST", |row| or_dash(row.last.as_ref().map(|last| &last.run)))
             .column("VERDICT", |row| match row.skipped.as_ref().and_then(|firing| firing.reason.as_deref()) {

@@ -134,6 +134,10 @@ impl Cluster {
         self.processes.iter_mut().find(is_it)
     }
 
+    pub(crate) fn set_name(&mut self, name: &str) {
+        self.client = self.client.clone().with_cluster_name(name);
+    }
+
     /// Notes the address of the console in `cluster.json`.
     pub(crate) fn set_console(&mut self, address: &str) -> Result<(), Failure> {
         self.console = Some(address.to_owned());

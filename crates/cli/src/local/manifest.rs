@@ -1,5 +1,6 @@
 //! The file `cluster.json`, by which tests, scripts and people find a cluster and its processes.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -36,6 +37,7 @@ struct Entry {
 }
 
 const FILE: &str = "cluster.json";
+const PIDS: &str = "pids";
 const STOPPED_FILE: &str = "cluster.json.stopped";
 
 impl Manifest {
@@ -45,10 +47,24 @@ impl Manifest {
 
     /// Replaces the file atomically.
     pub(crate) fn write(&self, dir: &Path) -> io::Result<()> {
+        self.write_pids(&dir.join(PIDS))?;
         let text = serde_json::to_string_pretty(self)? + "\n";
         let fresh = dir.join(format!("{FILE}.new"));
         fs::write(&fresh, text)?;
         fs::rename(fresh, dir.join(FILE))
+    }
+
+    /// One file for each process and each region, for `kill $(cat FILE)`.
+    fn write_pids(&self, dir: &Path) -> io::Result<()> {
+        let mut files: BTreeMap<_, String> = BTreeMap::new();
+        for Entry { role, id, name, region, pid, .. } in &self.processes {
+            let own = name.clone().or(id.map(|id| id.to_string())).unwrap_or_default();
+            for file in [format!("{role}-{own}"), format!("region-{region}")] {
+                *files.entry(file).or_default() += &format!("{pid}\n");
+            }
+        }
+        fs::create_dir_all(dir)?;
+        files.iter().try_for_each(|(file, pids)| fs::write(dir.join(file), pids))
     }
 
     /// Reads the file of a cluster that runs or was stopped, if it exists and is valid.
@@ -64,6 +80,7 @@ impl Manifest {
 
     /// Renames the file when the cluster has stopped, so that nobody takes its processes for running.
     pub(crate) fn remove(dir: &Path) {
+        let _ = fs::remove_dir_all(dir.join(PIDS));
         let _ = fs::rename(dir.join(FILE), dir.join(STOPPED_FILE));
     }
 }

@@ -44,13 +44,16 @@ impl From<Drawing> for baton_plan::Format {
 /// An argument is a file if it contains a `/` or has the extension of a plan file, in upper or lower case. `-` is
 /// stdin. Everything else is a name, or NAME@VERSION.
 pub(crate) fn parse_plan_argument(plan: &str) -> PlanArgument {
-    let letters = plan.trim_end().to_ascii_lowercase();
-    let ends_like_a_file = [".yaml", ".yml", ".json"].iter().any(|end| letters.ends_with(end));
-    if plan == "-" || plan.contains('/') || ends_like_a_file {
+    if plan == "-" || plan.contains('/') || has_extension(plan) {
         return PlanArgument::File(plan.to_owned());
     }
     let (name, version) = split_version(plan);
     PlanArgument::Registered { name, version }
+}
+
+pub(crate) fn has_extension(file: &str) -> bool {
+    let letters = file.trim_end().to_ascii_lowercase();
+    [".yaml", ".yml", ".json"].iter().any(|end| letters.ends_with(end))
 }
 
 /// Splits NAME or NAME@VERSION.

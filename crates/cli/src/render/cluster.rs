@@ -9,6 +9,27 @@ use serde::Serialize;
 use super::{Cell, Table, or_dash, printable};
 use crate::output::Data;
 
+/// The status, with the name of the cluster and of the user who asks.
+#[derive(Debug, Serialize)]
+pub(crate) struct NamedStatus {
+    #[serde(flatten)]
+    pub(crate) status: ClusterStatus,
+    pub(crate) cluster_name: Option<String>,
+    pub(crate) user: Option<String>,
+    #[serde(skip)]
+    pub(crate) heading: String,
+}
+
+impl Data for NamedStatus {
+    fn table(&self) -> String {
+        format!("{}\n{}", printable(&self.heading), self.status.table())
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.status.names()
+    }
+}
+
 impl Data for ClusterStatus {
     fn table(&self) -> String {
         let Self { term, answered_by, .. } = self;

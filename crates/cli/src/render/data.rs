@@ -25,7 +25,7 @@ pub(crate) struct DatasetDetails {
 impl Data for DatasetList {
     fn table(&self) -> String {
         match self.datasets.is_empty() {
-            true => "there is no dataset; `baton data register FILE` adds one\n".to_owned(),
+            true => "there is no dataset; `baton apply FILE` adds one\n".to_owned(),
             false => render_copies(&self.datasets),
         }
     }

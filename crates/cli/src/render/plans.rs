@@ -9,7 +9,7 @@ use crate::output::Data;
 impl Data for PlanList {
     fn table(&self) -> String {
         if self.plans.is_empty() {
-            return "no plans; register one with: baton plan register FILE\n".into();
+            return "no plans; register one with: baton apply FILE\n".into();
         }
         Table::of(&self.plans)
             .column("PLAN", |plan| &plan.plan)
@@ -48,7 +48,7 @@ impl Data for Plan {
 impl Data for TemplateList {
     fn table(&self) -> String {
         if self.templates.is_empty() {
-            return "no step templates; register one with: baton plan register FILE\n".into();
+            return "no step templates; register one with: baton apply FILE\n".into();
         }
         Table::of(&self.templates)
             .column("TEMPLATE", |template| &template.template)

@@ -17,7 +17,7 @@ pub(crate) struct ServiceSet(pub(crate) ServiceDetails);
 impl Data for ServiceList {
     fn table(&self) -> String {
         match self.services.is_empty() {
-            true => "there is no service; `baton service register FILE` adds one\n".to_owned(),
+            true => "there is no service; `baton apply FILE` adds one\n".to_owned(),
             false => render_list(&self.services),
         }
     }

@@ -65,7 +65,7 @@ impl Data for AutomationList {
     fn table(&self) -> String {
         if self.automations.is_empty() {
             let (kind, off) = (&self.kind, off(self.off.as_ref()));
-            return format!("{off}there is no {kind}; `baton {kind} register FILE` adds one\n");
+            return format!("{off}there is no {kind}; `baton apply FILE` adds one\n");
         }
         let is_trigger = self.kind() == AutomationKind::Trigger;
         let header: &[&str] = if is_trigger {

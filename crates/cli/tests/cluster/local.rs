@@ -23,6 +23,7 @@ fn dev_keeps_a_cluster_until_it_is_stopped() {
     let dir = folder.path().to_str().expect("UTF-8");
     let mut dev = Command::new(env!("CARGO_BIN_EXE_baton"));
     dev.args(["dev", "--dir", dir, "--regions", "a,b,c", "--agents-per-region", "1"]).stdin(Stdio::null());
+    dev.env("XDG_CONFIG_HOME", dir);
     let mut dev = dev.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
     let path = folder.path().join("cluster.json");
     let deadline = Instant::now() + Duration::from_secs(60);

@@ -7,10 +7,12 @@ mod support;
 
 mod again;
 mod agents;
+mod apply;
 mod automation;
 mod balancers;
 mod browser;
 mod console;
+mod contexts;
 mod coordinators;
 mod data;
 mod disaster;

@@ -65,13 +65,14 @@ impl Client {
                 Time::from_ms(own.ends_s * 1000)
             )));
         }
+        let cluster_name = credentials.own().map(|own| own.cluster.into());
         let connect = Arc::new(Tls::new(credentials));
         if !servers.is_empty() {
-            return Self::connect_over(connect, servers);
+            return Ok(Self { cluster_name, ..Self::connect_over(connect, servers)? });
         }
         let known = folder.read(SERVERS).map_err(wrong)?;
         let client = Self::connect_over(connect, &known.trim().split(',').collect::<Vec<_>>())?;
-        Ok(Self { folder: Some(Arc::new(folder)), ..client })
+        Ok(Self { folder: Some(Arc::new(folder)), cluster_name, ..client })
     }
 
     /// Changes who may do what.

@@ -212,6 +212,7 @@ impl Operator for Fake {
         take_leader_away(TakeLeaderAwayRequest) -> TakeLeaderAwayResponse;
         get_drill_marks(DrillMarksRequest) -> DrillMarks;
         delete_plan(DeletePlanRequest) -> DeletePlanResponse;
+        apply(ApplyRequest) -> ApplyResponse;
         record_leader_drill(RecordLeaderDrillRequest) -> RecordLeaderDrillResponse;
         register_automation(RegisterAutomationRequest) -> RegisterAutomationResponse;
         list_automations(ListAutomationsRequest) -> ListAutomationsResponse;

@@ -9,6 +9,7 @@ use baton_plan::{Automation, StepTemplate};
 use crate::access::state::AccessChange;
 use crate::command::Command;
 use crate::log::Request;
+use crate::plans::document::{ChangeSet, Document};
 
 // The limits of sizes, in bytes.
 const SMALL: usize = 64 << 10;
@@ -48,6 +49,9 @@ impl Command {
             RegisterPlan { request, plan, .. } => (FIRST, FILE, Some(request), Plan(&plan.name), false),
             RegisterTemplate { request, template, .. } => {
                 (template_version(template), FILE, Some(request), All, false)
+            }
+            Apply { request, changes, .. } => {
+                (changes_version(changes), FILE, Some(request), team_of_changes(changes), true)
             }
             DeletePlan { request, plan, .. } => {
                 (PLAN_DELETION, SMALL, Some(request), PlanBehind(plan), false)
@@ -115,6 +119,26 @@ impl Command {
     /// The request whose id the state remembers.
     pub fn request(&self) -> Option<&Request> {
         self.properties().request
+    }
+}
+
+fn changes_version(changes: &ChangeSet) -> u32 {
+    let versions = changes.stored.iter().map(|(document, _)| match document {
+        Document::Template(template) => template_version(template),
+        Document::Plan(plan) => plan.needs_version(),
+        Document::Automation(automation) => automation_version(automation),
+    });
+    versions.fold(CHANGE_SETS, u32::max)
+}
+
+fn team_of_changes(changes: &ChangeSet) -> TeamOf<'_> {
+    match (changes.stored.first(), changes.deleted.union(&changes.joined).next()) {
+        (Some((Document::Plan(plan), _)), _) => TeamOf::Plan(&plan.name),
+        (Some((Document::Automation(automation), _)), _) => TeamOf::File(automation),
+        (None, Some(id)) => {
+            id.kind.automation().map_or(TeamOf::Plan(&id.name), |kind| TeamOf::Registered(kind, &id.name))
+        }
+        _ => TeamOf::All,
     }
 }
 

@@ -106,6 +106,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         Command::Recount { held, over, .. } => (None, held, over),
         Command::BeginTerm { .. }
         | Command::RegisterPlan { .. }
+        | Command::Apply { .. }
         | Command::DeletePlan { .. }
         | Command::RegisterTemplate { .. }
         | Command::StartRun { .. }

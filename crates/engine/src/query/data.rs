@@ -96,7 +96,7 @@ impl State {
             let name = &data.name;
             let Some((dataset, state)) = self.dataset(name) else {
                 let what = format!("dataset {name} is not registered");
-                risk.problems.push(CopyProblem { what, next: "baton data register FILE".into() });
+                risk.problems.push(CopyProblem { what, next: "baton apply FILE".into() });
                 continue;
             };
             let next = format!("baton data show {name}");

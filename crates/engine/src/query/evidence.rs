@@ -66,6 +66,13 @@ impl Run {
         }
     }
 
+    /// Whether it is a drill that has replaced every step which it executed.
+    pub(crate) fn has_only_stand_ins(&self, plans: &Plans) -> bool {
+        self.drill
+            .then(|| self.coverage(plans))
+            .is_some_and(|coverage| coverage.stand_ins == coverage.executed)
+    }
+
     /// Why its success does not show that the steps of its plan work.
     pub(crate) fn lack_of_work(&self, plans: &Plans) -> Option<String> {
         if self.coverage(plans).executed == 0 {

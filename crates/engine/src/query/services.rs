@@ -104,7 +104,6 @@ impl State {
 
     /// What people must know when they delete a service.
     pub fn service_deletion_warnings(&self, name: &str) -> Vec<String> {
-        let Some((service, record)) = self.service(name) else { return Vec::new() };
         let uses =
             |plan: &Plan| plan.services_in_defaults().chain(plan.changed_services()).any(|one| one == name);
         let newest = self.plans.values().filter_map(|history| Some(&history.version(None)?.plan));
@@ -113,6 +112,12 @@ impl State {
         let users = Vec::from_iter(users.map(|plan| plan.name.as_str())).join(", ");
         let of_plans = (!users.is_empty())
             .then(|| format!("these plans cannot run until it is registered again: {users}"));
+        of_plans.into_iter().chain(self.moved_side_warnings(name)).collect()
+    }
+
+    /// What the record of a service knows, and its file does not.
+    pub fn moved_side_warnings(&self, name: &str) -> Vec<String> {
+        let Some((service, record)) = self.service(name) else { return Vec::new() };
         let of_regions = record.sides.iter().filter_map(|(region, side)| {
             let in_file = if service.active.contains(region) { Activity::Active } else { Activity::Inactive };
             let recorded = self.regions().activity(region, side);
@@ -120,7 +125,7 @@ impl State {
             (*recorded != in_file)
                 .then(|| format!("it was {} in {region}, unlike in its file; {advice}", recorded.word()))
         });
-        of_plans.into_iter().chain(of_regions).collect()
+        of_regions.collect()
     }
 
     /// The plans whose newest version changes a service, also in `finally`.

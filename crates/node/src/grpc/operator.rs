@@ -3,6 +3,7 @@
 //! `rpcs` lists the requests, and each other module handles those about one subject. This file has their shared code.
 
 mod access;
+mod apply;
 mod automations;
 mod decisions;
 mod drills;
@@ -115,6 +116,11 @@ impl OperatorService {
     /// The caller's verified name, and its roles for this plan or for all plans.
     fn proven_claims(&self, caller: &Caller, plan: Option<&str>) -> Option<Claims> {
         self.cluster.read(|state| Claims::proven_by(caller, &state.access, plan))
+    }
+
+    /// Whether the engine knows this request id. A repeated request gets its first answer, whatever has changed since.
+    fn has_answered(&self, request_id: &str) -> bool {
+        self.cluster.read(|state| state.requests.receipts(request_id).next().is_some())
     }
 
     /// The plan whose roles apply to starting runs of this plan and deciding about them.

@@ -69,6 +69,7 @@ impl Room {
 fn limit_of(command: &Command) -> Option<(usize, &'static str)> {
     match command {
         Command::RegisterPlan { .. }
+        | Command::Apply { .. }
         | Command::RegisterTemplate { .. }
         | Command::RegisterAutomation { .. } => Some((
             MAX_BYTES_FOR_FILES,

@@ -45,6 +45,7 @@ pub(crate) fn has_file(batch: &Batch) -> bool {
         matches!(
             command,
             Command::RegisterPlan { .. }
+                | Command::Apply { .. }
                 | Command::RegisterTemplate { .. }
                 | Command::RegisterAutomation { .. }
         )

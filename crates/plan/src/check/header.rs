@@ -55,15 +55,8 @@ impl Kind {
     /// What a file of this kind is for, if another kind is needed.
     fn advice(self) -> &'static str {
         match self {
-            Kind::Plan => "register it with `baton plan register FILE`",
-            Kind::StepTemplate => {
-                "register it with `baton plan register FILE`; plans then name it under `uses`"
-            }
-            Kind::Trigger => "register it with `baton trigger register FILE`",
-            Kind::Notification => "register it with `baton notification register FILE`",
-            Kind::Drill => "register it with `baton drill register FILE`",
-            Kind::Dataset => "register it with `baton data register FILE`",
-            Kind::Service => "register it with `baton service register FILE`",
+            Kind::StepTemplate => "register it with `baton apply FILE`; plans then name it under `uses`",
+            _ => "register it with `baton apply FILE`",
         }
     }
 }

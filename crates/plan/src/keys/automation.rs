@@ -273,7 +273,7 @@ pub(crate) static STOP_WHEN: Object = Object {
 };
 
 pub(crate) static DRILL_OBJECTIVES: Object = Object {
-    name: "objectives",
+    name: "the objectives of a drill",
     doc: "What the drill must achieve to pass.",
     keys: &[key("rto", Duration, "How long the plan may take. Default: the plan's own objective.")],
 };

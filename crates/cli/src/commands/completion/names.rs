@@ -6,7 +6,7 @@ use baton_client::{Client, Filter};
 use baton_plan::{KITS, Kit, PATTERNS, Plan, PlanPattern, builtin, check_bytes};
 use clap::{ArgMatches, FromArgMatches};
 
-use crate::arguments::connection::Connection;
+use crate::arguments::connection::{Connection, read_contexts};
 use crate::output::terminal::is_terminal_control;
 use crate::plans::plan_file::{PlanArgument, executable_plan, parse_plan_argument, read};
 
@@ -82,6 +82,9 @@ impl<'a> Context<'a> {
                 let kits = KITS.iter().map(|kit| kit.name).filter(|name| PlanPattern::find(name).is_err());
                 PATTERNS.iter().map(|pattern| pattern.name).chain(kits).map(str::to_owned).collect()
             }
+            ("context", "use", "name") | (.., "context") => {
+                read_contexts().ok()?.all.into_iter().map(|context| context.name).collect()
+            }
             ("plan", "template", "name") => builtin().names(),
             ("service", _, "name") => {
                 let services = self.client()?.list_services(true).await.ok()?.services;
@@ -114,7 +117,7 @@ impl<'a> Context<'a> {
     }
 
     fn client(&self) -> Option<Client> {
-        self.arguments.try_contains_id("servers").ok()?;
+        self.arguments.try_contains_id("context").ok()?;
         Connection::from_arg_matches(self.arguments).ok()?.client().ok()
     }
 

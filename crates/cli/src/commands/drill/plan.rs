@@ -202,7 +202,14 @@ pub(super) async fn list(ReadArgs { stale, connection, output }: ReadArgs) -> Re
             None => None,
         };
         let skipped = drill.firings.first().filter(|firing| firing.result() == FiringResult::Held).cloned();
-        rows.push(Row { drill: drill.name, when: drill.when, then: drill.then, last, skipped });
+        rows.push(Row {
+            drill: drill.name,
+            when: drill.when,
+            then: drill.then,
+            disabled: drill.disabled,
+            last,
+            skipped,
+        });
     }
     output::print(&DrillList { drills: rows, revision: drills.revision }, output)
 }

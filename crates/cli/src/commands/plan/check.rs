@@ -1,14 +1,16 @@
 //! `baton plan check`: checks plan files. It asks a cluster only for step templates and datasets that are neither
 //! built in nor in the files.
 
+mod together;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::{Client, Error};
 use baton_plan::dataset::Dataset;
 use baton_plan::problem::{render, render_warnings};
 use baton_plan::{
-    Automation, CheckReport, Checked, CheckedDocument, CheckedFile, Finding, Problem, RegionNeed, Risk,
-    check_document_bytes, is_automation, region_needs, review_automation, review_promotions,
+    Automation, CheckReport, Checked, CheckedDocument, CheckedFile, Finding, InFile, Problem, RegionNeed,
+    Risk, check_document_bytes, is_automation, region_needs, review_automation, review_promotions,
 };
 use owo_colors::OwoColorize;
 use serde::Serialize;
@@ -17,14 +19,16 @@ use crate::arguments::file_name;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Data, Format, stderr};
+use crate::plans::directory;
 use crate::plans::plan_file::{self, warnings};
 use crate::plans::templates::Templates;
+use baton_engine::plans::document::Document;
 
 /// Flags of `baton plan check`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct CheckArgs {
-    /// Files with plans and step templates; - is stdin
-    #[arg(required = true, value_name = "FILE", value_parser = file_name::parser())]
+    /// Files of any kind, and directories; - is stdin
+    #[arg(required = true, value_name = "PATH", value_parser = file_name::parser())]
     files: Vec<String>,
     /// Also look for risky choices, as a reviewer would, and exit with 3 if there are findings
     #[arg(long)]
@@ -61,7 +65,9 @@ struct Report {
 pub(crate) async fn run(arguments: &CheckArgs) -> Result<Exit, Failure> {
     let output = arguments.query.output;
     let mut texts = Vec::new();
-    for file in &arguments.files {
+    let is_whole = arguments.files.iter().any(|path| directory::is_directory(path));
+    let files = if is_whole { directory::expand(&arguments.files)? } else { arguments.files.clone() };
+    for file in &files {
         texts.push((file.as_str(), plan_file::read(file)?));
     }
     let mut templates = Templates::default();
@@ -78,11 +84,17 @@ pub(crate) async fn run(arguments: &CheckArgs) -> Result<Exit, Failure> {
         }
     }
     let mut report = Report { strict: arguments.strict, ..Report::default() };
+    let mut valid = Vec::new();
     for (file, text) in &texts {
         let source = String::from_utf8_lossy(text);
         if is_automation(&source) {
             let checked = templates.check_automation(text, cluster.as_ref()).await?;
             report.hint = report.hint.or(templates.hint());
+            valid.extend(
+                checked
+                    .iter()
+                    .map(|one| (*file, Document::Automation(Box::new(one.clone())), source.to_string())),
+            );
             report.add_automation(file, &source, checked);
             continue;
         }
@@ -97,7 +109,13 @@ pub(crate) async fn run(arguments: &CheckArgs) -> Result<Exit, Failure> {
             }
             checked.findings.splice(..0, review_promotions(&checked.plan, &datasets, &source));
         }
+        valid.extend(described.iter().map(|one| (*file, one.clone().into(), source.to_string())));
         report.add(file, &source, described);
+    }
+    // An invalid file would look like a missing one.
+    for (index, conflict) in together::conflicts(&valid, is_whole && valid.len() == files.len()) {
+        let (file, _, source) = &valid[index];
+        report.add_conflict(file, source, conflict.problem(source));
     }
     if output.format != Format::Json {
         report.print_details();
@@ -161,6 +179,15 @@ impl Report {
             }
         }
         self.checked.add_automation(file, checked, findings);
+    }
+
+    fn add_conflict(&mut self, file: &str, source: &str, problem: Problem) {
+        self.page += &render(source, file, std::slice::from_ref(&problem));
+        self.checked.problems.push(InFile { file: file.to_owned(), item: problem });
+        for summary in self.checked.files.iter_mut().filter(|summary| summary.file == file) {
+            (summary.valid, summary.kind, summary.name, summary.steps) = (false, None, None, None);
+            summary.problems += 1;
+        }
     }
 
     /// A note for each child plan among the files that has keys which do not apply to it.

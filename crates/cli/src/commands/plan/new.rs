@@ -253,7 +253,6 @@ fn render_params(params: &[NewParam], heading: &'static str) -> String {
 
 impl Data for NewKit {
     fn table(&self) -> String {
-        let commands = Vec::from_iter(self.files.iter().map(|file| printable(&file.register)));
         let advise = |file: &String| {
             format!(
                 "If the agents run under systemd, install {} as its first lines say.\n",
@@ -263,13 +262,13 @@ impl Data for NewKit {
         let install: String = self.host_files.iter().map(advise).collect();
         format!(
             "Created {} files in {}, from kit {}.\n\n{}\n{install}With the lines in {}, HAProxy follows the service.\n\
-             Register them in this order:\n  {}\n",
+             Register them with: baton apply {}\n",
             self.files.len() + self.host_files.len() + 1,
             printable(&quoted(&self.directory)),
             self.kit,
             render_params(&self.params, "VALUE"),
             printable(&quoted(&self.balancer_file)),
-            commands.join("\n  ")
+            printable(&quoted(&self.directory))
         )
     }
 

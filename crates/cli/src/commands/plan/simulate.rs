@@ -15,6 +15,7 @@ use crate::commands::run::start::{Mode, collect_params, parse_key_value};
 use crate::failure::{Exit, Failure};
 use crate::output;
 use crate::plans::history::{Sample, comparable_samples, count_failures, disk_limits, summarize};
+use crate::plans::neighbours::Neighbours;
 use crate::plans::plan_file::{executable_plan, load_plan};
 use crate::plans::service_defaults::{cluster_of, service_defaults};
 use crate::render::{Simulated, Sweep};
@@ -91,7 +92,9 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
         Mode::Ungraceful => EngineMode::Ungraceful,
     };
     let (changes, params) = (changes(&plan, arguments.what_if)?, collect_params(&arguments.params)?);
-    let setup = default_setup(plan, cluster.as_ref()).await?;
+    let neighbours =
+        if version.is_none() { Neighbours::of(&arguments.plan, &plan) } else { Neighbours::default() };
+    let setup = setup_with(plan, cluster.as_ref(), neighbours).await?;
     let mut setup = Setup { params, mode, drill, slots, changes, ..setup };
     let samples = fetch_earlier_samples(&setup, cluster.as_ref()).await;
     setup.history = summarize(&samples, &setup.all_params());
@@ -132,8 +135,12 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
 
 /// The plan with its child plans, as an ungraceful run without parameters, changes or earlier runs.
 pub(super) async fn default_setup(plan: Plan, cluster: Option<&Client>) -> Result<Setup, Failure> {
+    setup_with(plan, cluster, Neighbours::default()).await
+}
+
+async fn setup_with(plan: Plan, cluster: Option<&Client>, neighbours: Neighbours) -> Result<Setup, Failure> {
     let mut setup = Setup {
-        children: fetch_child_plans(&plan, cluster).await?,
+        children: fetch_child_plans(&plan, cluster, neighbours.plans).await?,
         plan,
         params: BTreeMap::new(),
         mode: EngineMode::Ungraceful,
@@ -143,7 +150,7 @@ pub(super) async fn default_setup(plan: Plan, cluster: Option<&Client>) -> Resul
         changes: Changes::default(),
     };
     let values = service_defaults(setup.children.iter().chain([&setup.plan]).collect(), cluster).await?;
-    setup.fill_service_defaults(&values);
+    setup.fill_service_defaults(&neighbours.services.into_iter().chain(values).collect());
     Ok(setup)
 }
 
@@ -156,18 +163,27 @@ pub(super) async fn fetch_earlier_samples(setup: &Setup, cluster: Option<&Client
 }
 
 /// Fetches the child plans of a plan, recursively.
-async fn fetch_child_plans(plan: &Plan, cluster: Option<&Client>) -> Result<Vec<Plan>, Failure> {
+async fn fetch_child_plans(
+    plan: &Plan,
+    cluster: Option<&Client>,
+    mut beside: BTreeMap<String, Plan>,
+) -> Result<Vec<Plan>, Failure> {
     let mut found: Vec<Plan> = Vec::new();
     let mut wanted: Vec<_> = plan.child_plans().cloned().collect();
     while let Some(name) = wanted.pop() {
         if found.iter().any(|plan| plan.name == name) {
             continue;
         }
-        let Some(client) = cluster else {
-            return Err(Failure::usage(format!("a step runs the child plan {name}, which was not found"))
-                .hint("name the cluster that has it, with --servers or BATON_SERVERS"));
+        let child = match cluster {
+            Some(client) => match (client.get_plan(&name, None, false).await, beside.remove(&name)) {
+                (Err(baton_client::Error::NotFound(_)), Some(child)) => child,
+                (registered, _) => executable_plan(&registered?)?,
+            },
+            None => beside.remove(&name).ok_or_else(|| {
+                Failure::usage(format!("a step runs the child plan {name}, which was not found"))
+                    .hint("put its file beside this one, or name the cluster that has it with --context or --servers")
+            })?,
         };
-        let child = executable_plan(&client.get_plan(&name, None, false).await?)?;
         wanted.extend(child.child_plans().cloned());
         found.push(child);
     }

@@ -131,11 +131,18 @@ pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
     wait(&client, &started.run, arguments.patience, output).await
 }
 
-/// Prints what the plan's last check of readiness has found, and returns whether it found anything. Nothing is checked now,
-/// and the start does not depend on an answer.
+/// Prints what the plan's last check of readiness has found, and returns whether it found anything. Only a graceful run has
+/// the time to check whether that still holds. The start does not depend on an answer.
 async fn print_known_problems(client: &Client, start: &Start, format: Format) -> bool {
-    let recorded = client.get_readiness(Some(&start.plan), BTreeMap::new(), None, true);
-    let Ok(Ok(list)) = tokio::time::timeout(READINESS_TIMEOUT, recorded).await else { return false };
+    const RECHECK_TIMEOUT: Duration = Duration::from_secs(10);
+    let ask = |is_recorded| client.get_readiness(Some(&start.plan), BTreeMap::new(), None, is_recorded);
+    let Ok(Ok(mut list)) = tokio::time::timeout(READINESS_TIMEOUT, ask(true)).await else { return false };
+    if start.mode == Mode::Graceful.as_str()
+        && list.plans.iter().any(|plan| plan.ready == Some(false))
+        && let Ok(Ok(fresh)) = tokio::time::timeout(RECHECK_TIMEOUT, ask(false)).await
+    {
+        list = fresh;
+    }
     let Some(plan) = list.plans.first().filter(|plan| plan.ready == Some(false)) else { return false };
     let lost = plan.if_lost.as_ref().map(|region| format!(" with {region} lost")).unwrap_or_default();
     for problem in &plan.problems {

@@ -500,6 +500,8 @@ pub(crate) fn run_baton(arguments: &[&str], environment: &[(&str, &str)]) -> Com
 
 fn run_program(program: &str, arguments: &[&str], environment: &[(&str, &str)]) -> CommandOutput {
     let mut command = Command::new(program);
+    // The contexts of the person who runs the tests must stay out of them.
+    command.env("XDG_CONFIG_HOME", "/dev/null").env_remove("BATON_CONTEXT");
     command.args(arguments).stdin(Stdio::null()).envs(environment.iter().copied());
     let output = command.output().expect("baton runs");
     CommandOutput {

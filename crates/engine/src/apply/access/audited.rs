@@ -4,6 +4,7 @@ use crate::access::audit::{AuditedCommand, MAX_RECORDS};
 use crate::access::state::{AccessChange, Account};
 use crate::command::Command;
 use crate::log::{AdminAction, AgentChange, Answer, Decision, Moment, Reply};
+use crate::plans::document::ChangeSet;
 use crate::plans::retention::DAY_MS;
 use crate::state::State;
 
@@ -52,6 +53,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
             let reason = disturbances.leader_loss.as_ref().map_or("", |_| "a drill that removes the leader");
             (request, "start run", plan.clone(), reason)
         }
+        Command::Apply { request, changes, .. } => (request, "apply", describe_changes(changes), ""),
         Command::DeletePlan { request, plan, reason } => {
             (request, "delete plan", plan.clone(), reason.as_str())
         }
@@ -153,6 +155,18 @@ fn name_result(audited: &mut AuditedCommand<'_>, answer: &Answer) {
         Answer::Accepted { name } if audited.about.is_empty() => audited.about.clone_from(name),
         _ => {}
     }
+}
+
+/// Deletions come first, because the other documents keep the name of their operator.
+fn describe_changes(changes: &ChangeSet) -> String {
+    const MAX_NAMES: usize = 20;
+    let all = changes.changed_ids();
+    let deleted = changes.deleted.iter().map(|id| format!("deleted {id}"));
+    let mut names = Vec::from_iter(
+        deleted.chain(all.difference(&changes.deleted).map(ToString::to_string)).take(MAX_NAMES),
+    );
+    names.extend((all.len() > MAX_NAMES).then(|| format!("and {} more", all.len() - MAX_NAMES)));
+    changes.set.as_ref().map(|set| format!("set {set}: ")).unwrap_or_default() + &names.join(", ")
 }
 
 fn describe_admin_action(done: &AdminAction) -> (&'static str, String) {

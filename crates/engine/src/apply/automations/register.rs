@@ -24,6 +24,23 @@ impl State {
         automation: &Automation,
         source: &str,
     ) -> Reply {
+        let unchanged = self.store_automation(at, request, automation, source)?;
+        let name = automation.about().name.clone();
+        if self.rules().has_lasting_conditions() && automation.kind() == Kind::Trigger {
+            self.ask_if_condition_holds(at, &name);
+        }
+        self.review_automations(at);
+        Ok(Answer::Registered { name, version: 1, unchanged })
+    }
+
+    /// Stores it without letting it act. Returns whether it was there already.
+    pub(crate) fn store_automation(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        automation: &Automation,
+        source: &str,
+    ) -> Result<bool, Rejection> {
         let name = automation.about().name.clone();
         let place = (automation.kind(), name.clone());
         let known = self.automations.by_name().get(&place).cloned();
@@ -87,11 +104,7 @@ impl State {
             let disabled = known.and_then(|known| known.disabled.clone());
             self.automations.add(Arc::new(Registered { automation, source, operator, at, disabled, state }));
         }
-        if self.rules().has_lasting_conditions() && automation.kind() == Kind::Trigger {
-            self.ask_if_condition_holds(at, &name);
-        }
-        self.review_automations(at);
-        Ok(Answer::Registered { name, version: 1, unchanged })
+        Ok(unchanged)
     }
 
     /// The newest version of the plan that a trigger or a drill names.

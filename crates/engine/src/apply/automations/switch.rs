@@ -4,6 +4,7 @@ use baton_plan::automation::Kind;
 
 use crate::automations::state::DisabledBy;
 use crate::log::{Answer, AutomationChange, Moment, Rejection, Reply, Request};
+use crate::plans::document::DocumentKind;
 use crate::plans::kind::PlanKind;
 use crate::state::State;
 
@@ -19,26 +20,17 @@ impl State {
     ) -> Reply {
         self.registered(kind, name)?;
         let lasts = self.rules().has_lasting_conditions();
-        if kind == Kind::Trigger {
+        if kind == Kind::Trigger && change != AutomationChange::Delete {
             self.end_watch(at, name);
         }
-        if kind == Kind::Dataset && change == AutomationChange::Delete {
-            self.datasets.delete(name);
-        }
-        if kind == Kind::Drill && change == AutomationChange::Delete && self.rules().deletes_plans() {
-            self.mark_deleted(at.stamp.time_ms, &PlanKind::Drill.plan(name));
-        }
-        if kind == Kind::Service {
-            if change != AutomationChange::Delete {
-                return Err(Rejection::Invalid(
-                    "a service cannot be enabled or disabled; change its file, or delete it".into(),
-                ));
-            }
-            self.delete_service(name)?;
+        if kind == Kind::Service && change != AutomationChange::Delete {
+            return Err(Rejection::Invalid(
+                "a service cannot be enabled or disabled; change its file, or delete it".into(),
+            ));
         }
         let disabled_by = DisabledBy { operator: request.operator.clone(), reason: reason.to_owned(), at };
         match change {
-            AutomationChange::Delete => self.automations.delete(kind, name),
+            AutomationChange::Delete => self.delete_automation(at, kind, name)?,
             AutomationChange::Enable => self.automations.switch(kind, name, None),
             AutomationChange::Disable => {
                 self.automations.switch(kind, name, Some(disabled_by));
@@ -52,6 +44,21 @@ impl State {
         }
         self.review_automations(at);
         Ok(Answer::Done)
+    }
+
+    pub(crate) fn delete_automation(&mut self, at: Moment, kind: Kind, name: &str) -> Result<(), Rejection> {
+        match kind {
+            Kind::Trigger => self.end_watch(at, name),
+            Kind::Dataset => self.datasets.delete(name),
+            Kind::Service => self.delete_service(name)?,
+            Kind::Drill if self.rules().deletes_plans() => {
+                self.mark_deleted(at.stamp.time_ms, &PlanKind::Drill.plan(name));
+            }
+            Kind::Drill | Kind::Notification => {}
+        }
+        self.automations.delete(kind, name);
+        self.sets.remove(&DocumentKind::from(kind).id(name));
+        Ok(())
     }
 
     /// Turns everything that starts by itself off, or on again.

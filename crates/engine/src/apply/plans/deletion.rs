@@ -44,7 +44,7 @@ impl State {
     }
 
     /// The plan versions that a run has carried out, or may still carry out.
-    pub(super) fn needed_versions(&self, run: &Run) -> Vec<(String, u32)> {
+    pub(crate) fn needed_versions(&self, run: &Run) -> Vec<(String, u32)> {
         let mut needed: Vec<_> = run.frames.iter().map(|frame| (frame.plan.clone(), frame.version)).collect();
         if self.rules().keeps_versions() {
             needed.extend(run.pins.clone());
@@ -64,13 +64,13 @@ impl State {
         history.versions.iter().rfind(|one| one.source == version.source).cloned()
     }
 
-    /// Deletes versions that only deleted runs have used: those of this plan, and those of deleted plans.
-    pub(super) fn delete_old_versions(&mut self, plan: &str) {
+    /// Deletes versions that only deleted runs have used: those of the chosen plans, and those of deleted plans.
+    pub(crate) fn delete_old_versions(&mut self, is_chosen: impl Fn(&str) -> bool) {
         let deleted_until_ms = self.retention.deleted_until_ms;
         let needed = self.active.iter().flat_map(|id| self.needed_versions(&self.runs[id]));
         let in_use: BTreeSet<_> = needed.collect();
         for (name, history) in
-            self.plans.iter_mut().filter(|(name, history)| *name == plan || history.deleted_ms.is_some())
+            self.plans.iter_mut().filter(|(name, history)| is_chosen(name) || history.deleted_ms.is_some())
         {
             history.delete_old(deleted_until_ms, |version| in_use.contains(&(name.clone(), version)));
         }

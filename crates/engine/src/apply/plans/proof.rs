@@ -36,6 +36,7 @@ impl State {
             || !run.disturbances.is_empty()
             || run.lack_of_work(&self.plans).is_some()
             || self.flaw(run).is_some()
+            || self.rules().discounts_stand_ins() && run.has_only_stand_ins(&self.plans)
         {
             return;
         }

@@ -20,6 +20,25 @@ impl State {
         plan: &Plan,
         source: &str,
     ) -> Reply {
+        let (version, unchanged) = self.store_plan(at, request, plan, source);
+        self.delete_old_versions(|name| name == plan.name);
+        if !unchanged && self.rules().plays_readiness() {
+            self.forget_checks_of_parents([plan.name.clone()].into());
+        }
+        if let Some(finally) = self.finally_plan(plan).filter(|_| !unchanged) {
+            let _ = self.register_plan(at, request, &finally, source);
+        }
+        Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
+    }
+
+    /// Returns the version of the plan, and whether it was there already.
+    pub(crate) fn store_plan(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        plan: &Plan,
+        source: &str,
+    ) -> (u32, bool) {
         let history = self.plans.entry(plan.name.clone()).or_default();
         let newest = history.version(None);
         let unchanged = newest.is_some_and(|newest| newest.source == source && newest.plan == *plan);
@@ -30,17 +49,14 @@ impl State {
             history.versions.push(Arc::new(kept));
             history.deleted_ms = None;
         }
-        let version = history.versions.len() as u32;
-        self.delete_old_versions(&plan.name);
-        if !unchanged && self.rules().plays_readiness() {
-            self.forget_checks_of_parents(&plan.name);
-        }
-        if let Some(finally) = plan.finally.0.as_deref().filter(|_| !unchanged) {
-            let name = PlanKind::Finally.plan(&plan.name);
-            let limits = if self.rules().guards_finally() { plan.limits } else { finally.limits };
-            let _ = self.register_plan(at, request, &Plan { name, limits, ..finally.clone() }, source);
-        }
-        Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
+        (history.versions.len() as u32, unchanged)
+    }
+
+    /// The internal plan with the `finally` steps of this one.
+    pub(crate) fn finally_plan(&self, plan: &Plan) -> Option<Plan> {
+        let finally = plan.finally.0.as_deref()?;
+        let limits = if self.rules().guards_finally() { plan.limits } else { finally.limits };
+        Some(Plan { name: PlanKind::Finally.plan(&plan.name), limits, ..finally.clone() })
     }
 
     /// The newest versions of these plans and of all that they run, also in `finally`.
@@ -65,16 +81,21 @@ impl State {
         newest.filter(move |plan| plan.child_plans().any(|one| one == child)).map(|plan| &plan.name)
     }
 
-    /// A run uses the newest versions of its child plans, so earlier checks of its readiness say nothing any more.
-    fn forget_checks_of_parents(&mut self, child: &str) {
-        let (mut open, mut parents) = (vec![child.to_owned()], BTreeSet::new());
-        while let Some(child) = open.pop() {
-            for name in self.parents_of(&child) {
-                if parents.insert(name.clone()) {
-                    open.push(name.clone());
-                }
-            }
+    /// The plans that run one of these, at any depth.
+    pub(crate) fn ancestors_of(&self, mut children: BTreeSet<String>) -> BTreeSet<String> {
+        let mut found = BTreeSet::new();
+        while !children.is_empty() {
+            let newest = self.plans.values().filter_map(|history| Some(&history.version(None)?.plan));
+            let parents = newest.filter(|plan| plan.child_plans().any(|child| children.contains(child)));
+            children =
+                parents.map(|plan| plan.name.clone()).filter(|name| found.insert(name.clone())).collect();
         }
+        found
+    }
+
+    /// A run uses the newest versions of its child plans, so earlier checks of its readiness say nothing any more.
+    pub(crate) fn forget_checks_of_parents(&mut self, children: BTreeSet<String>) {
+        let parents = self.ancestors_of(children);
         self.readiness.results.retain(|key, result| {
             !key.strip_suffix(&result.flags).is_some_and(|plan| parents.contains(plan))
         });

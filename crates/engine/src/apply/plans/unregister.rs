@@ -4,6 +4,7 @@
 use baton_plan::automation::{Automation, Kind};
 
 use crate::log::{Answer, Moment, Rejection, Reply};
+use crate::plans::document::DocumentKind;
 use crate::plans::kind::PlanKind;
 use crate::run::state::Run;
 use crate::run::view::summary::listed;
@@ -36,7 +37,7 @@ impl State {
         for plan in leftovers.into_iter().chain([name.to_owned(), PlanKind::Finally.plan(name)]) {
             self.mark_deleted(at.stamp.time_ms, &plan);
         }
-        self.delete_old_versions(name);
+        self.delete_old_versions(|plan| plan == name);
         Ok(Answer::Done)
     }
 
@@ -45,6 +46,7 @@ impl State {
         let Some(history) = self.plans.get_mut(plan) else { return };
         history.deleted_ms = Some(now_ms);
         history.proofs.clear();
+        self.sets.remove(&DocumentKind::Plan.id(plan));
         self.readiness.results.retain(|key, result| key.strip_suffix(&result.flags) != Some(plan));
         if let Some(successes) = self.readiness.plans.get_mut(plan) {
             (successes.run, successes.drill) = (None, None);
@@ -81,10 +83,12 @@ impl State {
     fn services_relying_on(&self, plan: &str) -> impl Iterator<Item = &str> {
         let mut without = self.clone();
         without.mark_deleted(self.stamp.time_ms, plan);
-        let count = |state: &State, service: &str| {
-            state.recoveries(service).into_iter().filter(|(_, recovery)| recovery.is_some()).count()
-        };
-        self.service_names().filter(move |service| count(&without, service) < count(self, service))
+        self.service_names()
+            .filter(move |service| without.count_recoveries(service) < self.count_recoveries(service))
+    }
+
+    pub(crate) fn count_recoveries(&self, service: &str) -> usize {
+        self.recoveries(service).into_iter().filter(|(_, recovery)| recovery.is_some()).count()
     }
 
     /// The registered plans that a run has carried out or may still carry out, also in `finally`.

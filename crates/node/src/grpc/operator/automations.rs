@@ -52,9 +52,9 @@ impl OperatorService {
         let automation = self.check_source(source.clone()).await?;
         let found = automation.kind();
         if found.word() != kind {
-            let (found, command) = (found.word(), found.command());
+            let found = found.word();
             return Err(Status::invalid_argument(format!(
-                "this is a {found}, not a {kind}; register it with `baton {command} register FILE`"
+                "this is a {found}, not a {kind}; register it with `baton apply FILE`"
             )));
         }
         if automation.concerns_data() {
@@ -140,7 +140,14 @@ impl OperatorService {
         if kind == Kind::Service {
             self.require_version(since::SERVICES, NO_SERVICES)?;
         }
-        self.require_author_of_registered(caller, kind, &name)?;
+        let known =
+            self.cluster.read(|state| state.automations.by_name().get(&(kind, name.clone())).cloned());
+        match known
+            .filter(|_| matches!(kind, Kind::Trigger | Kind::Drill) && change == AutomationChange::Disable)
+        {
+            Some(known) => self.require_role_for(caller, "operator", &known.automation)?,
+            None => self.require_author_of_registered(caller, kind, &name)?,
+        }
         let request = without_roles(request_id, operator);
         let warnings = match kind {
             Kind::Service => self.cluster.read(|state| state.service_deletion_warnings(&name)),
@@ -187,6 +194,16 @@ impl OperatorService {
         automation: &Automation,
     ) -> Result<(), Status> {
         let plans = self.cluster.read(|state| state.plans_of_automation(automation));
+        self.require_role_for_each(caller, role, &plans)
+    }
+
+    /// No plans stand for all plans.
+    pub(super) fn require_role_for_each(
+        &self,
+        caller: &Caller,
+        role: &'static str,
+        plans: &[String],
+    ) -> Result<(), Status> {
         if plans.is_empty() {
             return self.require_role(caller, role, None);
         }
@@ -195,13 +212,22 @@ impl OperatorService {
 
     /// Requires the roles for registering an automation.
     fn require_author(&self, caller: &Caller, automation: &Automation) -> Result<(), Status> {
+        self.require_author_of_data(caller, automation)?;
+        self.require_role_for(caller, "author", automation)
+    }
+
+    pub(super) fn require_author_of_data(
+        &self,
+        caller: &Caller,
+        automation: &Automation,
+    ) -> Result<(), Status> {
         if let Automation::Service(service) = automation {
             // Its runs move the home, so a service cannot adopt the dataset of another team.
             for data in &service.data {
                 self.require_author_of_registered(caller, Kind::Dataset, data)?;
             }
         }
-        self.require_role_for(caller, "author", automation)
+        Ok(())
     }
 
     /// Does the same for the registered automation of this name. A free name must not look like the plans of another team.
@@ -310,7 +336,7 @@ impl OperatorService {
 
     /// Warns of regions in a trigger or a dataset that have never had a coordinator or an agent. They are usually
     /// typing errors.
-    fn automation_region_warnings(&self, automation: &Automation) -> Vec<String> {
+    pub(super) fn automation_region_warnings(&self, automation: &Automation) -> Vec<String> {
         let members = self.cluster.member_regions();
         self.cluster.read(|state| {
             let known = known_regions(state, &members);

@@ -10,7 +10,7 @@ use baton_engine::{Answer, Command};
 use baton_identity::accept::Caller;
 use baton_plan::automation::Kind;
 use baton_plan::problem::{Problem, render};
-use baton_plan::{CheckedDocument, since};
+use baton_plan::{CheckedDocument, Plan, since};
 use tokio::sync::Semaphore;
 use tonic::Status;
 
@@ -34,26 +34,12 @@ impl OperatorService {
         let request = without_roles(request_id, operator);
         let (kind, command) = match described {
             CheckedDocument::Plan(checked) => {
-                self.require_role(caller, "author", Some(&checked.plan.name))?;
-                // Such an isolation ends the attempts of all teams in its region.
-                if checked.plan.sections().flat_map(|plan| &plan.steps).any(|step| step.stops_machines.0) {
-                    self.require_role(caller, "author", None)?;
-                }
-                for child in checked.plan.child_plans() {
-                    self.require_role(caller, "operator", Some(child))?;
-                }
-                for data in &checked.plan.data.0 {
-                    // Its runs move the home, so a plan cannot adopt the dataset of another team.
-                    let plans = self.cluster.read(|state| state.plans_recovering(&data.name));
-                    if !plans.contains(&checked.plan.name) {
-                        self.require_author_of_registered(caller, Kind::Dataset, &data.name)?;
-                    }
-                }
-                for service in checked.plan.sections().flat_map(baton_plan::Plan::changed_services) {
-                    if !self.cluster.read(|state| state.plans_changing(service)).contains(&checked.plan.name)
-                    {
-                        self.require_author_of_registered(caller, Kind::Service, service)?;
-                    }
+                self.require_author_of_plan(caller, &checked.plan)?;
+                let wrong = self.cluster.read(|state| state.wrong_child_params(&checked.plan));
+                if let Some(conflict) = wrong.first().filter(|_| !self.has_answered(&request.id)) {
+                    return Err(Status::invalid_argument(in_place(|| {
+                        render(&source, "plan", &[conflict.problem(&source)])
+                    })));
                 }
                 let refusal = format!(
                     "plan `{}` uses keys of a newer release, which this cluster cannot carry out yet: upgrade all members, \
@@ -64,13 +50,7 @@ impl OperatorService {
                 ("Plan", Command::RegisterPlan { request, plan: Box::new(checked.plan), source })
             }
             CheckedDocument::StepTemplate { template, .. } => {
-                // Plans of all teams can use it.
-                self.require_role(caller, "author", None)?;
-                if baton_plan::builtin_source(&template.name).is_some() {
-                    let name = &template.name;
-                    let text = format!("step template `{name}` comes with Baton; give yours another name");
-                    return Err(Status::aborted(text));
-                }
+                self.require_author_of_template(caller, &template.name)?;
                 ("StepTemplate", Command::RegisterTemplate { request, template: Box::new(template), source })
             }
         };
@@ -80,6 +60,40 @@ impl OperatorService {
             }
             (_, other) => Err(unexpected(&other)),
         }
+    }
+
+    pub(super) fn require_author_of_plan(&self, caller: &Caller, plan: &Plan) -> Result<(), Status> {
+        self.require_role(caller, "author", Some(&plan.name))?;
+        // Such an isolation ends the attempts of all teams in its region.
+        if plan.sections().flat_map(|plan| &plan.steps).any(|step| step.stops_machines.0) {
+            self.require_role(caller, "author", None)?;
+        }
+        for child in plan.child_plans() {
+            self.require_role(caller, "operator", Some(child))?;
+        }
+        for data in &plan.data.0 {
+            // Its runs move the home, so a plan cannot adopt the dataset of another team.
+            let plans = self.cluster.read(|state| state.plans_recovering(&data.name));
+            if !plans.contains(&plan.name) {
+                self.require_author_of_registered(caller, Kind::Dataset, &data.name)?;
+            }
+        }
+        for service in plan.sections().flat_map(Plan::changed_services) {
+            if !self.cluster.read(|state| state.plans_changing(service)).contains(&plan.name) {
+                self.require_author_of_registered(caller, Kind::Service, service)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn require_author_of_template(&self, caller: &Caller, name: &str) -> Result<(), Status> {
+        // Plans of all teams can use it.
+        self.require_role(caller, "author", None)?;
+        if baton_plan::builtin_source(name).is_some() {
+            let text = format!("step template `{name}` comes with Baton; give yours another name");
+            return Err(Status::aborted(text));
+        }
+        Ok(())
     }
 
     pub(super) async fn handle_delete_plan(

@@ -66,6 +66,8 @@ macro_rules! rpcs {
 rpcs! {
     register_plan(RegisterPlanRequest) -> RegisterPlanResponse:
         Changes, Role("author"), handle_register_plan with caller, claims(operator);
+    apply(ApplyRequest) -> ApplyResponse:
+        Changes, Role("author"), handle_apply with caller, claims(operator);
     delete_plan(DeletePlanRequest) -> DeletePlanResponse:
         Changes, Role("author"), handle_delete_plan with caller, claims(operator);
     list_plans(ListPlansRequest) -> ListPlansResponse:
@@ -102,7 +104,7 @@ rpcs! {
     list_automations(ListAutomationsRequest) -> ListAutomationsResponse:
         Reads, Role("viewer"), handle_list_automations;
     change_automation(ChangeAutomationRequest) -> ChangeAutomationResponse:
-        Changes, Role("author"), handle_change_automation with caller, claims(operator);
+        Changes, Role("operator"), handle_change_automation with caller, claims(operator);
     set_service(SetServiceRequest) -> SetServiceResponse:
         Changes, Role("operator"), handle_set_service with caller, claims(operator);
     switch_automation(SwitchAutomationRequest) -> SwitchAutomationResponse:

@@ -184,6 +184,7 @@ impl OperatorService {
             self.check_regions(&request)?;
         }
         self.check_size(&request)?;
+        self.check_child_params(&request)?;
         if request.not_before_ms != 0 {
             let refusal = "this cluster cannot start runs later yet: upgrade all members, then run `baton cluster upgrade finalize`";
             self.require_version(since::DELAYED_STARTS, refusal)?;
@@ -213,12 +214,23 @@ impl OperatorService {
         check_start(&newest.plan, &params).map_err(Status::invalid_argument)
     }
 
+    /// Refuses a run that would fail halfway, at a child plan. Only the leader knows the newest versions.
+    fn check_child_params(&self, request: &StartRunRequest) -> Result<(), Status> {
+        let mode = if request.mode == "graceful" { Setting::Graceful } else { Setting::Ungraceful };
+        let wrong = self.cluster.read(|state| state.wrong_param_in_run(&request.plan, mode, request.drill));
+        let Some(conflict) = wrong.filter(|_| !self.has_answered(&request.request_id)) else { return Ok(()) };
+        self.require_leader()?;
+        Err(Status::invalid_argument(format!(
+            "{conflict}\nnothing was started: correct the file, and run `baton apply FILE`"
+        )))
+    }
+
     /// Fills in the parameters that a profile of the plan gives, and keeps the run to the version that was read.
     fn apply_profile(&self, request: &mut StartRunRequest) -> Result<(), Status> {
         self.cluster.read(|state| {
             let plan = &request.plan;
             let Some(newest) = state.plans.get(plan).and_then(|history| history.version(None)) else {
-                let text = format!("there is no plan `{plan}`; register it with `baton plan register FILE`");
+                let text = format!("there is no plan `{plan}`; register it with `baton apply FILE`");
                 return Err(Status::not_found(text));
             };
             let given = std::mem::take(&mut request.params).into_iter().collect();

@@ -61,8 +61,7 @@ fn disabled_by(word: &DisabledBy) -> api::AutomationWord {
 fn automation(state: &State, one: &Registered) -> api::AutomationView {
     let (kind, about) = (one.automation.kind(), one.automation.about().clone());
     let (mut when, then) = describe_automation(&one.automation);
-    if let Automation::Drill(Drill { schedule: Some(schedule), except, .. }) = &one.automation
-        && (schedule.monthly.0.is_some() || !except.0.is_empty())
+    if let Automation::Drill(Drill { schedule: Some(_), .. }) = &one.automation
         && one.disabled.is_none()
     {
         when = format!("{when}; next: {}", utc(one.state.due_wall_ms()));

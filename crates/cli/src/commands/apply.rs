@@ -1,0 +1,81 @@
+//! `baton apply`: sends files to the leader, which checks them together and registers all of them or none.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use baton_client::ApplyOptions;
+use baton_client::view::DocumentChange;
+use baton_plan::size;
+
+use crate::arguments::connection::DEFAULT_TIMEOUT;
+use crate::arguments::file_name;
+use crate::commands::flags::ChangeArgs;
+use crate::failure::{Exit, Failure};
+use crate::output::{self, stderr};
+use crate::plans::{directory, plan_file};
+use crate::render::AppliedFiles;
+
+/// A request to a coordinator has at most 16 MiB.
+const MAX_BYTES: usize = 15 << 20;
+/// The default of `--timeout` grows by this for each file, because the leader checks them before it answers.
+const FILE_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// Flags of `baton apply`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ApplyArgs {
+    /// Files, and directories with .yaml, .yml and .json files at any depth; - is stdin
+    #[arg(required = true, value_name = "PATH", value_parser = file_name::parser())]
+    paths: Vec<String>,
+    /// Print the differences, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Exit with 1 if the dry run finds a difference
+    #[arg(long, requires = "dry_run")]
+    exit_code: bool,
+    /// Record that the new documents belong to this set
+    #[arg(long, value_name = "NAME")]
+    set: Option<String>,
+    /// Delete the documents of the set that the files no longer have
+    #[arg(long, requires = "set")]
+    prune: bool,
+    /// Add existing documents to the set, even from another set
+    #[arg(long, requires = "set")]
+    adopt: bool,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+pub(crate) async fn run(arguments: ApplyArgs) -> Result<Exit, Failure> {
+    let ApplyArgs { paths, dry_run, exit_code, set, prune, adopt, change } = arguments;
+    let files = read_all(&paths)?;
+    let (mut client, origin) = (change.connection.client()?, change.request.origin()?);
+    if !change.connection.has_timeout() {
+        client = client.with_deadline(DEFAULT_TIMEOUT + FILE_TIMEOUT * files.len() as u32);
+    }
+    let mut options = ApplyOptions::default();
+    (options.set, options.prune, options.adopt, options.dry_run) = (set, prune, adopt, dry_run);
+    let applied = client.apply(&files, &options, &origin).await?;
+    for warning in &applied.warnings {
+        stderr::notice(&format!("warning: {warning}"), change.output.format);
+    }
+    let differs = applied.documents.iter().any(|document| document.change != DocumentChange::Unchanged);
+    output::print(&AppliedFiles { applied, dry_run, cluster: client.cluster_name(), files }, change.output)?;
+    Ok(if exit_code && differs { Exit::Error } else { Exit::Done })
+}
+
+fn read_all(paths: &[String]) -> Result<BTreeMap<String, String>, Failure> {
+    let (mut files, mut total) = (BTreeMap::new(), 0);
+    for file in directory::expand(paths)? {
+        let source = String::from_utf8(plan_file::read(&file)?).map_err(|error| {
+            let problems = baton_plan::check_bytes(error.as_bytes()).err().unwrap_or_default();
+            plan_file::invalid(&String::from_utf8_lossy(error.as_bytes()), &file, &problems)
+        })?;
+        total += file.len() + source.len();
+        if total > MAX_BYTES {
+            let message = format!("the files have more than {}, which is the limit", size::format(MAX_BYTES));
+            return Err(Failure::usage(message).hint("split them into several sets"));
+        }
+        files.insert(file, source);
+    }
+    Ok(files)
+}

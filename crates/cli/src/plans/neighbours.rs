@@ -1,0 +1,46 @@
+//! The services and plans in the directory of a plan file. They count where no cluster has one of that name.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use baton_plan::service::{Service, ServiceDefault, ServiceDefaults};
+use baton_plan::{Automation, Plan, builtin, check_automation_bytes, check_bytes};
+
+use crate::arguments::file_name;
+use crate::plans::{directory, plan_file};
+
+#[derive(Debug, Default)]
+pub(crate) struct Neighbours {
+    pub(crate) plans: BTreeMap<String, Plan>,
+    pub(crate) services: ServiceDefaults,
+}
+
+impl Neighbours {
+    /// Reads the valid files beside this one, if its plan needs any.
+    pub(crate) fn of(file: &str, plan: &Plan) -> Neighbours {
+        let mut found = Neighbours::default();
+        if plan.child_plans().next().is_none() && plan.services_in_defaults().next().is_none() {
+            return found;
+        }
+        let path = Path::new(".").join(file_name::path(file));
+        let files = path.parent().and_then(|parent| directory::list(parent, 1).ok()).unwrap_or_default();
+        for bytes in files.iter().filter_map(|file| plan_file::read(file).ok()) {
+            if let Ok(Automation::Service(service)) = check_automation_bytes(&bytes, builtin()) {
+                found.services.insert(service.about.name.clone(), first_sides(&service));
+            } else if let Ok(checked) = check_bytes(&bytes) {
+                found.plans.insert(checked.plan.name.clone(), checked.plan);
+            }
+        }
+        found
+    }
+}
+
+fn first_sides(service: &Service) -> BTreeMap<String, String> {
+    let (active, standby): (Vec<_>, Vec<_>) =
+        service.regions.iter().partition(|region| service.active.contains(*region));
+    let sides = [(ServiceDefault::ACTIVE, active), (ServiceDefault::STANDBY, standby)].into_iter();
+    sides
+        .filter(|(_, regions)| regions.len() == 1)
+        .map(|(side, regions)| (side.to_owned(), regions[0].clone()))
+        .collect()
+}
