@@ -243,8 +243,8 @@ fn kits_pass_the_checks_for_ci_until_a_file_is_missing() {
     stdout(&run("plan new --from postgres all/db --param primary-host=db.east --param standby-host=db.west"));
     stdout(&run("plan new --from active-active all/web --param regions=east,west --param balancers=lb:9999"));
     stdout(&run("plan check --strict all"));
-    for plan in ["db/move", "db/rebuild", "web/leave"] {
-        stdout(&run(&format!("plan simulate --strict all/{plan}.yaml")));
+    for plan in ["db/move", "db/rebuild", "db/stop", "web/grow", "web/leave", "web/return"] {
+        stdout(&run(&format!("plan simulate --draws 10 --strict all/{plan}.yaml")));
     }
     std::fs::remove_file(folder.path().join("all/db/dataset.yaml")).expect("the file");
     stdout(&run("plan check all/db/service.yaml"));

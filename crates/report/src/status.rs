@@ -16,6 +16,8 @@ pub fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice)>, now
         table {
             (headings(&["plan", "objective", "median", "longest", "allowed loss", "worst loss", "last proven", "state"]))
             @for (name, practice) in plans {
+                // One line for each plan keeps the page usable with grep and diff.
+                "\n"
                 tr {
                     th scope="row" { (name) }
                     @for ms in [practice.objective_ms, practice.median_ms, practice.worst_ms, practice.rpo_ms] {

@@ -65,22 +65,23 @@ fn only_differences_are_applied_and_decisions_of_people_stay() {
 fn a_wrong_file_is_named_with_its_line_and_changes_nothing() {
     let cluster = cluster_with_shop();
     write(&cluster, "Plan", "valid", WAITS);
-    for (kind, spec, code, expected) in [
-        ("Plan", PARENT.replace("zone", "zome").as_str(), 3, "wrong.yaml:9:18"),
-        ("Plan", &PARENT.replace("shop-dns", "nowhere"), 3, "wrong.yaml:8:15"),
-        ("Plan", "{steps: [{name: a, plan: wrong}]}", 7, "wrong → wrong"),
-        ("Plan", "{steps: []}", 3, "wrong.yaml:4:"),
-        ("Service", "{regions: [east], active: [east], data: [orders]}", 3, "there is no dataset `orders`"),
-        ("Trigger", &TRIGGER.replace("shop-all", "shop-dns"), 3, "`zone`"),
+    for (kind, spec, expected) in [
+        ("Plan", PARENT.replace("zone", "zome").as_str(), "wrong.yaml:9:18"),
+        ("Plan", &PARENT.replace("shop-dns", "nowhere"), "wrong.yaml:8:15"),
+        ("Plan", "{steps: []}", "wrong.yaml:4:"),
+        ("Service", "{regions: [east], active: [east], data: [orders]}", "there is no dataset `orders`"),
+        ("Trigger", &TRIGGER.replace("shop-all", "shop-dns"), "`zone`"),
     ] {
         write(&cluster, kind, "wrong", spec);
-        apply(&cluster, &[]).fails_with(code, expected);
+        apply(&cluster, &[]).fails_with(3, expected);
         run_baton(&["plan", "check", &cluster.file("files")], &[]).fails_with(3, expected);
     }
     let misspelt = write(&cluster, "Plan", "wrong", &PARENT.replace("zone", "zome"));
     cluster.baton(&["plan", "register", &misspelt]).fails_with(3, "no parameter `zome`");
     assert_eq!(plans(&cluster), "shop-all\nshop-dns\n");
 
+    let circle = write(&cluster, "Plan", "shop-dns", &CHILD.replace("uses: pause", "plan: shop-all"));
+    cluster.baton(&["apply", &circle]).fails_with(7, "shop-dns → shop-all → shop-dns");
     let child = write(&cluster, "Plan", "shop-dns", WAITS);
     cluster.baton(&["apply", &child]).fails_with(3, "the registered plan `shop-all`");
     cluster.baton(&["plan", "register", &child]).success();

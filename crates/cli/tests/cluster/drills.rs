@@ -40,6 +40,16 @@ fn marks(cluster: &Cluster, agent: &str) -> std::path::PathBuf {
 }
 
 #[test]
+fn a_drill_of_stand_ins_proves_nothing() {
+    let cluster = Cluster::start(&[("w1", "west")], "");
+    let step = "{name: load, region: west, idempotent: true, command: 'false', inMode: {drill: {command: 'true', idempotent: true}}}";
+    cluster.plan("restore", &format!("  objectives: {{rto: 5m}}\n  steps: [{step}]\n"));
+    cluster.baton(&["drill", "run", "restore"]).success();
+    cluster.baton(&["plan", "get", "restore", "--proven"]).with_code(3);
+    cluster.baton(&["report", "objectives", "--strict"]).fails_with(3, "stand-ins do not count");
+}
+
+#[test]
 fn a_leader_that_hands_over_repeats_nothing() {
     let cluster = Cluster::start(&REGIONS, "");
     let report = drill(&cluster.servers(), &["--times", "3"]).success().json();

@@ -91,9 +91,13 @@ pub(crate) async fn run(arguments: SimulateArgs) -> Result<Exit, Failure> {
         Mode::Graceful => EngineMode::Graceful,
         Mode::Ungraceful => EngineMode::Ungraceful,
     };
-    let (changes, params) = (changes(&plan, arguments.what_if)?, collect_params(&arguments.params)?);
+    let (changes, mut params) = (changes(&plan, arguments.what_if)?, collect_params(&arguments.params)?);
     let neighbours =
         if version.is_none() { Neighbours::of(&arguments.plan, &plan) } else { Neighbours::default() };
+    for (name, region) in neighbours.example_regions(&plan, &params) {
+        output::stderr::notice(&format!("assuming --param {name}={region}"), query.output.format);
+        params.insert(name, region);
+    }
     let setup = setup_with(plan, cluster.as_ref(), neighbours).await?;
     let mut setup = Setup { params, mode, drill, slots, changes, ..setup };
     let samples = fetch_earlier_samples(&setup, cluster.as_ref()).await;

@@ -16,6 +16,7 @@ use baton_engine::data::{Comparison, CopyState, Measurement, Reading};
 use baton_engine::event::{Event, TimelineEntry as Line};
 use baton_engine::forecast::{DurationRange, Forecast};
 use baton_engine::log::footprint::Footprint;
+use baton_engine::plans::document::{ChangeSet, Document};
 use baton_engine::readiness::{CheckResult, ChildWithData, Problem};
 use baton_engine::run::Status;
 use baton_engine::step::{Direction, Outcome, ProbeAnswer};
@@ -499,6 +500,13 @@ fn write_log(version: u32) -> Writer {
             let observe =
                 Command::ObserveLease { service: "cache".into(), seen: seen.into(), closed_for_ms: 3 };
             writer.apply(observe).expect("the first permit is issued");
+            let source = format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: applied}}\n{WAITING}");
+            let plan = Document::Plan(Box::new(baton_plan::check(&source).expect("a plan").plan));
+            let (set, joined) = (Some("shop".into()), [plan.id()].into());
+            let changes =
+                Box::new(ChangeSet { stored: vec![(plan, source)], set, joined, ..ChangeSet::default() });
+            let apply = Command::Apply { request: writer.request(), digest: "digest".into(), changes };
+            writer.apply(apply).expect("the plan joins its set");
         }
         for name in ["old", "drilled"] {
             writer.register(&format!("\nkind: Plan\nmetadata: {{name: {name}}}\n{WAITING}"));
