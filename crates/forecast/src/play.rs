@@ -10,11 +10,12 @@ use baton_engine::command::{
 use baton_engine::effect::{AgentAction, Assignment};
 use baton_engine::forecast::kind;
 use baton_plan::graph;
+use baton_plan::reference::Reference;
 
 use baton_engine::step::{Direction, Outcome, ProbeAnswer, Status, StepState};
 use baton_engine::{Batch, Command, Effect, Evaluation, Stamp, State, scope};
 use baton_plan::params::is_region;
-use baton_plan::plan::{Action, LeaseChange, Plan};
+use baton_plan::plan::{Action, Items, LeaseChange, Plan};
 use baton_plan::stored::NEWEST;
 
 use crate::duration::Trial;
@@ -611,7 +612,14 @@ fn remove_services(plan: &mut Plan) {
 /// All regions that the plans may name: written out, or in a parameter.
 fn regions(plan: &Plan, children: &[Plan], params: &BTreeMap<String, String>) -> BTreeSet<String> {
     let steps = [plan].into_iter().chain(children).flat_map(|plan| &plan.steps);
-    let written = steps.filter_map(|step| step.region.as_ref()?.as_literal().map(str::to_owned));
+    let written =
+        steps.flat_map(|step| match (&step.region, step.for_each.as_ref().map(|each| &each.items)) {
+            (Some(region), Some(Items::List(items))) if region.references().eq([&Reference::Item]) => {
+                items.as_slice()
+            }
+            _ => step.region.as_slice(),
+        });
+    let written = written.filter_map(|region| region.as_literal().map(str::to_owned));
     let defaults = children.iter().flat_map(|plan| &plan.params).filter_map(|param| param.default.clone());
     written.chain(params.values().cloned()).chain(defaults).filter(|region| is_region(region)).collect()
 }
