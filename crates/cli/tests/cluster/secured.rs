@@ -164,7 +164,7 @@ const COMMANDS_OF_PAY: [(&str, &str); 9] = [
     ("run approve pay-end-1 c/ok", "operator"),
     ("run cancel finally:pay-end-1", "operator"),
     ("signal send Lost --label team=pay", "operator"),
-    ("trigger disable lost-pay", "author"),
+    ("trigger disable lost-pay", "operator"),
     ("trigger delete lost-pay", "author"),
     ("service set pay-web west inactive --reason checked", "operator"),
     ("service delete pay-web", "author"),
