@@ -18,6 +18,7 @@ use crate::derived::Derived;
 use crate::guard::recent_work::RecentWork;
 use crate::locks::Locks;
 use crate::log::{AttemptKey, Rejection, Stamp};
+use crate::plans::document::DocumentId;
 use crate::plans::retention::Retention;
 use crate::plans::versions::{PlanVersion, Plans, TemplateVersion};
 use crate::readiness_results::Readiness;
@@ -126,6 +127,9 @@ pub struct State {
     /// The questions of moves that people were notified of.
     #[serde(with = "since_5")]
     pub(crate) shared_questions: SharedQuestions,
+    /// The set of each document that has one.
+    #[serde(with = "since_5")]
+    pub sets: BTreeMap<DocumentId, String>,
     /// Runs that the last entry changed.
     #[serde(skip)]
     pub touched: Derived<BTreeSet<String>>,
