@@ -69,7 +69,7 @@ pub(crate) enum Command {
     /// Open the web console to follow runs and make decisions
     ///
     /// The console runs on this machine, acts in your name, and works as long as one coordinator can be reached. The
-    /// printed link opens it in one browser.
+    /// printed address contains a key, and whoever has it acts in your name.
     Console(console::ConsoleArgs),
     /// Write, check, simulate and register plans
     #[command(subcommand)]

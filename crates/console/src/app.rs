@@ -8,7 +8,6 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use baton_client::{Client, Error};
 use maud::{Markup, html};
-use tokio::sync::Semaphore;
 
 use crate::feeds::{Feeds, PageVersion};
 use crate::forecaster::Forecaster;
@@ -18,7 +17,7 @@ use crate::pages::layout::{self, Head};
 use crate::peer_consoles::PeerConsoles;
 
 /// How long coordinators may take to answer for a page. After that, the page shows the last known state.
-const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The configuration of a console.
 #[derive(Clone)]
@@ -43,8 +42,8 @@ pub(crate) struct App {
     pub(crate) reader: Client,
     pub(crate) feeds: Arc<Feeds>,
     pub(crate) peers: PeerConsoles,
-    /// A forecast of a plan occupies a processor for a second, so only one runs at a time.
-    pub(crate) forecast_permit: Semaphore,
+    /// It serves one person who has logged in, and `secured` checks each request first.
+    pub(crate) is_login: bool,
     pub(crate) forms: FormOptions,
 }
 
@@ -64,7 +63,7 @@ pub(crate) struct PageOptions {
 }
 
 impl App {
-    pub(crate) fn new(console: Console) -> Arc<App> {
+    pub(crate) fn new(console: Console, is_login: bool) -> Arc<App> {
         let forms = FormOptions {
             asks_name: console.operator.is_none(),
             asks_role: !console.has_certificate && console.roles.is_empty(),
@@ -72,8 +71,8 @@ impl App {
         };
         let reader = console.client.clone().with_deadline(PAGE_TIMEOUT);
         let feeds = Feeds::new(reader.clone(), forms.clone());
-        let (peers, forecast_permit) = (PeerConsoles::default(), Semaphore::new(1));
-        Arc::new(App { console, reader, feeds, peers, forecast_permit, forms })
+        let peers = PeerConsoles::default();
+        Arc::new(App { console, reader, feeds, peers, is_login, forms })
     }
 
     pub(crate) async fn latest(&self, page: &PageId, min_revision: u64) -> Result<Arc<PageVersion>, Error> {
@@ -101,7 +100,7 @@ impl App {
         }
         // A console with a key belongs to one person, who must not be sent to a public one.
         if self.console.key.is_none() {
-            self.peers.refresh(&self.reader).await;
+            self.peers.refresh(&self.reader, if self.is_login { "https" } else { "http" }).await;
         }
         let head = Head {
             title: &rendered.title,

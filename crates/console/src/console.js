@@ -168,7 +168,15 @@ function connect() {
   updates.addEventListener("error", () => {
     showConnection(false);
     moveToPeer();
+    if (updates.readyState === EventSource.CLOSED) setTimeout(reconnect, 1000);
   });
+}
+
+/** Browsers give up after an error status. A load balancer sends one while it switches, and the console after a login has ended. */
+async function reconnect() {
+  const response = await fetch(page.live, { method: "HEAD" }).catch(() => undefined);
+  if (response?.status === 403) location.reload();
+  else if (updates.readyState === EventSource.CLOSED) connect();
 }
 
 /** @param {boolean} isLive */
@@ -181,7 +189,7 @@ function showConnection(isLive) {
 /** Continues on the console of another coordinator, unless this one comes back first. */
 async function moveToPeer() {
   const ping = (address) => fetch(`${address}/icon.svg`, { mode: "no-cors", cache: "no-store" }).then(() => address);
-  const peers = page.peers.split(" ").filter((address) => address && address !== location.origin);
+  const peers = page.peers.split(" ").filter((address) => address && new URL(address).origin !== location.origin);
   const peer = await Promise.any(peers.map(ping)).catch(() => undefined);
   if (peer && !byId("offline").hidden) location.replace(peer + location.pathname + location.search);
 }
@@ -272,7 +280,7 @@ function revealCurrentStep() {
 }
 
 const zone = new Intl.DateTimeFormat([], { timeZoneName: "short" }).formatToParts().find((part) => part.type === "timeZoneName");
-byId("zone").textContent = `Times in ${zone.value}`;
+byId("zone").textContent = `Local time (${zone.value})`;
 // After a refused form, a reload must not submit it again.
 if (byId("notice")) history.replaceState(null, "", location.href);
 // Some browsers do not open the section that a link points into.

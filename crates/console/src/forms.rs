@@ -67,13 +67,17 @@ pub(crate) struct RunPath {
     step: Option<String>,
 }
 
-/// Sends a decision about a run or one of its steps.
+/// Sends a decision about a run or one of its steps, or a note.
 pub(crate) async fn decide(
     State(app): AppState,
     Path(RunPath { run, step }): Path<RunPath>,
     Form(fields): Form<Fields>,
 ) -> Response {
     let result = async {
+        if let Some(text) = fields.get("note") {
+            let added = app.console.client.add_note(&run, text, &origin(&app, &fields)?).await?;
+            return Ok(format!("{}?at={}#notes", address::run(&run), added.revision));
+        }
         let (decision, step) = decision::parse(field(&fields, "choice"), field(&fields, "step"))
             .ok_or_else(missing_choice_error)?;
         let (client, reason, origin) =

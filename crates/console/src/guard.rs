@@ -9,7 +9,7 @@ use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Redirect, Response};
 
 use crate::app::{App, Console};
-use crate::pages::layout::render_error;
+use crate::pages::layout::{VISITOR, Visitor, render_error};
 
 /// Pages load nothing from other sites, and have no inline scripts or styles.
 const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; form-action 'self'; \
@@ -22,10 +22,17 @@ const PICTURE_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; fra
 
 pub(crate) async fn check_request(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
     let is_read = request.method() == Method::GET;
-    let mut response = match refusal(&app.console, &request) {
-        None => next.run(request).await,
+    let visitor = Visitor { name: app.console.operator.clone(), can_log_out: app.is_login };
+    let refused = if app.is_login { None } else { refusal(&app.console, &request) };
+    let response = match refused {
+        None => VISITOR.scope(visitor, next.run(request)).await,
         Some(response) => response,
     };
+    with_headers(response, is_read, &app.peers.addresses())
+}
+
+/// Adds the security headers. A response that has a policy keeps it.
+pub(crate) fn with_headers(mut response: Response, is_read: bool, peers: &[String]) -> Response {
     // A page that was opened during an outage appears by itself afterwards.
     if is_read && response.status() == StatusCode::SERVICE_UNAVAILABLE {
         response.headers_mut().insert(header::REFRESH, HeaderValue::from_static("2"));
@@ -33,10 +40,10 @@ pub(crate) async fn check_request(State(app): State<Arc<App>>, request: Request,
     let headers = response.headers_mut();
     let is_picture = headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind == "image/svg+xml");
     // A page checks whether the other consoles answer.
-    let peers = app.peers.addresses().join(" ");
+    let peers = peers.join(" ");
     let policy = if is_picture { PICTURE_POLICY.to_owned() } else { format!("{PAGE_POLICY} {peers}") };
     let policy = HeaderValue::try_from(policy).unwrap_or(HeaderValue::from_static(PAGE_POLICY));
-    headers.insert(header::CONTENT_SECURITY_POLICY, policy);
+    headers.entry(header::CONTENT_SECURITY_POLICY).or_insert(policy);
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     // With `no-referrer`, browsers would also omit the origin of a form.
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
@@ -51,7 +58,7 @@ fn refusal(console: &Console, request: &Request) -> Option<Response> {
     let is_own = own
         .is_some_and(|own| header(header::ORIGIN).is_some_and(|origin| own.iter().any(|one| one == origin)));
     if request.method() != Method::GET && !is_own {
-        return Some(forbidden_page("Forms must be submitted from the console's own pages."));
+        return Some(foreign_form_page());
     }
     let Some(key) = &console.key else {
         // The owner of a domain can point it at this address (DNS rebinding), and its pages could then submit forms.
@@ -73,6 +80,10 @@ fn refusal(console: &Console, request: &Request) -> Option<Response> {
     }
     let cookie = format!("{cookie}; HttpOnly; SameSite=Strict; Path=/");
     Some(([(header::SET_COOKIE, cookie)], Redirect::to(request.uri().path())).into_response())
+}
+
+pub(crate) fn foreign_form_page() -> Response {
+    forbidden_page("Forms must be submitted from the console's own pages.")
 }
 
 fn forbidden_page(why: &str) -> Response {

@@ -23,6 +23,7 @@
 //! | How often is a page fetched, and what does it show without a leader? | `feeds::source`, `PageId::poll_interval`, `pages::outlook` |
 //! | How does a change reach the browser? | `feeds` fetches it, `rendered_page` finds the changed parts, `live` sends them |
 //! | Who may open the pages, and who may decide? | `guard` |
+//! | How do people log in at a coordinator, and when does a login end? | `secured` |
 //! | Which forms does a role get? | `rights` |
 //! | As whom does the HTTP interface act on this port? | `http` |
 //! | Where does a page continue when its coordinator dies? | `peer_consoles` |
@@ -50,6 +51,7 @@ mod rights;
 mod routes;
 #[cfg(test)]
 mod samples;
+mod secured;
 mod text;
 
 use std::io;
@@ -60,6 +62,7 @@ use tokio::net::TcpListener;
 pub use app::Console;
 pub use forecaster::{Forecaster, PlanForecast, StepOutlook};
 pub use pages::layout::mark_as_practice;
+pub use secured::{SecuredConsole, serve_secured};
 
 /// The graph of a run as an SVG file, with the state of each step.
 pub fn graph_of(run: &RunView) -> String {
@@ -76,5 +79,7 @@ pub fn new_key() -> String {
 /// # Errors
 /// If the port fails.
 pub async fn serve(listener: TcpListener, console: Console) -> io::Result<()> {
-    axum::serve(listener, routes::router(app::App::new(console))).await
+    let api = http::route(&console);
+    let pages = routes::router(app::App::new(console, false));
+    axum::serve(listener, pages.route("/api/{*path}", api)).await
 }

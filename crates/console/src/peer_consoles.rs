@@ -16,7 +16,7 @@ pub(crate) struct PeerConsoles(Mutex<Cache>);
 #[derive(Debug, Default)]
 struct Cache {
     refreshed_at: Option<Instant>,
-    /// `http://HOST:PORT`
+    /// `SCHEME://HOST:PORT`
     addresses: Vec<String>,
 }
 
@@ -30,7 +30,7 @@ impl PeerConsoles {
     }
 
     /// Adds the consoles that the cluster knows now. None is removed, because a silent one may answer later.
-    pub(crate) async fn refresh(&self, client: &Client) {
+    pub(crate) async fn refresh(&self, client: &Client, scheme: &str) {
         if self.cache().refreshed_at.is_some_and(|at| at.elapsed() < REFRESH_INTERVAL) {
             return;
         }
@@ -39,7 +39,7 @@ impl PeerConsoles {
         let found = status.members.into_iter().filter_map(|member| member.console);
         let found = found.filter(|address| check_address(address).is_ok());
         let mut cache = self.cache();
-        for address in found.map(|address| format!("http://{address}")) {
+        for address in found.map(|address| format!("{scheme}://{address}")) {
             if !cache.addresses.contains(&address) {
                 cache.addresses.push(address);
             }

@@ -34,6 +34,10 @@ impl Rights {
         self.has_permit(plan, |permit| permit.roles.iter().any(|own| own == role))
     }
 
+    pub(crate) fn can_add_note(&self, plan: &str) -> bool {
+        self.has_permit(Some(plan), |permit| permit.approves_as.iter().any(|role| role != "viewer"))
+    }
+
     pub(crate) fn can_decide(&self, decision: DecisionKind, run: &RunView, step: Option<&StepView>) -> bool {
         let step = step.filter(|step| step.kind() == StepKind::Approval && !decision.is_about_run());
         let asked = step.and_then(|step| step.approval.as_ref()).map_or(&[][..], |approval| &approval.roles);

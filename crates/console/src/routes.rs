@@ -11,13 +11,14 @@ use baton_client::Error;
 use baton_report::fetch_report;
 use maud::Markup;
 use serde::Deserialize;
+use tokio::sync::Semaphore;
 
 use crate::app::{App, AppState, PageOptions, error_page};
 use crate::pages::runs::RunQuery;
 use crate::pages::search::{self, SearchQuery};
 use crate::pages::{self, PageId, graph};
 use crate::text::replace_controls;
-use crate::{forms, guard, http, live};
+use crate::{forms, guard, live};
 
 pub(crate) fn router(app: Arc<App>) -> Router {
     Router::new()
@@ -41,12 +42,9 @@ pub(crate) fn router(app: Arc<App>) -> Router {
         .route("/live/{section}", get(live::section))
         .route("/runs/{run}/live", live::named(PageId::Run))
         .route("/plans/{plan}/live", live::named(PageId::Plan))
-        .route("/console.css", asset_route("text/css; charset=utf-8", include_str!("console.css")))
-        .route("/console.js", asset_route("text/javascript; charset=utf-8", include_str!("console.js")))
-        .route("/icon.svg", asset_route("image/svg+xml", include_str!("icon.svg")))
+        .merge(assets())
         .fallback(not_found)
         .layer(middleware::from_fn_with_state(Arc::clone(&app), guard::check_request))
-        .route("/api/{*path}", http::route(&app.console))
         .with_state(app)
 }
 
@@ -71,7 +69,17 @@ impl PageQuery {
     }
 }
 
-fn asset_route(content_type: &'static str, text: &'static str) -> MethodRouter<Arc<App>> {
+pub(crate) fn assets<S: Clone + Send + Sync + 'static>() -> Router<S> {
+    Router::new()
+        .route("/console.css", asset_route("text/css; charset=utf-8", include_str!("console.css")))
+        .route("/console.js", asset_route("text/javascript; charset=utf-8", include_str!("console.js")))
+        .route("/icon.svg", asset_route("image/svg+xml", include_str!("icon.svg")))
+}
+
+fn asset_route<S: Clone + Send + Sync + 'static>(
+    content_type: &'static str,
+    text: &'static str,
+) -> MethodRouter<S> {
     get(async move || ([(header::CONTENT_TYPE, content_type), (header::CACHE_CONTROL, "max-age=600")], text))
 }
 
@@ -148,7 +156,9 @@ async fn forecast(
 
 async fn render_forecast(app: &App, plan: &str, fields: &[(String, String)]) -> Option<Markup> {
     let forecaster = app.console.forecaster.as_ref()?;
-    let _permit = app.forecast_permit.acquire().await.ok()?;
+    // A forecast occupies a processor for a second, so only one runs at a time.
+    static PERMIT: Semaphore = Semaphore::const_new(1);
+    let _permit = PERMIT.acquire().await.ok()?;
     Some(pages::plan_forecast::render(plan, forecaster, fields).await)
 }
 

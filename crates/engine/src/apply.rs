@@ -9,6 +9,7 @@ pub(crate) mod data;
 pub(crate) mod decide;
 pub(crate) mod drills;
 pub(crate) mod finally;
+pub(crate) mod note;
 pub(crate) mod plans;
 pub(crate) mod record_forecast;
 pub(crate) mod record_readiness;
@@ -291,6 +292,15 @@ impl State {
                 if *done == AdminAction::Backup {
                     self.readiness.backup_wall_ms = at.stamp.wall_ms;
                 }
+                Ok(Answer::Done)
+            }
+            Command::AddNote { request, run, text } => {
+                self.apply_once_for(&team, at, request, &("add note", run, text), |state| {
+                    state.add_note(at, request, run, text)
+                })
+            }
+            Command::AnnounceConsole { url } => {
+                self.access.console_url.clone_from(url);
                 Ok(Answer::Done)
             }
             Command::RetireMember { node } => {

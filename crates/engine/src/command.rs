@@ -447,4 +447,18 @@ pub enum Command {
         /// For how long the holder's timer has been over, in milliseconds.
         closed_for_ms: u64,
     },
+    /// Adds a note to the timeline of a run.
+    AddNote {
+        /// Who writes it.
+        request: Request,
+        /// The run.
+        run: String,
+        /// The note.
+        text: String,
+    },
+    /// The leader says where people find the console.
+    AnnounceConsole {
+        /// The address, without a path. `None` if the leader serves no console.
+        url: Option<String>,
+    },
 }

@@ -15,7 +15,7 @@ use time::{Duration, OffsetDateTime};
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
 use crate::Error;
-use crate::name::{BACKDATE_S, Name, join_groups};
+use crate::name::{BACKDATE_S, Name, OLD_BACKDATE_S, VerifiedIdentity, join_groups};
 
 /// The lifetime of the root and of issuers.
 const ROOT_LIFETIME: Duration = Duration::days(3650);
@@ -158,6 +158,17 @@ impl Authority {
     ) -> Result<String, Error> {
         let request = parse_request(request)?;
         self.certify(&request.public_key, &self.params(name, groups, time)?)
+    }
+
+    /// A new key for an identity. Its certificate keeps the identity's times, so the same revocations apply to it.
+    pub(crate) fn pair_for(&self, identity: &VerifiedIdentity) -> Result<CertifiedKey, Error> {
+        let VerifiedIdentity { name, groups, made_s, ends_s, .. } = identity;
+        let looks_older = (ends_s - made_s) % 3600 == OLD_BACKDATE_S;
+        let time = |seconds| OffsetDateTime::from_unix_timestamp(seconds).map_err(signing_error);
+        let mut params = self.params(name, groups, Duration::ZERO)?;
+        params.not_before = time(made_s - BACKDATE_S)?;
+        params.not_after = time(ends_s - i64::from(looks_older))?;
+        self.certify_new_key(&params)
     }
 
     fn certify_new_key(&self, params: &CertificateParams) -> Result<CertifiedKey, Error> {

@@ -15,7 +15,7 @@ use rustls::server::danger::ClientCertVerifier;
 use rustls::{CipherSuite, ClientConfig, ConfigBuilder, RootCertStore, ServerConfig, version};
 
 use crate::Error;
-use crate::authority::{is_request_of, server_name};
+use crate::authority::{CertifiedKey, is_request_of, server_name};
 use crate::folder::{CERTIFICATE, Folder, KEY, ROOT};
 use crate::name::VerifiedIdentity;
 
@@ -62,7 +62,18 @@ impl Credentials {
     /// # Errors
     /// If the root is damaged.
     pub fn without_certificate(cluster: &str, root: &str) -> Result<Credentials, Error> {
-        let mut client = client_builder(roots(root)?)?.with_no_client_auth();
+        Self::in_memory(cluster, client_builder(roots(root)?)?.with_no_client_auth())
+    }
+
+    /// Credentials for a caller whose certificate is in no folder.
+    pub(crate) fn with_pair(cluster: &str, root: &str, pair: &CertifiedKey) -> Result<Credentials, Error> {
+        let key = PrivateKeyDer::from_pem_slice(pair.key.as_bytes()).map_err(unusable_error)?;
+        let client = client_builder(roots(root)?)?
+            .with_client_auth_cert(parse_chain(CERTIFICATE, &pair.certificates)?, key);
+        Self::in_memory(cluster, client.map_err(unusable_error)?)
+    }
+
+    fn in_memory(cluster: &str, mut client: ClientConfig) -> Result<Credentials, Error> {
         client.alpn_protocols = vec![b"h2".to_vec()];
         Ok(Credentials(Arc::new(Mutex::new(LoadedCredentials {
             folder: Folder::at(""),
@@ -143,7 +154,7 @@ fn unusable_error(error: impl fmt::Display) -> Error {
 }
 
 /// Prefers the cipher that processors are fastest with.
-fn crypto_provider() -> Arc<rustls::crypto::CryptoProvider> {
+pub(crate) fn crypto_provider() -> Arc<rustls::crypto::CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
     Arc::new(provider)
@@ -170,12 +181,12 @@ fn damaged_error(file: &str, error: &pem::Error) -> Error {
     unusable_error(format!("{file} {problem}; copy it again, or ask for another invitation"))
 }
 
-fn parse_chain(file: &str, pem: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
+pub(crate) fn parse_chain(file: &str, pem: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
     let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>();
     chain.map_err(|error| damaged_error(file, &error))
 }
 
-fn roots(pem: &str) -> Result<RootCertStore, Error> {
+pub(crate) fn roots(pem: &str) -> Result<RootCertStore, Error> {
     let mut roots = RootCertStore::empty();
     for root in parse_chain(ROOT, pem)? {
         roots.add(root).map_err(unusable_error)?;
@@ -186,7 +197,7 @@ fn roots(pem: &str) -> Result<RootCertStore, Error> {
     Ok(roots)
 }
 
-fn verifier(roots: RootCertStore) -> Result<Arc<dyn ClientCertVerifier>, Error> {
+pub(crate) fn verifier(roots: RootCertStore) -> Result<Arc<dyn ClientCertVerifier>, Error> {
     WebPkiClientVerifier::builder_with_provider(Arc::new(roots), crypto_provider())
         // An invited caller connects without a certificate, to get one.
         .allow_unauthenticated()
@@ -243,7 +254,7 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::authority::{Authority, CertifiedKey, create_key_and_request, create_request_for_key};
+    use crate::authority::{Authority, create_key_and_request, create_request_for_key};
     use crate::name::Name;
 
     /// The certificate of a new root, and an issuer below it.

@@ -11,16 +11,19 @@
 //! | When is a certificate renewed, and when is it reloaded? | [`renewal`], [`credentials`] |
 //! | When is a connection without TLS allowed? | [`connect`], [`accept`] |
 //! | How does a person log in at an identity provider? | [`oidc`] |
+//! | Which certificate does a browser see, and what is in its cookie? | [`https`], [`ticket`] |
 
 pub mod accept;
 pub mod authority;
 pub mod connect;
 pub mod credentials;
 pub mod folder;
+pub mod https;
 pub mod invitation;
 pub mod name;
 pub mod oidc;
 pub mod renewal;
+pub mod ticket;
 mod wire;
 
 /// An error about certificates: a sentence that includes what to do.

@@ -15,7 +15,7 @@ const RESERVED_PREFIX: &str = "baton:";
 pub(crate) const BACKDATE_S: i64 = 24 * 3600;
 /// The same for certificates of Baton 0.2. All lifetimes are whole hours, so the length of the validity period shows
 /// which value was used.
-const OLD_BACKDATE_S: i64 = 300;
+pub(crate) const OLD_BACKDATE_S: i64 = 300;
 
 /// The name in a certificate.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,6 +1,7 @@
 //! Login at an identity provider, by OpenID Connect. [`device`] is the person's side: it works over SSH, because the browser
-//! may be on any machine. [`token`] is the coordinator's side.
+//! may be on any machine. [`code`] is the login to the console. [`token`] is the coordinator's side.
 
+pub mod code;
 pub mod device;
 #[doc(hidden)]
 pub mod http;
@@ -27,6 +28,7 @@ pub struct Provider {
 struct Discovery {
     issuer: String,
     jwks_uri: String,
+    authorization_endpoint: Option<String>,
     device_authorization_endpoint: Option<String>,
     token_endpoint: String,
     scopes_supported: Option<Vec<String>>,

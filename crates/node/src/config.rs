@@ -45,6 +45,8 @@ pub struct Config {
     pub observe: Option<SocketAddr>,
     /// Where people find its console, `HOST:PORT`, so that the consoles of others can lead them there.
     pub console: Option<String>,
+    /// The address of that console in links, such as `https://baton.example.com`.
+    pub console_url: Option<String>,
     /// The folder with its certificate. Without one, every caller has full access.
     pub certs: Option<PathBuf>,
     /// Whether it still takes connections without TLS, while a cluster gets its certificates.
@@ -146,6 +148,7 @@ impl Config {
             drills: false,
             observe: None,
             console: None,
+            console_url: None,
             certs: None,
             plain: false,
         }

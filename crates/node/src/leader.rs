@@ -2,6 +2,7 @@
 //! durable state, because the next leader finds everything in the log.
 
 mod conditions;
+pub(crate) mod console;
 mod contacts;
 mod copies;
 pub(crate) mod drills;

@@ -227,6 +227,8 @@ changes! {
     SERVING = 5 => judges_serving;
     /// Services can have a lease, and steps `revoke` and `follows`.
     LEASES = 5;
+    /// Runs have notes, notifications link to the console, and people log in there with links.
+    SHARED_CONSOLE = 5 => shares_console;
     /// Conditions can read `loss_if_writing_ms`.
     SECOND_BOUND = 5;
     /// The time for which a home was found dead before its stop is no loss.

@@ -78,6 +78,9 @@ pub(super) fn event_lists(report: &Report) -> Vec<(&'static str, Vec<String>)> {
     let render = |events: &[ReportEvent]| events.iter().map(render_event).collect();
     let mut lists =
         vec![("Decisions", render(&report.decisions)), ("Delays and problems", render(&report.troubles))];
+    if !report.notes.is_empty() {
+        lists.push(("Notes", render(&report.notes)));
+    }
     if !report.alarms.is_empty() {
         lists.push(("Steps that took effect after the run continued without them", render(&report.alarms)));
     }

@@ -89,6 +89,9 @@ pub struct Report {
     pub steps: Vec<Line>,
     /// What people have decided.
     pub decisions: Vec<ReportEvent>,
+    /// What people have noted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<ReportEvent>,
     /// Failed attempts, doubts and delays.
     pub troubles: Vec<ReportEvent>,
     /// What happened while the run continued without it.
@@ -203,6 +206,7 @@ impl Report {
             critical_path: critical_path(run, events),
             steps: run.steps.iter().filter_map(line).collect(),
             decisions: matching(&|event| event.fields.contains_key("operator")),
+            notes: matching(&|event| event.kind() == EventKind::NoteAdded),
             troubles: matching(&|event| is_trouble(event.kind())),
             alarms: matching(&|event| run.alarms.contains(&event.text)),
             timeline: events.iter().filter_map(|event| event.record.clone()).collect(),

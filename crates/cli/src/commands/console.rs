@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 
 use baton_client::Client;
 use baton_console::{Console, new_key, serve};
+use baton_identity::credentials::Credentials;
+use baton_identity::folder::Folder;
 use tokio::net::TcpListener;
 
 use crate::arguments::address::parse_listen_address;
@@ -20,6 +22,9 @@ pub(crate) struct ConsoleArgs {
     /// The address to listen on [default: a free port on 127.0.0.1]
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address, default_value = "127.0.0.1:0", hide_default_value = true)]
     listen: SocketAddr,
+    /// Print a link that logs one browser in to the coordinators' console, within ten minutes
+    #[arg(long, conflicts_with = "listen")]
+    link: bool,
     #[command(flatten)]
     person: Person,
     #[command(flatten)]
@@ -27,16 +32,22 @@ pub(crate) struct ConsoleArgs {
 }
 
 pub(crate) async fn run(arguments: ConsoleArgs) -> Result<Exit, Failure> {
-    let ConsoleArgs { listen, person, connection } = arguments;
+    let ConsoleArgs { listen, link, person, connection } = arguments;
     let client = connection.client()?;
+    if link {
+        output::write(&format!("{}\n", client.create_login_link().await?))?;
+        return Ok(Exit::Done);
+    }
     client.cluster_status().await?;
     let listener = TcpListener::bind(listen).await.map_err(io(format!("cannot listen on {listen}")))?;
     let address = listener.local_addr().map_err(io("cannot read the address of the listening socket"))?;
     let (key, follower) = (new_key(), client.clone());
     output::write(&format!("http://{address}/?key={key}\n"))?;
+    let owner = connection.certs().and_then(|certs| Credentials::open(Folder::at(certs)).ok()?.own());
+    let owner = owner.map(|own| own.name.to_string().trim_start_matches("person/").to_owned());
     let console = Console {
         has_certificate: connection.certs().is_some(),
-        operator: Some(person.name()?),
+        operator: Some(owner.map_or_else(|| person.name(), Ok)?),
         roles: split_list(&std::env::var("BATON_ROLES").unwrap_or_default()),
         key: Some(key),
         ..open_console(client, std::thread::available_parallelism().map_or(1, usize::from))

@@ -5,6 +5,7 @@ pub(crate) mod events;
 mod graph;
 mod list;
 mod logs;
+mod note;
 pub(crate) mod report;
 mod selection;
 mod show;
@@ -70,6 +71,8 @@ pub(crate) enum Command {
     /// stderr. Secrets are masked. An agent keeps at least the newest 4 MiB of an attempt, and 256 MiB in total. The
     /// last lines are also stored with the run.
     Logs(logs::LogsArgs),
+    /// Add a note to a run's timeline and report
+    Note(note::NoteArgs),
     /// Give the approval that a step waits for
     ///
     /// An approval can require several different people, one of certain roles (--role), or someone other than the
@@ -159,6 +162,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Report(arguments) => return report::run(arguments).await,
         Command::Trace(arguments) => return trace::run(arguments).await,
         Command::Logs(arguments) => return logs::run(arguments).await,
+        Command::Note(arguments) => return note::run(arguments).await,
         Command::Approve(arguments) => arguments.into_request(DecisionKind::Approve),
         Command::Decline(arguments) => arguments.into_request(DecisionKind::Decline),
         Command::Done(arguments) => return decide::done(arguments).await,

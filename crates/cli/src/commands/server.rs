@@ -1,25 +1,20 @@
 //! `baton server`: runs one coordinator.
 
+mod console;
+
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use baton_client::Client;
-use baton_console::Console;
 use baton_node::{Config, Profile};
 use clap::ValueEnum;
-use tokio::sync::oneshot;
 
 use crate::arguments::address::{parse_address, parse_listen_address, parse_peers};
 use crate::arguments::region_name;
-use crate::commands::console::open_console;
 use crate::commands::shutdown_signal;
-use crate::failure::{Exit, Failure, io};
+use crate::failure::{Exit, Failure};
 use crate::output::stderr;
 use crate::process::logging::{self, LogFormat};
-
-/// The nice value of the console's thread, which gives the coordinator's other threads priority.
-const CONSOLE_NICENESS: i32 = 10;
 
 /// Flags of `baton server`.
 #[derive(Debug, clap::Args)]
@@ -66,9 +61,8 @@ pub(crate) struct ServerArgs {
     /// `accept` also allows connections without TLS, while you roll out certificates
     #[arg(long, value_enum, value_name = "accept", requires = "certs", hide_possible_values = true)]
     plain: Option<Plain>,
-    /// Serve the console on this address, to anyone who can reach it; with certificates, use `baton console` instead
-    #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address, conflicts_with = "certs")]
-    console: Option<SocketAddr>,
+    #[command(flatten)]
+    console: console::SharedConsoleArgs,
     /// Format of the log on stderr
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t)]
     log_format: LogFormat,
@@ -114,62 +108,7 @@ pub(crate) async fn run(arguments: ServerArgs) -> Result<Exit, Failure> {
     }
     config.check().map_err(|error| Failure::usage(error.to_string()))?;
     logging::start(log_format, observe.is_some());
-    if let Some(address) = console {
-        config.console = Some(console_url(address, &config.advertise));
-        spawn_console(address, &config).await?;
-    }
+    console.start(&mut config)?;
     baton_node::run(config, shutdown_signal()).await?;
     Ok(Exit::Done)
-}
-
-/// The console's address for people. If it listens on all interfaces, the host is the coordinator's advertised one.
-fn console_url(console: SocketAddr, advertised: &str) -> String {
-    match advertised.rsplit_once(':') {
-        Some((host, _)) if console.ip().is_unspecified() => format!("{host}:{}", console.port()),
-        _ => console.to_string(),
-    }
-}
-
-/// Serves the console in the background, as a client of this coordinator and its peers. The console has its own thread
-/// with low priority, because a slow page must not delay heartbeats.
-async fn spawn_console(address: SocketAddr, config: &Config) -> Result<(), Failure> {
-    let listener = TcpListener::bind(address).map_err(io(format!("cannot listen on {address}")))?;
-    listener.set_nonblocking(true).map_err(io(format!("cannot listen on {address}")))?;
-    let servers = [&config.advertise].into_iter().chain(config.peers.values()).chain(&config.join);
-    let mut servers: Vec<_> = servers.cloned().collect();
-    // After a move, the addresses in an old --peers may all be gone.
-    servers.extend(Some(config.listen.to_string()).filter(|own| *own != config.advertise));
-    let (begins, began) = oneshot::channel();
-    let work = move || {
-        // On Linux, this affects only this thread and those that it starts. If it fails, the console keeps the normal
-        // priority.
-        let _ = rustix::process::setpriority_process(None, CONSOLE_NICENESS);
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = match runtime.map_err(io("cannot start the console's runtime")) {
-            Ok(runtime) => runtime,
-            Err(failure) => return drop(begins.send(Err(failure))),
-        };
-        runtime.block_on(async {
-            match build_console(listener, &servers) {
-                Ok((listener, console)) => {
-                    let _ = begins.send(Ok(()));
-                    let _ = baton_console::serve(listener, console).await;
-                }
-                Err(failure) => drop(begins.send(Err(failure))),
-            }
-        });
-    };
-    let thread = std::thread::Builder::new().name("console".into());
-    thread.spawn(work).map_err(io("cannot start the console's thread"))?;
-    began.await.map_err(|_| Failure::internal("the console has not started"))?
-}
-
-/// Creates the console and its listener. Their connections belong to the runtime in which this is called.
-fn build_console(
-    listener: TcpListener,
-    servers: &[String],
-) -> Result<(tokio::net::TcpListener, Console), Failure> {
-    let listener = tokio::net::TcpListener::from_std(listener).map_err(io("the console has no port"))?;
-    let client = Client::connect(servers)?;
-    Ok((listener, open_console(client, 1)))
 }

@@ -93,6 +93,10 @@ impl Timeline {
             }
         }
         self.check_steps(report)?;
+        let notes = self.events_matching(|event| matches!(event, Event::NoteAdded { .. }));
+        if json!(notes) != *report.get("notes").unwrap_or(&json!([])) {
+            return Err("the notes in the report differ from the timeline".into());
+        }
         for (name, is_meant) in [("decisions", is_decision as fn(&Event) -> bool), ("troubles", is_trouble)] {
             let said = self.events_matching(is_meant);
             if serde_json::to_value(&said).ok().as_ref() != Some(&report[name]) {

@@ -46,6 +46,31 @@ fn two_people_approve_in_a_role_and_the_page_updates() {
 }
 
 #[test]
+fn a_run_with_child_plans_is_shown_whole_and_its_locks_once() {
+    let Some(mut browser) = Chromium::open() else { return };
+    let mut cluster = Cluster::start(&[], "");
+    let console = cluster.enable_console(1);
+    cluster.plan("move", "  steps: [{name: stop, noop: {}}, {name: start, needs: [stop], noop: {}}]\n");
+    let steps = "  locks: [site]\n  steps: [{name: a, plan: move}, {name: b, needs: [a], plan: move}, {name: c, needs: [b], plan: move}, {name: ok, needs: [c], approval: {message: Go on?}}]\n";
+    let run = cluster.run_plan("evacuate", steps);
+    browser.emulate(1400, "light");
+    browser.call("Emulation.setTimezoneOverride", &json!({"timezoneId": "Asia/Tokyo"}));
+    browser.navigate(&format!("http://{console}/runs/{run}"));
+    browser.wait_for_text("6 of 7 steps done, not counting 3 parent steps");
+    browser.wait_for_text("Local time (GMT+9)");
+    let overflow = "(({scrollWidth, clientWidth}) => scrollWidth - clientWidth)(document.querySelector('#graph-scroll'))";
+    assert_eq!(browser.evaluate(overflow), 0);
+    browser.click("#graph-zoom label", "Large");
+    browser.wait_until(&format!("{overflow} > 0"));
+
+    cluster.plan("other", "  locks: [site]\n  objectives: {rto: 1m}\n  steps: [{name: a, noop: {}}]\n");
+    assert!(cluster.baton(&["ready", "other"]).stdout.contains("is held by"));
+    browser.navigate(&format!("http://{console}/"));
+    browser.wait_for_text(&format!("{run} holds locks"));
+    assert_eq!(browser.evaluate("document.body.innerText.includes('is not ready')"), false);
+}
+
+#[test]
 fn a_doubt_is_resolved_with_the_keyboard_alone() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[("w1", "west")], "");

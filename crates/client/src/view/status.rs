@@ -103,7 +103,7 @@ named_enums! {
         ChildBegan, UnwindingBegan, BranchUnwinding, RepetitionBegan, UndoBegan, StepUndone, UndoFailed,
         RunStuck, RunUnstuck, AttemptLost, RegionRestored, CapacitySet, EpochBegan, EvidenceHeard,
         AttemptAdopted, RegionSilent, RegionHeard, RegionIsolated, RegionReturned, FinallyBegan, FinallyRefused, ServiceChanged, DataMoved,
-        ObjectiveMissed, ObjectiveAtRisk, QuestionWithdrawn, StepReady, FenceLapsed,
+        ObjectiveMissed, ObjectiveAtRisk, QuestionWithdrawn, StepReady, FenceLapsed, NoteAdded,
     }
 }
 

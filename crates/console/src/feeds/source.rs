@@ -12,8 +12,8 @@ use crate::pages::{PageData, PageId, run};
 
 /// A new leader answers within this time. After it, the page says that there is none.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(1500);
-/// An ended run is polled, because a person can reopen it.
-const ENDED_POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// An ended run is polled, because a person can reopen it or add a note.
+const ENDED_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const FORECAST_POLL_INTERVAL: Duration = Duration::from_millis(500);
 const EVENTS_PER_REQUEST: u32 = 10_000;
 
@@ -93,7 +93,7 @@ async fn follow_changes(client: &Client, id: &str, feed: &Feed) {
                     },
                 }));
                 if has_ended {
-                    wait_until_reopened(client, id).await;
+                    wait_for_event(client, id, events.last().map_or(0, |event| event.sequence)).await;
                     watch = client.watch(id);
                 }
             }
@@ -162,10 +162,10 @@ async fn fetch_new_events(client: &Client, id: &str, events: &mut Vec<Event>) ->
     }
 }
 
-async fn wait_until_reopened(client: &Client, id: &str) {
+async fn wait_for_event(client: &Client, id: &str, after: u64) {
     loop {
         sleep(ENDED_POLL_INTERVAL).await;
-        if client.get_run(id, true).await.is_ok_and(|run| !run.has_ended()) {
+        if client.get_events(id, after, 1, true).await.is_ok_and(|list| !list.events.is_empty()) {
             return;
         }
     }

@@ -136,6 +136,8 @@ pub(super) struct Form<'a> {
     pub(super) roles: &'a [String],
     /// The request has no reason to record.
     pub(super) omits_reason: bool,
+    /// The form takes a note instead of a reason.
+    pub(super) is_note: bool,
     pub(super) is_disabled: bool,
 }
 
@@ -195,10 +197,12 @@ impl Form<'_> {
                                 }
                             }
                         }
-                        @if !self.omits_reason {
+                        @if self.is_note {
+                            label class="wide" { "Note" input type="text" name="note" value=[input("note")] autocomplete="off" required; }
+                        } @else if !self.omits_reason {
                             label class="wide" { "Reason (recorded)" input type="text" name="reason" value=[input("reason")] autocomplete="off"; }
                         }
-                        button class="button solid" { (selected.map_or("Submit", |offer| offer.label)) }
+                        button class="button solid" { (selected.map_or(if self.is_note { "Add the note" } else { "Submit" }, |offer| offer.label)) }
                     }
                 }
             }

@@ -171,7 +171,7 @@ impl Data {
             readiness::render_by_region(&health.regions, &outlook.readiness, services),
             render_regions(&health.regions, clock),
             render_ended(&runs.ended),
-            render_risks(health, &outlook.readiness),
+            render_risks(health, &outlook),
         ];
         let arrange = |parts: &[Markup]| {
             let [stale, lead, questions, services, active, if_lost, regions, ended, risks] = parts else {
@@ -301,11 +301,12 @@ fn render_regions(list: &RegionList, clock: PageClock) -> Part {
     Card::new("regions", "Regions").render(table(columns, list.regions.iter().map(row)))
 }
 
-fn render_risks(health: &Health, readiness: &ReadinessList) -> Part {
+fn render_risks(health: &Health, outlook: &Outlook) -> Part {
     let warnings =
         health.status.warnings.iter().map(|warning| render_risk("bad", html! { (prose(warning)) }, html! {}));
     let risks: Vec<_> = warnings
-        .chain(readiness_risks(readiness))
+        .chain(readiness_risks(&outlook.readiness))
+        .chain(outlook.lock_holders.iter().map(|run| lock_risk(run)))
         .chain(backup_risk(&health.plans))
         .chain(plan_risks(&health.plans))
         .collect();
@@ -325,6 +326,11 @@ fn readiness_risks(list: &ReadinessList) -> impl Iterator<Item = Markup> {
         Some(render_risk(class, headline, html! { "Next: " code { (problem.next) } }))
     });
     risks.take(MAX_PLAN_RISKS)
+}
+
+fn lock_risk(run: &str) -> Markup {
+    let remedy = html! { "Plans that need them cannot start or be checked until it ends." };
+    render_risk("you", html! { (run_link(run, false)) " holds locks" }, remedy)
 }
 
 fn backup_risk(list: &PlanList) -> Option<Markup> {

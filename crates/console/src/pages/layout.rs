@@ -29,6 +29,18 @@ pub fn mark_as_practice() {
     IS_PRACTICE.store(true, Ordering::Relaxed);
 }
 
+/// Whom the header of a page names.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Visitor {
+    pub(crate) name: Option<String>,
+    pub(crate) can_log_out: bool,
+}
+
+tokio::task_local! {
+    /// The sender of the current request.
+    pub(crate) static VISITOR: Visitor;
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Head<'a> {
     pub(crate) title: &'a str,
@@ -49,6 +61,7 @@ pub(crate) struct Head<'a> {
 pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
     let live = head.live.as_ref();
     let practice = IS_PRACTICE.load(Ordering::Relaxed).then_some("Practice · ");
+    let visitor = VISITOR.try_with(Visitor::clone).unwrap_or_default();
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -73,6 +86,12 @@ pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
                         @if let Some(run) = head.run { input type="hidden" name="run" value=(run); }
                     }
                     div class="status" { span id="connection" role="status" {} span id="zone" { "Times in UTC" } }
+                    @if let Some(name) = &visitor.name {
+                        div id="visitor" {
+                            bdi { (name) }
+                            @if visitor.can_log_out { form method="post" action="/logout" { button { "Log out" } } }
+                        }
+                    }
                 }
                 main id="main" {
                     @if practice.is_some() {

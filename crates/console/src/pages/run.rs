@@ -4,6 +4,7 @@ mod clock;
 mod context;
 mod decisions;
 mod events;
+mod notes;
 mod picture;
 mod questions;
 mod step;
@@ -11,7 +12,7 @@ mod timeline;
 
 use std::sync::Arc;
 
-use baton_client::view::{Event, RunView, StepStatus};
+use baton_client::view::{Event, EventKind, RunView, StepStatus};
 use maud::{Markup, html};
 use tokio::time::Instant;
 
@@ -41,6 +42,7 @@ pub(crate) struct Data {
     /// When the forecast arrived. Its `now_ms` sets the clocks on the page.
     forecast_at: Instant,
     events: Arc<events::EventGroups>,
+    notes: Arc<[Event]>,
     /// The loss of data that a step has measured, in a run that has promoted no copy of a dataset.
     pub(crate) measured_loss_ms: Option<u64>,
     /// The cluster has no leader, and this is the last known state.
@@ -50,8 +52,9 @@ pub(crate) struct Data {
 impl Data {
     pub(crate) fn new(run: Arc<RunView>, events: &[Event]) -> Data {
         let (forecast, forecast_at) = (RunForecast::of(&run), Instant::now());
+        let notes = events.iter().filter(|event| event.kind() == EventKind::NoteAdded).cloned().collect();
         let events = events::EventGroups::new(events).into();
-        Data { run, forecast, forecast_at, events, measured_loss_ms: None, is_stale: false }
+        Data { run, forecast, forecast_at, events, notes, measured_loss_ms: None, is_stale: false }
     }
 
     pub(super) fn into_stale(self) -> Data {
@@ -101,6 +104,7 @@ impl Data {
             self.events.render(&run.run),
             Part::new("step", step.unwrap_or_default()),
             Part::new("course", decisions::render_for_run(&context)),
+            notes::render(&context, &self.notes),
         ];
         RenderedPage { arrange, ..RenderedPage::new(&title, parts) }
     }
@@ -126,13 +130,13 @@ impl Data {
 }
 
 fn arrange(parts: &[Markup]) -> Markup {
-    let [stale, head, clock, loss, questions, graph, timeline, events, step, course] = parts else {
+    let [stale, head, clock, loss, questions, graph, timeline, events, step, course, notes] = parts else {
         return html! {};
     };
     html! {
         (stale) div class="run" { (head) (clock) } (questions) (loss) (graph)
         div class="two" {
-            div class="stack" { (timeline) (events) }
+            div class="stack" { (timeline) (notes) (events) }
             div class="stack side" { (course) (step) }
         }
     }
@@ -158,7 +162,9 @@ fn render_head(run: &RunView, forms: &FormOptions) -> Markup {
             div class="title" { h1 { (run.run) } (run_badge(run)) @if run.drill { small class="tag" { "drill" } } }
             p {
                 "Plan " a href=(address::plan(&run.plan)) { (run.plan) } ", version " (run.plan_version) ", " (run.mode) ". "
-                "Started " (date_time(run.started_at)) " by " bdi { (run.operator) } ". " (done) " of " (format::count(steps.len(), "step")) " done."
+                "Started " (date_time(run.started_at)) " by " bdi { (run.operator) } ". " (done) " of " (format::count(steps.len(), "step")) " done"
+                @if !groups.is_empty() { ", not counting " (format::count(groups.len(), "parent step")) }
+                "."
                 @if !failed.is_empty() { " Optional steps that failed: " (format::names(&failed, 3)) "." }
                 @else if run.exceptions > 0 { " " (format::count(run.exceptions as usize, "optional step")) " failed." }
             }

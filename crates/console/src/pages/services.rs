@@ -59,8 +59,12 @@ impl Condition {
 /// The services, worst first.
 pub(super) async fn fetch(client: &Client) -> Result<Vec<Service>, Error> {
     let mut services = client.list_services(true).await?.services;
-    services.sort_by_key(Condition::of);
+    sort(&mut services);
     Ok(services)
+}
+
+pub(super) fn sort(services: &mut [Service]) {
+    services.sort_by_key(Condition::of);
 }
 
 pub(super) fn render(services: Option<&[Service]>, regions: &RegionList) -> Part {

@@ -5,8 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::stored::since_3;
+use baton_plan::stored::{since_3, since_5};
 use serde::{Deserialize, Serialize};
+
+use crate::access::login_link::{LoginLink, OfferedLink};
 
 /// Roles that may do something by themselves, each also what those before it may. Others only count in approvals.
 pub const ROLES: [&str; 4] = ["viewer", "operator", "author", "admin"];
@@ -29,6 +31,12 @@ pub struct Access {
     /// The people who have used an administrator's certificate. Such certificates are made without the cluster.
     #[serde(with = "since_3")]
     pub administrators: BTreeMap<String, Administrator>,
+    /// Links that log in to the console, by the digest of their secret.
+    #[serde(with = "since_5")]
+    pub links: BTreeMap<String, OfferedLink>,
+    /// The address of the leader's console.
+    #[serde(with = "since_5")]
+    pub console_url: Option<String>,
 }
 
 /// The newest certificate of an administrator that the cluster has seen.
@@ -109,6 +117,18 @@ pub enum AccessChange {
         name: String,
         /// The certificate.
         administrator: Administrator,
+    },
+    /// Let a person log in to the console once.
+    CreateLink {
+        /// The digest of the link's secret.
+        digest: String,
+        /// Whom it logs in.
+        link: LoginLink,
+    },
+    /// Use such a link.
+    UseLink {
+        /// The digest of its secret.
+        digest: String,
     },
 }
 

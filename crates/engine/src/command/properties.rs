@@ -91,6 +91,8 @@ impl Command {
             ReceiveSignal { request, .. } => (AUTOMATIONS, OUTPUTS, Some(request), All, true),
             ChangeAccess { request, change } => (access_version(change), SMALL, Some(request), All, false),
             Note { .. } => (AUDIT, SMALL, None, All, false),
+            AddNote { request, run, .. } => (SHARED_CONSOLE, SMALL, Some(request), Run(run), false),
+            AnnounceConsole { .. } => (SHARED_CONSOLE, SMALL, None, All, false),
             SetRetention { request, .. } => (RETENTION, SMALL, Some(request), All, false),
             RecordForecast { .. } => (FORECASTS, LIST, None, All, false),
             WarnOfMiss { .. } => (FORECASTS, SMALL, None, All, false),
@@ -157,6 +159,7 @@ fn automation_version(automation: &Automation) -> u32 {
 fn access_version(change: &AccessChange) -> u32 {
     match change {
         AccessChange::Admit(_) | AccessChange::Assign(_) | AccessChange::Recognize { .. } => ACCOUNTS,
+        AccessChange::CreateLink { .. } | AccessChange::UseLink { .. } => SHARED_CONSOLE,
         AccessChange::Grant(_)
         | AccessChange::Withdraw(_)
         | AccessChange::Invite { .. }

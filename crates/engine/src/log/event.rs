@@ -371,6 +371,11 @@ pub enum Event {
         step: String,
         region: String,
     },
+    /// Since cluster version 5.
+    NoteAdded {
+        author: String,
+        text: String,
+    },
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ impl Event {
             | Event::TimeOver { .. }
             | Event::RegionLost { .. }
             | Event::RunUnstuck
+            | Event::NoteAdded { .. }
             | Event::RegionRestored { .. }
             | Event::RegionSilent { .. }
             | Event::RegionHeard { .. }
@@ -146,6 +147,7 @@ impl Event {
             | Event::RegionHeard { region }
             | Event::RegionIsolated { region, .. }
             | Event::RegionReturned { region } => put(&[("region", region)]),
+            Event::NoteAdded { author, text } => put(&[("author", author), ("text", text)]),
             Event::FinallyBegan { run } => put(&[("run", run)]),
             Event::ServiceChanged { service, region, active } => {
                 put(&[("service", service), ("region", region), ("active", active)]);

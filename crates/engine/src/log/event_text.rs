@@ -237,6 +237,9 @@ impl Event {
             Event::ObjectiveMissed { objective_ms } => {
                 format!("the recovery is not over within its objective of {}", format(*objective_ms))
             }
+            Event::NoteAdded { author, text } => {
+                format!("{author} noted: {}", Vec::from_iter(text.split_whitespace()).join(" "))
+            }
             Event::StepReady { step, lasts_ms } => {
                 format!("{step} is up, and keeps running for up to {}", format(*lasts_ms))
             }

@@ -98,6 +98,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::CloseGate { run, .. }
         | Command::RecordLeaderDrill { run, .. }
         | Command::RecordForecast { run, .. }
+        | Command::AddNote { run, .. }
         | Command::WarnOfMiss { run, .. } => (Some(run), &[], &[]),
         Command::Begin { key, .. }
         | Command::Ready { key, .. }
@@ -123,6 +124,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::Tick
         | Command::BeginEpoch { .. }
         | Command::RetireMember { .. }
+        | Command::AnnounceConsole { .. }
         | Command::PreferRegion { .. }
         | Command::RaiseVersion { .. }
         | Command::Descend { .. }

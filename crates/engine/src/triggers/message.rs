@@ -32,4 +32,9 @@ impl NotificationMessage {
             next: none(),
         }
     }
+
+    /// The page of the console that shows it. The page of a run begins with its questions.
+    pub(crate) fn link(&self, console: &str) -> String {
+        if self.run.is_empty() { format!("{console}/") } else { format!("{console}/runs/{}", self.run) }
+    }
 }

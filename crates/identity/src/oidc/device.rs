@@ -38,7 +38,7 @@ struct DeviceAuthorization {
 
 /// The provider's error response.
 #[derive(Debug, Deserialize)]
-struct Refusal {
+pub(super) struct Refusal {
     error: String,
     error_description: Option<String>,
 }
@@ -121,7 +121,7 @@ async fn begin(provider: &Provider, found: &Discovery) -> Result<DeviceAuthoriza
 }
 
 /// The scopes to request. A provider that lists none may support all of them.
-fn scopes(supported: Option<&[String]>) -> String {
+pub(super) fn scopes(supported: Option<&[String]>) -> String {
     let is_known = |scope: &&str| supported.is_none_or(|known| known.iter().any(|known| known == scope));
     let others = SCOPES[1..].iter().copied().filter(is_known);
     SCOPES[..1].iter().copied().chain(others).collect::<Vec<_>>().join(" ")

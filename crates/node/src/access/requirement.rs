@@ -220,10 +220,13 @@ mod tests {
     }
 
     /// The requirement of each RPC, and whether it changes anything.
-    const PINNED: [(Requirement, bool, &str); 12] = [
+    const PINNED: [(Requirement, bool, &str); 15] = [
         (Requirement::Nothing, false, "GetProvider"),
         (Requirement::Nothing, true, "Enroll RenewCertificate"),
         (Requirement::Certificate, false, "GetAccess"),
+        (Requirement::Coordinator, true, "LogIn"),
+        (Requirement::Role("viewer"), true, "CreateLoginLink"),
+        (Requirement::AnyRole, true, "AddNote"),
         (
             Requirement::Role("viewer"),
             false,

@@ -9,12 +9,14 @@ mod drills;
 mod list_runs;
 mod logins;
 mod members;
+mod notes;
 mod output;
 mod plans;
 mod readiness;
 pub(crate) mod rpcs;
 mod runs;
 mod shared;
+mod tickets;
 mod upgrade;
 
 use std::collections::BTreeSet;

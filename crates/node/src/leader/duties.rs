@@ -92,7 +92,9 @@ async fn begin_term(config: &Config, cluster: &Cluster, term: u64) -> Option<Arc
     // A proposal whose answer was lost may have been committed.
     let has_begun = |state: &State| state.leader.term == term && state.leader.node == config.id;
     loop {
-        match proposer.propose(Command::BeginTerm { node: config.id }).await {
+        // Proposed together, so that the address adds no round trip to a takeover.
+        let begin = proposer.propose(Command::BeginTerm { node: config.id });
+        match futures::future::join(begin, super::console::announce(config, cluster, &proposer)).await.0 {
             Ok(_) => break,
             Err(ProposeError::Rejected(_)) => return None,
             Err(ProposeError::NotLeader) if cluster.read(has_begun) => break,

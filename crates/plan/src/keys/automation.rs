@@ -291,7 +291,7 @@ pub(crate) static NOTIFICATION: Object = Object {
 
 pub(crate) static NOTIFICATION_SPEC: Object = Object {
     name: "a notification",
-    doc: "Which events it reports, and how. It never delays a run. Its parameters are params.event, params.id, params.run, params.plan, params.step, params.region, params.reason and params.next (the command that shows the event or decides about it).",
+    doc: "Which events it reports, and how. It never delays a run. Its parameters are params.event, params.id, params.run, params.plan, params.step, params.region, params.reason, params.link (its page in the console) and params.next (the command that shows the event or decides about it).",
     keys: &[
         required(
             "on",

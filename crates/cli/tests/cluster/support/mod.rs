@@ -5,6 +5,7 @@ pub(crate) mod chromium;
 mod classes;
 mod faults;
 pub(crate) mod marks;
+pub(crate) mod oidc_provider;
 pub(crate) mod provider;
 pub(crate) mod relay;
 

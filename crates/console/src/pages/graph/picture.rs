@@ -14,6 +14,9 @@ const COLUMN_GAP: usize = 24;
 const ROW_GAP: usize = 14;
 /// A wide graph shrinks to fit its card, but only this far. A wider one scrolls.
 const MIN_SCALE_PERCENT: usize = 85;
+/// On a large screen, a graph wider than the first can be shrunk further. Up to the second, it is at first.
+const MIN_ZOOM_WIDTH: usize = 1200;
+const MAX_FITTED_WIDTH: usize = 2400;
 
 struct Picture {
     /// The edges, and a slot for the boxes.
@@ -26,6 +29,15 @@ struct Picture {
 pub(crate) fn render_card(nodes: &[Node], note: Markup) -> Part {
     let Picture { markup, boxes, width } = render(nodes);
     let content = html! {
+        @if width > MIN_ZOOM_WIDTH {
+            form id="graph-zoom" {
+                fieldset class="filters" {
+                    legend class="hide" { "Size of the graph" }
+                    label { input type="radio" name="zoom" value="fit" checked[width <= MAX_FITTED_WIDTH]; "Whole graph" }
+                    label { input type="radio" name="zoom" value="large" checked[width > MAX_FITTED_WIDTH]; "Large" }
+                }
+            }
+        }
         div class="scroll" id="graph-scroll" tabindex="0" role="region" aria-label="Graph" {
             // The page allows no inline styles, so an empty picture sets the smallest width.
             svg width=(width * MIN_SCALE_PERCENT / 100) height="0" aria-hidden="true" {}

@@ -24,23 +24,32 @@ pub(crate) fn shown_steps(run: &RunView) -> Vec<&StepView> {
     steps
 }
 
-/// The positions of the steps that each one follows. A member begins where its group does, and the box of a child plan
-/// follows its last steps.
+/// The positions of the steps that each one follows. The steps of a child plan follow its box, and what needs the child
+/// plan follows its last steps. A member of a fan-out begins where its group does.
 fn connect(steps: &[&StepView]) -> Vec<Vec<usize>> {
     let index: HashMap<_, _> = steps.iter().enumerate().map(|(at, step)| (&step.step, at)).collect();
     let group = |at: usize| index.get(steps[at].parent.as_ref()?).copied();
+    let child_plan = |at: usize| group(at).filter(|group| steps[*group].kind() == StepKind::Plan);
+    let needed: HashSet<_> = steps.iter().flat_map(|step| &step.needs).collect();
+    let mut ends = vec![Vec::new(); steps.len()];
+    for at in (0..steps.len()).rev() {
+        if ends[at].is_empty() {
+            ends[at].push(at);
+        }
+        if let Some(parent) = child_plan(at).filter(|_| !needed.contains(&steps[at].step)) {
+            let own = ends[at].clone();
+            ends[parent].extend(own);
+        }
+    }
     let mut needs: Vec<Vec<usize>> = Vec::new();
     for (at, step) in steps.iter().enumerate() {
-        let own: Vec<_> = step.needs.iter().filter_map(|need| index.get(need).copied()).collect();
-        let inherited = group(at).filter(|_| own.is_empty()).and_then(|group| needs.get(group)).cloned();
-        needs.push(inherited.unwrap_or(own));
-    }
-    let needed: HashSet<_> = needs.iter().flatten().copied().collect();
-    for last in (0..steps.len()).filter(|at| !needed.contains(at)) {
-        if let Some(child) = group(last).filter(|group| steps[*group].kind() == StepKind::Plan) {
-            needs[child].retain(|need| group(*need) == Some(child));
-            needs[child].push(last);
-        }
+        let own = step.needs.iter().filter_map(|need| index.get(need));
+        let own: Vec<_> = own.flat_map(|need| &ends[*need]).copied().collect();
+        needs.push(match child_plan(at) {
+            _ if !own.is_empty() => own,
+            Some(parent) => vec![parent],
+            None => group(at).and_then(|group| needs.get(group)).cloned().unwrap_or_default(),
+        });
     }
     needs
 }
@@ -153,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn the_steps_of_a_child_plan_are_shown_in_its_place() {
+    fn the_steps_of_a_child_plan_follow_its_box() {
         let inner = |name, needs| StepView { parent: Some("db".into()), ..step(name, needs, 0) };
         let child = StepView { kind: "plan".into(), ..step("db", &["first"], 0) };
         let steps = vec![
@@ -164,6 +173,6 @@ mod tests {
             inner("db/b", &["db/a"]),
         ];
         let needs: Vec<_> = run_nodes(&run(steps)).into_iter().map(|node| node.needs).collect();
-        assert_eq!(needs, [vec![], vec![4], vec![1], vec![0], vec![3]]);
+        assert_eq!(needs, [vec![], vec![0], vec![4], vec![1], vec![3]]);
     }
 }

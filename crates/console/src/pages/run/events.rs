@@ -113,6 +113,7 @@ fn class_and_glyph(event: &Event) -> (&'static str, &'static str) {
             ("bad", "failed")
         }
         StepSucceeded | StepUndone | RunEnded => ("done", "done"),
+        NoteAdded => ("rest", "person"),
         _ if is_decision(event) => ("you", "person"),
         StepGranted | StepBegun | RunTakenOver => ("work", "running"),
         _ => ("rest", "wait"),

@@ -96,6 +96,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
             let (what, about) = describe_admin_action(done);
             (request, what, about, "")
         }
+        Command::AddNote { request, run, .. } => (request, "add note", run.clone(), ""),
         Command::ConfirmData { request, restored, reason } => {
             let answer = if *restored { "restored" } else { "current" };
             (request, "confirm data", answer.to_owned(), reason.as_str())
@@ -130,6 +131,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::BeginEpoch { .. }
         | Command::Recount { .. }
         | Command::RetireMember { .. }
+        | Command::AnnounceConsole { .. }
         | Command::RaiseVersion { .. }
         | Command::Descend { .. }
         | Command::RefuseAgent { .. }
@@ -195,6 +197,8 @@ fn access(change: &AccessChange) -> (&'static str, String) {
         AccessChange::Admit(Account { id, name }) => ("admit account", format!("{id} as person/{name}")),
         AccessChange::Assign(Account { id, name }) => ("assign account", format!("{id} to person/{name}")),
         AccessChange::Recognize { name, .. } => ("use administrator's certificate", name.clone()),
+        AccessChange::CreateLink { link, .. } => ("create login link", link.name.clone()),
+        AccessChange::UseLink { .. } => ("use login link", String::new()),
         AccessChange::Revoke { name } => ("revoke certificates", name.clone()),
     }
 }

@@ -59,6 +59,8 @@ impl State {
             AccessChange::Recognize { name, administrator } => {
                 access.administrators.insert(name.clone(), *administrator);
             }
+            AccessChange::CreateLink { digest, link } => return access.create_link(digest, link, now_ms),
+            AccessChange::UseLink { digest } => return access.use_link(digest, now_ms),
             AccessChange::Revoke { name } => {
                 access.revoked.insert(name.clone(), now_ms.div_euclid(1000));
                 access.invitations.retain(|_, invitation| invitation.name != *name);

@@ -49,8 +49,16 @@ impl State {
                 ("reason", notice.reason.clone()),
                 ("next", notice.next.clone()),
             ];
-            let params = BTreeMap::from(params.map(|(name, value)| (name.to_owned(), value)));
+            let mut params = BTreeMap::from(params.map(|(name, value)| (name.to_owned(), value)));
             let plan = PlanKind::Notification.plan(&name);
+            // A notification that an older release has registered lacks this parameter.
+            if let Some(console) = &self.access.console_url
+                && self
+                    .newest_version(&plan)
+                    .is_some_and(|version| version.plan.params.iter().any(|param| param.name == "link"))
+            {
+                params.insert("link".to_owned(), notice.link(console));
+            }
             let request = Request::new(&format!("{name}/{id}"), SYSTEM_OPERATOR);
             let salt = self.automations.salt(Kind::Notification, &name, at);
             // A notification never holds anything up, so one that cannot start is left out.

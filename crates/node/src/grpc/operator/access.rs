@@ -114,7 +114,7 @@ impl OperatorService {
 
     /// Returns the cluster's name for a person who has logged in. Only the first login writes to the log, so later ones
     /// work without a leader.
-    async fn admit_person(&self, person: &Person, certificate: &str) -> Result<String, Status> {
+    pub(super) async fn admit_person(&self, person: &Person, request: &str) -> Result<String, Status> {
         let Person { id, name, .. } = person;
         let known = self.cluster.read(|state| state.access.accounts.get(id).cloned());
         if let Some(known) = known {
@@ -123,7 +123,7 @@ impl OperatorService {
         if !self.cluster.rules().has_accounts() {
             return Ok(name.clone());
         }
-        let by = without_roles(format!("login/{}", digest_of(certificate)), name.clone());
+        let by = without_roles(format!("login/{}", digest_of(request)), name.clone());
         let change = AccessChange::Admit(Account { id: id.clone(), name: name.clone() });
         self.admit(by, change).await.inspect_err(|status| {
             if status.code() == Code::Aborted {
@@ -184,7 +184,7 @@ impl OperatorService {
         )))
     }
 
-    fn credentials(&self) -> Result<&Credentials, Status> {
+    pub(super) fn credentials(&self) -> Result<&Credentials, Status> {
         self.credentials.as_ref().ok_or_else(|| {
             Status::aborted(
                 "this cluster has no certificates; `baton cert init` makes them, and `baton server --certs DIR` uses them",
@@ -192,7 +192,7 @@ impl OperatorService {
         })
     }
 
-    fn provider(&self) -> Result<IdentityProvider, Status> {
+    pub(super) fn provider(&self) -> Result<IdentityProvider, Status> {
         let provider = self.cluster.read(|state| state.access.provider.clone());
         provider.ok_or_else(|| {
             Status::aborted("this cluster has no identity provider; ask an administrator for an invitation")
@@ -279,7 +279,7 @@ fn provider(known: IdentityProvider) -> api::IdentityProvider {
     api::IdentityProvider { issuer, client, groups }
 }
 
-fn now_s() -> i64 {
+pub(super) fn now_s() -> i64 {
     wall_ms().div_euclid(1000)
 }
 

@@ -94,6 +94,8 @@ rpcs! {
         Reads, Role("viewer"), handle_watch_run;
     get_events(GetEventsRequest) -> GetEventsResponse:
         Reads, Role("viewer"), handle_get_events;
+    add_note(AddNoteRequest) -> AddNoteResponse:
+        Changes, AnyRole, handle_add_note with caller, claims(operator);
     get_output(GetOutputRequest) -> GetOutputResponse:
         Reads, Role("viewer"), handle_get_output;
 
@@ -166,6 +168,10 @@ rpcs! {
         Reads, Certificate, handle_get_access with caller;
     get_audit(GetAuditRequest) -> AuditView:
         Reads, RoleForAll("admin"), handle_get_audit;
+    create_login_link(CreateLoginLinkRequest) -> CreateLoginLinkResponse:
+        Changes, Role("viewer"), handle_create_login_link with caller;
+    log_in(LogInRequest) -> LogInResponse:
+        Changes, Coordinator, handle_log_in;
     // The callers of these may have no certificate, or an expired one.
     enroll(EnrollRequest) -> Enrolled:
         Changes, Nothing, handle_enroll;

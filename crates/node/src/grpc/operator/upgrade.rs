@@ -8,6 +8,7 @@ use baton_plan::{since, stored};
 use tonic::Status;
 
 use super::{Handled, OperatorService};
+use crate::leader::console;
 use crate::raft::upgrade::hindrances;
 
 /// What Baton may do without a person while the cluster version is lower.
@@ -61,6 +62,7 @@ impl OperatorService {
             let upgrade = self.handle_get_upgrade(api::GetUpgradeRequest {}).await?;
             if upgrade.cluster_version == upgrade.newest_version {
                 self.audit(caller, AdminAction::FinalizeUpgrade(upgrade.cluster_version)).await;
+                console::announce(&self.config, &self.cluster, &self.require_leader()?.proposer).await;
                 return Ok(upgrade);
             }
             if !upgrade.waits_for.is_empty() {

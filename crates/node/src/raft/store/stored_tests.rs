@@ -482,6 +482,19 @@ fn write_log(version: u32) -> Writer {
         writer.apply(start).expect("one step changes the service, and the other one asks");
         if version >= 5 {
             writer.register_automation(RETURNED);
+            writer.apply(Command::AnnounceConsole { url: Some("https://baton".into()) }).expect("it is kept");
+            let note =
+                Command::AddNote { request: writer.request(), run: "site-2".into(), text: "hi".into() };
+            writer.apply(note).expect("it is noted");
+            let (name, groups) = ("person/kim".into(), vec!["sre".into()]);
+            let link = baton_engine::access::login_link::LoginLink { name, groups, made_s: 1, ends_s: 2 };
+            for change in [
+                AccessChange::CreateLink { digest: "d".into(), link },
+                AccessChange::UseLink { digest: "d".into() },
+            ] {
+                let request = writer.request();
+                writer.apply(Command::ChangeAccess { request, change }).expect("the link works");
+            }
             let (service, region, reason) = ("shop".into(), "west".into(), "no agent".into());
             writer
                 .apply(Command::RecordFailedCheck { service, region, reason })
@@ -654,6 +667,7 @@ fn every_event(version: u32) -> Vec<Event> {
     }
     if version >= 5 {
         events.push(event!(FenceLapsed, step, region));
+        events.push(event!(NoteAdded, author: s("ana"), text: s("ben takes over")));
     }
     events
 }

@@ -14,7 +14,7 @@ const STEP_NAME: &str = "tell";
 /// The default number of attempts to deliver a notification.
 const DEFAULT_ATTEMPTS: u32 = 5;
 /// The parameters that the step can use.
-const PARAMS: [&str; 8] = ["event", "id", "run", "plan", "step", "region", "reason", "next"];
+const PARAMS: [&str; 9] = ["event", "id", "run", "plan", "step", "region", "reason", "next", "link"];
 /// The keys of the file that the step has too.
 const STEP_KEYS: [&str; 6] = ["uses", "with", "command", "http", "timeout", "retry"];
 
