@@ -224,6 +224,9 @@ impl Operator for Fake {
         get_access(GetAccessRequest) -> AccessView;
         get_audit(GetAuditRequest) -> AuditView;
         enroll(EnrollRequest) -> Enrolled;
+        create_login_link(CreateLoginLinkRequest) -> CreateLoginLinkResponse;
+        log_in(LogInRequest) -> LogInResponse;
+        add_note(AddNoteRequest) -> AddNoteResponse;
         renew_certificate(RenewCertificateRequest) -> Enrolled;
         get_provider(GetProviderRequest) -> IdentityProvider;
     }
