@@ -483,4 +483,18 @@ pub enum Command {
         /// What differs from the state.
         changes: Box<ChangeSet>,
     },
+    /// Adds a note to the timeline of a run.
+    AddNote {
+        /// Who writes it.
+        request: Request,
+        /// The run.
+        run: String,
+        /// The note.
+        text: String,
+    },
+    /// The leader says where people find the console.
+    AnnounceConsole {
+        /// The address, without a path. `None` if the leader serves no console.
+        url: Option<String>,
+    },
 }

@@ -231,6 +231,8 @@ changes! {
     MOVES = 5 => moves_services;
     /// A paused or failed run can continue with other parameters, or another version of a plan.
     CORRECTIONS = 5;
+    /// Runs have notes, notifications link to the console, and people log in there with links.
+    SHARED_CONSOLE = 5 => shares_console;
     /// Conditions can read `loss_if_writing_ms`.
     SECOND_BOUND = 5;
     /// Many documents can be registered and deleted at once, and belong to sets.

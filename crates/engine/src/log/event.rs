@@ -377,6 +377,10 @@ pub enum Event {
         reason: String,
         changes: Vec<String>,
     },
+    NoteAdded {
+        author: String,
+        text: String,
+    },
 }
 
 #[cfg(test)]

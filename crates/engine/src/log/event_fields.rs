@@ -26,6 +26,7 @@ impl Event {
             | Event::TimeOver { .. }
             | Event::RegionLost { .. }
             | Event::RunUnstuck
+            | Event::NoteAdded { .. }
             | Event::RegionRestored { .. }
             | Event::RegionSilent { .. }
             | Event::RegionHeard { .. }
@@ -148,6 +149,7 @@ impl Event {
             | Event::RegionHeard { region }
             | Event::RegionIsolated { region, .. }
             | Event::RegionReturned { region } => put(&[("region", region)]),
+            Event::NoteAdded { author, text } => put(&[("author", author), ("text", text)]),
             Event::FinallyBegan { run } => put(&[("run", run)]),
             Event::ServiceChanged { service, region, active } => {
                 put(&[("service", service), ("region", region), ("active", active)]);

@@ -112,6 +112,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::CloseGate { run, .. }
         | Command::RecordLeaderDrill { run, .. }
         | Command::RecordForecast { run, .. }
+        | Command::AddNote { run, .. }
         | Command::WarnOfMiss { run, .. } => (Some(run), &[], &[]),
         Command::Begin { key, .. }
         | Command::Ready { key, .. }
@@ -138,6 +139,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::Tick
         | Command::BeginEpoch { .. }
         | Command::RetireMember { .. }
+        | Command::AnnounceConsole { .. }
         | Command::PreferRegion { .. }
         | Command::RaiseVersion { .. }
         | Command::Descend { .. }

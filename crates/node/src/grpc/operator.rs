@@ -12,12 +12,14 @@ mod list_runs;
 mod logins;
 mod members;
 mod moves;
+mod notes;
 mod output;
 mod plans;
 mod readiness;
 pub(crate) mod rpcs;
 mod runs;
 mod shared;
+mod tickets;
 mod upgrade;
 
 use std::collections::BTreeSet;
