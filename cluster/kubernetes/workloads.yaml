@@ -7,20 +7,17 @@ metadata:
 rules:
   - apiGroups: [apps]
     resources: [deployments, statefulsets]
-    verbs: [get, list, watch, patch]
+    verbs: [get, list, watch, create, patch]
   - apiGroups: [apps]
     resources: [deployments/scale, statefulsets/scale]
     verbs: [get, patch, update]
   - apiGroups: [""]
-    resources: [persistentvolumeclaims]
+    resources: [persistentvolumeclaims, pods]
     verbs: [get, list, watch]
   # `kubernetes-volume-data` and `kubernetes-statefulset-names` run commands in pods. Remove this rule if no plan uses them.
   - apiGroups: [""]
     resources: [pods/exec]
     verbs: [get, create]
-  - apiGroups: [""]
-    resources: [pods]
-    verbs: [get, list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

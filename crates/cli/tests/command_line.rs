@@ -212,6 +212,7 @@ fn a_newcomer_gets_a_plan_without_a_cluster() {
     assert!(!folder.path().join("other.yaml").exists());
 
     assert!(stdout(&run("plan templates")).contains("postgres-promote"));
+    assert!(stdout(&run("plan templates")).contains(" against HAProxy 2.6 "));
     assert!(stdout(&run("plan template postgres-promote")).contains("pg_promote"));
     assert_eq!(code(&run("plan template postgres-demote")), 4);
 }

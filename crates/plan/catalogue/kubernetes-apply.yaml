@@ -7,7 +7,7 @@
 # Undo:       none. Apply the previous manifests.
 # Traps:      without `workload`, the step does not wait for pods. It fails if another field manager owns a field that it would
 #             change.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -7,7 +7,7 @@
 # Traps:      with `WaitForFirstConsumer`, a claim is bound only once a pod needs it: scale first, then wait.
 #             A bound volume may be empty. `kubernetes-volume-data` checks its content.
 #             If the step times out, check whether the claim is `Lost`. That needs a repair by hand.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

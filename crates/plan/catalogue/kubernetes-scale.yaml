@@ -5,7 +5,7 @@
 # Ready:      kubectl reaches the cluster and may change the workload.
 # Undo:       restores the number in the output `before`, unless someone else has changed it since.
 # Traps:      an autoscaler overrides the number. If the cluster has no room for the pods, the step times out.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -8,8 +8,7 @@
 # Traps:      by default, the step only looks the names up. Set `command` to test a connection. The container must have that
 #             program.
 #             The names exist only if `serviceName` is a headless service that selects the pods.
-# Tested:     with kubectl 1.32 against a simulated API for the StatefulSet, and a stub that runs the command locally; not with
-#             a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34, with a stub for `kubectl exec`.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

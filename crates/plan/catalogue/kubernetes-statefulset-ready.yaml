@@ -7,7 +7,7 @@
 # Undo:       none is needed.
 # Traps:      with the update strategy `OnDelete`, the revision is not checked.
 #             A pod whose volume cannot be bound stays Pending. Use `kubernetes-pvc-bound` first.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

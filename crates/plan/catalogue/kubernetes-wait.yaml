@@ -9,7 +9,7 @@
 #             `kubernetes-apply` with `workload`.
 #             The step waits for a missing object to appear. With `delete`, a missing object is a success.
 #             `jsonpath` needs kubectl 1.23 or later.
-# Tested:     with kubectl 1.32 against a simulated API; not with a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

@@ -56,6 +56,9 @@ impl Data for TemplateList {
                 0 => "built in".to_owned(),
                 version => version.to_string(),
             })
+            .column("TESTED", |template| {
+                or_dash(tested_with(&template.template).filter(|_| template.template_version == 0))
+            })
             .column("WITH", |template| template.params.join(", "))
             .column("OWNER", |template| or_dash(template.owner.as_ref()))
             .column("REGISTERED", |template| or_dash(template.registered_at))
@@ -66,6 +69,14 @@ impl Data for TemplateList {
     fn names(&self) -> Vec<String> {
         self.templates.iter().map(|template| template.template.clone()).collect()
     }
+}
+
+/// The first clause of `Tested:` in the header of a built-in template.
+fn tested_with(name: &str) -> Option<String> {
+    let (_, rest) = baton_plan::builtin_source(name)?.split_once("# Tested:")?;
+    let words = rest.split("\napiVersion").next()?.split_whitespace().filter(|word| *word != "#");
+    let text = Vec::from_iter(words).join(" ");
+    Some(text.split(';').next()?.split(". ").next()?.trim_end_matches('.').to_owned())
 }
 
 impl Data for Template {
