@@ -1,4 +1,4 @@
-# Turns off all EC2 instances that have a tag, for `isolates`: afterwards nothing that ran on them can act.
+# Turns off all EC2 instances that have a tag, and waits until they are off. It suits `isolates` and `deactivates`.
 #
 # One-time Spot instances cannot be stopped, so they are terminated: AWS may do that at any time as well.
 #
@@ -13,6 +13,7 @@
 #             An instance with stop protection, or with its root on an instance store, stays on. The step stops the others, and
 #             fails.
 #             The agent needs `ec2:DescribeInstances`, `ec2:StopInstances` and, for Spot instances, `ec2:TerminateInstances`.
+#             The systems do not shut down, so they lose what they have not written to disk.
 # Tested:     with aws 1.46 against moto 5.2, and a stub that refuses as AWS does; not with AWS.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,4 +1,4 @@
-# Turns off machines by their management controllers, for `isolates`: afterwards nothing that ran on them can act.
+# Turns off machines by their management controllers, and waits until they are off. It suits `isolates` and `deactivates`.
 #
 # Idempotent: yes: a machine that is off stays off.
 # Probe:      every controller says that its machine is off. One that does not answer proves nothing.

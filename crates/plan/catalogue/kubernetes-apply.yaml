@@ -1,7 +1,7 @@
-# Applies manifests with server-side apply, and waits until `workload` is rolled out.
+# Applies manifests with server-side apply, and waits until `workload` is rolled out. With 0 replicas, its pods must be gone.
 #
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
-# Probe:      nothing differs from the manifests.
+# Probe:      nothing differs from the manifests, and `workload` is rolled out.
 # Ready:      the cluster accepts the manifests in a dry run. If that fails for another reason than a missing right, the step is
 #             checked in part, because an earlier step may create the files or the namespace.
 # Undo:       none. Apply the previous manifests.
@@ -34,12 +34,12 @@ spec:
     command:
       - sh
       - -uc
-      # 0: nothing differs; 1: something does; more: kubectl itself failed.
-      - kubectl --context="$1" --namespace="$2" diff --server-side --field-manager=baton -f "$3" >/dev/null
+      - !include kubernetes-apply.probe.sh
       - kubernetes-apply
       - ${params.context}
       - ${params.namespace}
       - ${params.manifests}
+      - ${params.workload}
   ready:
     command:
       - sh

@@ -1,3 +1,5 @@
 for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-counts=$(kubectl --context="$1" --namespace="$2" get "$3" -o 'jsonpath={.spec.replicas} {.status.readyReplicas}') || exit 2
-[ "$counts" = "$4 $4" ] || [ "$4 $counts" = "0 0 " ] || [ "$4 $counts" = "0 0 0" ]
+. ./prelude.sh
+context=$1 namespace=$2 workload=$3
+now=$(wanted_replicas) || exit 2
+[ "$now" = "$4" ] && has_ready_pods && has_at_most_pods "$4"

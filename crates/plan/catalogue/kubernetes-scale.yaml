@@ -1,10 +1,11 @@
-# Sets the number of a workload's replicas and waits until they are available.
+# Sets the number of a workload's replicas. It waits until they are available, and until the pods that it removes are gone.
 #
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
-# Probe:      both the desired and the ready replicas equal `replicas`.
+# Probe:      the numbers of desired replicas, ready replicas and pods equal `replicas`.
 # Ready:      kubectl reaches the cluster and may change the workload.
-# Undo:       restores the number in the output `before`, unless someone else has changed it since.
+# Undo:       restores the number in the output `before` and waits for it, unless someone else has changed it since.
 # Traps:      an autoscaler overrides the number. If the cluster has no room for the pods, the step times out.
+#             A pod on a lost node may still run, so the step waits for it. Turn the node off, and delete it in Kubernetes.
 # Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -40,6 +41,7 @@ spec:
       - ${params.namespace}
       - ${params.workload}
       - ${params.replicas}
+  retry: {attempts: 3, backoff: 2s, maxBackoff: 10s}
   ready:
     command:
       - sh
@@ -63,4 +65,5 @@ spec:
       - ${params.workload}
       - ${steps.kubernetes-scale.outputs.before}
       - ${params.replicas}
-    timeout: 2m
+    retry: {attempts: 3, backoff: 2s, maxBackoff: 10s}
+    timeout: 15m

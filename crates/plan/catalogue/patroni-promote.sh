@@ -12,7 +12,14 @@ if [ "$0" = probe ]; then
 fi
 change='"standby_cluster": null'
 case $position in lost) position=0 change="$change, \"postgresql\": {\"parameters\": {\"synchronous_standby_names\": \"\"}}" ;; esac
-until now=$(state) && [ -n "$now" ] && { [ "$now" = primary ] || [ "$now" = paused ] || [ "$now" -ge "$position" ]; }; do sleep 0.1; done
+await_answer() {
+  for _ in $(seq 30); do ! curl -s -m 1 -o /dev/null "$url/liveness" || return 0; sleep 1; done
+  refuse "$url does not answer: nothing was changed"
+}
+until now=$(state) && [ -n "$now" ] && { [ "$now" = primary ] || [ "$now" = paused ] || [ "$now" -ge "$position" ]; }; do
+  [ -n "$now" ] || await_answer
+  sleep 0.1
+done
 [ "$now" != paused ] || { echo "$url is in maintenance mode: nothing was changed; run patronictl resume" >&2; exit 75; }
 status=$(authorization | curl -sS -m 10 -H @- -X PATCH "$url/config" -d "{$change}" -o /dev/null -w '%{http_code}') || :
 case $status in

@@ -39,6 +39,60 @@ cloud_sql() { gcloud sql "$@" --project "$project" --quiet; }
 
 kube() { kubectl --context="$context" --namespace="$namespace" "$@"; }
 
+# Such a workload has no rollout to wait for.
+is_replaced_by_hand() { [ "$(kube get "$workload" -o 'jsonpath={.spec.updateStrategy.type}')" = OnDelete ]; }
+
+# Whether the workload has as many ready pods as it wants. Kubernetes leaves out a count of 0.
+has_ready_pods() {
+  counts='{.spec.replicas}{.status.desiredNumberScheduled}/{.status.readyReplicas}{.status.numberReady}'
+  found=$(kube get "$workload" -o "jsonpath=$counts/{.metadata.generation}/{.status.observedGeneration}") && echo "$found" | {
+    IFS=/ read -r wanted ready generation observed
+    [ "${wanted:-0}/$generation" = "${ready:-0}/$observed" ]
+  }
+}
+
+await_rollout() {
+  if is_replaced_by_hand; then until has_ready_pods; do sleep 2; done; else kube rollout status "$workload" --timeout=0; fi
+}
+
+# Whether at most $1 pods of the workload can still run. Its status leaves out terminating pods. Exit 2: no answer.
+has_at_most_pods() {
+  found=$(kube get "$workload" -o 'go-template={{.kind}}/{{.metadata.name}} {{range $k, $v := .spec.selector.matchLabels}}{{$k}}={{$v}},{{end}}') || exit 2
+  labels=${found#* } parent='.metadata.ownerReferences[?(@.controller==true)]'
+  pods=$(kube get pods --selector="${labels%,}" --field-selector='status.phase!=Succeeded,status.phase!=Failed' \
+    -o "jsonpath={range .items[*]}{$parent.kind}/{$parent.name} {.metadata.labels.pod-template-hash}{'\n'}{end}") || exit 2
+  # Other workloads may have the same labels.
+  printf '%s\n' "$pods" | awk -v own="${found%% *}" -v most="$1" '
+    sub(/^ReplicaSet/, "Deployment") { sub("-" $2 "$", "", $1) }
+    $1 == own { count++ }
+    END { if (count > most) { print "pods left of " own ": " count; exit 1 } }'
+}
+
+await_at_most_pods() { until has_at_most_pods "$1"; do sleep 1; done; }
+
+wanted_replicas() { kube get "$workload" -o 'jsonpath={.spec.replicas}'; }
+
+# Whether all EC2 instances with the tag $2 in the region $1 are off. Exit 2: no answer, or no such instance.
+are_instances_off() {
+  states=$(aws --region "$1" ec2 describe-instances --output text --query 'Reservations[].Instances[].State.Name' \
+    --filters "Name=tag:${2%%=*},Values=${2#*=}") || exit 2
+  case $states in '' | None) echo "no instance has the tag $2" >&2; exit 2 ;; esac
+  for state in $states; do
+    case $state in stopped | terminated) ;; *) return 1 ;; esac
+  done
+}
+
+# Asks the controllers $1 under the user $2. Exit 2: no answer.
+are_machines_off() {
+  for one in $(printf %s "$1" | tr , ' '); do
+    case $(ipmitool -I lanplus -H "$one" -U "$2" -E chassis power status) in
+      *"is off"*) ;;
+      *"is on"*) echo "$one says that its machine is on" >&2; return 1 ;;
+      *) echo "$one does not answer" >&2; exit 2 ;;
+    esac
+  done
+}
+
 # Not as an argument, where others could read it.
 authorization() { printf 'Authorization: %s\n' "${AUTHORIZATION-}"; }
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::rights::Verdict;
-use super::{REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
+use super::{DONE_ONCE, REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
 use crate::offline::rerun_offline;
@@ -44,6 +44,23 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
     for request in ["failover-db-cluster", "promote-read-replica-db-cluster"] {
         assert_eq!(asked.iter().filter(|line| line.contains(request)).count(), 1, "{asked:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn instances_are_stopped_and_a_tag_without_instances_fails() {
+    if rerun_offline() {
+        return;
+    }
+    let bench = Bench::start().await;
+    let Some(aws) = aws::start(&bench).await else { return };
+    aws.run(&bench, "ec2 run-instances --image-id ami-1 --tag-specifications 'ResourceType=instance,Tags=[{Key=site,Value=east}]'");
+    let off = |tag| {
+        bench
+            .step("aws-machines-off", &[("region", "eu-west-1"), ("tag", tag)])
+            .with_stub("aws", &aws.command)
+    };
+    off("site=eats").run().await.assert_failure(2).assert_stderr_has("no instance has the tag site=eats");
+    off("site=east").assert_outcomes(&DONE_ONCE).await;
 }
 
 const INSTANCE: &str = r#"case "$*" in

@@ -64,14 +64,17 @@ async fn instances_of_aws_are_off_once_all_say_so() {
 esac"#;
     let with = [("region", "eu-west-1"), ("tag", "site=east")];
     let off = bench.step("aws-machines-off", &with).with_stub("aws", answers);
+    let off = off.with_stub("sleep", r#"echo stopped stopped > "$D/states""#);
     bench.write("instances", "i-1:on-demand\ti-2:on-demand\n");
+    bench.write("states", "stopped stopping");
     off.run().await.assert_success();
+    assert_eq!(bench.lines("states"), ["stopped stopped"], "it was waited for");
     assert!(bench.lines("stopped")[0].contains("--force --instance-ids i-1 i-2"));
     // AWS rejects the whole request if it includes a one-time Spot instance.
     bench.write("instances", "i-3:spot\ti-1:on-demand\n");
     off.run().await.assert_success();
     assert!(bench.lines("stopped")[1].contains("terminate-instances --instance-ids i-3"));
-    assert!(bench.lines("stopped")[2].contains("stop-instances --force --instance-ids i-1"));
+    assert!(bench.lines("stopped")[2].contains("--skip-os-shutdown --force --instance-ids i-1"));
     let probes = [
         ("running stopped", Outcome::Failed),
         ("stopped terminated", Outcome::Succeeded),

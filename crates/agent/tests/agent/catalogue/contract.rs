@@ -1,5 +1,6 @@
 //! The contract of the templates that are not idempotent: whatever goes wrong, the step has exactly one effect, fails with the
 //! target's reason, or ends in doubt. Each target is a script in `contract/`; `contract/target.sh` says what it provides.
+//! No row may succeed if its target is missing, or before the target shows the effect.
 
 use std::fs;
 use std::process::Command;
@@ -32,6 +33,8 @@ enum Fault {
     AnswerLost,
     RequestLost,
     Refused,
+    /// The step lives, and the target shows the effect only some time after it has accepted the request.
+    ComesLate,
 }
 
 /// The faults that every row has, in the order of its columns.
@@ -115,6 +118,10 @@ async fn check(template: &str, script: &'static str, ends: [End<'_>; 5], more: &
     }
     let bench = Bench::start().await;
     let Some(target) = Target::start(script) else { return };
+    let step = target.arrange(&bench, template, ComesLate);
+    check_missing_target(&bench, template, &target).await;
+    step.run().await.assert_success();
+    target.call("shows_effect");
     let cases = more.iter().copied().chain(COLUMNS.into_iter().zip(ends));
     for (fault, expected) in cases.filter(|(_, end)| *end != Impossible) {
         println!("{fault:?}");
@@ -146,6 +153,15 @@ async fn check(template: &str, script: &'static str, ends: [End<'_>; 5], more: &
             assert_eq!(settle(&step, step.run().await).await.0, Outcome::Succeeded);
             assert_eq!(target.call("effects").trim(), "1");
         }
+    }
+}
+
+async fn check_missing_target(bench: &Bench, template: &str, target: &Target) {
+    let step = target.step(bench, template, &target.call("absent"));
+    let report = step.run().await;
+    assert_ne!(report.outcome(), Outcome::Succeeded, "{report:?}");
+    if step.template.work.probe.is_some() {
+        assert_ne!(step.probe().await.outcome(), Outcome::Succeeded);
     }
 }
 
@@ -219,8 +235,15 @@ impl Target {
 
     fn arrange(&self, bench: &Bench, template: &str, fault: Fault) -> Step {
         self.call(&format!("arrange {fault:?}"));
+        self.step(bench, template, "")
+    }
+
+    /// A step with the target's parameters, of which `changes` replaces some.
+    fn step(&self, bench: &Bench, template: &str, changes: &str) -> Step {
         let search = format!("{}/bin:{}", self.0.path().display(), std::env::var("PATH").unwrap());
-        bench.step(template, &parse_params(&self.call("params"), '\n')).with_variable("PATH", &search)
+        bench
+            .step(template, &parse_params(&(self.call("params") + changes), '\n'))
+            .with_variable("PATH", &search)
     }
 
     fn has(&self, file: &str) -> bool {

@@ -19,6 +19,7 @@ async fn the_templates_work_with_the_rights_of_the_shipped_role() {
     }
     let Some(cluster) = Cluster::start().await else { return };
     a_workload_is_scaled_and_scaled_back(&cluster).await;
+    a_stop_waits_for_the_last_pod(&cluster).await;
     pods_that_are_replaced_by_hand_are_waited_for(&cluster).await;
     an_undo_takes_back_what_its_own_run_has_scaled(&cluster).await;
     a_stateful_set_waits_for_its_volumes(&cluster).await;
@@ -73,6 +74,35 @@ async fn a_workload_is_scaled_and_scaled_back(cluster: &Cluster) {
         scale.undo().await.assert_success();
         assert_eq!(cluster.get(name)["spec"]["replicas"], 2);
     }
+}
+
+async fn a_stop_waits_for_the_last_pod(cluster: &Cluster) {
+    let bench = &cluster.bench;
+    let batch = |replicas| {
+        cluster.apply_step(&workload("Deployment", "batch", replicas), "workload=deployment/batch")
+    };
+    batch(1).run().await.assert_success();
+    cluster.apply(&workload("Deployment", "worker", 2));
+    cluster.apply(&workload("StatefulSet", "queue", 2));
+    cluster.kubectl("rollout status deployment/worker");
+    cluster.kubectl("rollout status statefulset/queue");
+    for (app, stop) in [
+        ("worker", cluster.scale_step("deployment/worker", 0)),
+        ("queue", cluster.scale_step("statefulset/queue", 0)),
+        ("batch", batch(0)),
+    ] {
+        bench.write("hold", "");
+        // The step fails at its first pause.
+        let stop = stop.with_stub("sleep", "exit 9");
+        stop.run().await.assert_failure(9);
+        stop.probe().await.assert_outcome(Outcome::Failed);
+        bench.remove("stubs/sleep");
+        bench.remove("hold");
+        stop.run().await.assert_success();
+        assert_eq!(cluster.kubectl(&format!("get pods -o name -l app={app}")), "");
+        stop.probe().await.assert_success();
+    }
+    cluster.scale_step("deployment/missing", 0).run().await.assert_failure(1).assert_stderr_has("not found");
 }
 
 /// `kubectl rollout status` refuses such a StatefulSet, and its revision never becomes the newest.

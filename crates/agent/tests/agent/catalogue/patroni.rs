@@ -54,14 +54,16 @@ async fn a_cluster_is_demoted_only_if_another_one_can_lead() {
 async fn a_demotion_is_not_undone_once_the_other_cluster_leads() {
     let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
     let bench = Bench::start().await;
-    let own = MockServer::start(&[&json_answer("{}")]);
+    let [standby, primary] =
+        ["replayed_location", "location"].map(|key| json_answer(&format!(r#"{{"xlog": {{"{key}": 9}}}}"#)));
+    let own = MockServer::start(&[&json_answer("{}"), &standby, &primary]);
     let follows = r#"{"standby_cluster": {"host": "pg.east.shop"}}"#;
     for (config, outcome) in [("{}", Outcome::Failed), (follows, Outcome::Succeeded)] {
         let other = MockServer::start(&[&json_answer(config)]);
         let with = [("url", own.address.as_str()), ("leader", &other.address)];
         bench.step("patroni-demote", &with).with_path().undo().await.assert_outcome(outcome);
     }
-    assert_eq!(own.requests().len(), 1);
+    assert_eq!(own.requests().len(), 3, "one change, and questions until it shows");
 }
 
 #[tokio::test(flavor = "multi_thread")]

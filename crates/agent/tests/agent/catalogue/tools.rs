@@ -37,8 +37,12 @@ async fn machines_are_off_once_every_controller_says_so() {
     for (controllers, outcome) in probes {
         let with = [("controllers", controllers), ("user", "admin")];
         let off = bench.step("ipmi-machines-off", &with).with_stub("ipmitool", answers);
-        off.assert_outcomes(&[(Part::Do, Outcome::Succeeded), (Part::Probe, outcome)]).await;
+        off.probe().await.assert_outcome(outcome);
+        // The step ends at its first pause.
+        let report = off.with_stub("sleep", "kill $PPID").run().await;
+        assert_eq!(report.outcome() == Outcome::Succeeded, outcome == Outcome::Succeeded, "{report:?}");
     }
+    assert!(bench.lines("asked").contains(&"sleep 1".into()), "a machine that is on is waited for");
 }
 
 /// Such a unit is inactive as soon as it is done.

@@ -2,6 +2,7 @@
 . ./cloud.sh
 
 start() { replace az; hurry; }
+absent() { if [ "$kind" = plan ]; then echo plan=/vault/replicationRecoveryPlans/no-such; else echo item=/items/no-such; fi; }
 params() {
   case $kind in
     item) lines item=/items/shop ;;

@@ -2,6 +2,9 @@
 phase=idle
 [ ! -e phase ] || read -r phase <phase
 
+case "$*" in on_*no-such*) echo 'An error occurred (NotFound)' >&2; exit 254 ;; esac
+
+shows_effect() { [ "$phase $(effects)" = 'done 1' ]; }
 reset() { echo idle >phase; }
 accept() {
   echo >>effects

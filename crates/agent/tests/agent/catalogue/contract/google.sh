@@ -8,6 +8,7 @@ case $kind in
 esac
 
 start() { replace gcloud; replace curl; hurry; }
+absent() { echo instance=no-such; }
 params() {
   lines project=shop instance=orders
   if [ "$kind" = zone ]; then echo to=west; else echo "kind=$kind"; fi

@@ -42,6 +42,7 @@ relay() {
   if grep -qa invalid "message-$$"; then forward; else intercept forward; fi
 }
 reset() { set_record 1; serial >before; }
+absent() { echo name=no-such.shop.test; }
 params() {
   lines "server=127.0.0.1:$port2" zone=shop.test name=app.shop.test "from=$(record 1)" "to=$(record 2)" key-name=baton "key=file:$T/key"
 }

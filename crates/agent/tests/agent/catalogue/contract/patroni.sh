@@ -37,6 +37,7 @@ reset() {
   : >effects
   case $fault in KilledPending) touch hold ;; KilledElsewhere) member other "$port5" "$port6" ;; esac
 }
+absent() { echo "url=http://127.0.0.1:$port6"; }
 params() {
   # Patroni promotes its leader, whichever member is asked.
   [ "$fault" != KilledElsewhere ] || port2=$port6
@@ -45,5 +46,6 @@ params() {
 }
 on_curl() { case "$*" in *standby_cluster*) intercept curl "$@" ;; *) exec curl "$@" ;; esac; }
 is_primary() { curl -fs "127.0.0.1:$port2/patroni" | grep '"location"'; }
+shows_effect() { is_primary; }
 finish() { rm -f hold; [ "$fault" = Refused ] || await is_primary; }
 stop() { stop_spawned; halt data; halt other; }

@@ -12,6 +12,7 @@ start() {
   replace pgbackrest
 }
 reset() { rm -rf repo; backrest stanza-create; }
+absent() { echo stanza=no-such; }
 params() { lines stanza=shop "config=$T/config" type=full; }
 on_pgbackrest() {
   case "$*" in *' backup') ;; *) exec pgbackrest "$@" ;; esac

@@ -8,6 +8,7 @@ start() {
   spawn socat "TCP-LISTEN:$port2,bind=127.0.0.1,fork,reuseaddr" "EXEC:sh call relay"
 }
 restore() {
+  [ "$fault" != ComesLate ] || exit 1
   [ -e armed ] && { [ -e data/promote ] || grep -q 'received promote request' data.log; } && strikes || exit 1
   if [ "$fault" = FailsLate ]; then kill -QUIT "$(head -n 1 data/postmaster.pid)"; exit 1; else await_kill; fi
 }
@@ -23,7 +24,9 @@ reset() {
   launch data
   touch armed
 }
+absent() { echo "port=$port3"; }
 params() { lines host=127.0.0.1 "port=$port2"; }
+shows_effect() { prints f sql 'SELECT pg_is_in_recovery()'; }
 finish() {
   rm -f kill
   [ "$fault" = FailsLate ] || await prints f sql 'SELECT pg_is_in_recovery()'

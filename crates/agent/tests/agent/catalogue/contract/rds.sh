@@ -2,6 +2,7 @@
 . ./cloud.sh
 
 start() { replace aws; hurry; }
+absent() { echo database=no-such; }
 params() {
   lines region=eu-west-1 database=shop
   [ "$kind" = replica ] || lines "kind=$kind" to=west

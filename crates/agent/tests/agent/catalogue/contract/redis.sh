@@ -24,6 +24,7 @@ reset() {
   for port in $port4 $port5; do serve "$port" --sentinel "sentinel monitor shop 127.0.0.1 $port1 2"; done
   for port in $port4 $port5; do await has 2 '^ok$' "$port" sentinel replicas shop; done
 }
+absent() { echo master=no-such; }
 params() { lines "sentinels=127.0.0.1:$port4,127.0.0.1:$port5" master=shop "to=127.0.0.1:$port2"; }
 on_redis() {
   case "$*" in *'sentinel failover'*) ;; *) exec redis-cli "$@" ;; esac
@@ -38,6 +39,7 @@ on_redis() {
   esac >/dev/null
   intercept redis-cli "$@"
 }
+shows_effect() { has 1 role:master "$port2" info replication; }
 finish() {
   case $fault in
     KilledPending) kill -CONT "$(tail -n 1 wanted)" ;;

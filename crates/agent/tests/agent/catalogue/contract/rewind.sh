@@ -26,6 +26,7 @@ reset() {
     KilledPending) $as mkfifo target/backup_label ;;
   esac
 }
+absent() { echo "data=$T/no-such"; }
 params() { lines "data=$T/target" "bin=$T/bin" "source=host=127.0.0.1 port=$port1 user=postgres dbname=postgres"; }
 rewind() {
   echo >>effects

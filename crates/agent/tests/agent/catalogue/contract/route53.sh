@@ -2,6 +2,7 @@
 . ./cloud.sh
 
 start() { replace aws; hurry; }
+absent() { echo zone=no-such; }
 params() { lines zone=Z name=shop.test type=CNAME from=east to=west; }
 on_aws() {
   case $phase in idle) value=east ;; elsewhere) value=north ;; *) value=west ;; esac

@@ -4,6 +4,7 @@
 #   start      starts the target, once
 #   reset      brings it back to the state before the request
 #   params     prints the step's parameters
+#   absent     prints the parameters that differ for a target that does not exist
 #   finish     lets a pending operation end, and waits for that
 #   effects    prints how many operations the target has carried out since the reset
 #   stop       stops its processes
@@ -17,6 +18,7 @@ start() { :; }
 reset() { :; }
 finish() { :; }
 effects() { wc -l <effects; }
+shows_effect() { [ "$(effects)" = 1 ]; }
 stop() { stop_spawned; }
 
 missing() { for program in $needs; do command -v "$program" >/dev/null || echo "$program"; done; }

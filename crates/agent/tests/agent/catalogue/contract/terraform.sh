@@ -7,7 +7,8 @@ start() {
   terraform plan -input=false -out=saved
   replace terraform
 }
-reset() { rm -f terraform.tfstate* .terraform.tfstate.lock.info; }
+reset() { rm -f saved.applied terraform.tfstate* .terraform.tfstate.lock.info; }
+absent() { echo "dir=$T/no-such"; }
 params() { lines "dir=$T" plan=saved; }
 provision() {
   echo >>effects
