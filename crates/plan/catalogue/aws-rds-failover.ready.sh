@@ -5,6 +5,13 @@ case $2 in
   global-switchover) action=rds:SwitchoverGlobalCluster type=global-cluster arn='GlobalClusters[0].GlobalClusterArn' ;;
 esac
 resource=$(aws --region "$1" rds "describe-${type}s" "--$type-identifier" "$3" --query "$arn" --output text)
+case $2 in
+  instance) query='DBInstances[0].[AvailabilityZone, SecondaryAvailabilityZone]' ;;
+  cluster) query='DBClusters[0].DBClusterMembers[].DBInstanceIdentifier' ;;
+  global-*) query='GlobalClusters[0].GlobalClusterMembers[].DBClusterArn' ;;
+esac
+places=$(aws --region "$1" rds "describe-${type}s" "--$type-identifier" "$3" --query "$query" --output text)
+printf '%s\n' "$places" | tr '\t' '\n' | grep -qxF -- "$4" || { echo "$3 has no standby at $4" >&2; exit 1; }
 caller=$(aws --region "$1" sts get-caller-identity --query Arn --output text)
 caller=$(printf %s "$caller" | sed 's|:sts:\(.*\):assumed-role/\([^/]*\)/.*|:iam:\1:role/\2|')
 # The simulator's no counts only if it rests on no condition and no policy of the organization.

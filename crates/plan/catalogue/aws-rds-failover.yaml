@@ -4,8 +4,8 @@
 # Idempotent: no: a second failover of an instance brings it back to where it was.
 # Probe:      the database is at `to`. It never says no, because a request can be accepted long before it shows. If the step is
 #             in doubt, check the database's events in AWS.
-# Ready:      the database exists, and IAM's simulator allows the failover. If the role lacks `iam:SimulatePrincipalPolicy`, or
-#             the right depends on a condition, the step is checked in part.
+# Ready:      the database or one of its standbys is at `to`, and IAM's simulator allows the failover. If the role lacks
+#             `iam:SimulatePrincipalPolicy`, or the right depends on a condition, the step is checked in part.
 # Undo:       none: another failover is the way back.
 # Traps:      `global-failover` loses writes that were not replicated. `global-switchover` loses nothing, but needs both
 #             regions.
@@ -52,5 +52,6 @@ spec:
       - ${params.region}
       - ${params.kind}
       - ${params.database}
+      - ${params.to}
   timeout: 1h
   estimate: 2m

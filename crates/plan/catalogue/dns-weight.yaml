@@ -14,7 +14,7 @@
 #
 # Idempotent: no. It changes the records only if they are still `from`, so it never overwrites someone else's change.
 # Probe:      yes if the records are `to`, and no if they are `from`. With any other records, the step is in doubt.
-# Ready:      the key may change the name's SRV records. The check deletes a record that does not exist, which changes nothing.
+# Ready:      the name has SRV records that the key may change. The check deletes a record that does not exist, which changes nothing.
 # Undo:       changes `to` back to `from`.
 # Traps:      a host with weight 0 still gets a few clients. Remove its record, or give it a higher priority number to keep it
 #             in reserve.

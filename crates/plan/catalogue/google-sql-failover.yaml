@@ -4,7 +4,7 @@
 # Idempotent: no: a second failover brings the instance back to where it was.
 # Probe:      the instance serves from the zone `to`. It never says no, because a request can be accepted long before it shows.
 #             If the step is in doubt, check `gcloud sql operations list`.
-# Ready:      the instance exists, and the agent has `cloudsql.instances.failover` in the project. A role that a condition
+# Ready:      the instance has the zone `to`, and the agent has `cloudsql.instances.failover` in the project. A role that a condition
 #             limits to the instance is not seen: write your own `ready` then. Without the Resource Manager API, the step is
 #             checked in part.
 # Undo:       none: another failover is the way back.
@@ -48,5 +48,6 @@ spec:
       - google-sql-failover
       - ${params.project}
       - ${params.instance}
+      - ${params.to}
   timeout: 30m
   estimate: 2m

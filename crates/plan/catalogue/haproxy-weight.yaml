@@ -7,7 +7,7 @@
 #
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      every server has its weight.
-# Ready:      HAProxy answers, and the socket has the level `admin`.
+# Ready:      HAProxy has the servers, and the socket has the level `admin`.
 # Undo:       restores the weights in the output `before`, except those that someone else has changed since.
 # Traps:      a repeated attempt cannot know the earlier weights, and assumes the configured ones. With several stages, set
 #             `before`.
@@ -54,6 +54,7 @@ spec:
       - !include haproxy-weight.ready.sh
       - haproxy-weight
       - ${params.socket}
+      - ${params.weights}
   timeout: 30s
   estimate: 1s
   undo:

@@ -1,2 +1,5 @@
-answer=$(kubectl --context="$1" --namespace="$2" auth can-i get persistentvolumeclaims) || [ -n "$answer" ]
-[ "$answer" = yes ] || { echo "context $1 may not get persistentvolumeclaims in $2" >&2; exit 1; }
+for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
+. ./prelude.sh
+context=$1 namespace=$2
+require_right get persistentvolumeclaims
+check_in_part_without "persistentvolumeclaim/$3"

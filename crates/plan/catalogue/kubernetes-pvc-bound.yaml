@@ -2,7 +2,7 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      kubectl reaches the cluster and may read claims.
+# Ready:      the context may read claims. While the claim is missing, the step is checked in part.
 # Undo:       none is needed.
 # Traps:      with `WaitForFirstConsumer`, a claim is bound only once a pod needs it: scale first, then wait.
 #             A bound volume may be empty. `kubernetes-volume-data` checks its content.
@@ -37,5 +37,6 @@ spec:
       - kubernetes-pvc-bound
       - ${params.context}
       - ${params.namespace}
+      - ${params.name}
   timeout: 10m
   estimate: 30s

@@ -2,7 +2,7 @@
 #
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      the numbers of desired replicas, ready replicas and pods equal `replicas`.
-# Ready:      kubectl reaches the cluster and may change the workload.
+# Ready:      the workload exists, and the context may change it and list pods. Write `ready: off` if an earlier step creates it.
 # Undo:       restores the number in the output `before` and waits for it, unless someone else has changed it since.
 # Traps:      an autoscaler overrides the number. If the cluster has no room for the pods, the step times out.
 #             A pod on a lost node may still run, so the step waits for it. Turn the node off, and delete it in Kubernetes.

@@ -3,7 +3,7 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      the context may read StatefulSets, and run commands in pods.
+# Ready:      the StatefulSet exists, and the context may run commands in pods.
 # Undo:       none is needed.
 # Traps:      by default, the step only looks the names up. Set `command` to test a connection. The container must have that
 #             program.
@@ -42,5 +42,6 @@ spec:
       - kubernetes-statefulset-names
       - ${params.context}
       - ${params.namespace}
+      - ${params.name}
   timeout: 10m
   estimate: 10s

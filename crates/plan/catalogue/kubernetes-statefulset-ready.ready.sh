@@ -1,2 +1,4 @@
-answer=$(kubectl --context="$1" --namespace="$2" auth can-i get statefulsets) || [ -n "$answer" ]
-[ "$answer" = yes ] || { echo "context $1 may not get statefulsets in $2" >&2; exit 1; }
+for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
+. ./prelude.sh
+context=$1 namespace=$2
+kube get statefulset "$3" -o name

@@ -3,7 +3,7 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      kubectl reaches the cluster and may read StatefulSets.
+# Ready:      the StatefulSet exists. Write `ready: off` if an earlier step creates it.
 # Undo:       none is needed.
 # Traps:      with the update strategy `OnDelete`, the revision is not checked.
 #             A pod whose volume cannot be bound stays Pending. Use `kubernetes-pvc-bound` first.
@@ -37,5 +37,6 @@ spec:
       - kubernetes-statefulset-ready
       - ${params.context}
       - ${params.namespace}
+      - ${params.name}
   timeout: 30m
   estimate: 2m

@@ -1,4 +1,6 @@
-answer=$(kubectl --context="$1" --namespace="$2" auth can-i get pods) || [ -n "$answer" ]
-[ "$answer" = yes ] || { echo "context $1 may not get pods in $2" >&2; exit 1; }
-answer=$(kubectl --context="$1" --namespace="$2" auth can-i create pods --subresource=exec) || [ -n "$answer" ]
-[ "$answer" = yes ] || { echo "context $1 may not run commands in the pods of $2" >&2; exit 1; }
+for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
+. ./prelude.sh
+context=$1 namespace=$2
+require_right get pods
+require_right create pods --subresource=exec
+case $3 in */*) check_in_part_without "$3" ;; *) check_in_part_without "pod/$3" ;; esac

@@ -2,7 +2,7 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      the context may read pods, and run commands in them.
+# Ready:      the context may read pods, and run commands in them. While the pod is missing, the step is checked in part.
 # Undo:       none is needed.
 # Traps:      a file proves that a restore began, not that it ended: name one that comes last, or that the application needs. The container
 #             must have the program `find`.
@@ -42,5 +42,6 @@ spec:
       - kubernetes-volume-data
       - ${params.context}
       - ${params.namespace}
+      - ${params.pod}
   timeout: 10m
   estimate: 5s

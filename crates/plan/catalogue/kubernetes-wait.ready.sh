@@ -1,3 +1,5 @@
 for value; do case $value in -*) echo "$value would be an option of kubectl" >&2; exit 75 ;; esac; done
-answer=$(kubectl --context="$1" --namespace="$2" auth can-i watch "$3") || [ -n "$answer" ]
-[ "$answer" = yes ] || { echo "context $1 may not watch $3 in $2" >&2; exit 1; }
+. ./prelude.sh
+context=$1 namespace=$2
+require_right watch "$3"
+check_in_part_without "$3"

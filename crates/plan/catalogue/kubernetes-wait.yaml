@@ -3,7 +3,7 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      the context may watch the object.
+# Ready:      the context may watch the object. While it is missing, the step is checked in part.
 # Undo:       none is needed.
 # Traps:      right after a change, a condition may still describe the old state. Wait for a field that shows the change, or use
 #             `kubernetes-apply` with `workload`.

@@ -5,7 +5,7 @@
 # Idempotent: no. After an interrupted rewind, no server can start from the directory.
 # Probe:      none, because a half-rewound directory cannot be recognized. If the step is in doubt, restore the directory with
 #             `pgbackrest-restore`. Retry the rewind only if you have such a backup.
-# Ready:      pg_rewind is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
+# Ready:      pg_rewind and the data directory exist. The step is checked in part: earlier steps usually prepare the primary.
 # Undo:       none.
 # Traps:      pg_rewind copies the other server's settings, and removes `standby.signal`. The step puts both back.
 #             A server that did not stop cleanly first recovers as a standby. That can recycle log that pg_rewind needs, so set
@@ -42,6 +42,12 @@ spec:
   # The check before anything was touched.
   noEffect: [75]
   ready:
-    command: ["${params.bin}/pg_rewind", --version]
+    command:
+      - sh
+      - -euc
+      - !include postgres-rewind.ready.sh
+      - postgres-rewind
+      - ${params.data}
+      - ${params.bin}
   timeout: 1h
   estimate: 1m

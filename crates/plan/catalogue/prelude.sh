@@ -39,6 +39,14 @@ cloud_sql() { gcloud sql "$@" --project "$project" --quiet; }
 
 kube() { kubectl --context="$context" --namespace="$namespace" "$@"; }
 
+require_right() {
+  answer=$(kube auth can-i "$@") || [ -n "$answer" ]
+  [ "$answer" = yes ] || { echo "context $context may not $* in $namespace" >&2; exit 1; }
+}
+
+# For an object that may appear only during the run.
+check_in_part_without() { kube get "$1" -o name >/dev/null || output baton_checked=part; }
+
 # Such a workload has no rollout to wait for.
 is_replaced_by_hand() { [ "$(kube get "$workload" -o 'jsonpath={.spec.updateStrategy.type}')" = OnDelete ]; }
 

@@ -1,4 +1,20 @@
-aws route53 list-resource-record-sets --hosted-zone-id "$1" --max-items 1 >/dev/null
+for value; do case $value in *[!A-Za-z0-9_.:,=/-]*) echo "$value has a character that is special to aws" >&2; exit 75 ;; esac; done
+name=${2%.}.
+# One word for each value, or SET=WEIGHT.
+found=$(aws route53 list-resource-record-sets --hosted-zone-id "$1" --start-record-name "$name" --start-record-type "$3" \
+  --max-items 100 --output json --query "ResourceRecordSets[?Name=='$name' && Type=='$3'].[
+  SetIdentifier && join('=', [SetIdentifier, to_string(Weight)]) || ResourceRecords[].Value][][]")
+sorted() { printf '%s\n' "$1" | tr -d '[]" ' | tr , '\n' | grep . | LC_ALL=C sort | paste -sd, -; }
+found=$(sorted "$found")
+differs() { echo "$name has ${found:-no such record}, not $1" >&2; exit 1; }
+case $4 in
+  *=*)
+    for one in $(printf %s "$4" | tr , ' '); do
+      # An earlier step may set these weights.
+      case ,$found, in *",$one,"*) ;; *",${one%=*}="*) echo baton_checked=part >>"$BATON_OUTPUT" ;; *) differs "$4" ;; esac
+    done ;;
+  *) [ "$found" = "$(sorted "$4")" ] || [ "$found" = "$(sorted "$5")" ] || differs "$4" ;;
+esac
 caller=$(aws sts get-caller-identity --query Arn --output text)
 caller=$(printf %s "$caller" | sed 's|:sts:\(.*\):assumed-role/\([^/]*\)/.*|:iam:\1:role/\2|')
 action=route53:ChangeResourceRecordSets resource=${caller%%:iam:*}:route53:::hostedzone/$1

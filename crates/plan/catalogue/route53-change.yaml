@@ -9,8 +9,8 @@
 # Idempotent: no. It changes the records only if they are still `from`, so it never overwrites someone else's change.
 # Probe:      yes if the records are `to`, and no if they are `from`. With any other records, the step is in doubt. The name
 #             servers may lag behind: `dns-verify` asks one of them.
-# Ready:      the agent can read the zone, and IAM's simulator allows it to change records. If the role lacks
-#             `iam:SimulatePrincipalPolicy`, or the right depends on a condition, the step is checked in part.
+# Ready:      the record is `from` or `to`, and IAM's simulator allows the change. The step is checked in part if only weights
+#             differ, if the role lacks `iam:SimulatePrincipalPolicy`, or if the right depends on a condition.
 # Undo:       changes `to` back to `from`.
 # Traps:      resolvers keep the old records until their TTL ends: lower it early. Weights also work for aliases; the value of an alias cannot be
 #             changed here. The role needs `route53:ListResourceRecordSets`, `route53:ChangeResourceRecordSets` and `route53:GetChange`.
@@ -53,6 +53,10 @@ spec:
       - !include route53-change.ready.sh
       - route53-change
       - ${params.zone}
+      - ${params.name}
+      - ${params.type}
+      - ${params.from}
+      - ${params.to}
   timeout: 10m
   estimate: 1m
   undo:

@@ -114,9 +114,10 @@ impl CheckList<'_> {
         let mode = scope::mode_setting(run, index);
         let work = step.variant_in(mode, false).map_or(&step.work, |variant| &variant.work);
         let Some(region) = standing::region(run, &state.plans, index) else { return };
-        let params = scope.params_of(step);
+        let (of_template, mut params) = self.real.template_check(step).unwrap_or_default();
+        params.extend(scope.params_of(step));
         let inner = CheckScope { params: &params, ..scope };
-        let (own, of_template) = (played.ready_check(index), self.real.template_check(step));
+        let own = played.ready_check(index);
         let (check, check_scope) = if own.is_some() { (own, scope) } else { (of_template.as_ref(), inner) };
         let is_counted = !played.is_finally() && work.action != Action::Noop;
         if check == Some(&ReadyCheck::Off) || played.is_open_ended(index) {
@@ -207,13 +208,18 @@ impl CheckList<'_> {
 }
 
 impl State {
-    /// The `ready` of the step's template.
-    fn template_check(&self, step: &Step) -> Option<ReadyCheck> {
+    /// The `ready` of the step's template, and the defaults of a built-in one, which may have gained parameters since the plan was registered.
+    fn template_check(&self, step: &Step) -> Option<(Option<ReadyCheck>, BTreeMap<String, String>)> {
         let uses = step.uses.as_ref()?;
-        match uses.version {
-            0 => baton_plan::builtin().find(&uses.name, None)?.1.ready.0,
-            version => self.templates.get(&uses.name)?.get(version as usize - 1)?.template.ready.0.clone(),
+        if let Some(index) = (uses.version as usize).checked_sub(1) {
+            return Some((
+                self.templates.get(&uses.name)?.get(index)?.template.ready.0.clone(),
+                BTreeMap::new(),
+            ));
         }
+        let (_, template) = baton_plan::builtin().find(&uses.name, None)?;
+        let defaults = template.params.into_iter().filter_map(|param| Some((param.name, param.default?)));
+        Some((template.ready.0, defaults.collect()))
     }
 }
 

@@ -32,6 +32,10 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
         .with_stub("aws", &aws.command)
         .assert_outcomes(&REQUESTED_ONCE)
         .await;
+    for (to, verdict) in [("one", Verdict::InPart), ("three", Verdict::No("no standby at three"))] {
+        let with = [&place[..], &[("to", to)]].concat();
+        bench.step("aws-rds-failover", &with).with_stub("aws", &aws.command).assert_ready(verdict).await;
+    }
     let place = [("region", "eu-central-1"), ("kind", "cluster"), ("database", "copy"), ("poll", "0")];
     bench
         .step("aws-rds-promote", &place)
@@ -129,6 +133,16 @@ async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
         let with = [("zone", zone), ("name", name), ("from", from), ("to", to), ("poll", "0")];
         let change = bench.step("route53-change", &with).with_stub("aws", &aws.command);
         change.assert_outcomes(&REPLACED_AND_PUT_BACK).await;
+    }
+    for (name, from, verdict) in [
+        ("app.example.com", "192.0.2.1", Verdict::InPart),
+        ("app.example.com", "192.0.2.7", Verdict::No("has 192.0.2.1, not 192.0.2.7")),
+        ("api.example.com", "192.0.2.1", Verdict::No("no such record")),
+        ("shop.example.com", "east=90,west=10", Verdict::InPart),
+        ("shop.example.com", "north=0", Verdict::No("has east=100,west=0, not north=0")),
+    ] {
+        let with = [("zone", zone), ("name", name), ("from", from), ("to", from)];
+        bench.step("route53-change", &with).with_stub("aws", &aws.command).assert_ready(verdict).await;
     }
     let list = format!("route53 list-resource-record-sets --hosted-zone-id {zone} --output text --query");
     let shown = "ResourceRecordSets[?Type=='A'].[Name, SetIdentifier, Weight, ResourceRecords[0].Value]";

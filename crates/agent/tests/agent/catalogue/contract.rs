@@ -158,6 +158,9 @@ async fn check(template: &str, script: &'static str, ends: [End<'_>; 5], more: &
 
 async fn check_missing_target(bench: &Bench, template: &str, target: &Target) {
     let step = target.step(bench, template, &target.call("absent"));
+    if step.template.ready.0.is_some() {
+        assert_ne!(step.ready().await.outcome(), Outcome::Succeeded);
+    }
     let report = step.run().await;
     assert_ne!(report.outcome(), Outcome::Succeeded, "{report:?}");
     if step.template.work.probe.is_some() {

@@ -5,6 +5,7 @@ use std::fs;
 use baton_api::Outcome;
 use serde_json::{Value, json};
 
+use super::rights::Verdict::{InDepth, InPart, No};
 use super::{Part, Step, parse_params};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
@@ -25,6 +26,7 @@ async fn the_templates_work_with_the_rights_of_the_shipped_role() {
     a_stateful_set_waits_for_its_volumes(&cluster).await;
     manifests_are_applied_without_overriding_other_managers(&cluster).await;
     a_cluster_that_does_not_answer_is_no_answer(&cluster).await;
+    readiness_reads_the_target(&cluster).await;
     every_pod_answers_under_its_name(&cluster).await;
 }
 
@@ -177,6 +179,30 @@ async fn manifests_are_applied_without_overriding_other_managers(cluster: &Clust
     cluster.kubectl("scale deployment/mail --replicas=1");
     apply.run().await.assert_failure(1).assert_stderr_has("conflict with");
     assert_eq!(cluster.get("deployment/mail")["spec"]["replicas"], 1);
+    apply.assert_ready(No("set `force: true`")).await;
+    let forced = cluster.apply_step(&mail, "force=true");
+    forced.assert_ready(InDepth).await;
+    forced.run().await.assert_success();
+    assert_eq!(cluster.get("deployment/mail")["spec"]["replicas"], 3);
+}
+
+async fn readiness_reads_the_target(cluster: &Cluster) {
+    cluster.apply(&workload("Deployment", "idle", 0));
+    cluster.scale_step("deployment/idle", 1).assert_ready(InDepth).await;
+    cluster.scale_step("deployment/missing", 1).assert_ready(No("not found")).await;
+    cluster.step("kubernetes-statefulset-ready", "name=missing").assert_ready(No("not found")).await;
+    cluster.step("kubernetes-pvc-bound", "name=missing").assert_ready(InPart).await;
+    let new = workload("Deployment", "new", 1);
+    let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "own"}});
+    let both = json!({"apiVersion": "v1", "kind": "List", "items": [namespace, new]});
+    for (manifest, with, verdict) in [
+        (&new, "workload=deployment/new", InDepth),
+        (&new, "workload=deployment/missing", No("not found")),
+        (&new, "context=admin namespace=own", No("not found")),
+        (&both, "context=admin namespace=own", InPart),
+    ] {
+        cluster.apply_step(manifest, with).assert_ready(verdict).await;
+    }
 }
 
 async fn a_cluster_that_does_not_answer_is_no_answer(cluster: &Cluster) {

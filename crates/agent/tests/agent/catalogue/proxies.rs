@@ -67,7 +67,9 @@ async fn a_server_gets_another_weight_and_its_own_back() {
     weight.probe().await.assert_success();
     weight.undo().await.assert_success();
     weight.probe().await.assert_outcome(Outcome::Failed);
+    weight.ready().await.assert_success();
     weight.values.insert("weights".into(), "app/nine=1".into());
+    weight.ready().await.assert_failure(1).assert_stderr_has("No such server");
     weight.run().await.assert_stderr_has("No such server");
 }
 

@@ -58,22 +58,31 @@ const GOOGLE: Answers =
 const PATRONI: Answers = &[("echo 400", InDepth), ("echo 401", No("HTTP 401")), ("echo 403", No("HTTP 403"))];
 const RABBITMQ: Answers = &[("echo orders", InDepth), ("exit 69", No("Erlang cookie"))];
 const CAN_I: Answers = &[("echo yes", InDepth), ("echo no; exit 1", No("may not"))];
-const DRY_RUN: Answers =
-    &[(":", InDepth), ("echo 'shop is forbidden: User a'; exit 1", No("forbidden")), ("exit 1", InPart)];
+const DRY_RUN: Answers = &[
+    (":", InDepth),
+    ("echo 'shop is forbidden: User a'; exit 1", No("forbidden")),
+    ("exit 1", No("has failed")),
+];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_template_asks_for_the_right_that_it_needs() {
     let bench = Bench::start().await;
-    // The template, its parameters, and a part of the call that asks for the right.
+    // The template, its parameters, and a part of the call that asks for the right. Every other call prints `yes`.
     let table = [
-        ("aws-rds-failover", "region=r kind=cluster database=d to=b", "rds:FailoverDBCluster", IAM),
+        ("aws-rds-failover", "region=r kind=cluster database=d to=yes", "rds:FailoverDBCluster", IAM),
         ("aws-rds-promote", "region=r database=d", "rds:PromoteReadReplica", IAM),
-        ("route53-change", "zone=Z name=n from=a to=b", "arn:aws:route53:::hostedzone/Z", IAM),
+        ("route53-change", "zone=Z name=n from=a to=yes", "arn:aws:route53:::hostedzone/Z", IAM),
         ("aws-machines-off", "region=r tag=site=east", "stop-instances --dry-run", EC2),
         ("azure-site-recovery-failover", "item=/i", "/permissions", AZURE),
         ("azure-site-recovery-plan-failover", "plan=/p", "/permissions", AZURE),
         ("azure-site-recovery-test-failover", "item=/i network=/n", "/permissions", AZURE),
-        ("google-sql-failover", "project=p instance=i to=b", "p:testIamPermissions", GOOGLE),
+        ("google-sql-failover", "project=p instance=i to=yes", "p:testIamPermissions", GOOGLE),
+        (
+            "google-sql-failover",
+            "project=p instance=i to=c",
+            "describe",
+            &[("echo a,b", No("no standby in c"))],
+        ),
         ("google-sql-promote", "project=p instance=i", "p:testIamPermissions", GOOGLE),
         ("patroni-promote", "url=u position=1", "PATCH -d {}", PATRONI),
         ("patroni-demote", "url=u leader=l", "PATCH -d {}", PATRONI),
