@@ -104,6 +104,20 @@ tests:
               action: "`baton run list --needs-person` lists them, and `baton run show RUN` has the question and the choices."
               runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonrunneedsperson"
       - {eval_time: 5m, alertname: BatonRunNeedsPerson, exp_alerts: []}
+  - name: a message is not delivered
+    interval: 1m
+    input_series:
+      - {series: 'baton_notification_failed_timestamp_seconds{instance="a",plan="notification:oncall"}', values: "_ 60x70"}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: BatonNotificationFailed
+        exp_alerts:
+          - exp_labels: {severity: page, plan: "notification:oncall"}
+            exp_annotations:
+              summary: "A message of notification:oncall was not delivered."
+              action: "`baton run list --plan notification:oncall` lists the messages, and `baton run show RUN` has the cause."
+              runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonnotificationfailed"
+      - {eval_time: 65m, alertname: BatonNotificationFailed, exp_alerts: []}
   - name: the outcome of steps stays unknown
     interval: 10s
     input_series:

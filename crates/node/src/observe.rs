@@ -23,6 +23,8 @@ use crate::tasks::spawn;
 
 /// A leader that no majority has answered for so long may have been replaced.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
+/// How many of the newest runs a scrape searches for failed notifications.
+const MAX_SEARCHED_RUNS: usize = 10_000;
 
 /// One coordinator, as monitoring sees it.
 pub(crate) struct Observation {
@@ -48,6 +50,23 @@ impl Observation {
             }
         });
         Observation { cluster, leader_changes, credentials, current }
+    }
+
+    /// Read from the archive, so that it outlasts a restart.
+    fn undelivered_metric(&self) -> Metric {
+        let archive = self.cluster.machine().archive();
+        let mut newest = BTreeMap::new();
+        for (_, row) in archive.newest_first(u64::MAX, MAX_SEARCHED_RUNS, |_, _| true) {
+            if row.status == RunStatus::Failed && PlanKind::of(&row.plan) == PlanKind::Notification {
+                newest.entry(row.plan).or_insert(row.count);
+            }
+        }
+        let samples = newest.into_iter().filter_map(|(plan, place)| {
+            let ended_ms = archive.summary(place).ok()?.ended?.stamp.wall_ms;
+            Some(sample(vec![("plan", plan.to_string())], ended_ms.unsigned_abs() / 1000))
+        });
+        let help = "When a notification last gave up a message, Unix seconds";
+        Metric::gauges("notification_failed_timestamp_seconds", help, samples.collect())
     }
 
     /// Why nothing can be decided through this coordinator now.
@@ -117,6 +136,7 @@ impl Observed for Observation {
             metrics.extend(self.cluster.read(state_metrics));
             metrics.extend(self.cluster.read(copy_metrics));
             metrics.extend(self.cluster.read(service_metrics));
+            metrics.push(self.undelivered_metric());
         }
         metrics
     }

@@ -1,6 +1,7 @@
 # Posts a message to an incoming webhook of Slack or Mattermost. For Microsoft Teams, use `notify-teams`.
 #
 # The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
+# In a notification, it fails instead, and is tried again.
 #
 # Idempotent: yes. A repeated message has the same header `Idempotency-Key`, so the receiver can drop it.
 # Probe:      none is needed.

@@ -1,5 +1,9 @@
 to=$1 from=$2 message=$3 smtp=$4 tls=$5 plan=$6 run=$7
-case $to$from in *[[:cntrl:]]*) echo "an address has a control character" >&2; echo delivered=false >>"$BATON_OUTPUT"; exit ;; esac
+give_up() {
+  echo delivered=false >>"$BATON_OUTPUT"
+  case $run in notification:*) exit 1 ;; *) exit 0 ;; esac
+}
+case $to$from in *[[:cntrl:]]*) echo "an address has a control character" >&2; give_up ;; esac
 mail() {
   # The plan's name and the run's id are words, and the text comes after the headers. A line of a mail has 998 characters at most.
   printf 'From: %s\nTo: %s\nSubject: [%s %s]\nDate: %s\nMessage-ID: <%s@baton>\n' "$from" "$(printf %s "$to" | sed 's/,/,\n /g')" "$plan" "$run" \
@@ -16,5 +20,5 @@ fi
 for one in $(printf %s "$to" | tr , ' '); do
   if [ -z "$smtp" ]; then set -- "$@" "$one"; else set -- "$@" --mail-rcpt "$one"; fi
 done
-if mail | "$@" >&2; then delivered=true; else delivered=false; fi
-echo "delivered=$delivered" >>"$BATON_OUTPUT"
+mail | "$@" >&2 || give_up
+echo delivered=true >>"$BATON_OUTPUT"

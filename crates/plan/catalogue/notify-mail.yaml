@@ -1,6 +1,7 @@
 # Sends a mail through the host's `sendmail`, or through an SMTP server.
 #
 # The step succeeds within 20 seconds, even if the message is not delivered. The output `delivered` has the result.
+# In a notification, it fails instead, and is tried again.
 #
 # Idempotent: yes. A repeated mail has the same `Message-ID`, so many servers drop it.
 # Probe:      none is needed.

@@ -7,6 +7,7 @@
 #       with: {url: "https://api.statuspage.io/v1/pages/PAGE/incidents", incident: "${steps.told.outputs.incident}", status: resolved, …}
 #
 # The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
+# In a notification, it fails instead, and is tried again.
 #
 # Idempotent: yes: a repeated message does no harm.
 # Probe:      none is needed.

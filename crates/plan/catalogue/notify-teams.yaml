@@ -2,6 +2,7 @@
 # received".
 #
 # The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
+# In a notification, it fails instead, and is tried again.
 #
 # Idempotent: yes: a repeated message does no harm.
 # Probe:      none is needed.

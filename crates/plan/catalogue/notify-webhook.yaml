@@ -1,6 +1,7 @@
 # Posts a JSON object with `run`, `plan`, `mode` and `message` to a webhook.
 #
 # The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
+# In a notification, it fails instead, and is tried again.
 #
 # Idempotent: yes. A repeated message has the same header `Idempotency-Key`, so the receiver can drop it.
 # Probe:      none is needed.

@@ -237,6 +237,8 @@ changes! {
     SINGLE_SILENCES = 5 => notifies_silence_once;
     /// A restore pauses the runs that change a service, isolate or promote, and journals say which attempts were undos.
     PAUSING_RESTORES = 5 => pauses_restored_runs;
+    /// The next attempt of a notification waits as long as its receiver has asked.
+    RETRY_AFTER = 5 => honours_retry_after;
     /// `finally` is guarded and limited like other steps.
     GUARDED_FINALLY = 5 => guards_finally;
     /// An alert with a later start is a new alert, and a held alert that was not sent again asks.

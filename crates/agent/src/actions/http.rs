@@ -2,12 +2,13 @@
 //! outcome is unknown.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use baton_plan::reserved;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
+use hyper::header::{CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER, USER_AGENT};
 use hyper::{Method, Request, Response, Uri};
 use hyper_util::rt::TokioIo;
 use serde::Deserialize;
@@ -15,7 +16,7 @@ use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
 use super::call::{NativeCall, block_on};
-use super::result::{ActionOutput, ActionResult};
+use super::result::{ActionOutput, ActionResult, write_outputs};
 use super::stream;
 use super::tls::{self, Tls};
 
@@ -115,7 +116,18 @@ async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, Actio
         params.read(response).await
     };
     match timeout_at(deadline, answer).await {
-        Ok(Ok(response)) => Ok(params.interpret(&response, call.is_question)),
+        Ok(Ok(response)) => {
+            let result = params.interpret(&response, call.is_question);
+            let has_failed = !params.may_fail && !matches!(result, ActionResult::Done(_));
+            if let Some(seconds) = response.retry_after_s().filter(|_| has_failed) {
+                // Without this output, the usual backoff applies.
+                let _ = write_outputs(
+                    &call.attempt.output(),
+                    &[(reserved::RETRY_AFTER.into(), seconds.to_string())],
+                );
+            }
+            Ok(result)
+        }
         Ok(Err(why)) => Err(ActionResult::Unknown(format!("{sent}, and {why}"))),
         Err(_) => {
             Err(ActionResult::TimedOut(format!("{sent}, and no answer came within {}ms", params.timeout)))
@@ -288,6 +300,13 @@ fn leaves_outcome_unknown(status: u16) -> bool {
 }
 
 impl ReceivedResponse {
+    /// The header `Retry-After`, which is a number of seconds or a date.
+    fn retry_after_s(&self) -> Option<u64> {
+        let text = self.headers.get(RETRY_AFTER)?.to_str().ok()?;
+        let until_date = || httpdate::parse_http_date(text).ok()?.duration_since(SystemTime::now()).ok();
+        text.parse().ok().or_else(|| Some(until_date()?.as_secs() + 1))
+    }
+
     /// The value at a JSON pointer: a string without quotes, anything else as JSON.
     fn value_at(&self, pointer: &str) -> Option<String> {
         self.json.as_ref()?.pointer(pointer).map(|value| match value {

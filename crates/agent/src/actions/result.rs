@@ -144,7 +144,7 @@ impl ActionResult {
     }
 }
 
-fn write_outputs(path: &Path, outputs: &[(String, String)]) -> io::Result<()> {
+pub(super) fn write_outputs(path: &Path, outputs: &[(String, String)]) -> io::Result<()> {
     let lines: String =
         outputs.iter().map(|(key, value)| format!("{}={}\n", output_name(key), one_line(value))).collect();
     if lines.is_empty() {

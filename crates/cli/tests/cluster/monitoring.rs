@@ -73,6 +73,30 @@ fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
 }
 
 #[test]
+fn a_message_that_a_template_cannot_deliver_fails_and_has_a_metric() {
+    let mut cluster = Cluster::start(&[("w1", "west")], "");
+    let server = cluster.observe_server(1);
+    cluster.wait_until_ready();
+    let [closed] = cluster.free_addresses();
+    let receivers = [
+        ("chat", format!("url: 'http://{server}/no-such-hook'")),
+        ("mail", format!("smtp: 'smtp://{closed}', from: a@shop.test, to: b@shop.test")),
+    ];
+    for (name, with) in &receivers {
+        let action = format!("uses: notify-{name}, with: {{message: done, {with}}}");
+        let spec = format!("{{on: [succeeded], retry: {{attempts: 2, backoff: 1ms}}, {action}}}");
+        let file =
+            format!("apiVersion: baton/v1\nkind: Notification\nmetadata: {{name: {name}}}\nspec: {spec}\n");
+        cluster.register("notification", name, &file);
+    }
+    cluster.run_plan("rest", "  steps: [{name: rest, wait: 1ms}]\n");
+    for (name, _) in receivers {
+        let line = format!("\nbaton_notification_failed_timestamp_seconds{{plan=\"notification:{name}\"}} 1");
+        cluster.wait_until(&line, || metrics(&server).contains(&line));
+    }
+}
+
+#[test]
 fn an_agent_reports_when_its_certificate_expires() {
     let mut cluster = Cluster::start_secured("", &[]);
     cluster.add_agent("w1", "west", 4);

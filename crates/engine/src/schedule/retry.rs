@@ -1,9 +1,11 @@
 //! Whether and when a step is attempted again.
 
 use baton_plan::plan::StepIndex;
+use baton_plan::reserved;
 
 use crate::agents::missing::{NoAgent, NoAgentCause};
-use crate::log::{Direction, Event, Outcome, chain};
+use crate::log::{AttemptResult, Direction, Event, Outcome, chain};
+use crate::plans::kind::PlanKind;
 use crate::run::reason::Reason;
 use crate::run::step::Attempt;
 use crate::schedule::transition::Transition;
@@ -11,11 +13,25 @@ use crate::schedule::transition::Transition;
 /// How many attempts a step can lose before it counts as failed. Each loss was harmless, but a step that kills its host
 /// must not be repeated forever.
 const MAX_LOSSES: u32 = 10;
+const MAX_REQUESTED_PAUSE_S: u64 = 300;
 
 impl Transition<'_> {
     /// Schedules another attempt. After a failure it waits for the plan's backoff. After a first loss it starts at
     /// once, and after further losses with a growing pause.
     pub(crate) fn retry(&mut self, index: StepIndex, reason: String) {
+        self.retry_after(index, reason, 0);
+    }
+
+    /// The pause that the receiver of a notification has asked for, milliseconds. No target may delay a recovery in this way.
+    pub(crate) fn requested_pause_ms(&self, ending: &AttemptResult) -> u64 {
+        let counts = self.rules.honours_retry_after() && self.run.kind() == PlanKind::Notification;
+        let seconds =
+            ending.outputs.get(reserved::RETRY_AFTER).filter(|_| counts).and_then(|text| text.parse().ok());
+        MAX_REQUESTED_PAUSE_S.min(seconds.unwrap_or(0)) * 1000
+    }
+
+    /// [`Self::retry`] with a pause of at least `least_ms`.
+    pub(crate) fn retry_after(&mut self, index: StepIndex, reason: String, least_ms: u64) {
         let direction = self.direction(index);
         if direction == Direction::Do && !self.is_going_forward(index) {
             return self.stop_retrying(index);
@@ -35,7 +51,7 @@ impl Transition<'_> {
                 return self.fail(index, why);
             }
         }
-        let after_ms = self.count_and_back_off(index);
+        let after_ms = self.count_and_back_off(index).max(least_ms);
         if self.run.steps[index].losses > MAX_LOSSES {
             let lost = MAX_LOSSES + u32::from(self.rules.counts_timeouts());
             self.fail(index, format!("{lost} attempts were lost without an answer"));

@@ -89,6 +89,20 @@ async fn a_request_carries_the_key_and_the_token_and_leaves_outputs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_refusal_passes_on_when_to_try_again() {
+    let bench = Bench::start().await;
+    let ask = async |status: &str, value: &str| {
+        let mock = MockServer::start(&[&answer(&format!("{status}\r\nRetry-After: {value}"), "")]);
+        let report = bench.run_native("http", json!({"url": mock.address})).await;
+        report.outputs.get("baton_retry_after").map(|seconds| seconds.parse::<u64>().unwrap())
+    };
+    assert_eq!(ask("429 Slow", "30").await, Some(30));
+    assert!(ask("503 Busy", "Fri, 01 Jan 2100 00:00:00 GMT").await > Some(86_400));
+    assert_eq!(ask("429 Slow", "soon").await, None);
+    assert_eq!(ask("202 Accepted", "30").await, None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn each_answer_has_its_meaning() {
     let bench = Bench::start().await;
     let refused = format!("http://127.0.0.1:{}", free_port());

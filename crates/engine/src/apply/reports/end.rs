@@ -173,10 +173,11 @@ impl Transition<'_> {
         }
         self.drop_probing(index);
         self.set_reason(index, reason.clone());
+        let pause_ms = self.requested_pause_ms(ending);
         if no_effect {
-            self.retry(index, format!("{reason}, which says that nothing happened"));
+            self.retry_after(index, format!("{reason}, which says that nothing happened"), pause_ms);
         } else if work.idempotent {
-            self.retry(index, reason);
+            self.retry_after(index, reason, pause_ms);
         }
     }
 

@@ -8,11 +8,13 @@ use crate::check::nodes::Nodes;
 use crate::check::values::read_keyword;
 use crate::document::Node;
 use crate::keys::NOTIFICATION_SPEC;
-use crate::plan::Plan;
+use crate::plan::work::SINGLE_ATTEMPT;
+use crate::plan::{Action, Command, Plan, Retry, Work};
 
 const STEP_NAME: &str = "tell";
 /// The default number of attempts to deliver a notification.
 const DEFAULT_ATTEMPTS: u32 = 5;
+const DEFAULT_BACKOFF_MS: u64 = 5000;
 /// The parameters that the step can use.
 const PARAMS: [&str; 8] = ["event", "id", "run", "plan", "step", "region", "reason", "next"];
 /// The keys of the file that the step has too.
@@ -32,7 +34,21 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
         let help = "add `command: …`, `http: {url: …}` or `uses: STEP-TEMPLATE`";
         spec.report("the notification has no action", help);
     }
-    Some(Notification { about: about?, on: on?, plans: plans.unwrap_or_default(), plan: Box::new(plan?) })
+    let mut plan = plan?;
+    for step in plan.steps.iter_mut().filter(|step| step.uses.is_some()) {
+        insist_on_delivery(&mut step.work, fields.has("retry"));
+    }
+    Some(Notification { about: about?, on: on?, plans: plans.unwrap_or_default(), plan: Box::new(plan) })
+}
+
+/// In a plan, a template lets the run go on after a lost message. A notification has no other work, so it fails and tries again.
+fn insist_on_delivery(work: &mut Work, has_own_retry: bool) {
+    if let Action::Command(Command::Native(native)) = &mut work.action {
+        native.fields.retain(|(key, _)| key != "mayFail");
+    }
+    if work.idempotent && !has_own_retry && work.retry == SINGLE_ATTEMPT {
+        work.retry = Retry { attempts: DEFAULT_ATTEMPTS, backoff_ms: DEFAULT_BACKOFF_MS, ..SINGLE_ATTEMPT };
+    }
 }
 
 /// The plan that sends the notification. Its values keep their positions in the file, so problems point there.
@@ -51,7 +67,7 @@ pub(super) fn as_plan(document: &Node) -> Node {
         step.push(nodes.idempotent());
         if nodes.child_node("retry").is_none() {
             let attempts = nodes.entry("attempts", nodes.number(DEFAULT_ATTEMPTS));
-            let backoff = nodes.text_entry("backoff", "5s");
+            let backoff = nodes.text_entry("backoff", &crate::duration::format(DEFAULT_BACKOFF_MS));
             step.push(nodes.entry("retry", nodes.map(vec![attempts, backoff])));
         }
     }
