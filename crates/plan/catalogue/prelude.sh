@@ -104,6 +104,23 @@ are_machines_off() {
 # Not as an argument, where others could read it.
 authorization() { printf 'Authorization: %s\n' "${AUTHORIZATION-}"; }
 
+# Sends the query $2 to the Prometheus $1 for the tenant $3, and waits $4 seconds. Sets `compact`, the answer without spaces.
+ask_prometheus() {
+  case $3 in *[[:cntrl:]]*) refuse "$3 has a character that is special to HTTP" ;; esac
+  said=$(authorization | curl -sSg --max-time "$4" -H @- -H "X-Scope-OrgID:$3" --get --data-urlencode "query=$2" "${1%/}/api/v1/query") || return
+  compact=$(printf %s "$said" | tr -d ' \t\r\n')
+  case $compact in
+    *'"resultType":"vector"'* | *'"resultType":"scalar"'*) ;;
+    *) printf 'Prometheus answered with no number: %.300s\n' "$(printf %s "$said" | tr '\n' ' ')" >&2; return 1 ;;
+  esac
+}
+
+# Whether that answer lacks the data of a store. Warnings that begin with `PromQL` only comment on the query.
+is_partial() {
+  printf %s "$compact" | sed -E 's/"PromQL(info|warning):([^"\\]|\\.)*",?//g' | grep -qE '"warnings":\["|"isPartial":true' || return
+  printf 'the answer of Prometheus is partial: %.300s\n' "$(printf %s "$said" | tr '\n' ' ' | grep -oE '"(warnings|isPartial)".*')" >&2
+}
+
 backup_info() { as pgbackrest --config="$config" --stanza="$stanza" --output=json info; }
 
 control() { as env LC_ALL=C "$bin/pg_controldata" "$data" | sed -n "s/^$1: *//p"; }

@@ -11,6 +11,7 @@
 # Undo:       none is needed.
 # Traps:      it fails unless the result is a scalar or exactly one series, with a finite number. So join several series with `sum`
 #             or `max`, and add `or vector(0)` if no data means 0. Very large and very small numbers have an exponent.
+#             It also fails if the answer is partial, as when a region of Thanos or of a remote read is lost.
 # Tested:     against Prometheus 2.42.
 apiVersion: baton/v1
 kind: StepTemplate
@@ -22,8 +23,11 @@ spec:
     url: {type: string, pattern: "https?://[^ ?#]+", description: "The address of Prometheus, without `/api/v1`."}
     query: {type: string, description: "The query, in PromQL."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
+    tenant: {type: string, default: "", description: "The header `X-Scope-OrgID`, for Mimir and Cortex."}
+    allow-partial: {type: boolean, default: "false", description: "Whether an answer counts although a store is missing from it."}
   outputs:
     value: The number.
+    partial: Whether a store is missing from the answer.
   idempotent: true
   command:
     run:
@@ -33,6 +37,8 @@ spec:
       - prometheus-query
       - ${params.url}
       - ${params.query}
+      - ${params.tenant}
+      - ${params.allow-partial}
     secrets: {AUTHORIZATION: "${params.authorization}"}
   retry: {attempts: 3, backoff: 500ms, maxBackoff: 5s}
   ready:
@@ -44,6 +50,7 @@ spec:
         - prometheus-query
         - ${params.url}
         - ${params.query}
+        - ${params.tenant}
       secrets: {AUTHORIZATION: "${params.authorization}"}
   timeout: 30s
   estimate: 1s

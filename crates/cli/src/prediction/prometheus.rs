@@ -34,6 +34,17 @@ pub(crate) struct PastAlerts {
 struct Answer {
     data: Option<Matrix>,
     error: Option<String>,
+    warnings: Option<Vec<String>>,
+    /// VictoriaMetrics sends this instead of a warning.
+    #[serde(default, rename = "isPartial")]
+    is_partial: bool,
+}
+
+impl Answer {
+    /// Warnings that begin with `PromQL` only comment on the query.
+    fn lacks_data(&self) -> bool {
+        self.is_partial || self.warnings.iter().flatten().any(|warning| !warning.starts_with("PromQL "))
+    }
 }
 
 #[derive(Deserialize)]
@@ -113,9 +124,13 @@ impl Prometheus {
         };
         let answer = post_within(&format!("{}/api/v1/query_range", self.0), &form, LIMITS).await;
         let answer = answer.map_err(|error| failed(error.0))?;
-        match answer.json() {
+        match answer.json::<Answer>() {
             Some(Answer { error: Some(error), .. }) => {
                 Err(Failure::internal(format!("Prometheus cannot evaluate the rule {}: {error}", rule.name)))
+            }
+            Some(answer) if answer.lacks_data() => {
+                Err(Failure::internal(format!("{} gave a partial answer for the rule {}", self.0, rule.name))
+                    .hint("try again when all of its stores answer"))
             }
             Some(Answer { data: Some(data), .. }) => Ok(data.result),
             _ => Err(failed(answer.describe_unexpected(&self.0))),
@@ -140,6 +155,15 @@ fn split(rule: &Rule, window_ms: &RangeInclusive<i64>) -> Result<Vec<[i64; 2]>, 
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn a_comment_on_the_query_makes_no_answer_partial() {
+        let lacks_data = |json| serde_json::from_str::<super::Answer>(json).unwrap().lacks_data();
+        assert!(
+            lacks_data(r#"{"warnings": ["remote_read: refused"]}"#) && lacks_data(r#"{"isPartial": true}"#)
+        );
+        assert!(!lacks_data(r#"{"warnings": ["PromQL info: no counter"]}"#) && !lacks_data("{}"));
+    }
+
     #[test]
     fn the_pieces_have_each_evaluation_once() {
         let rules = crate::prediction::rules::parse(

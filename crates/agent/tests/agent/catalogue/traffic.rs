@@ -9,6 +9,7 @@ use baton_api::Outcome;
 use super::Step;
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_for};
+use crate::targets::http::{MockServer, answer};
 use crate::targets::server::{Server, find_program, free_port};
 
 /// An HAProxy whose backend `app` has the servers east and west, with the default weight. West answers with 500.
@@ -186,6 +187,7 @@ async fn prometheus_gets_a_query_as_text_and_an_empty_result_is_no_yes() {
     }
     step("prometheus-query", odd, &[]).ready().await.assert_success();
     step("prometheus-query", "sum(", &[]).ready().await.assert_outcome(Outcome::Failed);
+    step("prometheus-wait", "sum(", &[]).ready().await.assert_failure(1).assert_stderr_has("parse error");
     for (query, reason) in [
         ("missing", "empty"),
         (TWO, "2 series"),
@@ -200,11 +202,64 @@ async fn prometheus_gets_a_query_as_text_and_an_empty_result_is_no_yes() {
         ("vector(0) < 0.01", &[], Outcome::Succeeded),
         ("vector(1) < 0.01", &[], Outcome::Failed),
         ("1 < bool 0.01", &[], Outcome::Failed),
+        ("(vector(1) < bool 0.01)", &[], Outcome::Failed),
+        ("sum(vector(7) < bool 5) == 0", &[], Outcome::Succeeded),
         ("missing", &[("max", "1")], Outcome::Failed),
         ("0/0", &[("max", "1")], Outcome::Failed),
         (TWO, &[("max", "2")], Outcome::Failed),
         ("sum(", &[], Outcome::Unknown),
     ] {
         assert_eq!(step("prometheus-wait", query, limits).query().await.outcome(), outcome, "{query}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partial_answer_of_prometheus_is_no_number_and_no_yes() {
+    let bench = Bench::start().await;
+    let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
+    for (more, is_partial) in [
+        (r#""warnings": ["remote_read: connection refused"]"#, true),
+        (r#""warnings": ["PromQL info: \"a\" is no counter", "store east is down"]"#, true),
+        (r#""isPartial": true"#, true),
+        (r#""warnings": ["PromQL info: \"a\" is no counter"], "isPartial": false"#, false),
+    ] {
+        let body = format!(r#"{{"data": {{"resultType": "scalar", "result": [1, "100"]}}, {more}}}"#);
+        let mock = MockServer::start(&[&answer("200 OK", &body)]);
+        let step =
+            |name, param| bench.step(name, &[("url", &mock.address), ("query", "a"), param]).with_path();
+        let tenant = ("tenant", "shop");
+        for report in
+            [step("prometheus-query", tenant).run().await, step("prometheus-wait", tenant).query().await]
+        {
+            assert_eq!(report.outcome() != Outcome::Succeeded, is_partial, "{more}: {report:?}");
+        }
+        let allowed = step("prometheus-query", ("allow-partial", "true")).run().await;
+        allowed.assert_output("value", "100").assert_output("partial", &is_partial.to_string());
+        let requests = mock.requests();
+        assert!(requests[..2].iter().all(|request| request.contains("X-Scope-OrgID:shop\r\n")));
+        assert!(!requests[2].contains("X-Scope-OrgID"));
+    }
+}
+
+#[test]
+fn after_a_partial_peak_the_kit_takes_the_higher_rate() {
+    // One server in west, at a balancer whose highest rate is 1000.
+    let state = format!(
+        "app,BACKEND{}1000{}\n1 app 1 west 127.0.0.1 2 0 100 100 0 0 0 0 0",
+        ",".repeat(34),
+        ",".repeat(10)
+    );
+    let script =
+        format!("kubectl() {{ echo 1; }}; socat() {{ echo '{state}'; }}; . ../kits/active-active/grow.sh");
+    for (peak, partial, replicas) in [("200", "false", 2), ("200", "true", 10), ("3000", "true", 30)] {
+        let mut size = Command::new("sh");
+        size.args(["-feuc", &script, "size", peak, "default", "app", "east,west", partial]);
+        size.envs([("BATON_REGION", "west"), ("BATON_OUTPUT", "/dev/stdout"), ("BATON_PARAM_WORKLOAD", "w")]);
+        size.envs([("BATON_PARAM_BALANCERS", "/b"), ("BATON_PARAM_PER_REPLICA", "100")]);
+        let ended =
+            size.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../plan/catalogue")).output().unwrap();
+        let outputs = String::from_utf8_lossy(&ended.stdout);
+        assert!(outputs.ends_with(&format!("replicas={replicas}\n")), "{ended:?}");
+        assert_eq!(outputs.contains("warning="), partial == "true");
     }
 }
