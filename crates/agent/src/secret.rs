@@ -49,7 +49,9 @@ impl Secrets {
         };
         let variables = places.iter().map(|(name, place)| Ok((name.clone(), read(place)?)));
         let variables: Vec<_> = variables.collect::<Result<_, String>>()?;
-        let masked = sort_longest_first(variables.iter().flat_map(|(_, value)| encodings(value)));
+        let masked = sort_longest_first(
+            variables.iter().flat_map(|(_, value)| encodings(value).into_iter().chain(url_path(value))),
+        );
         let places: Vec<_> = places.into_iter().map(|(_, place)| place).collect();
         let in_results =
             places.iter().cloned().zip(variables.iter().map(|(_, value)| encodings(value))).collect();
@@ -203,6 +205,13 @@ fn read(place: &str) -> Result<String, String> {
 fn encodings(value: &str) -> Vec<String> {
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_MASKED_LINE);
     whole_encodings(value).into_iter().chain(lines.map(str::to_owned)).collect()
+}
+
+/// The path and query of a secret URL. They are the credential of a webhook, and error pages repeat them.
+fn url_path(value: &str) -> Option<String> {
+    let (scheme, rest) = value.trim().split_once("://")?;
+    let (_, path) = rest.split_once('/')?;
+    (scheme.contains("http") && path.len() >= MIN_MASKED_LINE).then(|| path.to_owned())
 }
 
 fn whole_encodings(value: &str) -> Vec<String> {

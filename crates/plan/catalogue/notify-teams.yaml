@@ -18,7 +18,7 @@ metadata:
   description: Tells a channel of Microsoft Teams what happens; never blocks.
 spec:
   params:
-    url: {type: string, pattern: "https?://.+", description: "The workflow's address."}
+    url: {type: string, pattern: "https?://.+|env:[^ =]+|file:/.+", description: "The workflow's address, or where the agent reads that: `env:NAME` or `file:PATH`."}
     message: {type: string, description: "The message."}
     escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:

@@ -15,7 +15,7 @@ metadata:
   description: Tells a webhook what happens; never blocks.
 spec:
   params:
-    url: {type: string, pattern: "https?://.+", description: "Where it is sent."}
+    url: {type: string, pattern: "https?://.+|env:[^ =]+|file:/.+", description: "Where it is sent, or where the agent reads that: `env:NAME` or `file:PATH`."}
     message: {type: string, description: "The message."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
   outputs:

@@ -117,6 +117,18 @@ impl Native {
         self.fields.retain(|(name, given)| name != "tls" || !is_unused(given));
     }
 
+    /// Makes the URL of a step template a secret if `with` names the source of one. The value of a reference never does, or
+    /// whoever starts a run could choose a secret.
+    pub(crate) fn mark_secret_url(&mut self, filled: &dyn Fn(&Template) -> Template) {
+        let is_source = |text: &str| text.starts_with("env:") || text.starts_with("file:/");
+        if let Some((_, value)) = self.fields.iter_mut().find(|(name, _)| name == "url")
+            && let FieldValue::Text(url) = value
+            && filled(url).as_literal().is_some_and(is_source)
+        {
+            *value = FieldValue::Secret(url.clone());
+        }
+    }
+
     /// All texts in which references are filled in.
     pub(crate) fn texts(&self) -> Vec<&Template> {
         let texts = self.leaves().filter_map(|value| match value {

@@ -9,9 +9,11 @@
 //! | Where does a host name lead while DNS is down? | [`names`] |
 //! | How soon does an agent that looks for the leader ask again? | [`search`] |
 //! | Why do agents stay connected to followers? | `standby` |
+//! | Which requests to other software use a proxy? | [`proxy`] |
 
 pub mod connect;
 pub mod connections;
 pub mod names;
+pub mod proxy;
 pub mod search;
 mod standby;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use baton_plan::reserved;
+use baton_transport::proxy::Proxy;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
@@ -17,7 +18,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::call::{NativeCall, block_on};
 use super::result::{ActionOutput, ActionResult, write_outputs};
-use super::stream;
+use super::stream::{Stream, connect_tcp};
 use super::tls::{self, Tls};
 
 /// Bytes read of an answer's body at most.
@@ -95,10 +96,15 @@ fn ignore_failure(answer: ActionResult) -> ActionResult {
 
 async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, ActionResult> {
     let nothing = ActionResult::NothingHappened;
-    let uri: Uri = params.url.parse().map_err(|error| nothing(format!("`{}`: {error}", params.url)))?;
-    let request = params.build_request(&uri, call).map_err(nothing)?;
+    let uri: Uri = params
+        .url
+        .trim_start_matches('\u{feff}')
+        .trim()
+        .parse()
+        .map_err(|error| nothing(format!("`{}`: {error}", params.url)))?;
+    let mut request = params.build_request(&uri, call).map_err(nothing)?;
     let deadline = Instant::now() + Duration::from_millis(params.timeout);
-    let connected = timeout_at(deadline, connect(&uri, &params.tls)).await;
+    let connected = timeout_at(deadline, connect(&uri, &params.tls, &mut request)).await;
     let late = |_| {
         ActionResult::TimedOutWithoutEffect(format!(
             "no connection to {} within {}ms",
@@ -148,7 +154,11 @@ fn describe_error(error: &hyper::Error) -> String {
 }
 
 /// Connects, and sends no request yet.
-async fn connect(uri: &Uri, tls: &Tls) -> Result<SendRequest<Full<Bytes>>, String> {
+async fn connect(
+    uri: &Uri,
+    tls: &Tls,
+    request: &mut Request<Full<Bytes>>,
+) -> Result<SendRequest<Full<Bytes>>, String> {
     let host = uri.host().ok_or("the address names no host")?.trim_matches(['[', ']']);
     let is_tls = match uri.scheme_str() {
         Some("https") => true,
@@ -156,8 +166,12 @@ async fn connect(uri: &Uri, tls: &Tls) -> Result<SendRequest<Full<Bytes>>, Strin
         _ => return Err("the address is neither http nor https".into()),
     };
     let port = uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 });
-    let stream = stream::connect_tcp(host, port).await;
-    let mut stream = stream.map_err(|error| format!("{host}:{port} cannot be reached: {error}"))?;
+    let mut stream: Stream = match Proxy::find(uri)? {
+        Some(proxy) => Box::new(proxy.connect(request).await?),
+        None => connect_tcp(host, port)
+            .await
+            .map_err(|error| format!("{host}:{port} cannot be reached: {error}"))?,
+    };
     if is_tls {
         stream = tls::connect(tls, host, stream).await?;
     }

@@ -4,6 +4,7 @@ use std::error::Error as StdError;
 use std::sync::Arc;
 use std::time::Duration;
 
+use baton_transport::proxy::Proxy;
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
@@ -105,14 +106,17 @@ async fn exchange(
         return Err("a provider must have an address that begins with https://".into());
     }
     let port = uri.port_u16().unwrap_or(if secure { 443 } else { 80 });
-    let stream = TcpStream::connect((host.as_str(), port)).await?;
-    let request = Request::builder()
+    let mut request = Request::builder()
         .method(method)
         .uri(uri.path_and_query().map_or("/", |path| path.as_str()))
         .header(HOST, uri.authority().map_or(host.as_str(), |authority| authority.as_str()))
         .header(ACCEPT, "application/json")
         .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
         .body(Full::new(Bytes::from(body)))?;
+    let stream = match Proxy::find(&uri)? {
+        Some(proxy) => proxy.connect(&mut request).await?,
+        None => TcpStream::connect((host.as_str(), port)).await?,
+    };
     let stream: Wire = if secure {
         let name = ServerName::try_from(host)?;
         Box::new(TlsConnector::from(tls_config()?).connect(name, stream).await?)

@@ -26,7 +26,7 @@ pub(crate) static HTTP: Object = Object {
     name: "an http action",
     doc: "One request; redirects are not followed. If no connection can be made, the action had no effect. The outcome is unknown if the request was sent and not answered, and for 302, 303, 502 to 504 and 520 to 524 unless another key lists them. In a probe or a wait, the answer is yes if the status is in `expect` and all of `where` matches. It is no if the status is in `absent` or `where` does not match.",
     keys: &[
-        required("url", Template, "`http://…` or `https://…`."),
+        required("url", Secret, "`http://…` or `https://…`."),
         key("method", Word(&["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]), "The method. Default: GET."),
         key("headers", ByName(&Secret), "Headers by name."),
         key("body", Secret, "The body, as text."),

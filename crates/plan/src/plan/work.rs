@@ -128,6 +128,7 @@ impl Work {
         for command in self.commands_mut() {
             if let Command::Native(native) = command {
                 native.remove_unused(filled);
+                native.mark_secret_url(filled);
             }
         }
         self

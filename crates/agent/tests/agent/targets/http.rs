@@ -4,12 +4,13 @@ use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex, mpsc};
 
-use baton_api::{Assignment, Outcome, Wait, action};
+use baton_api::{Assignment, Outcome, Report, Wait, action};
 use serde_json::json;
 
 use super::server::{free_port, listen};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, action_of, wait_until};
+use crate::offline::rerun_offline;
 
 /// A server that answers every request with the next of these texts (the last one again and again) and keeps what
 /// was asked. An empty text closes the connection.
@@ -215,7 +216,8 @@ mod tls {
     /// A server with a self-signed certificate, which it writes into the test's folder. It begins the handshake when
     /// the test says so.
     fn start(bench: &Bench) -> (u16, mpsc::Sender<()>, Arc<Mutex<Vec<String>>>) {
-        let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        let made =
+            rcgen::generate_simple_self_signed(["localhost".to_owned(), "chat.test".to_owned()]).unwrap();
         bench.write("ca.pem", &made.cert.pem());
         let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
         let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -252,6 +254,34 @@ mod tls {
         bench.run_native("http", json!({"url": url, "tls": {"ca": ca}})).await.assert_success();
     }
 
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_proxy_opens_a_tunnel_and_keeps_its_password() {
+        if rerun_offline() {
+            return;
+        }
+        let bench = Bench::start().await;
+        let (port, go, asked) = start(&bench);
+        go.send(()).unwrap();
+        let proxy = listen(move |mut client| {
+            let head = read(&mut client);
+            if !head.starts_with("CONNECT chat.test:443 ") || !head.contains("Basic YTpi") {
+                return client.write_all(answer("407 Who", "").as_bytes()).unwrap();
+            }
+            client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").unwrap();
+            let server = std::net::TcpStream::connect(("127.0.0.1", port)).unwrap();
+            std::thread::scope(|scope| {
+                scope.spawn(|| std::io::copy(&mut &client, &mut &server));
+                scope.spawn(|| std::io::copy(&mut &server, &mut &client));
+            });
+        });
+        let params = json!({"url": "https://chat.test/hook", "tls": {"ca": bench.path_text("ca.pem")}});
+        let refused = run_with(&bench, &params, "BATON_PROXY", &format!("http://{proxy}")).await;
+        refused.assert_failure(75).assert_reason_has("proxy authorization required");
+        run_with(&bench, &params, "BATON_PROXY", &format!("http://a:b@{proxy}")).await.assert_success();
+        let request = asked.lock().unwrap().remove(0);
+        assert!(request.starts_with("GET /hook ") && !request.contains("YTpi"), "{request}");
+    }
+
     /// Z02, for an action that has to connect first: the last check of the lease comes right before the request.
     #[tokio::test(flavor = "multi_thread")]
     async fn a_lease_that_runs_out_while_connecting_means_that_nothing_is_sent() {
@@ -281,4 +311,39 @@ async fn a_value_that_would_leave_its_segment_is_not_sent() {
     }
     get("/a/../v%2E/group%2Fproject?q=/%2E%2E").await.assert_success();
     assert_eq!(mock.requests().len(), 1);
+}
+
+async fn run_with(bench: &Bench, params: &serde_json::Value, variable: &str, value: &str) -> Report {
+    let mut assignment = bench.native(bench.leader.next_token(), "http", params.clone());
+    assignment.environment.insert(variable.into(), value.into());
+    bench.execute(assignment).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_variable_of_baton_chooses_a_proxy() {
+    if rerun_offline() {
+        return;
+    }
+    let bench = Bench::start().await;
+    let proxy = MockServer::start(&[&answer("200 OK", "")]);
+    let (params, address) =
+        (json!({"url": "http://chat.test/hook?a=1"}), proxy.address.replace("//", "//a:b@"));
+    run_with(&bench, &params, "http_proxy", &address).await.assert_failure(75);
+    run_with(&bench, &params, "BATON_PROXY", &address).await.assert_success();
+    let request = proxy.requests().concat();
+    assert!(
+        request.starts_with("GET http://chat.test/hook?a=1 ") && request.contains("Basic YTpi"),
+        "{request}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_secret_url_is_in_no_report() {
+    let bench = Bench::start().await;
+    let mock = MockServer::start(&[&answer("404 Gone", "Cannot GET /hooks/made-up-word")]);
+    let url = bench.secret(&format!("\u{feff}{}/hooks/made-up-word \r\n", mock.address));
+    let report = bench.run_native("http", json!({"url": {"secret": url}})).await;
+    report.assert_failure(1).assert_reason_has("answered 404");
+    assert!(mock.requests()[0].starts_with("GET /hooks/made-up-word HTTP"));
+    assert!(!format!("{report:?}").contains("made-up-word"), "{report:?}");
 }
