@@ -8,7 +8,10 @@ value() { printf '%s\n' "$status" | awk -F '\t' -v name="wsrep_$1" '$1 == name {
 report() { output confirmed=false sync=false behind_ms=unknown "problem=$1" "next=$2"; exit 0; }
 [ -n "$(value local_state_comment)" ] || { echo "$host is not a Galera node" >&2; exit 1; }
 position=$(value last_committed) lineage=$(value local_state_uuid)
-case $position in '' | *[!0-9]* | ????????????????????) ;; *) output "position=$position" "lineage=$lineage" ;; esac
+# A node that was bootstrapped alone keeps the lineage, but numbers other writes than the home.
+if [ "$(value cluster_status)" != Primary ] || [ "$(value cluster_size)" -ge "$members" ]; then
+  case $position in '' | *[!0-9]* | ????????????????????) ;; *) output "position=$position" "lineage=$lineage" ;; esac
+fi
 [ "$(value cluster_status)" = Primary ] || report "the node is not in the primary component" \
   "reconnect it; only if the other nodes are off, run: mysql $* -e \"SET GLOBAL wsrep_provider_options='pc.bootstrap=YES'\""
 [ "$(value cluster_size)" -ge "$members" ] || report "its cluster has fewer than $members nodes" "start or reconnect the other nodes"

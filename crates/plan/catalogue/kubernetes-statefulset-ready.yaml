@@ -5,7 +5,7 @@
 # Probe:      none is needed.
 # Ready:      the StatefulSet exists. Write `ready: off` if an earlier step creates it.
 # Undo:       none is needed.
-# Traps:      with the update strategy `OnDelete`, the revision is not checked.
+# Traps:      with the update strategy `OnDelete`, and for the pods below a `partition`, the revision is not checked.
 #             A pod whose volume cannot be bound stays Pending. Use `kubernetes-pvc-bound` first.
 # Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1

@@ -31,11 +31,12 @@ impl Matcher {
             .ok_or_else(|| {
                 Fault::new("each item is one matcher: a label without quotes or braces, then `=`, `!=`, `=~` or `!~`", EXAMPLE)
             })?;
-        let value = parse_value(value.trim_start()).ok_or_else(|| {
+        let mut value = parse_value(value.trim_start()).ok_or_else(|| {
             Fault::new("a matcher has one operator and one value, in double quotes", EXAMPLE)
         })?;
         let (is_negated, is_regex) = (operator.starts_with('!'), operator.ends_with('~'));
-        if is_regex {
+        if is_regex && regex(&value).is_err() {
+            value = with_ascii_classes(&value);
             regex(&value)
                 .map_err(|why| Fault::new(why, "write `.*` for any text, and `a|b` for a choice"))?;
         }
@@ -55,6 +56,14 @@ impl Matcher {
             false => (found == self.value) != self.is_negated,
         }
     }
+}
+
+/// Limits `\w` and `\d` to ASCII, as Alertmanager does. With all of Unicode, a few repetitions exceed the size of an expression.
+fn with_ascii_classes(pattern: &str) -> String {
+    let classes = [(r"\w", "[[:word:]]"), (r"\W", "[[:^word:]]"), (r"\d", "[0-9]"), (r"\D", "[^0-9]")];
+    let rewrite =
+        |part: &str| classes.iter().fold(part.to_owned(), |part, (class, ascii)| part.replace(class, ascii));
+    Vec::from_iter(pattern.split(r"\\").map(rewrite)).join(r"\\")
 }
 
 /// Reads a value with or without quotes. An unknown escape such as `\d` keeps its backslash.
@@ -105,6 +114,7 @@ mod tests {
             ("a=~critical|page", "page", "pager"),
             ("a=~critical|page", "critical", "no-page"),
             (r#"a=~"db\d\\.x""#, "db1.x", "db1-x"),
+            (r#"a=~"\w{8,10}-[\w.]{5}""#, "5d8f7c9b6d-x2k.p", "5d8f-x2k4p"),
             (r#"a !~ "test.*""#, "latest", "test-1"),
         ] {
             let matcher = Matcher::parse(text).unwrap();

@@ -21,23 +21,52 @@ use crate::report::inventory::rows;
 const SILENCE_DELAY_MS: i64 = 10_000;
 const MAX_LISTED: usize = 10_000;
 
-/// Parses lines of `TIME,REGION`. Headings and further columns are ignored.
+/// Parses lines of `TIME,REGION`, or a table with headings. Further columns are ignored.
 pub(crate) fn parse(text: &str, now: &Zoned) -> Result<Vec<Occurrence>, String> {
     let rows = rows(text).map_err(|error| error.to_string())?;
     if rows.len() > MAX_LISTED {
         return Err(format!("it has more than {MAX_LISTED} lines"));
     }
     let mut rows = rows.iter().filter(|row| row.iter().any(|cell| !cell.is_empty())).peekable();
-    rows.next_if(|row| !row.as_slice().contains(|letter: char| letter.is_ascii_digit()));
+    let headings =
+        rows.next_if(|row| !row.iter().any(|cell| cell.starts_with(|letter: char| letter.is_ascii_digit())));
+    let (time, region) = headings.map_or(Ok((0, Some(1))), find_columns)?;
     let outage = |row: &csv::StringRecord| {
         let wrong = |cell: &str, what| format!("`{}` is not {what}", cell.escape_debug());
-        let at = parse_time(&row[0], now).ok_or_else(|| wrong(&row[0], "a date with a time"))?;
-        match row.get(1).filter(|region| !region.is_empty()).map(str::to_lowercase) {
+        let time = row.get(time).unwrap_or_default();
+        let at = parse_time(time, now).ok_or_else(|| wrong(time, "a date with a time"))?;
+        match region
+            .and_then(|column| row.get(column))
+            .filter(|region| !region.is_empty())
+            .map(str::to_lowercase)
+        {
             Some(region) if !is_region(&region) => Err(wrong(&region, "a region")),
             region => Ok(Occurrence::new(at.as_millisecond(), region)),
         }
     };
     rows.map(outage).collect()
+}
+
+/// The columns of the time and the region. A heading that is one of the known words wins over one that only contains it.
+fn find_columns(headings: &csv::StringRecord) -> Result<(usize, Option<usize>), String> {
+    let headings = Vec::from_iter(headings.iter().map(str::to_lowercase));
+    let find = |words: &[&str]| {
+        let has = |heading: &str, word: &str| {
+            heading.split(|letter: char| !letter.is_alphabetic()).any(|part| part == word)
+        };
+        let whole = words.iter().find_map(|word| headings.iter().position(|heading| heading == word));
+        whole.or_else(|| words.iter().find_map(|word| headings.iter().position(|heading| has(heading, word))))
+    };
+    let time = find(&["start", "started", "began", "time", "timestamp", "date", "when"]);
+    let region = find(&["region", "site", "location", "datacenter", "dc", "where"]);
+    let is_one_column = headings[1..].iter().all(String::is_empty);
+    if region.is_none() && !(is_one_column && time.is_some()) {
+        return Err(
+            "its first line is no outage, and has no heading `region`; add that column, even if it is empty"
+                .into(),
+        );
+    }
+    Ok((time.unwrap_or(usize::from(region == Some(0))), region))
 }
 
 fn parse_time(text: &str, now: &Zoned) -> Option<Timestamp> {
@@ -127,9 +156,12 @@ mod tests {
             "2023-11-14T22:14:00Z,east",
             "Time;Region\r\n\r\n14.11.2023 22:14; East;disk\r\n;\r\n",
             "# all\n1700000040,east",
+            "time,severity,region\n1700000040,high,east",
+            "Failover region,Region,End time,Start time (UTC+0)\nwest,east,1700000099,1700000040",
         ] {
             assert_eq!(parse(text, &now), expected, "{text}");
         }
+        assert!(parse("time,severity\n1700000040,high", &now).unwrap_err().contains("no heading `region`"));
         for text in
             ["22:14,east", "2023-11-14,east", "east,2023-11-14T22:14:00Z", "time,region\nyesterday,east"]
         {

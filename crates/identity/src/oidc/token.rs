@@ -87,6 +87,7 @@ fn verify(token: &str, keys: &Keys, provider: &Provider) -> Result<Value, ErrorK
     // The verifier refuses all algorithms but RS256 and ES256.
     let mut validation = Validation::new(header.alg);
     validation.leeway = MAX_CLOCK_SKEW_S;
+    validation.validate_nbf = true;
     validation.set_issuer(&[&provider.issuer]);
     validation.set_audience(&[&provider.client]);
     validation.set_required_spec_claims(&["iss", "aud", "exp"]);
@@ -108,6 +109,9 @@ fn describe(error: &ErrorKind) -> &'static str {
         ErrorKind::InvalidIssuer => "another provider has issued its token",
         ErrorKind::InvalidAudience => "its token is for another program",
         ErrorKind::ExpiredSignature => "its token has expired",
+        ErrorKind::ImmatureSignature => {
+            "its token is not valid yet; compare the clocks of the provider and the coordinators"
+        }
         ErrorKind::MissingRequiredClaim(_) => "its token lacks a valid `iss`, `aud` or `exp`",
         _ => "its token is damaged, or no key has signed it",
     }
@@ -160,6 +164,8 @@ mod tests {
             read(RSA_TOKEN, &keys, &provider()).map(|person| person.id).map_err(|error| error.0)
         };
         assert_eq!(read(serde_json::json!([unknown, other, rsa(MODULUS)])), Ok("7".into()));
+        let padded = BASE64.encode([vec![0], BASE64.decode(MODULUS).unwrap()].concat());
+        assert_eq!(read(serde_json::json!([rsa(&padded)])), Ok("7".into()));
         assert!(read(serde_json::json!([unknown, other])).unwrap_err().contains("no key of the provider"));
     }
 
@@ -202,6 +208,9 @@ mod tests {
         assert!(other(r#""azp": "wiki""#).unwrap_err().contains("for another program"));
         assert_eq!(other(r#""azp": "baton""#), person("7", &[]));
         assert!(other(r#""_claim_names": {"groups": "src1"}"#).unwrap_err().contains("too many groups"));
+        let starting_in = |seconds: u64| other(&format!(r#""nbf": {}"#, now_s + seconds));
+        assert!(starting_in(3600).unwrap_err().contains("not valid yet"));
+        assert!(starting_in(10).is_ok(), "the provider's clock may be ahead");
         let refused = |token: String| read(&token).unwrap_err();
         let ending_at = |ends_s: u64| sign(head, &claims.replace("LATER", &ends_s.to_string()));
         assert!(refused(ending_at(now_s - 100)).contains("expired"));

@@ -57,6 +57,22 @@ async fn free_capacity_is_compared_with_what_is_needed() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_galera_node_that_was_bootstrapped_alone_has_no_position() {
+    let bench = Bench::start().await;
+    for (status, size, has_position) in
+        [("Primary", 2, true), ("non-Primary", 1, true), ("Primary", 1, false)]
+    {
+        let values = format!(
+            "local_state_comment Synced last_committed 7 cluster_status {status} cluster_size {size}"
+        );
+        let lag = bench
+            .step("galera-lag", &[("host", "h")])
+            .with_stub("mysql", &format!(r"printf 'wsrep_%s\t%s\n' {values}"));
+        assert_eq!(lag.run().await.outputs.contains_key("position"), has_position, "{values}");
+    }
+}
+
 /// The tool makes a backup, and its answer is lost.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_whose_answer_is_lost_is_found_again() {

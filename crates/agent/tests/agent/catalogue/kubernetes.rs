@@ -23,6 +23,7 @@ async fn the_templates_work_with_the_rights_of_the_shipped_role() {
     a_stop_waits_for_the_last_pod(&cluster).await;
     pods_that_are_replaced_by_hand_are_waited_for(&cluster).await;
     an_undo_takes_back_what_its_own_run_has_scaled(&cluster).await;
+    a_rollout_ends_at_its_partition(&cluster).await;
     a_stateful_set_waits_for_its_volumes(&cluster).await;
     manifests_are_applied_without_overriding_other_managers(&cluster).await;
     a_cluster_that_does_not_answer_is_no_answer(&cluster).await;
@@ -133,6 +134,20 @@ async fn an_undo_takes_back_what_its_own_run_has_scaled(cluster: &Cluster) {
     cluster.kubectl("scale deployment/cart --replicas=1");
     second.undo().await.assert_success();
     assert_eq!(cluster.get("deployment/cart")["spec"]["replicas"], 1, "somebody else's number stays");
+}
+
+async fn a_rollout_ends_at_its_partition(cluster: &Cluster) {
+    let mut canary = workload("StatefulSet", "canary", 2);
+    canary["spec"]["updateStrategy"] = json!({"rollingUpdate": {"partition": 1}});
+    cluster.apply(&canary);
+    let is_ready = cluster.step("kubernetes-statefulset-ready", "name=canary");
+    is_ready.run().await.assert_success();
+    cluster.kubectl("set image statefulset/canary canary=shop:2");
+    is_ready.run().await.assert_success();
+    assert_eq!(
+        cluster.kubectl("get pods -l app=canary -o jsonpath={.items[*].spec.containers[0].image}"),
+        "shop:1 shop:2"
+    );
 }
 
 async fn a_stateful_set_waits_for_its_volumes(cluster: &Cluster) {
