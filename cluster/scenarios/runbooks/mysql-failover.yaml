@@ -1,4 +1,5 @@
 # A MySQL replica takes over, with the team's own commands around it: one that may forbid it before, and others that tell how it went.
+# Its tools are stand-ins. For real servers, begin with ../mysql, which also has a service and measures the loss.
 # accept B107: the tools of this plan work from every region
 apiVersion: baton/v1
 kind: Plan
@@ -43,6 +44,12 @@ spec:
       command: ["${params.w}/database", read-only, "${params.old}"]
       estimate: 1s
       undo: {idempotent: true, command: ["${params.w}/database", read-write-unless, "${params.new}", "${params.old}"]}
+    - name: catch-up
+      description: "Without this wait, the replica would lose the last orders."
+      needs: [read-only]
+      modes: [graceful]
+      wait: {until: {command: ["${params.w}/database", has-caught-up, "${params.new}"]}, every: 1s}
+      estimate: 1s
     - name: power-off
       description: "Otherwise the old machine is turned off, or it could come back and take orders. It stays off until a person has seen who is the primary."
       needs: [may-begin]
@@ -52,7 +59,7 @@ spec:
       estimate: 10s
       undo: {noop: {}}
     - name: promote
-      needs: [read-only, power-off]
+      needs: [catch-up, power-off]
       idempotent: false
       command: ["${params.w}/database", promote, "${params.new}"]
       probe: {command: ["${params.w}/database", is-primary, "${params.new}"]}

@@ -39,3 +39,8 @@ fn a_lease_leaves_one_writer_in_a_redis_pair() {
     }
     play("../redis/try", "", &["/usr/bin/redis-server", "/usr/sbin/nft"]);
 }
+
+#[test]
+fn a_mysql_pair_moves_without_losing_rows() {
+    play("../mysql/try", "", &["/opt/mysql/bin/mysqld"]);
+}
