@@ -2,12 +2,12 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      kubectl reaches the cluster and may read claims.
+# Ready:      the context may read claims. While the claim is missing, the step is checked in part.
 # Undo:       none is needed.
 # Traps:      with `WaitForFirstConsumer`, a claim is bound only once a pod needs it: scale first, then wait.
 #             A bound volume may be empty. `kubernetes-volume-data` checks its content.
 #             If the step times out, check whether the claim is `Lost`. That needs a repair by hand.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -37,5 +37,6 @@ spec:
       - kubernetes-pvc-bound
       - ${params.context}
       - ${params.namespace}
+      - ${params.name}
   timeout: 10m
   estimate: 30s

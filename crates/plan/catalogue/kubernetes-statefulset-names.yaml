@@ -3,13 +3,12 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      the context may read StatefulSets, and run commands in pods.
+# Ready:      the StatefulSet exists, and the context may run commands in pods.
 # Undo:       none is needed.
 # Traps:      by default, the step only looks the names up. Set `command` to test a connection. The container must have that
 #             program.
 #             The names exist only if `serviceName` is a headless service that selects the pods.
-# Tested:     with kubectl 1.32 against a simulated API for the StatefulSet, and a stub that runs the command locally; not with
-#             a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34, with a stub for `kubectl exec`.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -43,5 +42,6 @@ spec:
       - kubernetes-statefulset-names
       - ${params.context}
       - ${params.namespace}
+      - ${params.name}
   timeout: 10m
   estimate: 10s

@@ -3,11 +3,11 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      kubectl reaches the cluster and may read StatefulSets.
+# Ready:      the StatefulSet exists. Write `ready: off` if an earlier step creates it.
 # Undo:       none is needed.
-# Traps:      with the update strategy `OnDelete`, the revision is not checked.
+# Traps:      with the update strategy `OnDelete`, and for the pods below a `partition`, the revision is not checked.
 #             A pod whose volume cannot be bound stays Pending. Use `kubernetes-pvc-bound` first.
-# Tested:     with kubectl 1.20, 1.32 and 1.34 against a simulated API; not with a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:
@@ -37,5 +37,6 @@ spec:
       - kubernetes-statefulset-ready
       - ${params.context}
       - ${params.namespace}
+      - ${params.name}
   timeout: 30m
   estimate: 2m

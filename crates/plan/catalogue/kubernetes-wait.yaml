@@ -3,13 +3,13 @@
 #
 # Idempotent: yes, it only reads.
 # Probe:      none is needed.
-# Ready:      the context may watch the object.
+# Ready:      the context may watch the object. While it is missing, the step is checked in part.
 # Undo:       none is needed.
 # Traps:      right after a change, a condition may still describe the old state. Wait for a field that shows the change, or use
 #             `kubernetes-apply` with `workload`.
 #             The step waits for a missing object to appear. With `delete`, a missing object is a success.
 #             `jsonpath` needs kubectl 1.23 or later.
-# Tested:     with kubectl 1.32 against a simulated API; not with a real cluster.
+# Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate
 metadata:

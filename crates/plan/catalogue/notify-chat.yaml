@@ -1,6 +1,7 @@
 # Posts a message to an incoming webhook of Slack or Mattermost. For Microsoft Teams, use `notify-teams`.
 #
 # The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
+# In a notification, it fails instead, and is tried again.
 #
 # Idempotent: yes. A repeated message has the same header `Idempotency-Key`, so the receiver can drop it.
 # Probe:      none is needed.
@@ -15,7 +16,7 @@ metadata:
   description: Tells a chat room what happens; never blocks.
 spec:
   params:
-    url: {type: string, pattern: "https?://.+", description: "Where it is sent."}
+    url: {type: string, pattern: "https?://.+|env:[^ =]+|file:/.+", description: "Where it is sent, or where the agent reads that: `env:NAME` or `file:PATH`."}
     message: {type: string, description: "The message."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
     escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}

@@ -2,6 +2,7 @@
 # received".
 #
 # The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
+# In a notification, it fails instead, and is tried again.
 #
 # Idempotent: yes: a repeated message does no harm.
 # Probe:      none is needed.
@@ -17,7 +18,7 @@ metadata:
   description: Tells a channel of Microsoft Teams what happens; never blocks.
 spec:
   params:
-    url: {type: string, pattern: "https?://.+", description: "The workflow's address."}
+    url: {type: string, pattern: "https?://.+|env:[^ =]+|file:/.+", description: "The workflow's address, or where the agent reads that: `env:NAME` or `file:PATH`."}
     message: {type: string, description: "The message."}
     escape: {type: boolean, default: "true", description: "Whether mentions, HTML and links in `message` are shown as text. Turn it off only if you wrote all of the message."}
   outputs:

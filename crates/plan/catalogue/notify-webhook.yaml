@@ -1,6 +1,7 @@
 # Posts a JSON object with `run`, `plan`, `mode` and `message` to a webhook.
 #
 # The step succeeds within five seconds, even if the message is not delivered. The output `delivered` has the result.
+# In a notification, it fails instead, and is tried again.
 #
 # Idempotent: yes. A repeated message has the same header `Idempotency-Key`, so the receiver can drop it.
 # Probe:      none is needed.
@@ -14,7 +15,7 @@ metadata:
   description: Tells a webhook what happens; never blocks.
 spec:
   params:
-    url: {type: string, pattern: "https?://.+", description: "Where it is sent."}
+    url: {type: string, pattern: "https?://.+|env:[^ =]+|file:/.+", description: "Where it is sent, or where the agent reads that: `env:NAME` or `file:PATH`."}
     message: {type: string, description: "The message."}
     authorization: {type: string, default: "", description: "Where the agent reads the header `Authorization`: `env:NAME` or `file:PATH`."}
   outputs:

@@ -2,12 +2,14 @@
 //! outcome is unknown.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use baton_plan::reserved;
+use baton_transport::proxy::Proxy;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
+use hyper::header::{CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER, USER_AGENT};
 use hyper::{Method, Request, Response, Uri};
 use hyper_util::rt::TokioIo;
 use serde::Deserialize;
@@ -15,8 +17,8 @@ use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
 use super::call::{NativeCall, block_on};
-use super::result::{ActionOutput, ActionResult};
-use super::stream;
+use super::result::{ActionOutput, ActionResult, write_outputs};
+use super::stream::{Stream, connect_tcp};
 use super::tls::{self, Tls};
 
 /// Bytes read of an answer's body at most.
@@ -94,10 +96,15 @@ fn ignore_failure(answer: ActionResult) -> ActionResult {
 
 async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, ActionResult> {
     let nothing = ActionResult::NothingHappened;
-    let uri: Uri = params.url.parse().map_err(|error| nothing(format!("`{}`: {error}", params.url)))?;
-    let request = params.build_request(&uri, call).map_err(nothing)?;
+    let uri: Uri = params
+        .url
+        .trim_start_matches('\u{feff}')
+        .trim()
+        .parse()
+        .map_err(|error| nothing(format!("`{}`: {error}", params.url)))?;
+    let mut request = params.build_request(&uri, call).map_err(nothing)?;
     let deadline = Instant::now() + Duration::from_millis(params.timeout);
-    let connected = timeout_at(deadline, connect(&uri, &params.tls)).await;
+    let connected = timeout_at(deadline, connect(&uri, &params.tls, &mut request)).await;
     let late = |_| {
         ActionResult::TimedOutWithoutEffect(format!(
             "no connection to {} within {}ms",
@@ -115,7 +122,18 @@ async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, Actio
         params.read(response).await
     };
     match timeout_at(deadline, answer).await {
-        Ok(Ok(response)) => Ok(params.interpret(&response, call.is_question)),
+        Ok(Ok(response)) => {
+            let result = params.interpret(&response, call.is_question);
+            let has_failed = !params.may_fail && !matches!(result, ActionResult::Done(_));
+            if let Some(seconds) = response.retry_after_s().filter(|_| has_failed) {
+                // Without this output, the usual backoff applies.
+                let _ = write_outputs(
+                    &call.attempt.output(),
+                    &[(reserved::RETRY_AFTER.into(), seconds.to_string())],
+                );
+            }
+            Ok(result)
+        }
         Ok(Err(why)) => Err(ActionResult::Unknown(format!("{sent}, and {why}"))),
         Err(_) => {
             Err(ActionResult::TimedOut(format!("{sent}, and no answer came within {}ms", params.timeout)))
@@ -136,7 +154,11 @@ fn describe_error(error: &hyper::Error) -> String {
 }
 
 /// Connects, and sends no request yet.
-async fn connect(uri: &Uri, tls: &Tls) -> Result<SendRequest<Full<Bytes>>, String> {
+async fn connect(
+    uri: &Uri,
+    tls: &Tls,
+    request: &mut Request<Full<Bytes>>,
+) -> Result<SendRequest<Full<Bytes>>, String> {
     let host = uri.host().ok_or("the address names no host")?.trim_matches(['[', ']']);
     let is_tls = match uri.scheme_str() {
         Some("https") => true,
@@ -144,8 +166,12 @@ async fn connect(uri: &Uri, tls: &Tls) -> Result<SendRequest<Full<Bytes>>, Strin
         _ => return Err("the address is neither http nor https".into()),
     };
     let port = uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 });
-    let stream = stream::connect_tcp(host, port).await;
-    let mut stream = stream.map_err(|error| format!("{host}:{port} cannot be reached: {error}"))?;
+    let mut stream: Stream = match Proxy::find(uri)? {
+        Some(proxy) => Box::new(proxy.connect(request).await?),
+        None => connect_tcp(host, port)
+            .await
+            .map_err(|error| format!("{host}:{port} cannot be reached: {error}"))?,
+    };
     if is_tls {
         stream = tls::connect(tls, host, stream).await?;
     }
@@ -288,6 +314,13 @@ fn leaves_outcome_unknown(status: u16) -> bool {
 }
 
 impl ReceivedResponse {
+    /// The header `Retry-After`, which is a number of seconds or a date.
+    fn retry_after_s(&self) -> Option<u64> {
+        let text = self.headers.get(RETRY_AFTER)?.to_str().ok()?;
+        let until_date = || httpdate::parse_http_date(text).ok()?.duration_since(SystemTime::now()).ok();
+        text.parse().ok().or_else(|| Some(until_date()?.as_secs() + 1))
+    }
+
     /// The value at a JSON pointer: a string without quotes, anything else as JSON.
     fn value_at(&self, pointer: &str) -> Option<String> {
         self.json.as_ref()?.pointer(pointer).map(|value| match value {

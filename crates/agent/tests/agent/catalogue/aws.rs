@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::rights::Verdict;
-use super::{REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
+use super::{DONE_ONCE, REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
 use crate::offline::rerun_offline;
@@ -32,6 +32,10 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
         .with_stub("aws", &aws.command)
         .assert_outcomes(&REQUESTED_ONCE)
         .await;
+    for (to, verdict) in [("one", Verdict::InPart), ("three", Verdict::No("no standby at three"))] {
+        let with = [&place[..], &[("to", to)]].concat();
+        bench.step("aws-rds-failover", &with).with_stub("aws", &aws.command).assert_ready(verdict).await;
+    }
     let place = [("region", "eu-central-1"), ("kind", "cluster"), ("database", "copy"), ("poll", "0")];
     bench
         .step("aws-rds-promote", &place)
@@ -44,6 +48,23 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
     for request in ["failover-db-cluster", "promote-read-replica-db-cluster"] {
         assert_eq!(asked.iter().filter(|line| line.contains(request)).count(), 1, "{asked:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn instances_are_stopped_and_a_tag_without_instances_fails() {
+    if rerun_offline() {
+        return;
+    }
+    let bench = Bench::start().await;
+    let Some(aws) = aws::start(&bench).await else { return };
+    aws.run(&bench, "ec2 run-instances --image-id ami-1 --tag-specifications 'ResourceType=instance,Tags=[{Key=site,Value=east}]'");
+    let off = |tag| {
+        bench
+            .step("aws-machines-off", &[("region", "eu-west-1"), ("tag", tag)])
+            .with_stub("aws", &aws.command)
+    };
+    off("site=eats").run().await.assert_failure(2).assert_stderr_has("no instance has the tag site=eats");
+    off("site=east").assert_outcomes(&DONE_ONCE).await;
 }
 
 const INSTANCE: &str = r#"case "$*" in
@@ -112,6 +133,16 @@ async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
         let with = [("zone", zone), ("name", name), ("from", from), ("to", to), ("poll", "0")];
         let change = bench.step("route53-change", &with).with_stub("aws", &aws.command);
         change.assert_outcomes(&REPLACED_AND_PUT_BACK).await;
+    }
+    for (name, from, verdict) in [
+        ("app.example.com", "192.0.2.1", Verdict::InPart),
+        ("app.example.com", "192.0.2.7", Verdict::No("has 192.0.2.1, not 192.0.2.7")),
+        ("api.example.com", "192.0.2.1", Verdict::No("no such record")),
+        ("shop.example.com", "east=90,west=10", Verdict::InPart),
+        ("shop.example.com", "north=0", Verdict::No("has east=100,west=0, not north=0")),
+    ] {
+        let with = [("zone", zone), ("name", name), ("from", from), ("to", from)];
+        bench.step("route53-change", &with).with_stub("aws", &aws.command).assert_ready(verdict).await;
     }
     let list = format!("route53 list-resource-record-sets --hosted-zone-id {zone} --output text --query");
     let shown = "ResourceRecordSets[?Type=='A'].[Name, SetIdentifier, Weight, ResourceRecords[0].Value]";
