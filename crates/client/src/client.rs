@@ -19,9 +19,9 @@ mod shared;
 mod status;
 
 pub use access::AccessChange;
+pub use apply::ApplyOptions;
 pub use corrections::Correction;
 pub use moves::MoveOptions;
-pub use apply::ApplyOptions;
 pub use runs::{EventFilter, Filter, Search, Start, StartOptions};
 
 use std::any::Any;

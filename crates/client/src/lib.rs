@@ -41,7 +41,8 @@ mod watch;
 pub use aliases::{Choice, Decision, Resolution};
 pub use baton_transport::connect::check_address;
 pub use client::{
-    AccessChange, ApplyOptions, Client, Correction, EventFilter, Filter, MoveOptions, Search, Start, StartOptions,
+    AccessChange, ApplyOptions, Client, Correction, EventFilter, Filter, MoveOptions, Search, Start,
+    StartOptions,
 };
 pub use decision::DecisionKind;
 pub use error::{Error, NoQuorum};

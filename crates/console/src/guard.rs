@@ -22,7 +22,11 @@ const PICTURE_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; fra
 
 pub(crate) async fn check_request(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
     let is_read = request.method() == Method::GET;
-    let visitor = Visitor { name: app.console.operator.clone(), can_log_out: app.is_login };
+    let visitor = Visitor {
+        cluster: app.console.client.cluster_name().map(str::to_owned),
+        name: app.console.operator.clone(),
+        can_log_out: app.is_login,
+    };
     let refused = if app.is_login { None } else { refusal(&app.console, &request) };
     let response = match refused {
         None => VISITOR.scope(visitor, next.run(request)).await,

@@ -119,10 +119,8 @@ fn agents_find_a_leader_that_joined_after_they_had_connected() {
         retry_until_accepted(&cluster, "it to be removed", &["cluster", "remove", &id.to_string()]);
     }
     assert_eq!(cluster.leader(), leader, "the agents have been connected all the time");
-    // While an agent works, it renews its lease often, and so hears of the others.
-    for _ in 0..3 {
-        assert_run_succeeds(&cluster, &plan);
-    }
+    // The step reaches the agent after the new addresses.
+    assert_run_succeeds(&cluster, &plan);
     cluster.kill_server(leader);
     assert_run_succeeds(&cluster, &plan);
 }

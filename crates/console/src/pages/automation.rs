@@ -83,7 +83,7 @@ fn render_list(kind: &str, automations: &[Automation], forms: &FormOptions) -> M
         form.render_collapsed(forms, summary)
     };
     html! {
-        @if automations.is_empty() { p { "There are no " (kind) "s. Add one with " code { "baton " (kind) " register FILE" } "." } }
+        @if automations.is_empty() { p { "There are no " (kind) "s. Add one with " code { "baton apply FILE" } "." } }
         ul class="rows tiles" {
             @for automation in automations {
                 li {

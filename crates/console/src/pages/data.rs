@@ -32,7 +32,7 @@ pub(super) fn render(datasets: &[Dataset]) -> Part {
         @if datasets.iter().any(|dataset| !dataset.copies.is_empty()) { (table(columns, rows)) }
         ul class="risks" {
             @for dataset in datasets.iter().filter(|dataset| dataset.copies.is_empty()) {
-                (render_risk("bad", html! { (dataset.name) " has no copy outside of " (dataset.home) }, html! { "Add one to its file, and run " code { "baton data register FILE" } "." }))
+                (render_risk("bad", html! { (dataset.name) " has no copy outside of " (dataset.home) }, html! { "Add one to its file, and run " code { "baton apply FILE" } "." }))
             }
         }
         @if !problems.is_empty() {

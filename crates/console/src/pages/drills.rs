@@ -70,7 +70,7 @@ impl Data {
 
     fn render_scheduled(&self) -> Part {
         Card::new("scheduled", "Scheduled drills").render(html! {
-            @if self.scheduled.automations.is_empty() { p { "No drill is scheduled. Schedule one with " code { "baton drill register FILE" } "." } }
+            @if self.scheduled.automations.is_empty() { p { "No drill is scheduled. Schedule one with " code { "baton apply FILE" } "." } }
             ul class="rows tiles" {
                 @for drill in &self.scheduled.automations {
                     li {

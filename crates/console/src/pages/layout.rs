@@ -29,9 +29,10 @@ pub fn mark_as_practice() {
     IS_PRACTICE.store(true, Ordering::Relaxed);
 }
 
-/// Whom the header of a page names.
+/// The cluster and the person that the header of a page names.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Visitor {
+    pub(crate) cluster: Option<String>,
     pub(crate) name: Option<String>,
     pub(crate) can_log_out: bool,
 }
@@ -86,9 +87,10 @@ pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
                         @if let Some(run) = head.run { input type="hidden" name="run" value=(run); }
                     }
                     div class="status" { span id="connection" role="status" {} span id="zone" { "Times in UTC" } }
-                    @if let Some(name) = &visitor.name {
+                    @if visitor.name.is_some() || visitor.cluster.is_some() {
                         div id="visitor" {
-                            bdi { (name) }
+                            @if let Some(cluster) = &visitor.cluster { b title="Cluster" { (cluster) } " " }
+                            @if let Some(name) = &visitor.name { bdi { (name) } }
                             @if visitor.can_log_out { form method="post" action="/logout" { button { "Log out" } } }
                         }
                     }

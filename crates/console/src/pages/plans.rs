@@ -40,7 +40,7 @@ impl Data {
             Short("Steps"),
         ];
         let content = html! {
-            @if plans.is_empty() { p { "There are no plans yet. Add one with " code { "baton plan register FILE" } "." } }
+            @if plans.is_empty() { p { "There are no plans yet. Add one with " code { "baton apply FILE" } "." } }
             @else { (table(columns, plans.iter().map(|plan| row(plan)))) }
         };
         let card = Card::new("plans", "Plans").first().note(html! { small { "Worst record first" } });

@@ -40,7 +40,8 @@ impl Session {
     fn open(config: &SecuredConsole, person: &VerifiedIdentity) -> Result<Session, Error> {
         let credentials =
             ticket::credentials_for(&config.certs, person).map_err(|error| Error::Other(error.0))?;
-        let client = Client::connect_over(Arc::new(Tls::new(credentials)), config.client.servers())?;
+        let client = Client::connect_over(Arc::new(Tls::new(credentials)), config.client.servers())?
+            .with_cluster_name(&person.cluster);
         let operator = Some(person.name.to_string().trim_start_matches("person/").to_owned());
         let console = Console { has_certificate: true, operator, ..(config.console_for)(client.clone()) };
         Ok(Session {

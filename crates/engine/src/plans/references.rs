@@ -41,6 +41,8 @@ pub(crate) fn of_automation(automation: &Automation) -> Vec<Reference<'_>> {
         Automation::Dataset(_) => {}
         Automation::Service(service) => {
             all.extend(service.data.iter().map(|name| required(Kind::Dataset, name)));
+            all.extend(service.needs.iter().map(|name| required(Kind::Service, name)));
+            all.extend(service.plans().map(|name| required(Kind::Plan, name)));
         }
         Automation::Trigger(trigger) => {
             all.push(required(Kind::Plan, &trigger.then.plan));

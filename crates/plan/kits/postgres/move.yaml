@@ -1,7 +1,6 @@
 # Moves the primary to the other region, wherever it is now.
 #
-#   baton run start <<name>>-move --mode graceful --wait    both servers answer; nothing is lost
-#   baton run start <<name>>-move --wait                    the primary may be gone
+#   baton service move <<name>> --to REGION --wait
 #
 # After a graceful move, the old primary follows the new one. After any other, <<name>>-rebuild makes it a standby.
 # The plan does not move clients: list both hosts in their connection strings, with `target_session_attrs=read-write`.

@@ -25,6 +25,9 @@ impl State {
         automation: &Automation,
         source: &str,
     ) -> Reply {
+        if let Automation::Service(service) = automation {
+            self.records().check_order(service)?;
+        }
         let unchanged = self.store_automation(at, request, automation, source)?;
         let name = automation.about().name.clone();
         if self.rules().has_lasting_conditions() && automation.kind() == Kind::Trigger {

@@ -85,7 +85,7 @@ impl State {
         None
     }
 
-    /// The plans, triggers and drills that cannot start now that these changes are made.
+    /// The plans, triggers, drills and moves that cannot start now that these changes are made.
     pub(super) fn unstartable(&self, changes: &ChangeSet) -> Vec<Conflict> {
         let mut concerned = BTreeSet::from_iter(changes.stored.iter().map(|(document, _)| document.id()));
         let plans = concerned.iter().filter(|id| id.kind == DocumentKind::Plan).map(|id| id.name.clone());
@@ -107,6 +107,7 @@ impl State {
                 Some(kind) => match &self.automations.get(kind, &id.name)?.automation {
                     Automation::Trigger(trigger) => self.check_trigger(trigger).err(),
                     Automation::Drill(drill) => self.check_drill(drill).err(),
+                    Automation::Service(service) => self.records().check_order(service).err(),
                     _ => None,
                 },
             };

@@ -26,7 +26,6 @@ impl State {
         }
         if self.service(&service.about.name).is_none_or(|(old, _)| old != service) {
             self.records().require_active_regions(service)?;
-            self.records().check_order(service)?;
             self.records().check_lease_change(&service.about.name, Some(service))?;
             self.services.register(service);
             self.services.register_lease(at, service, self.tokens);

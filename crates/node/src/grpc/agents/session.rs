@@ -69,6 +69,7 @@ impl Session {
                     () = &mut changed, if !self.dispatcher.is_full() => break,
                     // Further effects are built only when the queue is empty.
                     _ = queue.reserve_many(queue.max_capacity()), if self.dispatcher.is_full() => break,
+                    servers = self.term.cluster.changed_addresses(&self.servers) => gone = self.send_servers(servers).await,
                     () = &mut over => gone = Err(SessionClosed),
                     () = &mut replaced => gone = Err(SessionClosed),
                 }
@@ -141,8 +142,7 @@ impl Session {
         let Some(pace) = self.term.renew_lease(&self.instance, renewal) else { return Ok(()) };
         let renew_ms = u64::try_from(pace.as_millis()).ok();
         let may_end = Some(renew.leaving && self.is_idle());
-        let servers = self.changed_servers();
-        let renewed = api::Renewed { sequence: renew.sequence, renew_ms, may_end, servers };
+        let renewed = api::Renewed { sequence: renew.sequence, renew_ms, may_end, servers: Vec::new() };
         send(&self.outgoing, to_agent::Message::Renewed(renewed)).await
     }
 
@@ -160,13 +160,11 @@ impl Session {
         Ok(())
     }
 
-    /// The coordinators' addresses, if they have changed since the agent was told. It needs them once this leader is gone.
-    fn changed_servers(&mut self) -> Vec<String> {
-        if self.term.cluster.has_addresses(&self.servers) {
-            return Vec::new();
-        }
-        self.servers = self.term.cluster.addresses();
-        self.servers.clone()
+    /// The agent needs the new addresses once this leader is gone, which may be before its next renewal.
+    async fn send_servers(&mut self, servers: Vec<String>) -> Result<(), SessionClosed> {
+        self.servers.clone_from(&servers);
+        let unasked = api::Renewed { sequence: u64::MAX, servers, ..api::Renewed::default() };
+        send(&self.outgoing, to_agent::Message::Renewed(unasked)).await
     }
 
     /// Whether the agent has no attempts. Once it is leaving, that stays so.

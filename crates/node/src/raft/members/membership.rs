@@ -208,11 +208,19 @@ impl Cluster {
         self.members().into_iter().map(|(_, member)| member.address).collect()
     }
 
-    /// Whether these are the members' addresses. Each renewal of a lease asks this, so nothing is copied.
-    pub(crate) fn has_addresses(&self, known: &[String]) -> bool {
-        let metrics = self.0.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        metrics.membership_config.membership().nodes().map(|(_, member)| &member.address).eq(known)
+    /// Waits until the members' addresses differ from these, and returns them.
+    pub(crate) async fn changed_addresses(&self, known: &[String]) -> Vec<String> {
+        let mut metrics = self.0.raft.server_metrics();
+        loop {
+            let config = metrics.borrow_watched().membership_config.clone();
+            let addresses = || config.membership().nodes().map(|(_, member)| &member.address);
+            if !addresses().eq(known) {
+                return addresses().cloned().collect();
+            }
+            if metrics.changed().await.is_err() {
+                return std::future::pending().await;
+            }
+        }
     }
 
     /// Whether these are the members, and their addresses.
