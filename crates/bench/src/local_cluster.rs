@@ -56,30 +56,35 @@ impl LocalCluster {
     /// # Errors
     /// If it does not start within half a minute.
     pub(crate) async fn start(bench: &BenchArgs) -> anyhow::Result<LocalCluster> {
-        LocalCluster::start_with(bench, false, "warn").await
+        LocalCluster::start_with(bench, &[], "warn").await
+    }
+
+    /// As [`LocalCluster::start`], with the default timeouts of a coordinator.
+    pub(crate) async fn start_lan(bench: &BenchArgs) -> anyhow::Result<LocalCluster> {
+        LocalCluster::start_with(bench, &["--lan"], "warn").await
     }
 
     /// As [`LocalCluster::start`], with certificates.
     pub(crate) async fn start_secured(bench: &BenchArgs) -> anyhow::Result<LocalCluster> {
-        LocalCluster::start_with(bench, true, "warn").await
+        LocalCluster::start_with(bench, &["--secure"], "warn").await
     }
 
     /// As [`LocalCluster::start`], with `log` as the value of `BATON_LOG`.
     pub(crate) async fn start_logging(bench: &BenchArgs, log: &str) -> anyhow::Result<LocalCluster> {
-        LocalCluster::start_with(bench, false, log).await
+        LocalCluster::start_with(bench, &[], log).await
     }
 
-    async fn start_with(bench: &BenchArgs, secure: bool, log: &str) -> anyhow::Result<LocalCluster> {
+    async fn start_with(bench: &BenchArgs, flags: &[&str], log: &str) -> anyhow::Result<LocalCluster> {
         let dir = tempfile::Builder::new().prefix("baton-").tempdir_in(&bench.dir)?;
         let mut dev = Command::new(&bench.binary);
         dev.env("XDG_CONFIG_HOME", dir.path());
-        dev.args(["dev", "--dir"]).arg(dir.path()).args(secure.then_some("--secure")).env("BATON_LOG", log);
+        dev.args(["dev", "--dir"]).arg(dir.path()).args(flags).env("BATON_LOG", log);
         dev.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         // Its own children die with it in the same way.
         kill_with_parent(&mut dev);
         let dev = dev.spawn()?;
         let manifest = Manifest::default();
-        let certs = secure.then(|| dir.path().join("certs"));
+        let certs = flags.contains(&"--secure").then(|| dir.path().join("certs"));
         let mut cluster = LocalCluster { dir, dev, manifest, children: Vec::new(), certs };
         let since = Instant::now();
         cluster.manifest = loop {

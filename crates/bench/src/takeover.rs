@@ -70,7 +70,7 @@ pub(crate) fn rows(what: &str, times: &Times, theirs: Option<&Times>) -> [Row; 2
 }
 
 async fn measure_takeovers(bench: &BenchArgs, loss: LeaderLoss, count: usize) -> anyhow::Result<Times> {
-    let mut cluster = LocalCluster::start(bench).await?;
+    let mut cluster = LocalCluster::start_lan(bench).await?;
     cluster.register(&long_chain("long", CHAIN)).await?;
     let mut times = Vec::new();
     while times.len() < count {

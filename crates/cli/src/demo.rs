@@ -77,6 +77,7 @@ async fn play(plan: &str, folder: &std::path::Path, progress: &Progress) -> Resu
         regions: ["east", "west", "north"].map(String::from).to_vec(),
         agents_per_region: 1,
         secure: false,
+        is_lan: false,
     };
     progress.event("starting three coordinators and three agents, one of each per region");
     let mut cluster = Cluster::start(layout).await?;

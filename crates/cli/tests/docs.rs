@@ -67,7 +67,7 @@ fn failing_over_postgres() {
     reader.run_blocks("cluster/postgres.md", blocks);
     let output = reader.read("terminal");
     assert!(output.contains(" second\n(2 rows)"), "{output}");
-    assert!(output.contains("lost nothing"), "{output}");
+    assert!(output.contains("shop: nothing"), "{output}");
     assert!(!output.contains("is not live"), "{output}");
     reader.run_blocks("cluster/postgres.md", clean_up);
 }

@@ -26,7 +26,7 @@ pub(crate) mod triggers;
 use crate::access::name_matching;
 use crate::apply::start::Start;
 use crate::command::{Batch, Command};
-use crate::log::{AdminAction, Answer, Decision, Moment, Rejection, Reply, Stamp, Subject, chain};
+use crate::log::{AdminAction, Answer, Moment, Rejection, Reply, Stamp, Subject, chain};
 use crate::state::State;
 
 impl State {
@@ -284,8 +284,7 @@ impl State {
             }
             Command::CorrectRun { request, run, correction, reason, question } => {
                 self.apply_once_for(&team, at, request, &("correct", run, correction), |state| {
-                    state.check_question(run, &Decision::Reopen, *question)?;
-                    state.correct_run(at, request, run, correction, reason)
+                    state.correct_run(at, request, run, correction, reason, *question)
                 })
             }
             Command::MoveServices { request, wanted, allowed_plans, salt } => {

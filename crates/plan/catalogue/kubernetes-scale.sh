@@ -3,13 +3,10 @@ for value; do case $value in -*) echo "$value would be an option of kubectl" >&2
 context=$1 namespace=$2 workload=$3 replicas=$4
 now=$(wanted_replicas)
 # A second attempt finds the new number; the one before is kept beside the workload.
-# Its name has room for 63 characters.
-note=baton/before-$BATON_RUN
-[ ${#BATON_RUN} -le 50 ] || note=baton/before-$(printf %s "$BATON_RUN" | cksum | tr ' ' -)
-before=$(kube get "$workload" -o "go-template={{with .metadata.annotations}}{{with index . \"$note\"}}{{.}}{{end}}{{end}}")
+before=$(noted_replicas)
 [ -n "$before" ] || {
   before=$now
-  kube annotate --overwrite "$workload" "$note=$before" >/dev/null
+  kube annotate --overwrite "$workload" "$(replicas_note)=$before" >/dev/null
 }
 echo "before=$before" >>"$BATON_OUTPUT"
 kube scale "$workload" --replicas="$replicas"

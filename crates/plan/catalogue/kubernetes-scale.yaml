@@ -3,7 +3,7 @@
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      the numbers of desired replicas, ready replicas and pods equal `replicas`.
 # Ready:      the workload exists, and the context may change it and list pods. Write `ready: off` if an earlier step creates it.
-# Undo:       restores the number in the output `before` and waits for it, unless someone else has changed it since.
+# Undo:       restores the number before the step and waits for it, unless someone else has changed it since.
 # Traps:      an autoscaler overrides the number. If the cluster has no room for the pods, the step times out.
 #             A pod on a lost node may still run, so the step waits for it. Turn the node off, and delete it in Kubernetes.
 # Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
@@ -63,7 +63,7 @@ spec:
       - ${params.context}
       - ${params.namespace}
       - ${params.workload}
-      - ${steps.kubernetes-scale.outputs.before}
+      - ${steps.kubernetes-scale.outputs.before:-}
       - ${params.replicas}
     retry: {attempts: 3, backoff: 2s, maxBackoff: 10s}
     timeout: 15m

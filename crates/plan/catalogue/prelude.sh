@@ -80,6 +80,11 @@ await_at_most_pods() { until has_at_most_pods "$1"; do sleep 1; done; }
 
 wanted_replicas() { kube get "$workload" -o 'jsonpath={.spec.replicas}'; }
 
+# The annotation in which a step keeps the number of replicas before it. Its name has room for 63 characters.
+replicas_note() { echo "baton/before-$(printf %s "$BATON_RUN/$BATON_STEP" | cksum | tr ' ' -)"; }
+
+noted_replicas() { kube get "$workload" -o "go-template={{with .metadata.annotations}}{{with index . \"$(replicas_note)\"}}{{.}}{{end}}{{end}}"; }
+
 # Whether all EC2 instances with the tag $2 in the region $1 are off. Exit 2: no answer, or no such instance.
 are_instances_off() {
   states=$(aws --region "$1" ec2 describe-instances --output text --query 'Reservations[].Instances[].State.Name' \

@@ -233,6 +233,8 @@ changes! {
     CORRECTIONS = 5;
     /// Runs have notes, notifications link to the console, and people log in there with links.
     SHARED_CONSOLE = 5 => shares_console;
+    /// Time that a restarted leader could not count is added to a loss, and no longer makes it unknown.
+    GAPS_IN_LOSSES = 5 => adds_gaps_to_losses;
     /// Conditions can read `loss_if_writing_ms`.
     SECOND_BOUND = 5;
     /// Many documents can be registered and deleted at once, and belong to sets.

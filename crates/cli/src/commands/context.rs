@@ -84,6 +84,15 @@ fn store(context: &Context, target: &Target) -> Result<(), Failure> {
         let message = format!("context `{}` belongs to a login or to `baton dev`", context.name);
         return Err(Failure::refused(message).hint("choose another name"));
     }
+    let known = Target::of(context);
+    if known.certs.is_some() || !known.servers.is_empty() {
+        let resolved = |one: &Target| one.certs.as_ref().map(|certs| certs.canonicalize().ok());
+        if resolved(&known) != resolved(target) || known.certs.is_none() && known.servers != target.servers {
+            let message = format!("context `{}` exists, with other servers or certificates", context.name);
+            let hint = format!("choose another name, or delete {} first", context.folder.path().display());
+            return Err(Failure::refused(message).hint(hint));
+        }
+    }
     target.connect()?;
     context.point_at(&target.servers, target.certs.as_deref())
 }

@@ -36,6 +36,9 @@ pub(crate) struct DevArgs {
     /// Use certificates, as in production
     #[arg(long)]
     secure: bool,
+    /// Use the timeouts of `--distance lan`, for benchmarks
+    #[arg(long, hide = true)]
+    lan: bool,
 }
 
 pub(crate) async fn run(arguments: DevArgs) -> Result<Exit, Failure> {
@@ -45,6 +48,7 @@ pub(crate) async fn run(arguments: DevArgs) -> Result<Exit, Failure> {
         regions: require_distinct(arguments.regions)?,
         agents_per_region: usize::from(arguments.agents_per_region),
         secure: arguments.secure,
+        is_lan: arguments.lan,
     };
     let end = shutdown_signal();
     tokio::pin!(end);

@@ -16,6 +16,8 @@ pub(crate) struct Layout {
     pub(crate) agents_per_region: usize,
     /// With certificates.
     pub(crate) secure: bool,
+    /// With the short timeouts of `--distance lan`. Other work on this machine then causes elections.
+    pub(crate) is_lan: bool,
 }
 
 /// The role of a process.
@@ -66,8 +68,8 @@ impl Layout {
         let servers = servers.map(|((address, region), id)| {
             let role = Role::Server { id, address: address.clone() };
             let flags = ["--id", &id.to_string(), "--listen", address, "--peers", &peers, "--drills"];
-            // With the timeouts of `lan`, other work on this machine would cause elections.
-            self.member(baton, role, region, &[&flags[..], &["--distance", "regional"]].concat())
+            let distance = if self.is_lan { "lan" } else { "regional" };
+            self.member(baton, role, region, &[&flags[..], &["--distance", distance]].concat())
         });
         let agents = self.agents().map(|(region, name)| {
             let role = Role::Agent { name: name.clone() };

@@ -24,7 +24,8 @@ fn register_services(cluster: &Cluster) {
         );
         let spec = r#"  params: {from: {type: region}, to: {type: region}}
   steps:
-    - {name: fence, manual: Turn it off., deactivates: {service: NAME, region: "${params.from}"}}
+    - {name: ask, modes: [graceful], manual: Tell the users.}
+    - {name: fence, needs: [ask], manual: Turn it off., deactivates: {service: NAME, region: "${params.from}"}}
     - {name: start, needs: [fence], region: "${params.to}", activates: NAME, idempotent: false, command: 'START'}
 "#;
         cluster.plan(name, &spec.replace("NAME", name).replace("START", &start));
@@ -41,13 +42,24 @@ fn each_service_is_activated_once_after_its_needs_although_the_leader_dies_and_t
         [&last["service"], &last["to"], &last["mode"], &last["status"]],
         ["app", "west", "graceful", "planned"]
     );
-    assert!(last["forecast_ms"].is_u64(), "{planned}");
+    assert!(planned["moves"][0]["forecast_ms"].is_u64(), "{planned}");
     assert_eq!(cluster.json(&["run", "list"])["runs"], json!([]));
 
     let away = ["service", "move", "--from", "east", "--wait"];
     let asked = cluster.baton(&away).with_code(6).stdout;
-    assert_eq!(asked.matches("Turn it off.").count(), 1, "{asked}");
-    cluster.baton(&["run", "done", "db-1", "fence", "--evidence", "off", "--alike"]).success();
+    assert_eq!(asked.matches("Tell the users.").count(), 1, "{asked}");
+    let done = |cluster: &Cluster, run, step| {
+        cluster.baton(&["run", "done", run, step, "--evidence", "yes", "--alike"]).success()
+    };
+    done(&cluster, "db-1", "ask");
+    let asked = cluster.baton(&away).with_code(6).stdout;
+    assert_eq!(
+        asked.matches("Turn it off.").count(),
+        2,
+        "each host of a live region has its own fence: {asked}"
+    );
+    done(&cluster, "db-1", "fence");
+    done(&cluster, "mail-1", "fence");
     cluster.release("go-mail");
     cluster.wait_for_run("mail-1", "succeeded");
     cluster.kill_server(cluster.leader());
@@ -55,14 +67,18 @@ fn each_service_is_activated_once_after_its_needs_although_the_leader_dies_and_t
     cluster.release("go-app");
     cluster.release("go-db");
     cluster.baton(&away).with_code(6);
-    cluster.baton(&["run", "done", "app-1", "fence", "--evidence", "off"]).success();
+    done(&cluster, "app-1", "ask");
+    done(&cluster, "app-1", "fence");
     cluster.baton(&away).success();
     cluster.baton(&["service", "move", "app", "--to", "west"]).success();
     assert_eq!(cluster.witness("started"), ["mail west", "db west", "app west"]);
 
     cluster.baton(&["service", "move", "--home", "--wait"]).with_code(6);
     cluster.baton(&["run", "override", "app-2", "--reason", "it can run alone"]).success();
-    cluster.baton(&["run", "done", "app-2", "fence", "--evidence", "off", "--alike"]).success();
+    done(&cluster, "app-2", "ask");
+    for run in ["app-2", "db-2", "mail-2"] {
+        done(&cluster, run, "fence");
+    }
     cluster.baton(&["service", "move", "--home", "--wait"]).success();
     assert_eq!(cluster.witness("started").iter().filter(|line| line.ends_with("east")).count(), 3);
 }

@@ -10,6 +10,9 @@ use crate::run::state::Run;
 use crate::services::moves::Wait;
 use crate::state::State;
 
+/// Each active run adds a round, because a chain of moves can end in one entry.
+const MIN_ROUNDS: usize = 100;
+
 impl State {
     /// Lets the runs that can isolate a region or change a service follow a command that changed a fact of the guard.
     pub(crate) fn review_guards(&mut self, at: Moment, command: &Command) {
@@ -42,7 +45,8 @@ impl State {
 
     /// Judges the runs and the triggers of the services whose facts have changed.
     pub(crate) fn review_services(&mut self, at: Moment) {
-        loop {
+        // An entry that never settled would stop every coordinator, also after a restart.
+        for _ in 0..MIN_ROUNDS + self.active.len() {
             let changed = self.services.take_changed();
             if changed.is_empty() || !self.rules().judges_serving() {
                 return;
@@ -69,6 +73,8 @@ impl State {
             self.follow_service_conditions(at, |name| changed.contains(name));
             self.report_outages(at, &changed);
         }
+        let unsettled = self.services.take_changed();
+        debug_assert!(unsettled.is_empty(), "these services keep changing: {unsettled:?}");
     }
 
     /// Offers the locks of runs whose undo waits for a silent region to the queued runs and the held starts.

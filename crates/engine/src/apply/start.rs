@@ -42,6 +42,8 @@ pub(crate) struct Start<'a> {
     pub(crate) lost: Option<&'a str>,
     /// A lock that it does without if another run holds it.
     pub(crate) passes_lock: Option<String>,
+    /// The region of a returned side that it only stops.
+    pub(crate) returned: Option<String>,
     /// What a person must agree to before it begins. Until then it holds no locks.
     pub(crate) question: Option<String>,
     /// Wall time before which it does not begin, Unix milliseconds; 0: at once.
@@ -74,6 +76,7 @@ impl<'a> Start<'a> {
             trigger: None,
             lost: None,
             passes_lock: None,
+            returned: None,
             question: None,
             not_before_wall_ms: 0,
             follows: BTreeMap::new(),
@@ -115,6 +118,7 @@ impl State {
         }
         run.services = self.service_use(&run, &chosen, start.lost);
         run.services.set_moving(self.move_state(at, &run));
+        run.services.set_returned_region(start.returned.clone());
         self.require_service_work(&run, start.not_before_wall_ms > at.stamp.wall_ms)?;
         run.locks = self.locks_for(&run, start).map_err(Rejection::Invalid)?;
         self.admit_drill(at, &mut run, start.queue)?;

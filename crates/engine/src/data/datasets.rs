@@ -7,7 +7,6 @@ use std::sync::Arc;
 use baton_plan::dataset::Dataset;
 use serde::{Deserialize, Serialize};
 
-use crate::data::positions::Positions;
 use crate::data::state::{CopyState, DatasetState, Stop};
 use crate::log::Moment;
 
@@ -27,7 +26,10 @@ impl Datasets {
     /// Whether no flaw is known of a copy. Its lag does not count.
     pub(crate) fn can_take_over(&self, data: &str, region: &str, needs_measurement: bool) -> bool {
         let copy = self.get(data).and_then(|state| state.copies.get(region));
-        !copy.is_some_and(|copy| copy.problem.is_some() || needs_measurement && copy.failure.is_some())
+        let is_unmeasurable = |copy: &CopyState| {
+            copy.failure.is_some() || copy.positions.as_ref().is_some_and(|one| !one.is_comparable())
+        };
+        !copy.is_some_and(|copy| copy.problem.is_some() || needs_measurement && is_unmeasurable(copy))
     }
 
     /// Prepares for a new or changed file. A home that a run has moved stays, unless the file names another one than before.
@@ -88,12 +90,14 @@ impl Datasets {
         }
     }
 
-    /// Forgets what holds only while Baton's clock runs. After a restore or an outage, a stop may have been undone too.
-    pub(crate) fn forget_times(&mut self, keeps_stops: bool) {
+    /// Corrects the times that hold only while Baton's clock runs. After a restore or an outage, a stop may have been undone too.
+    pub(crate) fn note_gap(&mut self, gap_ms: Option<u64>, keeps_stops: bool) {
         self.end_stops(|_| !keeps_stops);
         for state in self.0.values_mut().filter(|state| state.copies.values().any(CopyState::has_positions)) {
             let copies = Arc::make_mut(state).copies.values_mut();
-            copies.filter_map(|copy| copy.positions.as_mut()).for_each(Positions::forget_times);
+            copies
+                .filter_map(|copy| copy.positions.as_mut())
+                .for_each(|positions| positions.note_gap(gap_ms));
         }
     }
 }

@@ -152,9 +152,10 @@ impl Positions {
         }
     }
 
-    /// Forgets when the home had its positions, because Baton's clock has stood still since.
-    pub(super) fn forget_times(&mut self) {
-        self.marks.clear();
+    /// Baton's clock has stood still, so the home's positions are older by that time. If it is unknown, so is their age.
+    pub(super) fn note_gap(&mut self, gap_ms: Option<u64>) {
+        let age = |mark: &Mark| Some(Mark { asked_ms: mark.asked_ms.checked_sub(gap_ms?)?, ..*mark });
+        self.marks = self.marks.iter().filter_map(age).collect();
         (self.is_compared, self.sync) = (false, None);
     }
 

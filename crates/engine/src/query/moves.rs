@@ -68,8 +68,11 @@ impl State {
         let describe = |call: Call| {
             let topic = run.topic(&self.plans, call)?;
             let text = self.why(run).unwrap_or_default();
+            // While its region answers, each fence is about a host of its own.
+            let lost = run.services.moving()?.from.as_ref().filter(|from| self.regions().is_gone(from));
+            let fenced = (topic.kind == TopicKind::Fence).then(|| lost.ok_or(&run.id));
             let mut question = MoveQuestion {
-                topic: chain::json_digest(&topic),
+                topic: chain::json_digest(&(&topic, fenced)),
                 text,
                 is_fence: topic.kind == TopicKind::Fence,
                 ..MoveQuestion::default()

@@ -13,6 +13,13 @@ use crate::run::state::Run;
 
 /// The regions in which nothing can act any more on what a run touches.
 pub(crate) fn lost_for<'a>(lost: &'a LostRegions, contacts: &Contacts, run: &Run) -> Cow<'a, LostRegions> {
+    // An old side that has returned takes writes, whatever a person has declared before.
+    let is_refuted = |region: &&str| lost.get(*region).is_some_and(|lost| lost.at.index < run.started.index);
+    if let Some(region) = run.services.returned_region().filter(is_refuted) {
+        let mut others = lost.clone();
+        others.restore(region);
+        return Cow::Owned(others);
+    }
     let followed = run.follows.get(RunField::Id.name());
     let is_own = |of: &String| *of == run.id || Some(of) == followed;
     let isolated = contacts.isolated().iter().filter(|((_, of), _)| is_own(of));

@@ -1,5 +1,6 @@
 //! Chooses an agent for a step, and creates the attempt.
 
+use baton_lease::Health;
 use baton_plan::params::is_region;
 use baton_plan::plan::StepIndex;
 use baton_plan::reference::Template;
@@ -51,6 +52,10 @@ impl Transition<'_> {
             return self.obey(index, verdict).map(drop);
         }
         self.lock(index)?;
+        if self.is_futile_stop(index, region) {
+            self.fail(index, format!("{region} does not answer, and its lease has run out"));
+            return Ok(());
+        }
         if let Err(reason) = self.require_room(index, 0) {
             self.fail(index, reason);
             return Ok(());
@@ -62,6 +67,17 @@ impl Transition<'_> {
         self.assign(index, instance, region);
         self.follow_services();
         Ok(())
+    }
+
+    /// Whether an optional stop would only wait for a dead agent, while the side is closed already.
+    fn is_futile_stop(&self, index: StepIndex, region: &str) -> bool {
+        let has_run_out = |service: &str| {
+            self.services.side(service, region).is_some_and(|side| side.history.health == Health::RunOut)
+        };
+        self.step(index).optional
+            && self.run.steps[index].attempts.is_empty()
+            && (self.regions().is_silent(region) || self.contacts.is_falling_silent(region, self.now_ms()))
+            && matches!(&self.service_changes(index)[..], [change] if !change.activates && change.region == region && has_run_out(&change.service))
     }
 
     /// The step's region. Fails if any reference in the step has no value.

@@ -102,12 +102,17 @@ pub(crate) fn decide(
 /// Whether the probe must be asked before the next attempt, because the newest one may have taken effect although it
 /// failed. This applies to every retry (decision 2 of the engine's rules).
 pub(crate) fn must_probe_first(work: &Work, state: &StepState) -> bool {
+    work.probe.is_some() && may_repeat_effect(work, state)
+}
+
+/// Whether another attempt could repeat an effect that must happen only once.
+pub(crate) fn may_repeat_effect(work: &Work, state: &StepState) -> bool {
     let says_nothing_happened =
         |attempt: &Attempt| attempt.exit_code.is_some_and(|code| work.no_effect.contains(&code));
     let may_have_acted = |attempt: &Attempt| {
         attempt.begun.is_some() && !attempt.had_no_effect && !says_nothing_happened(attempt)
     };
-    !work.idempotent && work.probe.is_some() && state.current().is_some_and(may_have_acted)
+    !work.idempotent && state.current().is_some_and(may_have_acted)
 }
 
 /// What is known about an attempt without a result, for people.

@@ -1,6 +1,7 @@
 //! Guard rule 15: a move waits for the services that it needs. Also lets one declaration answer the fences of all moves.
 
 use baton_plan::plan::{Action, StepIndex};
+use baton_plan::service::lock_of_service;
 
 use crate::log::{Direction, Event};
 use crate::run::step::Status;
@@ -34,8 +35,12 @@ impl Transition<'_> {
         records.judge_needs(&moving.service, self.run.started.index).or_else(|| {
             let is_unattended =
                 self.run.guard.confirmed_at().is_none() && self.run.services.lost_region().is_some();
-            let may_be_stale =
-                matches!(moving.wait.as_ref()?, Wait::Down(_) | Wait::Serves(_)) || is_unattended;
+            let mut moves = records.needs(&moving.service).filter_map(|need| self.services.newest_move(need));
+            let has_need_returned =
+                moves.any(|one| one.requested > self.run.started.index && one.to == moving.from);
+            let may_be_stale = matches!(moving.wait.as_ref()?, Wait::Down(_) | Wait::Serves(_))
+                || is_unattended
+                || has_need_returned;
             let serves =
                 records.serving(&moving.service).any(|region| moving.from.as_deref() == Some(region));
             (may_be_stale && serves).then(|| Wait::Serves(moving.service.clone()))
@@ -47,19 +52,30 @@ impl Transition<'_> {
         let run = &*self.run;
         let Some(moving) = run.services.moving() else { return };
         let known = self.services.newest_move(&moving.service);
+        let holder = self.locks.holder(self.rules, &lock_of_service(&moving.service));
         let is_newest = match run.ended {
             _ if known.is_some_and(|known| known.run == run.id) => true,
             Some(ended) => {
                 ended == self.at && run.has_begun(0) && known.is_none_or(|known| known.end.is_some())
             }
             None if run.is_offer() || run.not_before_wall_ms > self.at.stamp.wall_ms => false,
-            None => !run.queued || known.is_none_or(|known| known.end.is_some()),
+            None => {
+                holder.is_some_and(|lock| lock.owner.run == run.id)
+                    || known.is_none_or(|known| known.end.is_some())
+            }
         };
         if is_newest {
             let (from, to) = (moving.from.clone(), moving.to.clone());
             let end = run.ended.filter(|_| run.status.has_ended()).map(|ended| (run.status, ended));
-            let newest =
-                NewestMove { run: run.id.clone(), plan: run.plan.clone(), from, to, mode: run.mode, end };
+            let newest = NewestMove {
+                run: run.id.clone(),
+                plan: run.plan.clone(),
+                from,
+                to,
+                mode: run.mode,
+                requested: run.started.index,
+                end,
+            };
             self.services.set_newest_move(&moving.service, newest);
         }
     }

@@ -298,9 +298,10 @@ impl Services {
     }
 
     pub(super) fn get_mut(&mut self, name: &str) -> Option<&mut ServiceState> {
+        let record = self.by_name.get_mut(name)?;
         self.changed.insert(name.to_owned());
         self.compared.iter_mut().for_each(|(_, names)| _ = names.insert(name.to_owned()));
-        self.by_name.get_mut(name).map(Arc::make_mut)
+        Some(Arc::make_mut(record))
     }
 
     fn history_mut(&mut self, service: &str, region: &str) -> Option<&mut History> {

@@ -49,6 +49,8 @@ pub(crate) struct NewestMove {
     pub(crate) from: Option<String>,
     pub(crate) to: Option<String>,
     pub(crate) mode: Mode,
+    /// The entry that started the run.
+    pub(crate) requested: u64,
     /// How it has ended, and when.
     pub(crate) end: Option<(RunStatus, Moment)>,
 }
@@ -151,7 +153,13 @@ impl<'a> Records<'a> {
             }
             _ => self.serving(need).next().is_none().then(|| Wait::Down(need.to_owned())),
         });
-        waits.min_by_key(|wait| !wait.asks())
+        // A need that stays where it is depends on its own needs.
+        waits.min_by_key(|wait| !wait.asks()).or_else(|| {
+            self.with_needs(self.needs(name)).into_iter().find_map(|need| {
+                let newest = self.services.newest_move(need).filter(|newest| newest.end.is_none())?;
+                Some(Wait::Moving { need: need.to_owned(), run: newest.run.clone() })
+            })
+        })
     }
 
     /// Refuses a file with which moves would wait for each other.

@@ -1,5 +1,7 @@
 //! The moves that bring a service to the destination of a request.
 
+use std::collections::BTreeSet;
+
 use baton_plan::service::Service;
 
 use crate::log::{Mode, MoveRequest, MoveResult, ServiceMove};
@@ -18,6 +20,7 @@ pub(crate) struct Selection<'a> {
     pub(crate) has_successor: bool,
     /// Whether the copies of its datasets in a region can take over.
     pub(crate) has_copies: &'a dyn Fn(&str) -> bool,
+    pub(crate) active_runs: &'a BTreeSet<String>,
 }
 
 impl<'a> Selection<'a> {
@@ -60,9 +63,11 @@ impl<'a> Selection<'a> {
                 about.name
             ));
         }
-        let activations =
+        let mut activations =
             serving.iter().filter_map(|region| self.record.sides[*region].history.activation.as_ref());
-        if let Some(run) = activations.filter(|one| one.is_unfinished).find_map(|one| one.run.as_ref()) {
+        if let Some(run) = activations.find_map(|one| {
+            one.run.as_ref().filter(|run| one.is_unfinished || self.active_runs.contains(*run))
+        }) {
             return Err(format!("{run} has moved it, but did not finish; see `baton run show {run}`"));
         }
         let (service, to) = (about.name.clone(), wanted.to.clone());

@@ -27,11 +27,14 @@ pub struct ServiceUse {
     requested: Option<Box<Requested>>,
     #[serde(with = "since_5")]
     moving: Option<Box<MoveState>>,
+    /// The region of the returned side, if the run was started only to stop that.
+    #[serde(with = "since_5")]
+    returned: Option<String>,
 }
 
 impl ServiceUse {
     pub(crate) fn new(defaults: ServiceDefaults, requested: Option<Requested>) -> ServiceUse {
-        ServiceUse { defaults, progress: BTreeMap::new(), requested: requested.map(Box::new), moving: None }
+        ServiceUse { defaults, requested: requested.map(Box::new), ..ServiceUse::default() }
     }
 
     /// Its state as a move, if its plan is the `move` or `join` of a service.
@@ -41,6 +44,14 @@ impl ServiceUse {
 
     pub(crate) fn set_moving(&mut self, moving: Option<MoveState>) {
         self.moving = moving.map(Box::new);
+    }
+
+    pub(crate) fn returned_region(&self) -> Option<&str> {
+        self.returned.as_deref()
+    }
+
+    pub(crate) fn set_returned_region(&mut self, region: Option<String>) {
+        self.returned = region;
     }
 
     pub(crate) fn wait(&self) -> Option<&Wait> {

@@ -136,10 +136,10 @@ fn a_jump_of_the_wall_clock_does_not_lower_the_loss() {
 }
 
 #[test]
-fn the_loss_is_unknown_across_a_time_that_no_coordinator_has_counted() {
-    for (uncounted_ms, loss_ms) in [(200, Some(3000)), (20_000, None)] {
+fn the_loss_includes_a_time_that_no_coordinator_has_counted() {
+    for (uncounted_ms, loss_ms) in [(200, Some(3000)), (20_000, Some(23_000)), (3_600_000, None)] {
         let mut cluster = Cluster::new();
-        cluster.compare("position=10 home_position=10 sync=f");
+        cluster.after(60_000).compare("position=10 home_position=10 sync=f");
         (cluster.term, cluster.wall_offset_ms) = (2, uncounted_ms);
         cluster.after(3000).apply(Command::BeginTerm { node: 2 });
         assert_eq!(cluster.compare("position=10").loss_ms, loss_ms);

@@ -46,8 +46,11 @@ impl Script {
     }
 
     pub(super) fn change_trigger(&mut self, name: &str, change: AutomationChange, reason: String) -> Command {
-        let (kind, name) =
-            name.strip_prefix("drill:").map_or((Kind::Trigger, name), |name| (Kind::Drill, name));
+        let (kind, name) = match name.split_once(':') {
+            Some(("drill", name)) => (Kind::Drill, name),
+            Some(("service", name)) => (Kind::Service, name),
+            _ => (Kind::Trigger, name),
+        };
         Command::ChangeAutomation { request: self.request(), kind, name: name.into(), change, reason }
     }
 

@@ -154,6 +154,7 @@ impl Script {
             "correct" => {
                 let ((run, step), mut params) = (place(words[1]), pairs(&words[2..]));
                 let version = params.remove("version").map(|version| number(&version) as u32);
+                let question = params.remove("question").map(|question| number(&question));
                 let correction =
                     baton_engine::command::Correction { step: step.map(str::to_owned), params, version };
                 Command::CorrectRun {
@@ -161,7 +162,7 @@ impl Script {
                     run: run.into(),
                     correction,
                     reason: "a typo".into(),
-                    question: None,
+                    question,
                 }
             }
             // `set SERVICE REGION active|inactive REASON…`

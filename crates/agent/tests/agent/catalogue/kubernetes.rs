@@ -134,6 +134,12 @@ async fn an_undo_takes_back_what_its_own_run_has_scaled(cluster: &Cluster) {
     cluster.kubectl("scale deployment/cart --replicas=1");
     second.undo().await.assert_success();
     assert_eq!(cluster.get("deployment/cart")["spec"]["replicas"], 1, "somebody else's number stays");
+
+    let later = || scale(3).with_variable("BATON_STEP", "later");
+    later().run().await.assert_output("before", "1");
+    // This undo gets no outputs, as after a timeout.
+    later().undo().await.assert_success();
+    assert_eq!(cluster.get("deployment/cart")["spec"]["replicas"], 1);
 }
 
 async fn a_rollout_ends_at_its_partition(cluster: &Cluster) {

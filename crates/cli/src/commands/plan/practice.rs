@@ -80,7 +80,13 @@ pub(crate) async fn run(arguments: PracticeArgs) -> Result<Exit, Failure> {
         stderr::print_line("starting a cluster for the practice …");
         // The coordinator has a region of its own, so that the plan may lose any other.
         let regions = vec!["practice".to_owned()];
-        let layout = Layout { dir: folder.path().to_owned(), regions, agents_per_region: 0, secure: false };
+        let layout = Layout {
+            dir: folder.path().to_owned(),
+            regions,
+            agents_per_region: 0,
+            secure: false,
+            is_lan: false,
+        };
         let mut cluster = Cluster::start(layout).await?;
         agents.iter().for_each(|(name, place)| {
             agent::spawn(&cluster, name.clone(), place.clone(), Arc::clone(&world))

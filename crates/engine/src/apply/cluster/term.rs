@@ -26,7 +26,8 @@ impl State {
         let is_election =
             batch.commands.iter().all(|one| matches!(one, Command::BeginTerm { .. }) || !ends_gap(one));
         if gap_ms > MAX_UNCOUNTED_MS || !is_election {
-            self.datasets.forget_times(is_election);
+            let is_known = is_election && self.rules().adds_gaps_to_losses();
+            self.datasets.note_gap(is_known.then_some(gap_ms.unsigned_abs()), is_election);
         }
         for id in &self.active {
             if let Some(run) = self.runs.get_mut(id) {

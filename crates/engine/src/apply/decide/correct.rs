@@ -14,6 +14,7 @@ use crate::run::scope::{self, RunScope};
 use crate::run::state::{Heading, Run};
 use crate::run::step::Status;
 use crate::run::step_decision::StepDecision;
+use crate::run::view::summary::listed;
 use crate::schedule::transition::Transition;
 use crate::state::State;
 
@@ -36,7 +37,22 @@ impl State {
 
     /// The changes that a correction would make, for people.
     pub fn preview_correction(&self, run: &Run, correction: &Correction) -> Result<Vec<String>, Rejection> {
-        Ok(self.differences(run, &self.corrected(run, correction)?)?.texts)
+        let differences = self.differences(run, &self.corrected(run, correction)?)?;
+        let warning = self.correction_warning(run, &differences).map(|(text, _)| format!("warning: {text}"));
+        Ok(differences.texts.into_iter().chain(warning).collect())
+    }
+
+    /// The risks of a correction, and the number that confirms them.
+    fn correction_warning(&self, run: &Run, differences: &Differences) -> Option<(String, u64)> {
+        let (mut texts, later) = (differences.warnings.clone(), self.later_recovery(run));
+        texts.extend(later.iter().map(|(other, _)| {
+            format!("{other} has run since it ended, so two sides may be active at once; look at that run")
+        }));
+        let newest_token = run.steps.iter().filter_map(|step| Some(step.attempt()?.token)).max();
+        let number = later.map_or(0, |(_, number)| number) + newest_token.unwrap_or(0);
+        let text =
+            format!("{}, and confirm by adding `--question {number}` to this command", listed(&texts, "; "));
+        (!texts.is_empty()).then_some((text, number))
     }
 
     pub(crate) fn correct_run(
@@ -46,6 +62,7 @@ impl State {
         id: &str,
         correction: &Correction,
         reason: &str,
+        question: Option<u64>,
     ) -> Reply {
         let run = self.run(id)?;
         if reason.trim().is_empty() {
@@ -53,6 +70,11 @@ impl State {
         }
         let new = self.corrected(run, correction)?;
         let differences = self.differences(run, &new)?;
+        if let Some((text, number)) = self.correction_warning(run, &differences)
+            && question != Some(number)
+        {
+            return Err(Rejection::Refused(format!("run `{id}` was not corrected: {text}")));
+        }
         let has_failed = run.status == RunStatus::Failed;
         if has_failed {
             self.check_reopenable(at, run)?;

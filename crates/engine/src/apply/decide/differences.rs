@@ -19,7 +19,7 @@ use crate::run::scope::{self, LockScope, OuterScope, RunScope};
 use crate::run::state::Run;
 use crate::run::step::Status;
 use crate::run::view::summary::listed;
-use crate::schedule::doubt::must_probe_first;
+use crate::schedule::doubt::{may_repeat_effect, must_probe_first};
 use crate::schedule::guard::protection::depends_on;
 use crate::services::intent::Intent;
 use crate::state::State;
@@ -36,6 +36,8 @@ pub(super) struct Differences {
     pub(super) relocated: BTreeSet<StepIndex>,
     /// The approvals that were asked before them.
     pub(super) approvals: BTreeSet<StepIndex>,
+    /// The risks that a person must confirm.
+    pub(super) warnings: Vec<String>,
     pub(super) texts: Vec<String>,
 }
 
@@ -86,6 +88,9 @@ impl State {
                     "step `{}` would change, and it {state}; change only the steps that are left",
                     name(&index)
                 ));
+            }
+            if let Some(risk) = pair.risk_of_retry() {
+                found.warnings.push(format!("step `{}` is not idempotent and may have acted before it failed, {risk}; check its target", name(&index)));
             }
             if !old.steps[index].done && old.steps[index].members.is_empty() && (differs || pair.may_differ())
             {
@@ -261,6 +266,22 @@ impl StepPair<'_> {
         })
     }
 
+    /// Why the step could act twice in a way that a person who corrects the run does not expect.
+    fn risk_of_retry(&self) -> Option<&'static str> {
+        let RunScope { run, plans, index } = self.0[0];
+        let (state, work) = (&run.steps[index], scope::forward_work(run, plans, index));
+        if state.done
+            || state.current().is_none_or(|attempt| attempt.outcome.is_none())
+            || !may_repeat_effect(work, state)
+        {
+            None
+        } else if work.probe.is_some() {
+            (self.differs() || self.may_differ()).then_some("and its probe would use the new values")
+        } else {
+            (!self.differs()).then_some("and it would run again")
+        }
+    }
+
     /// Why the step cannot change as it would.
     fn fixed_by(&self) -> Option<&'static str> {
         let RunScope { run, plans, index } = self.0[0];
@@ -272,6 +293,12 @@ impl StepPair<'_> {
             state.attempt().is_some_and(|attempt| attempt.begun.is_some() && attempt.lapsed && !attempt.gone);
         match state.status {
             _ if !state.members.is_empty() => self.has_other_scope().then_some("has begun"),
+            Status::AwaitingApproval | Status::Failed | Status::Succeeded
+                if matches!(work.action, Action::Approval(_) | Action::Manual(_))
+                    && self.has_other_scope() =>
+            {
+                Some("has asked people already")
+            }
             Status::Succeeded
                 if matches!(work.action, Action::Approval(_)) && !self.has_other_definition() =>
             {

@@ -103,8 +103,14 @@ impl State {
                 .flat_map(|step| step.activity_changes())
                 .any(|change| change.activates && change.service == name)
         });
-        let selection =
-            Selection { records: &records, service, record, has_successor, has_copies: &has_copies };
+        let selection = Selection {
+            records: &records,
+            service,
+            record,
+            has_successor,
+            has_copies: &has_copies,
+            active_runs: &self.active,
+        };
         let decided = runs.iter().filter(|run| !run.is_offer());
         let (same, other): (Vec<_>, Vec<_>) =
             decided.filter_map(|run| Some((&run.id, run.as_move()?))).partition(|(_, one)| fits(one));
@@ -143,7 +149,16 @@ impl State {
             )
         });
         let mut offers = BTreeMap::from_iter(offers);
+        let mut refused = BTreeSet::new();
         for one in &mut moves {
+            // A service that still serves is not stopped for half a move.
+            if (&one.result, one.mode) == (&MoveResult::Planned, Mode::Graceful)
+                && let Some(need) = self.records().needs(&one.service).find(|need| refused.contains(*need))
+            {
+                one.result = MoveResult::Refused(format!(
+                    "it needs {need}, which cannot move; to move it anyway, name it without {need}"
+                ));
+            }
             let is_allowed = allowed_plans.is_none_or(|plans| plans.contains(&one.plan));
             match &one.result {
                 MoveResult::Planned if is_allowed => {
@@ -173,6 +188,7 @@ impl State {
                 }
                 _ => {}
             }
+            refused.extend(matches!(one.result, MoveResult::Refused(_)).then(|| one.service.clone()));
         }
         Ok(Answer::Moves(moves))
     }

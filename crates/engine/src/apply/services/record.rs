@@ -9,6 +9,7 @@ use baton_plan::params::is_region;
 use baton_plan::service::{Service, lock_of_service};
 
 use crate::log::{Answer, Join, Moment, Rejection, Reply, Request};
+use crate::run::state::Run;
 use crate::run::view::summary::listed;
 use crate::services::standing::{file, is_agent_of};
 use crate::services::state::{Activity, Doubt, ServiceState};
@@ -35,10 +36,11 @@ impl State {
 
     /// Forgets a service, unless a run is changing it.
     pub(crate) fn delete_service(&mut self, name: &str) -> Result<(), Rejection> {
-        if let Some(lock) = self.locks.holder(self.rules(), &lock_of_service(name)) {
+        let holder = self.locks.holder(self.rules(), &lock_of_service(name)).map(|lock| &lock.owner.run);
+        let is_move = |run: &Run| run.services.moving().is_some_and(|moving| moving.service == name);
+        if let Some(run) = holder.or(self.active_ids(is_move).first()) {
             return Err(Rejection::Refused(format!(
-                "service `{name}` cannot be deleted while {0} changes it; wait for its end with `baton run wait {0}`",
-                lock.owner.run
+                "service `{name}` cannot be deleted while {run} changes it; wait for its end with `baton run wait {run}`"
             )));
         }
         self.records().check_lease_change(name, None)?;

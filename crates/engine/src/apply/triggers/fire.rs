@@ -381,7 +381,8 @@ impl State {
         let name = &trigger.about.name;
         let request = Request::new(&format!("trigger-{name}-{}", at.index), &operator(trigger));
         let salt = self.automations.salt(Kind::Trigger, name, at);
-        let start = Start { passes_lock, ..start_of(trigger, cause, &request, params, &salt) };
+        let returned = passes_lock.as_ref().and(cause.labels.get("region")).cloned();
+        let start = Start { passes_lock, returned, ..start_of(trigger, cause, &request, params, &salt) };
         if self.rules().has_lasting_conditions()
             && let Some(obstacle) =
                 self.draft_run(at, &start).and_then(|new| self.run_in_the_way(at, &new, trigger.then.start))

@@ -52,7 +52,7 @@ impl State {
             .filter(|moving| moving.cause == *cause);
         if let count @ 2.. = BTreeSet::from_iter(moves.map(|moving| &moving.service)).len() {
             message.reason += &format!(
-                ". This message also stands for the same question of other moves; {count} services are concerned"
+                ". This is one of {count} moves; the others send no message for a question of this kind"
             );
             if let MoveCause::Loss(region) = cause {
                 let flag = if *kind == TopicKind::Offer { "" } else { " --dry-run" };

@@ -18,6 +18,8 @@ use crate::leader::forecasts::compute_forecast;
 
 /// A person waits for a dry run, perhaps during an outage. Moves get no forecast after this time.
 const FORECAST_TIMEOUT: Duration = Duration::from_secs(2);
+/// A forecast cannot be interrupted, so even the only one gets a small share of the usual effort.
+const MIN_SHARES: usize = 200;
 const MAX_RUNS: usize = 20_000;
 
 impl OperatorService {
@@ -93,7 +95,12 @@ impl OperatorService {
         let forecast_ms = |one: &ServiceMove| {
             let (alone, run) =
                 (began.elapsed() < FORECAST_TIMEOUT).then(|| before.with_only_move(one, revision + 1))??;
-            Some(compute_forecast(planned.len(), self.cluster.machine(), &alone, &run).ok()??.takes.p50_ms)
+            Some(
+                compute_forecast(planned.len().max(MIN_SHARES), self.cluster.machine(), &alone, &run)
+                    .ok()??
+                    .takes
+                    .p50_ms,
+            )
         };
         let views = planned.iter().zip(&started).map(|(one, started)| match (&one.result, &started.result) {
             (MoveResult::Planned, MoveResult::Run(run)) => {
