@@ -188,7 +188,7 @@ impl LocalCluster {
                 self.restart_process(index).await?;
             }
         }
-        self.wait_until_healthy().await
+        Ok(())
     }
 
     /// Restarts a coordinator that has exited.

@@ -18,6 +18,8 @@ use crate::requests::origin;
 
 const TIMEOUT: Duration = Duration::from_secs(600);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// A loss is unknown if its measurement is nearer to the cluster's start than a restart of the leader takes.
+const MIN_CLUSTER_AGE: Duration = Duration::from_secs(10);
 /// The number of services for which the targets are set.
 const REFERENCE: usize = 200;
 
@@ -48,6 +50,9 @@ async fn play(bench: &BenchArgs, report: &mut Report, count: usize, variant: Var
     let bare = services.move_with_xargs()?;
     let mut cluster = LocalCluster::start(bench).await?;
     let client = cluster.client()?.with_deadline(TIMEOUT);
+    if variant == Variant::LeaderKilled {
+        sleep(MIN_CLUSTER_AGE).await;
+    }
     services.register(&client).await?;
     cluster.kill_region("east")?;
     services.turn_off("east")?;
@@ -98,6 +103,7 @@ async fn move_home(
 ) -> anyhow::Result<Duration> {
     cluster.restart_region("east").await?;
     client.restore_region("east", "it is back", &origin()).await?;
+    wait_for_moves(client, |list| list.lost_regions.is_empty()).await?;
     let mut home = MoveOptions::default();
     home.home = true;
     let began = Instant::now();

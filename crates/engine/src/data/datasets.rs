@@ -26,10 +26,17 @@ impl Datasets {
     /// Whether no flaw is known of a copy. Its lag does not count.
     pub(crate) fn can_take_over(&self, data: &str, region: &str, needs_measurement: bool) -> bool {
         let copy = self.get(data).and_then(|state| state.copies.get(region));
-        let is_unmeasurable = |copy: &CopyState| {
-            copy.failure.is_some() || copy.positions.as_ref().is_some_and(|one| !one.is_comparable())
-        };
-        !copy.is_some_and(|copy| copy.problem.is_some() || needs_measurement && is_unmeasurable(copy))
+        !copy.is_some_and(|copy| {
+            copy.problem.is_some() || needs_measurement && (copy.failure.is_some() || copy.is_incomparable())
+        })
+    }
+
+    /// Whether a run has moved the home, and no measurement has shown yet that this copy follows the new one.
+    pub(crate) fn is_unmeasured_since_move(&self, dataset: &Dataset, region: &str) -> bool {
+        dataset.copies.get(region).is_some_and(|copy| copy.behind.is_some())
+            && self.get(&dataset.about.name).is_some_and(|state| {
+                state.moved_by.is_some() && state.home != region && !state.copies.contains_key(region)
+            })
     }
 
     /// Prepares for a new or changed file. A home that a run has moved stays, unless the file names another one than before.

@@ -178,6 +178,11 @@ pub struct Measurement {
 }
 
 impl CopyState {
+    /// Whether its positions show another history than that of its home.
+    pub(crate) fn is_incomparable(&self) -> bool {
+        self.positions.as_ref().is_some_and(|positions| !positions.is_comparable())
+    }
+
     /// When the home's region was last heard, if its coordinators have been silent since `silent_wall_ms`.
     pub fn home_lost_wall_ms(&self, silent_wall_ms: Option<i64>) -> Option<i64> {
         let silent_ms = silent_wall_ms?;

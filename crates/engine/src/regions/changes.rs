@@ -46,12 +46,28 @@ impl Contacts {
             .is_some_and(|from_ms| from_ms <= now_ms + SILENCE_TO_NOTIFY.after_ms)
     }
 
+    /// From when a live agent in a region proves that its host runs. Before that, it may have died with the coordinator.
+    pub(crate) fn trusts_agents_from(&self, region: &str) -> u64 {
+        self.silent_from(region, SILENCE_TO_NOTIFY)
+            .map_or(0, |from_ms| from_ms + 2 * SILENCE_TO_NOTIFY.after_ms)
+    }
+
     /// Notes which regions are silent. Returns those that have just fallen silent, and when the next one may.
-    pub(crate) fn mark_silent_regions(&mut self, agents: &Agents, now_ms: u64) -> (Vec<String>, Option<u64>) {
+    pub(crate) fn mark_silent_regions(
+        &mut self,
+        agents: &Agents,
+        now_ms: u64,
+        rules: Rules,
+    ) -> (Vec<String>, Option<u64>) {
         let (mut fell_silent, mut later) = (Vec::new(), Vec::new());
         for (region, contact) in &mut self.by_region {
             let from_ms = contact.silent_from(SILENCE_TO_NOTIFY).filter(|_| !agents.has_live_in(region));
-            let is_silent = from_ms.is_some_and(|from_ms| from_ms <= now_ms);
+            // A witness that misses a round does not end the silence.
+            let lasts = rules.notifies_silence_once()
+                && contact.is_silent
+                && contact.heard_by.is_empty()
+                && !agents.has_live_in(region);
+            let is_silent = lasts || from_ms.is_some_and(|from_ms| from_ms <= now_ms);
             later.extend(from_ms.filter(|_| !is_silent));
             if !std::mem::replace(&mut contact.is_silent, is_silent) && is_silent {
                 fell_silent.push(region.clone());

@@ -6,7 +6,8 @@ use crate::state::State;
 impl State {
     /// Notifies people of silent regions, fires triggers, and begins drills and watches.
     pub(crate) fn review_automations(&mut self, at: Moment) {
-        let (fell_silent, silence_ms) = self.contacts.mark_silent_regions(&self.agents, at.stamp.time_ms);
+        let (fell_silent, silence_ms) =
+            self.contacts.mark_silent_regions(&self.agents, at.stamp.time_ms, self.rules());
         let (changes, condition_ms) = self.changed_conditions(at);
         let alarms = [silence_ms, condition_ms, self.begin_due_drills(at), self.begin_watches(at)];
         self.automations.reset_alarm(alarms.into_iter().flatten().min());

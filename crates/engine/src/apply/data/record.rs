@@ -32,7 +32,8 @@ impl State {
         let flaws = |copy: &CopyState| (copy.problem.is_some(), copy.failure.is_some());
         let is_explained = self.is_silence_reported(region)
             || self.is_silence_reported(&copy.state.home) && flaws(measured) == (false, false);
-        if copy.recorded().map(flaws) != Some(flaws(measured)) {
+        let fitness = |copy: &CopyState| (flaws(copy), copy.is_incomparable());
+        if copy.recorded().map(fitness) != Some(fitness(measured)) {
             let service = self.service_of(data).map(str::to_owned);
             self.services.mark_changed(service);
         }

@@ -115,9 +115,9 @@ impl State {
                 old.status_text()
             ));
         }
-        if self.reconciliation.paused.contains(&old.id) {
+        if old.started.index < self.reconciliation.began.index {
             return refuse(
-                "a restore has paused it, so its steps may have done more than Baton knows; resume it first",
+                "it began before a restore, so its steps may have acted with values that Baton does not know; start a new run",
             );
         }
         self.require_no_deleted_plan(old, "continue")?;

@@ -90,7 +90,10 @@ impl State {
                 ));
             }
             if let Some(risk) = pair.risk_of_retry() {
-                found.warnings.push(format!("step `{}` is not idempotent and may have acted before it failed, {risk}; check its target", name(&index)));
+                found.warnings.push(format!(
+                    "step `{}` may have acted before it failed, and {risk}; check its target",
+                    name(&index)
+                ));
             }
             if !old.steps[index].done && old.steps[index].members.is_empty() && (differs || pair.may_differ())
             {
@@ -266,19 +269,21 @@ impl StepPair<'_> {
         })
     }
 
-    /// Why the step could act twice in a way that a person who corrects the run does not expect.
+    /// The harm that is possible if an attempt which did not succeed has had an effect.
     fn risk_of_retry(&self) -> Option<&'static str> {
         let RunScope { run, plans, index } = self.0[0];
-        let (state, work) = (&run.steps[index], scope::forward_work(run, plans, index));
-        if state.done
-            || state.current().is_none_or(|attempt| attempt.outcome.is_none())
-            || !may_repeat_effect(work, state)
-        {
+        let (step, state) = (scope::step(run, plans, index), &run.steps[index]);
+        let (work, changes) = (scope::forward_work(run, plans, index), self.differs() || self.may_differ());
+        let has_undo = step.undo.is_some();
+        if state.done || state.current().is_none_or(|attempt| attempt.outcome.is_none()) {
             None
-        } else if work.probe.is_some() {
-            (self.differs() || self.may_differ()).then_some("and its probe would use the new values")
+        } else if work.idempotent {
+            (changes && (has_undo || step.activity_changes().next().is_some()))
+                .then_some("an effect of its old values would stay")
+        } else if must_probe_first(work, state) {
+            changes.then_some("its probe would use the new values")
         } else {
-            (!self.differs()).then_some("and it would run again")
+            may_repeat_effect(work, state).then_some("it is not idempotent")
         }
     }
 
@@ -293,11 +298,10 @@ impl StepPair<'_> {
             state.attempt().is_some_and(|attempt| attempt.begun.is_some() && attempt.lapsed && !attempt.gone);
         match state.status {
             _ if !state.members.is_empty() => self.has_other_scope().then_some("has begun"),
-            Status::AwaitingApproval | Status::Failed | Status::Succeeded
-                if matches!(work.action, Action::Approval(_) | Action::Manual(_))
-                    && self.has_other_scope() =>
+            _ if matches!(work.action, Action::Approval(_) | Action::Manual(_) | Action::Gate(_))
+                && self.has_other_scope() =>
             {
-                Some("has asked people already")
+                Some("asks people, so it must keep its condition")
             }
             Status::Succeeded
                 if matches!(work.action, Action::Approval(_)) && !self.has_other_definition() =>

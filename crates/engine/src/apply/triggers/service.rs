@@ -57,9 +57,15 @@ impl State {
         let mut found = Vec::new();
         for side in 0..self.service(&condition.service).map_or(0, |(file, _)| file.regions.len()) {
             let Some((since_ms, cause)) = self.cause_on_side(at, condition, side) else { continue };
-            // The lease has waited for the side already.
-            let has_run_out = self.health_of(&condition.service, &cause.labels["region"]) == Health::RunOut;
-            let due_ms = since_ms.saturating_add(if has_run_out { 0 } else { condition.after_ms });
+            let (region, usual_ms) = (&cause.labels["region"], since_ms.saturating_add(condition.after_ms));
+            let due_ms = match self.health_of(&condition.service, region) {
+                // The lease has waited for the side already.
+                Health::RunOut => since_ms,
+                Health::Closed if condition.event == ServiceEvent::Returned => {
+                    usual_ms.max(self.contacts.trusts_agents_from(region))
+                }
+                _ => usual_ms,
+            };
             if due_ms > at.stamp.time_ms {
                 self.automations.alarm_at(Some(due_ms));
             } else if !one.state.has_fired_for(side, since_ms)

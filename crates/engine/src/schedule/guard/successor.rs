@@ -108,7 +108,14 @@ impl Transition<'_> {
     }
 
     fn judge_copies(&self, service: &str, region: &str, needs_measurement: bool) -> Option<Unfit> {
-        let is_broken = |data: &&String| !self.datasets.can_take_over(data, region, needs_measurement);
+        let is_broken = |data: &&String| {
+            !self.datasets.can_take_over(data, region, needs_measurement)
+                || needs_measurement
+                    && self
+                        .automations
+                        .dataset(data)
+                        .is_some_and(|file| self.datasets.is_unmeasured_since_move(file, region))
+        };
         self.records().find(service)?.0.data.iter().find(is_broken).cloned().map(Unfit::Copy)
     }
 
