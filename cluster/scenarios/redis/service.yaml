@@ -7,3 +7,5 @@ spec:
   active: [east]
   limits: {atMost: 1}
   lease: {lasts: 6s}
+  move: cache-move
+  data: [cache]
