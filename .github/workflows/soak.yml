@@ -35,13 +35,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        arguments: [processes, kits, leases]
+        arguments: [processes, kits, leases, game-day]
     runs-on: ubuntu-24.04
     # The scenarios use the packages of Debian 12, and mount a file system.
     container: {image: "rust:1-bookworm", options: --privileged --init}
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
+        # The game day builds the last release.
+        with: {fetch-depth: 0}
       - uses: ./.github/actions/install-tools
       - run: scripts/soak ${{ matrix.arguments }}
 

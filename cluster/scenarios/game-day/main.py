@@ -64,7 +64,7 @@ def save_logs(world: World, out: Path) -> None:
             shutil.copy(file, out / f"{host.name}-{file.name}")
     with open(out / "baton.log", "w") as log, suppress(*FAILURES):
         views = ["cluster status", "data list", *(f"service show {name}" for name in (*STORES, "web")), "run list --limit 1000"]
-        for words in views + [f"run events {name}" for name in world.runs()]:
+        for words in views + [f"run {view} {name}" for name in world.runs() if "ledger" not in name for view in ("show", "events")]:
             print(f"$ baton {words}", world.baton(f"{words} 2>&1 || true"), sep="\n", file=log)
 
 

@@ -16,7 +16,8 @@ def add(store: str, item: str) -> str | None:
         return None
     pair = PAIRS[store]
     try:
-        for _ in range(len(pair)):
+        # The first connection may only be stale, so its side gets a second try.
+        for _ in range(3):
             try:
                 pair[0].add(item)
                 return pair[0].side
