@@ -64,7 +64,12 @@ def save_logs(world: World, out: Path) -> None:
             shutil.copy(file, out / f"{host.name}-{file.name}")
     with open(out / "baton.log", "w") as log, suppress(*FAILURES):
         views = ["cluster status", "data list", *(f"service show {name}" for name in (*STORES, "web")), "run list --limit 1000"]
-        for words in views + [f"run {view} {name}" for name in world.runs() if "ledger" not in name for view in ("show", "events")]:
+        for name, one in world.runs().items():
+            if one["status"] != "succeeded":
+                views.append(f"run show {name}")
+            if one["plan"].endswith("-move"):
+                views.append(f"run events {name}")
+        for words in views:
             print(f"$ baton {words}", world.baton(f"{words} 2>&1 || true"), sep="\n", file=log)
 
 

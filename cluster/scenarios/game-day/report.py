@@ -5,15 +5,14 @@ from collections import Counter
 from verdict import STORES, Outcome
 
 COLORS = {"east": "#0072b2", "west": "#56b4a0", "failed": "#d55e00"}
-LEFT, WIDTH, TOP, BOTTOM = 40, 900, 90, 230
+LEFT, WIDTH, TOP, BOTTOM = 40, 900, 100, 240
 
 
 def render_table(outcomes: list[Outcome]) -> str:
     rows = [["Event", "Orders", "Errors", "Longest gap", "Lost orders", "PostgreSQL lost / announced", "Redis lost / announced", "Late writes", "Pages", "Load"]]
-    orders = {order.item for one in outcomes for order in one.orders}
     for one in outcomes:
         gap = max(ended - began for began, ended in one.gaps())
-        lost = orders & {write.item for store in STORES for write in one.lost[store]}
+        lost = {write.item for store in STORES for write in one.lost[store] if write.item.startswith("order-")}
         losses = [f"{one.lost_s(store):.1f} / {one.announced_s(store):.1f} s" if one.promotions or one.lost[store] else "" for store in STORES]
         late = sum(map(one.late_writes, STORES))
         cells = [one.event.name, len(one.orders) - one.errors(), one.errors(), f"{gap:.1f} s", len(lost), *losses, late, len(one.pages), f"{one.load:.1f}"]
@@ -45,7 +44,7 @@ def render_plot(outcomes: list[Outcome], kills: list[float]) -> str:
         steps = "".join(f"V{BOTTOM + counts[kind, second] * unit:.0f}H{x(second + 1)}" for second in range(seconds))
         parts.append(f'<path d="M{LEFT} {BOTTOM}{steps}V{BOTTOM}z" fill="{color}"/>')
     for number, one in enumerate(outcomes):
-        left, y = x(one.began - start), 46 + number % 2 * 16
+        left, y = x(one.began - start), 46 + number % 3 * 14
         parts.append(f'<path d="M{left} {y - 11}V{floor}" stroke="#999"/><text x="{left + 3}" y="{y}">{one.event.name}</text>')
     parts += [f'<text x="{x(kill - start)}" y="{TOP - 6}" text-anchor="middle">×</text>' for kill in kills]
     parts += [f'<text x="{x(second)}" y="{floor + 16}" text-anchor="middle">{second // 60} min</text>' for second in range(0, seconds, 60)]
