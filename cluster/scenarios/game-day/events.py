@@ -30,12 +30,12 @@ def schedule(world: World, package: Path) -> list[tuple[Event, Callable[[], None
 
 @contextmanager
 def leader_killed_at(world: World, plan: str, step: str) -> Iterator[None]:
-    """The block causes a run of the plan. The leader dies as soon as the step is seen to have begun, and the run must succeed."""
-    earlier = world.runs()
+    """The block lets a run of the plan proceed. The leader dies as soon as the step is seen to have begun, and the run must succeed."""
+    earlier = {name for name, run in world.runs().items() if run.get("ended_at")}
     yield
     leader = world.leader()
     run = wait_for(f"a run of {plan}", lambda: [name for name, run in world.runs().items() if run["plan"] == plan and name not in earlier])[0]
-    wait_for(f"{step} of {run}", lambda: any(one["step"] == step and one["attempts"] for one in world.ask(f"run show {run}")["steps"]))
+    wait_for(f"{step} of {run}", lambda: any(one["step"] == step and one["status"] in ("running", "succeeded") for one in world.ask(f"run show {run}")["steps"]))
     world.kill_leader(leader)
     world.finish(run)
     if not any(event["kind"] == "run_taken_over" for event in world.ask(f"run events {run}")["events"]):
