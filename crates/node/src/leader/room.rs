@@ -13,7 +13,7 @@ use crate::raft::Cluster;
 use crate::raft::formats::SnapshotState;
 
 /// Nothing is registered beyond this size. The rest is kept for runs, so that old plans cannot prevent a recovery.
-const MAX_BYTES_FOR_FILES: usize = 128 << 20;
+const MAX_BYTES_FOR_FILES: usize = 144 << 20;
 /// No run starts beyond this size. The last one can still grow to its own limit.
 const MAX_BYTES_FOR_RUNS: usize = 176 << 20;
 /// No run starts while the active ones have this many steps. Each takes about 1 KiB of memory, and far less in a snapshot.
