@@ -262,7 +262,7 @@ impl Data for NewKit {
         let install: String = self.host_files.iter().map(advise).collect();
         format!(
             "Created {} files in {}, from kit {}.\n\n{}\n{install}With the lines in {}, HAProxy follows the service.\n\
-             Register them with: baton apply {}\n",
+             Register them with:\n  baton apply {}\n",
             self.files.len() + self.host_files.len() + 1,
             printable(&quoted(&self.directory)),
             self.kit,
