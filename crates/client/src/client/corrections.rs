@@ -19,7 +19,7 @@ pub struct Correction {
     pub plan_version: Option<u32>,
     /// Why.
     pub reason: String,
-    /// The number of the warning about a later recovery.
+    /// The number of a warning that the caller confirms.
     pub question: Option<u64>,
     /// Only return the changes.
     pub dry_run: bool,

@@ -14,7 +14,7 @@ impl Transition<'_> {
     pub(super) fn await_needs(&mut self) -> bool {
         let wait = self.find_wait();
         if let Some(wait) = &wait {
-            let reason = match wait.asks() {
+            let reason = match wait.needs_person() {
                 true => {
                     format!("{wait}; `baton run override {} --reason \"…\"` begins it anyway", self.run.id)
                 }

@@ -72,7 +72,7 @@ impl Wait {
         name
     }
 
-    pub(crate) fn asks(&self) -> bool {
+    pub(crate) fn needs_person(&self) -> bool {
         !matches!(self, Wait::Moving { .. })
     }
 }
@@ -154,7 +154,7 @@ impl<'a> Records<'a> {
             _ => self.serving(need).next().is_none().then(|| Wait::Down(need.to_owned())),
         });
         // A need that stays where it is depends on its own needs.
-        waits.min_by_key(|wait| !wait.asks()).or_else(|| {
+        waits.min_by_key(|wait| !wait.needs_person()).or_else(|| {
             self.with_needs(self.needs(name)).into_iter().find_map(|need| {
                 let newest = self.services.newest_move(need).filter(|newest| newest.end.is_none())?;
                 Some(Wait::Moving { need: need.to_owned(), run: newest.run.clone() })

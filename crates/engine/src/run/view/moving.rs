@@ -36,7 +36,7 @@ impl Run {
 
     /// Whether it asks to begin without a service that it needs.
     pub(crate) fn lacks_needs(&self) -> bool {
-        self.services.wait().is_some_and(Wait::asks)
+        self.services.wait().is_some_and(Wait::needs_person)
     }
 
     /// The topic of a call, if the run is a move.
