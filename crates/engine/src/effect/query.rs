@@ -61,6 +61,13 @@ impl Query {
         Ok(Query { call: render::call(command, fill)?, purpose, environment, timeout_ms })
     }
 
+    /// The same query with `BATON_REGION`.
+    #[must_use]
+    pub fn with_region(mut self, region: &str) -> Query {
+        self.environment.insert("BATON_REGION".to_owned(), region.to_owned());
+        self
+    }
+
     /// The same query with a `BATON_PARAM_…` variable for each parameter.
     #[must_use]
     pub fn with_params(mut self, params: impl IntoIterator<Item = (String, String)>) -> Query {

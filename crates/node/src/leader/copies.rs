@@ -327,7 +327,11 @@ async fn query(
 ) -> Result<QueryAnswer, Unanswered> {
     let LagProbe { params, timeout_ms, .. } = probe;
     match Query::new(&probe.command, Purpose::Perform, *timeout_ms, |text| text.render(&ParamScope(params))) {
-        Ok(query) => term.questions.query(lane, agent, &query.with_params(params.clone())).await,
+        Ok(query) => {
+            term.questions
+                .query(lane, agent, &query.with_params(params.clone()).with_region(&probe.region))
+                .await
+        }
         Err(missing) => Ok(QueryAnswer { message: missing.to_string(), ..QueryAnswer::default() }),
     }
 }

@@ -105,8 +105,7 @@ async fn ask(term: &LeaderTerm, check: &ServiceCheck, region: &str, turn: usize)
     let agent = agents.get(turn % agents.len().max(1)).ok_or("no agent that may run it is live")?;
     let query =
         Query::new(&check.command, Purpose::Ask, check.timeout_ms, |text| text.render(&ParamScope(&params)));
-    let mut query = query.map_err(|missing| missing.to_string())?.with_params(params);
-    query.environment.insert("BATON_REGION".to_owned(), region.to_owned());
+    let query = query.map_err(|missing| missing.to_string())?.with_params(params).with_region(region);
     let answer = term
         .questions
         .query(Lane::Service, agent, &query)
@@ -115,7 +114,7 @@ async fn ask(term: &LeaderTerm, check: &ServiceCheck, region: &str, turn: usize)
     match answer.exit_code {
         Some(0) => Ok(true),
         Some(1) => Ok(false),
-        Some(code) => Err(format!("it exited with code {code} on {agent}, and only 0 and 1 are answers")),
+        Some(code) => Err(format!("it exited with code {code} on {agent}: {}", answer.message)),
         None => Err(format!("it could not start on {agent}, or did not end in time")),
     }
 }

@@ -13,7 +13,7 @@ spec:
   # The manual's leases.md describes their setup.
   lease: {lasts: 6s}
 #end
-  # Finds a primary that was promoted, started or stopped without Baton.
+  # Finds a primary that was promoted, started or stopped without Baton, or that blocks its clients.
   check:
     every: 3s
     agent: "${params.region}<<agent-suffix>>"
@@ -23,6 +23,12 @@ spec:
       - !include service.sh
       - is-primary
       - "<<bin>>"
+      - "<<user>>"
+      - "<<automatic>>"
       - "<<from>>"
       - "<<primary-data>>"
+      - "<<primary-host>>"
+      - "<<primary-port>>"
       - "<<standby-data>>"
+      - "<<standby-host>>"
+      - "<<standby-port>>"
