@@ -9,7 +9,7 @@
 //! | Whom does it ask, and whom does it answer? | `sources`, `peer` |
 //! | Does the server listen? | `listeners` |
 
-mod journal;
+pub(crate) mod journal;
 mod listeners;
 mod observe;
 mod peer;
@@ -17,7 +17,7 @@ mod side;
 mod sources;
 mod table;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
@@ -134,14 +134,15 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
 
 async fn renew(shared: &Arc<Shared>, config: &Config) {
     let mut sources = Sources::new(Arc::clone(shared), config.servers.clone());
+    let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
     loop {
-        let unserved = find_unserved(config.protected.values().flatten().copied().collect()).await;
+        let unserved = find_unserved(protected.clone()).await;
         let mut renewals = BTreeMap::new();
         for (service, side) in shared.sides().iter_mut() {
-            let is_listening = config.protected[service].iter().all(|address| !unserved.contains(address));
+            log_failure(service, side.confirm_ports(&config.protected[service], &unserved));
             log_failure(service, side.follow_request());
             let timer = log_failure(service, side.start_timer());
-            let (report, peer) = (side.report(is_listening), side.keeper.peer().cloned());
+            let (report, peer) = (side.report(&unserved), side.keeper.peer().cloned());
             renewals.insert(
                 service.clone(),
                 Renewal { report, timer, peer, misses_leader: side.misses_leader() },

@@ -23,13 +23,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const MAX_REASON_BYTES: usize = 1000;
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Journal {
+pub(crate) struct Journal {
     pub(super) id: String,
     pub(super) region: String,
     pub(super) permit: Option<Permit>,
     pub(super) opening: Option<Opening>,
     /// All ports that it has protected under this lease.
     pub(super) protected: BTreeSet<SocketAddr>,
+    /// The last value of `--protect` at whose ports a server has listened.
+    pub(super) served: Vec<SocketAddr>,
 }
 
 impl Record for Journal {

@@ -1,6 +1,7 @@
 //! Carries out the decisions about one service: in the kernel first, and then in the journal.
 
 use anyhow::{Context, bail};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::Path;
 
@@ -65,6 +66,7 @@ impl Side {
         // A mistyped port must not open the real one.
         let is_enrolled = journal.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released);
         journal.protected.retain(|_| is_enrolled);
+        journal.served.retain(|_| is_enrolled);
         journal.protected.extend(protected);
         let mut table = Table::open(service, &id.region, Vec::from_iter(journal.protected.clone()))
             .map_err(explain_kernel_error)?;
@@ -170,10 +172,27 @@ impl Side {
         Ok(Some(timer))
     }
 
-    pub(super) fn report(&self, is_listening: bool) -> Report {
+    pub(super) fn protected(&self) -> &[SocketAddr] {
+        &self.table.protected
+    }
+
+    /// Lets these ports replace the earlier ones once a server listens on them, so that a mistyped port causes no failover.
+    pub(super) fn confirm_ports(
+        &mut self,
+        ports: &[SocketAddr],
+        unserved: &BTreeSet<SocketAddr>,
+    ) -> anyhow::Result<()> {
+        if self.journal.served != ports && is_served(ports, unserved) {
+            self.journal.served = ports.to_vec();
+            self.files.write(&self.journal)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn report(&self, unserved: &BTreeSet<SocketAddr>) -> Report {
         let mut host = Status::default();
         (host.is_open, host.is_listening, host.can_be_flushed) =
-            (self.is_open(), is_listening, self.table.can_be_flushed());
+            (self.is_open(), is_served(&self.journal.served, unserved), self.table.can_be_flushed());
         (host.protected, host.opening) = (self.table.protected.clone(), self.journal.opening.clone());
         host.misses_peer = self.keeper.peer().is_some()
             && !self.hears(Source::Peer)
@@ -222,4 +241,8 @@ impl Side {
         self.setting = setting;
         Ok(())
     }
+}
+
+fn is_served(ports: &[SocketAddr], unserved: &BTreeSet<SocketAddr>) -> bool {
+    !ports.is_empty() && ports.iter().all(|port| !unserved.contains(port))
 }
