@@ -7,7 +7,7 @@ mod act;
 mod call;
 mod dns;
 mod fault;
-mod haproxy;
+pub(crate) mod haproxy;
 mod http;
 mod postgres;
 mod result;

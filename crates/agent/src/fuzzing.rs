@@ -4,11 +4,14 @@ use std::collections::BTreeSet;
 
 use baton_api::{Message, ToAgent};
 
+pub use crate::actions::haproxy::stage::receive_from_balancer;
 use crate::attempt::{Assignment, Report};
 use crate::attempt_dir::SupervisorIdentity;
 use crate::journal::{self, Facts};
+use crate::keeper;
 use crate::lease::Deadline;
 use crate::ledger::{Decision, Event, Ledger};
+use crate::routes::Routes;
 use crate::session::{self, from_wire};
 
 /// Decodes consecutive messages of a leader and applies them. Checks that a step which is not idempotent starts only
@@ -46,5 +49,7 @@ pub fn records(bytes: &[u8]) {
     read::<Report>(bytes);
     read::<SupervisorIdentity>(bytes);
     read::<Deadline>(bytes);
+    read::<Routes>(bytes);
+    read::<keeper::journal::Journal>(bytes);
     journal::read_bytes(bytes);
 }

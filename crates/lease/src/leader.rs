@@ -96,7 +96,8 @@ impl Leader {
             |side: Side| self.heard(side, now_ms).filter(|(_, report)| lease.is_bound(&report.status));
 
         let direct = self.heard(holder, now_ms).map(|(_, report)| report.status.answers_clients());
-        let relayed = bound(other).filter(|(age_ms, report)| age_ms + report.quiet_ms < HEARD_TIMEOUT_MS);
+        let relayed = bound(other)
+            .filter(|(age_ms, report)| report.quiet_ms.saturating_add(*age_ms) < HEARD_TIMEOUT_MS);
         seen.holder_answers = direct
             .or(relayed.and_then(|(_, report)| report.holder_answers))
             .or(known.holder_answers.filter(|_| is_new));
@@ -111,9 +112,8 @@ impl Leader {
 
         let quiet_ms = bound(other).and_then(|(age_ms, report)| match permit.grant {
             // A keeper that has journaled the revocation promises no more.
-            Grant::Revoked => {
-                (report.status.permit.as_ref() == Some(permit)).then_some(report.quiet_ms + age_ms)
-            }
+            Grant::Revoked => (report.status.permit.as_ref() == Some(permit))
+                .then_some(report.quiet_ms.saturating_add(age_ms)),
             _ => Some(report.quiet_ms),
         });
         let quiet_ms = quiet_ms.map(|ms| ms.min(now_ms.saturating_sub(self.promised_ms)));

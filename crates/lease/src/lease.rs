@@ -201,7 +201,7 @@ impl Lease {
     /// Takes the value in a new file of the service. `None` removes the lease.
     pub fn set_terms(&mut self, lasts_ms: Option<u64>, now_ms: u64) {
         if self.lasts_ms.is_none() && lasts_ms.is_some() {
-            self.doubt(self.number + 1);
+            self.doubt(self.number.saturating_add(1));
         }
         self.lasts_ms = lasts_ms;
         self.advance(now_ms);
@@ -323,7 +323,7 @@ impl Lease {
         let Some(permit) = &mut self.permit else { return };
         change(permit);
         if self.is_current {
-            self.number += 1;
+            self.number = self.number.saturating_add(1);
             permit.number = self.number;
         }
         self.timer_ms.take_if(|_| permit.grant != Grant::Revoked);

@@ -1,7 +1,7 @@
 //! `haproxy`: one command of the runtime API. HAProxy reports errors only as text; an empty answer means success.
 
 mod shift;
-mod stage;
+pub(crate) mod stage;
 
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -304,11 +304,12 @@ fn parse_servers(answer: &str) -> impl Iterator<Item = (&str, State)> {
             line.split_whitespace().nth(names.split_whitespace().position(|name| name == wanted)?)
         };
         let number = |wanted: &str| field(wanted)?.parse().ok();
+        let weight = |wanted: &str| number(wanted).filter(|weight: &u32| *weight <= stage::MAX_WEIGHT);
         let state = State {
             operational: number("srv_op_state")?,
             admin: number("srv_admin_state")?,
-            weight: number("srv_uweight")?,
-            full_weight: number("srv_iweight")?,
+            weight: weight("srv_uweight")?,
+            full_weight: weight("srv_iweight")?,
             is_checked: number("srv_check_state")? & CHECK_ENABLED != 0,
         };
         Some((field("srv_name")?, state))

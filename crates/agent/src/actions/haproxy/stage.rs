@@ -2,7 +2,7 @@
 
 use super::{State, parse_servers};
 
-const MAX_WEIGHT: u32 = 256;
+pub(super) const MAX_WEIGHT: u32 = 256;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Direction {
@@ -171,6 +171,24 @@ fn find_region<'a>(name: &str, regions: &[&'a str]) -> Option<&'a str> {
         starts.any(|at| name[at..].strip_prefix(region).is_some_and(|rest| !rest.starts_with(continues)))
     };
     regions.iter().copied().filter(is_word).max_by_key(|region| region.len())
+}
+
+/// Reads two answers of HAProxy, which an empty line separates, and derives the commands of each stage from them.
+#[cfg(feature = "fuzzing")]
+pub fn receive_from_balancer(text: &str) {
+    let (states, statistics) = text.split_once("\n\n").unwrap_or_default();
+    for (from, to) in [(100, 50), (50, 0), (100, 0)] {
+        let stage = Stage {
+            backend: "web",
+            target: "east",
+            regions: &["east", "west"],
+            from,
+            to,
+            direction: Direction::Do,
+        };
+        let Some(servers) = stage.parse(states, statistics) else { return };
+        let _ = (stage.find_stray(&servers), stage.commands(&servers), stage.reversed().commands(&servers));
+    }
 }
 
 #[cfg(test)]
