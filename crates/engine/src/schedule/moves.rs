@@ -38,9 +38,8 @@ impl Transition<'_> {
             let mut moves = records.needs(&moving.service).filter_map(|need| self.services.newest_move(need));
             let has_need_returned =
                 moves.any(|one| one.requested > self.run.started.index && one.to == moving.from);
-            let may_be_stale = matches!(moving.wait.as_ref()?, Wait::Down(_) | Wait::Serves(_))
-                || is_unattended
-                || has_need_returned;
+            let is_doubtful = |wait: &Wait| is_unattended || matches!(wait, Wait::Down(_) | Wait::Serves(_));
+            let may_be_stale = has_need_returned || moving.wait.as_ref().is_some_and(is_doubtful);
             let serves =
                 records.serving(&moving.service).any(|region| moving.from.as_deref() == Some(region));
             (may_be_stale && serves).then(|| Wait::Serves(moving.service.clone()))
