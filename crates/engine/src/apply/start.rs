@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use baton_plan::plan::Items;
 use baton_plan::reference::RunField;
+use baton_plan::service::lock_of_service;
 use baton_plan::since::Rules;
 use baton_plan::size::known_lengths;
 use baton_plan::{Plan, params};
@@ -40,10 +41,8 @@ pub(crate) struct Start<'a> {
     pub(crate) trigger: Option<&'a str>,
     /// The region whose loss it is started for.
     pub(crate) lost: Option<&'a str>,
-    /// A lock that it does without if another run holds it.
-    pub(crate) passes_lock: Option<String>,
-    /// The region of a returned side that it only stops.
-    pub(crate) returned: Option<String>,
+    /// The service and the region of a returned side that it only stops. It does without that service's lock if another run holds it.
+    pub(crate) returned: Option<(&'a str, &'a str)>,
     /// What a person must agree to before it begins. Until then it holds no locks.
     pub(crate) question: Option<String>,
     /// Wall time before which it does not begin, Unix milliseconds; 0: at once.
@@ -75,7 +74,6 @@ impl<'a> Start<'a> {
             salt,
             trigger: None,
             lost: None,
-            passes_lock: None,
             returned: None,
             question: None,
             not_before_wall_ms: 0,
@@ -118,7 +116,7 @@ impl State {
         }
         run.services = self.service_use(&run, &chosen, start.lost);
         run.services.set_moving(self.move_state(at, &run));
-        run.services.set_returned_region(start.returned.clone());
+        run.services.set_returned_region(start.returned.map(|(_, region)| region.to_owned()));
         self.require_service_work(&run, start.not_before_wall_ms > at.stamp.wall_ms)?;
         run.locks = self.locks_for(&run, start).map_err(Rejection::Invalid)?;
         self.admit_drill(at, &mut run, start.queue)?;
@@ -221,7 +219,8 @@ impl State {
     fn locks_for(&self, run: &Run, start: &Start<'_>) -> Result<Vec<String>, String> {
         let mut locks = locks_of(run, &run.frames[0].params, &self.plans, self.rules())?;
         locks.retain(|lock| {
-            start.passes_lock.as_ref() != Some(lock) || self.locks.holder(self.rules(), lock).is_none()
+            start.returned.is_none_or(|(service, _)| lock_of_service(service) != *lock)
+                || self.locks.holder(self.rules(), lock).is_none()
         });
         Ok(locks)
     }

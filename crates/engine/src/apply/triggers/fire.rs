@@ -9,7 +9,6 @@ use baton_plan::automation::{
 };
 use baton_plan::duration::format;
 use baton_plan::plan::ParamKind;
-use baton_plan::service::lock_of_service;
 use baton_plan::shell::quoted;
 use baton_plan::signal_value::SignalValue;
 
@@ -148,7 +147,7 @@ impl State {
         }
         match self.find_obstacle(at, trigger, one, &params) {
             Some(obstacle) if urgent.is_none() || obstacle.kind != ObstacleKind::Hold => Err(obstacle),
-            _ => self.start_or_ask(at, trigger, cause, &params, asks, urgent.map(lock_of_service)),
+            _ => self.start_or_ask(at, trigger, cause, &params, asks, urgent),
         }
     }
 
@@ -376,13 +375,13 @@ impl State {
         cause: &Cause,
         params: &BTreeMap<String, String>,
         asks: bool,
-        passes_lock: Option<String>,
+        urgent: Option<&str>,
     ) -> Result<FiringResult, Obstacle> {
         let name = &trigger.about.name;
         let request = Request::new(&format!("trigger-{name}-{}", at.index), &operator(trigger));
         let salt = self.automations.salt(Kind::Trigger, name, at);
-        let returned = passes_lock.as_ref().and(cause.labels.get("region")).cloned();
-        let start = Start { passes_lock, returned, ..start_of(trigger, cause, &request, params, &salt) };
+        let returned = urgent.zip(cause.labels.get("region").map(String::as_str));
+        let start = Start { returned, ..start_of(trigger, cause, &request, params, &salt) };
         if self.rules().has_lasting_conditions()
             && let Some(obstacle) =
                 self.draft_run(at, &start).and_then(|new| self.run_in_the_way(at, &new, trigger.then.start))
