@@ -143,7 +143,7 @@ struct StartArgs {
     /// A TOML file with `slots`, the lists `secrets` and `faults`, and a table `labels`; flags override it
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Serve /metrics, /livez and /readyz on this address
+    /// Serve /metrics, /livez, /readyz and /services on this address
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address)]
     observe: Option<SocketAddr>,
     /// On shutdown, take no new steps and wait up to this long for the running ones

@@ -293,6 +293,7 @@ pub(super) async fn retry(arguments: RetryArgs) -> Result<Exit, Failure> {
         (terms.decider.origin()?, terms.connection.client()?, which.named().unwrap_or_default());
     let mut correction = Correction::default();
     (correction.step, correction.question, correction.plan_version) = (step, question, plan_version);
+    let reason = reason.or(dry_run.then(|| "dry run".to_owned()));
     correction.reason = parse_non_blank(&reason.unwrap_or_default())
         .map_err(|why| Failure::usage(format!("--reason: {why}")))?;
     for (name, value) in params {
