@@ -257,4 +257,6 @@ changes! {
     RESTARTED_ALERTS = 5 => restarts_alerts;
     /// A step's `inMode.drill` is accepted in a scheduled drill even if it equals the real action.
     EXPLICIT_DRILL_STEPS = 5 => trusts_drill_variants;
+    /// The length of an item is counted in characters, as at the start of its run.
+    ITEM_CHARACTERS = 5 => counts_item_characters;
 }

@@ -17,7 +17,7 @@ use crate::schedule::group::MAX_NODES;
 use crate::schedule::transition::Transition;
 
 /// Items are limited in length, because each becomes part of a step's name.
-const MAX_ITEM_BYTES: usize = 200;
+const MAX_ITEM_LENGTH: usize = 200;
 
 /// The most output of a fan-out in total, bytes. It is sent along with each step that needs the fan-out.
 const MAX_OUTPUT_BYTES: usize = 8 << 20;
@@ -92,11 +92,15 @@ impl Transition<'_> {
         if let Some(wanted) = wanted.filter(|wanted| *wanted as usize > items.len()) {
             return Err(format!("its list has {} items, and `atLeast` asks for {wanted}", items.len()));
         }
+        let (unit, length): (&str, fn(&str) -> usize) = match self.rules.counts_item_characters() {
+            true => ("characters", |item| item.chars().count()),
+            false => ("bytes", str::len),
+        };
         let is_odd =
-            |item: &str| item.is_empty() || item.len() > MAX_ITEM_BYTES || item.contains(char::is_control);
+            |item: &str| item.is_empty() || length(item) > MAX_ITEM_LENGTH || item.contains(char::is_control);
         if items.iter().any(|item| is_odd(item)) {
             return Err(format!(
-                "an item of its list is empty, longer than {MAX_ITEM_BYTES} bytes, or has control characters"
+                "an item of its list is empty, longer than {MAX_ITEM_LENGTH} {unit}, or has control characters"
             ));
         }
         Ok(items)
