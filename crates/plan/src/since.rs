@@ -259,4 +259,8 @@ changes! {
     EXPLICIT_DRILL_STEPS = 5 => trusts_drill_variants;
     /// The length of an item is counted in characters, as at the start of its run.
     ITEM_CHARACTERS = 5 => counts_item_characters;
+    /// A drill does not execute the undo of a step that had a stand-in.
+    STAND_IN_UNDOS = 5 => skips_undos_of_stand_ins;
+    /// A retry repeats the undone steps of child plans too, and all that depended on an undone step.
+    UNDONE_WORK = 5 => repeats_undone_work;
 }

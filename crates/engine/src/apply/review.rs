@@ -64,6 +64,7 @@ impl State {
                 }
             };
             for id in self.active_ids(is_concerned) {
+                self.cancel_if_recovered(at, &id);
                 self.transition_and_wake(at, &id, |_| ());
                 if self.is_open_question(&id) {
                     self.withdraw_if_needless(at, &id);

@@ -283,7 +283,7 @@ impl StepAdvisor<'_> {
                 Some(format!("it did not happen: it is attempted again, {now}{beware}")),
             ),
             (Direction::Do, Heading::Unwinding) => {
-                let undo = scope::step(self.run, &self.state.plans, self.index).undo.is_some();
+                let undo = scope::undo(self.run, &self.state.plans, self.index, self.state.rules()).is_some();
                 let next = if undo { "it is undone next" } else { "it has no undo, its effect stays" };
                 (format!("it happened: {next}"), "it did not happen: there is nothing to undo".into(), None)
             }
@@ -532,8 +532,15 @@ impl StepAdvisor<'_> {
             "; an approval is missing, so with certificates this takes a person".to_owned()
         };
         let happened = self.with_danger(&format!("it happened after all: the run goes on{who}"));
+        let retry = match self.run.branch_was_undone(&self.state.plans, self.state.rules(), self.index) {
+            true => Self::other(
+                format!("baton run retry {} {} --from-start", self.run.id, quoted(&self.name)),
+                "it starts over, together with the steps that were undone",
+            ),
+            false => self.choice(Choice::Retry, retry),
+        };
         vec![
-            self.choice(Choice::Retry, retry),
+            retry,
             self.choice(Choice::Skip, self.with_danger(&format!("the run goes on without it{who}"))),
             self.choice(Choice::Resolve(Succeeded), happened),
             self.about_run(Decision::Undo, "undo", "the finished steps are undone, in reverse order"),

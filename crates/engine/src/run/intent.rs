@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::Plan;
+use baton_plan::automation::Kind;
 use baton_plan::plan::{Action, Step};
 use baton_plan::since::Rules;
 
@@ -11,6 +12,7 @@ use crate::plans::versions::Plans;
 use crate::run::state::Run;
 use crate::run::{foresee, isolating, scope};
 use crate::services::intent::Intent;
+use crate::services::standing::Records;
 use crate::services::state::{Move, Services};
 
 /// Whether any plan of the run changes a service.
@@ -101,4 +103,14 @@ pub(crate) fn can_activate(run: &Run, plans: &Plans, service: &str) -> bool {
         );
     }
     false
+}
+
+/// The service and the region, if a trigger has started the run for a side that was down and now serves, and no person has confirmed it.
+pub(crate) fn recovered_side<'a>(run: &'a Run, records: &Records<'a>) -> Option<(&'a str, &'a str)> {
+    let trigger = run.trigger().filter(|_| run.guard.confirmed_at().is_none())?;
+    let service = &records.automations.get(Kind::Trigger, trigger)?.automation.service_condition()?.service;
+    let region = run.services.lost_region()?;
+    (records.serving(service).any(|other| other == region)
+        && records.down_since_ms(service, region).is_none())
+    .then_some((service, region))
 }

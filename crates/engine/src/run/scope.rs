@@ -142,6 +142,18 @@ pub fn work<'a>(run: &Run, plans: &'a Plans, index: StepIndex) -> &'a Work {
     }
 }
 
+/// The undo of a step in this run. After a stand-in, it would reverse work that was never done.
+pub(crate) fn undo<'a>(run: &Run, plans: &'a Plans, index: StepIndex, rules: Rules) -> Option<&'a Work> {
+    let step = step(run, plans, index);
+    let is_meant = || {
+        version(run, plans, run.steps[index].origin.frame).plan.drills_as_written.0
+            && step.service_changes.0.is_empty()
+    };
+    step.undo
+        .as_deref()
+        .filter(|_| !(run.drill && step.has_stand_in() && rules.skips_undos_of_stand_ins()) || is_meant())
+}
+
 /// What the step does in the forward direction, also while it is being undone.
 pub fn forward_work<'a>(run: &Run, plans: &'a Plans, index: StepIndex) -> &'a Work {
     let step = step(run, plans, index);

@@ -215,7 +215,7 @@ impl Transition<'_> {
         let Evidence { token, instance, host, held, ending, direction } = evidence;
         let may_be_undo = self.rules.pauses_restored_runs()
             && self.direction(index) == Direction::Do
-            && self.step(index).undo.is_some();
+            && self.undo_of(index).is_some();
         let reversal = match direction {
             Some(direction) => (direction != self.direction(index)).then_some(Reversal::Certain),
             None => may_be_undo.then_some(Reversal::Possible),

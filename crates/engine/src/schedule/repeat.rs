@@ -1,9 +1,15 @@
 //! Repeats a branch or a child plan from its first step. What must not happen twice is undone first, in reverse order of
 //! the graph; only then does the first step begin again.
 
+use std::collections::BTreeSet;
+use std::ops::Range;
+
 use baton_plan::plan::StepIndex;
+use baton_plan::since::Rules;
 
 use crate::log::{Direction, Event};
+use crate::plans::versions::Plans;
+use crate::run::scope;
 use crate::run::state::{Heading, Run};
 use crate::run::step::{Status, StepState};
 use crate::schedule::transition::Transition;
@@ -27,6 +33,60 @@ impl Run {
             |index| self.holder(index).is_some_and(|holder| !self.steps[holder].members.contains(&index));
         self.chain(index).any(is_dropped)
     }
+
+    /// Steps within these that have taken effect, must not do so twice, and cannot be undone.
+    pub(crate) fn irreversible(
+        &self,
+        plans: &Plans,
+        rules: Rules,
+        steps: &BTreeSet<StepIndex>,
+    ) -> BTreeSet<StepIndex> {
+        let mut open = Vec::from_iter(steps.iter().copied());
+        let mut found = BTreeSet::new();
+        while let Some(index) = open.pop() {
+            let state = &self.steps[index];
+            let acted = state.status == Status::Succeeded || state.may_have_acted();
+            let mut doings = state.attempts.iter().filter(|attempt| attempt.direction == Direction::Do);
+            let once = doings.any(|attempt| !attempt.idempotent);
+            if state.members.is_empty() && acted && once && scope::undo(self, plans, index, rules).is_none() {
+                found.insert(index);
+            }
+            open.extend(state.members.clone());
+        }
+        found
+    }
+
+    /// The steps that a retry of these members does again: those that were undone, and those that were done after them.
+    pub(crate) fn undone_work(&self, plans: &Plans, members: Range<StepIndex>) -> BTreeSet<StepIndex> {
+        let (mut found, mut open) = (BTreeSet::new(), Vec::new());
+        for index in members.filter(|index| !self.steps[*index].repeat_after_undo) {
+            let state = &self.steps[index];
+            match state.status {
+                Status::Undone => open.push(index),
+                Status::Failed | Status::Canceled if !state.done => {
+                    found.extend(self.undone_work(plans, state.members.clone()));
+                }
+                _ => {}
+            }
+        }
+        while let Some(index) = open.pop() {
+            if !self.steps[index].repeat_after_undo && found.insert(index) {
+                let later = scope::dependents(self, plans, index);
+                open.extend(later.filter(|later| self.steps[*later].done && self.steps[*later].unwind));
+            }
+        }
+        found
+    }
+
+    /// Whether a step that this one needs, or a part of it, was undone.
+    pub(crate) fn branch_was_undone(&self, plans: &Plans, rules: Rules, index: StepIndex) -> bool {
+        let state = &self.steps[index];
+        let is_undone = |index: StepIndex| self.steps[index].status == Status::Undone;
+        state.unwind
+            || self.frame_of(index).is_some_and(|frame| self.frames[frame].heading == Heading::Unwinding)
+            || scope::needs(self, plans, index).chain(state.members.clone()).any(is_undone)
+            || rules.repeats_undone_work() && !self.undone_work(plans, state.members.clone()).is_empty()
+    }
 }
 
 impl Transition<'_> {
@@ -39,24 +99,6 @@ impl Transition<'_> {
         let first = self.run.frames[origin.frame].first;
         let branch = self.version(origin.frame).graph.branch_of(origin.definition);
         branch.into_iter().map(|definition| first + definition).collect()
-    }
-
-    /// Steps within these that have taken effect, must not do so twice, and cannot be undone.
-    pub(crate) fn irreversible(&self, steps: &[StepIndex]) -> Vec<StepIndex> {
-        let mut open = steps.to_vec();
-        let mut found = Vec::new();
-        while let Some(index) = open.pop() {
-            let state = &self.run.steps[index];
-            let acted = state.status == Status::Succeeded || state.may_have_acted();
-            let mut doings = state.attempts.iter().filter(|attempt| attempt.direction == Direction::Do);
-            let once = doings.any(|attempt| !attempt.idempotent);
-            if state.members.is_empty() && acted && once && self.step(index).undo.is_none() {
-                found.push(index);
-            }
-            open.extend(state.members.clone());
-        }
-        found.sort_unstable();
-        found
     }
 
     /// Lets these steps be undone where they must not happen twice, and then done again.
@@ -85,7 +127,7 @@ impl Transition<'_> {
         while let Some(index) = open.pop() {
             let state = &self.run.steps[index];
             let once = state.attempts.iter().any(|attempt| !attempt.idempotent);
-            if state.status != Status::Undone && once && self.step(index).undo.is_some() {
+            if state.status != Status::Undone && once && self.undo_of(index).is_some() {
                 return true;
             }
             open.extend(state.members.clone());

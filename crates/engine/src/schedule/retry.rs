@@ -112,7 +112,7 @@ impl Transition<'_> {
         let work = self.work(index);
         let under_way = state.current().is_some_and(Attempt::is_under_way);
         let may_have_happened = (under_way || state.may_have_acted()) && work.idempotent && state.unwind;
-        match self.step(index).undo.as_ref().filter(|_| may_have_happened) {
+        match self.undo_of(index).filter(|_| may_have_happened) {
             Some(undo) if undo.idempotent => {
                 self.end_attempt(index, Outcome::Unknown, None);
                 self.release_step(index);

@@ -173,8 +173,9 @@ impl Transition<'_> {
                 .push(self.services.side(&change.service, &change.region).map(|side| side.activity.clone()));
             self.services.set_by_run(self.at, &change, &self.run.id, self.doubt(index));
             if self.rules.judges_serving() && !change.activates {
-                let is_intended =
-                    self.run.trigger().is_none() && !can_activate(self.run, self.plans, &change.service);
+                let is_intended = self.run.trigger().is_none()
+                    && !self.run.drill
+                    && !can_activate(self.run, self.plans, &change.service);
                 self.services.note_purpose(&change, is_intended);
             }
             if change.activates {

@@ -85,6 +85,11 @@ impl<'a> Transition<'a> {
         scope::work(self.run, self.plans, index)
     }
 
+    /// The undo of a step in this run.
+    pub(crate) fn undo_of(&self, index: StepIndex) -> Option<&'a Work> {
+        scope::undo(self.run, self.plans, index, self.rules)
+    }
+
     /// The steps that a step needs.
     pub(crate) fn needs(&self, index: StepIndex) -> impl Iterator<Item = StepIndex> + use<'a> {
         scope::needs(self.run, self.plans, index)

@@ -195,7 +195,7 @@ impl Transition<'_> {
             self.end_undo(index);
             return;
         }
-        if self.step(index).undo.is_none() {
+        if self.undo_of(index).is_none() {
             self.end_undo(index);
 
             let is_check =
@@ -226,7 +226,7 @@ impl Transition<'_> {
     fn undo_in_doubt(&mut self, index: StepIndex) {
         let state = &self.run.steps[index];
         let gone = state.attempt().is_some_and(|attempt| attempt.gone) || self.work(index).fenced;
-        let harmless = self.step(index).undo.as_ref().is_some_and(|undo| undo.idempotent);
+        let harmless = self.undo_of(index).is_some_and(|undo| undo.idempotent);
         if gone && harmless {
             self.end_attempt(index, Outcome::Unknown, None);
             self.release_step(index);
@@ -241,7 +241,7 @@ impl Transition<'_> {
         if self.stays_for_repetition(index) {
             return;
         }
-        let repeatable = self.step(index).undo.as_ref().is_none_or(|undo| undo.idempotent);
+        let repeatable = self.undo_of(index).is_none_or(|undo| undo.idempotent);
         if !repeatable && !known {
             let why = "whether the step happened is not known, and its undo is not idempotent";
             self.fail_undo(index, why.into());

@@ -15,6 +15,8 @@ pub(crate) struct Requested {
     pub(crate) given: BTreeMap<String, String>,
     /// The region whose loss it was started for.
     pub(crate) lost: Option<String>,
+    /// The log entry of the request. A `finally` has that of the run which it follows.
+    pub(crate) entry: u64,
 }
 
 /// The parameters of a plan that take their values from a service, because none is given.

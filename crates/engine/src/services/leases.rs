@@ -22,11 +22,14 @@ impl Side {
         let is_denied = self.activity == Activity::Unknown(Doubt::Drift { found_active: false });
         let is_down = matches!(history.health, Health::Down | Health::RunOut)
             && (is_denied || self.activity == Activity::Active);
-        let activated_ms = history.activation.as_ref().map_or(0, |activation| activation.at.stamp.time_ms);
-        // A server that listens again, and whose check cannot tell yet, is starting.
-        let is_starting = history.health == Health::Serving && history.check_failure.is_some();
-        let by_check = history.denied_ms.filter(|_| is_denied && !is_starting);
-        by_check.into_iter().chain(is_down.then(|| history.health_since_ms.max(activated_ms))).min()
+        let denied_ms = history.denied_ms.filter(|_| is_denied);
+        if history.health == Health::Serving {
+            // A server that listens again gets the full time, and is starting while its check cannot tell.
+            return denied_ms
+                .filter(|_| history.check_failure.is_none())
+                .map(|ms| ms.max(history.health_since_ms));
+        }
+        denied_ms.into_iter().chain(is_down.then_some(history.health_since_ms)).min()
     }
 }
 

@@ -156,7 +156,10 @@ impl History {
     /// Notes that a run or a person has activated or stopped the side.
     pub(super) fn note_change(&mut self, at: Moment, run: Option<&str>, before: &Activity, is_active: bool) {
         (self.returned_ms, self.is_fenced_by_hand) = (None, false);
-        self.denied_ms.take_if(|_| is_active);
+        if is_active {
+            // The check and the keeper have yet to see the new server.
+            (self.denied_ms, self.health_since_ms) = (None, at.stamp.time_ms);
+        }
         if !is_active || *before != Activity::Active {
             self.activation =
                 is_active.then(|| Activated { at, run: run.map(str::to_owned), is_unfinished: false });

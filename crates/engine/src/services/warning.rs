@@ -55,6 +55,8 @@ pub(crate) enum Breach {
     HolderWouldFollow,
     /// The side cannot be closed before it stops being a copy.
     StaysOpen,
+    /// The run was started because the side was down, and it serves again.
+    Recovered,
 }
 
 /// Why a side cannot take over.
@@ -184,6 +186,7 @@ impl fmt::Display for LimitWarning {
                 f,
                 "{region} could become a second writer of {service}, because the lease cannot close it without its keepers"
             ),
+            Breach::Recovered => write!(f, "{service} was down in {region}, but serves there again"),
             Breach::Circle => write!(f, "its plan would move {service} from {region} to {region}"),
             Breach::NoSuchSide => write!(
                 f,

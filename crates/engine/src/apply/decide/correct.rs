@@ -78,6 +78,7 @@ impl State {
         let has_failed = run.status == RunStatus::Failed;
         if has_failed {
             self.check_reopenable(at, run)?;
+            self.require_repeatable(run)?;
         }
         let awaits_drills = self.locks_of_drills_in_the_way(run);
         self.transition_and_wake(at, id, |transition| {

@@ -24,6 +24,7 @@ impl State {
             )));
         }
         self.check_reopenable(at, run)?;
+        self.require_repeatable(run)?;
         let awaits_drills = self.locks_of_drills_in_the_way(run);
         self.transition_and_wake(at, id, |transition| transition.reopen(request, reason, awaits_drills));
         self.clear_drills_for(at, id);
@@ -39,6 +40,22 @@ impl State {
             return Ok(());
         }
         self.require_free_locks(at, run, "continue")
+    }
+
+    /// Refuses a retry that would repeat a step which must not happen twice, because a step before it was undone.
+    pub(super) fn require_repeatable(&self, run: &Run) -> Result<(), Rejection> {
+        let again = run.undone_work(&self.plans, 0..self.version_of(run).plan.steps.len());
+        let twice = run.irreversible(&self.plans, self.rules(), &again);
+        if twice.is_empty() || !self.rules().repeats_undone_work() {
+            return Ok(());
+        }
+        let names = Vec::from_iter(twice.into_iter().map(|index| scope::name(run, &self.plans, index)));
+        Err(Rejection::Refused(format!(
+            "run `{id}` cannot continue: its undone steps would start over, and this would happen twice with them: {}; if it may, \
+             name the failed step in `baton run retry {id} STEP --from-start --despite-effects --reason \"…\"`",
+            listed(&names, ", "),
+            id = run.id
+        )))
     }
 
     /// Refuses to bring an ended run back while another one holds its locks.
@@ -67,9 +84,10 @@ impl Transition<'_> {
         self.reopen_frame(0);
         let first = self.run.frames[0].first;
         let steps = first..first + self.version(0).plan.steps.len();
-        for index in steps.clone() {
-            let state = &self.run.steps[index];
-            if state.status == Status::Undone && !state.repeat_after_undo {
+        for index in self.run.undone_work(self.plans, steps.clone()) {
+            if self.rules.repeats_undone_work()
+                || steps.contains(&index) && self.run.steps[index].status == Status::Undone
+            {
                 self.reset_to_waiting(index);
             }
         }

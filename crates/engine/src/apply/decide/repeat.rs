@@ -1,5 +1,7 @@
 //! Applies `baton run retry --from-start`: repeats a failed step together with its branch.
 
+use std::collections::BTreeSet;
+
 use baton_plan::plan::StepIndex;
 use baton_plan::shell::quoted;
 
@@ -44,9 +46,12 @@ impl Transition<'_> {
             return Err(decision.refused(&format!("step `{}` of its branch is under way", self.name(*open))));
         }
         // The step itself said that it failed. Its own probe is asked first, if it has one.
-        let others: Vec<_> =
+        let mut others: BTreeSet<_> =
             branch.iter().copied().filter(|step| *step != index || self.is_group(index)).collect();
-        let irreversible = self.irreversible(&others);
+        if has_ended && self.rules.repeats_undone_work() {
+            others.extend(self.run.undone_work(self.plans, 0..self.version(0).plan.steps.len()));
+        }
+        let irreversible = self.run.irreversible(self.plans, self.rules, &others);
         if !irreversible.is_empty() && !despite_effects {
             let names: Vec<_> = irreversible.into_iter().map(|step| self.name(step)).collect();
             return Err(decision.refused(&format!(

@@ -3,7 +3,6 @@
 use baton_plan::plan::StepIndex;
 
 use crate::log::{Choice, Direction, Rejection};
-use crate::run::state::Heading;
 use crate::run::step::Status;
 use crate::run::step_decision::StepDecision;
 use crate::schedule::doubt::must_probe_first;
@@ -120,7 +119,7 @@ impl Transition<'_> {
         index: StepIndex,
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
-        let is_undone = self.run.steps[index].unwind || self.branch_was_undone(index);
+        let is_undone = self.run.branch_was_undone(self.plans, self.rules, index);
         decision.refuse_if(is_undone, "its branch was undone; start the run again")
     }
 
@@ -136,15 +135,5 @@ impl Transition<'_> {
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
         decision.refuse_if(!self.run.undoing.contains(&index), "its undo was left out already")
-    }
-
-    /// Whether the step's plan, a step that it needs, or one of its members was undone.
-    fn branch_was_undone(&self, index: StepIndex) -> bool {
-        let undone = |index: StepIndex| self.run.steps[index].status == Status::Undone;
-        let unwound = self
-            .run
-            .frame_of(index)
-            .is_some_and(|frame| self.run.frames[frame].heading == Heading::Unwinding);
-        unwound || self.needs(index).chain(self.run.steps[index].members.clone()).any(undone)
     }
 }

@@ -123,7 +123,7 @@ impl Transition<'_> {
         let is_later = state.attempt().map_or(reopens, |attempt| attempt.token < token);
         let has_succeeded = state.status == Status::Succeeded;
         let may_be_undo = has_succeeded || reopens && direction == Some(Direction::Undo);
-        if is_later && may_be_undo && self.step(index).undo.is_some() {
+        if is_later && may_be_undo && self.undo_of(index).is_some() {
             if reopens && has_succeeded && direction != Some(Direction::Do) {
                 self.take_back_success(index);
             }

@@ -15,7 +15,9 @@ impl Transition<'_> {
     /// Whether a plan of the run changes a service, isolates or promotes.
     fn can_move_sides(&self) -> bool {
         isolating::versions(self.run, self.plans).any(|version| {
-            !version.changing.is_empty() || !version.isolating.is_empty() || version.plan.promotes()
+            version.plan.sections().any(|section| !section.changed_services().is_empty())
+                || !version.isolating.is_empty()
+                || version.plan.promotes()
         })
     }
 
@@ -76,7 +78,7 @@ impl Transition<'_> {
             !steps[*other].done && (is_reversed || self.evidence(*other).is_some())
         };
         let mut undoable = (0..steps.len())
-            .filter(|other| self.direction(index) == Direction::Do && self.step(*other).undo.is_some());
+            .filter(|other| self.direction(index) == Direction::Do && self.undo_of(*other).is_some());
         if let Some(other) = undoable.clone().filter(is_unsettled).find(|other| relies_on(*other)) {
             let reason =
                 format!("it waits for {}, which may have been undone after the backup", self.name(other));

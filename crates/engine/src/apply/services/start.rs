@@ -7,6 +7,7 @@ use baton_plan::service::ServiceDefaults;
 
 use crate::log::Rejection;
 use crate::plans::kind::PlanKind;
+use crate::run::finally_id;
 use crate::run::intent::can_change_services;
 use crate::run::state::Run;
 use crate::services::direction::Requested;
@@ -78,9 +79,11 @@ impl State {
         let defaults = self.service_defaults(&self.version_of(run).plan, lost);
         let is_judged =
             self.rules().judges_serving() && (!defaults.is_empty() || can_change_services(run, &self.plans));
+        let followed = finally_id::followed(&run.id).and_then(|id| self.runs.get(id));
+        let entry = followed.map_or(run.started.index, |followed| followed.started.index);
         ServiceUse::new(
             defaults,
-            is_judged.then(|| Requested { given: given.clone(), lost: lost.map(str::to_owned) }),
+            is_judged.then(|| Requested { given: given.clone(), lost: lost.map(str::to_owned), entry }),
         )
     }
 

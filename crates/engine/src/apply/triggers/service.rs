@@ -5,11 +5,15 @@ use std::collections::BTreeMap;
 use baton_lease::Health;
 use baton_plan::automation::{Kind, ServiceCondition, ServiceEvent, Trigger, When};
 use baton_plan::duration::format;
+use baton_plan::plan::Action;
 use baton_plan::service::lock_of_service;
 
 use crate::log::{Moment, Rejection, Stamp};
 use crate::plans::retention::DAY_MS;
+use crate::run::intent::recovered_side;
+use crate::run::scope;
 use crate::run::state::{Heading, Run};
+use crate::run::step::Status;
 use crate::services::direction::inferred;
 use crate::services::intent::Intent;
 use crate::state::State;
@@ -185,15 +189,23 @@ impl State {
     /// Withdraws a trigger's question whether a run shall begin, if the records of its services have answered it.
     pub(crate) fn withdraw_if_needless(&mut self, at: Moment, id: &str) {
         let run = &self.runs[id];
-        let Some(name) = run.trigger() else { return };
-        let condition =
-            self.automations.get(Kind::Trigger, name).and_then(|one| one.automation.service_condition());
-        let recovered = condition.zip(run.services.lost_region()).and_then(|(condition, region)| {
-            let serves = self.records().serving(&condition.service).any(|other| other == region);
-            serves.then(|| format!("{} serves in {region} again", condition.service))
-        });
-        if let Some(why) = recovered.or_else(|| self.explain_needless(run)) {
+        if let Some(why) = run.trigger().and_then(|_| self.explain_needless(run)) {
             self.withdraw_question(at, id, &why);
+        }
+    }
+
+    /// Cancels a run whose side has recovered, unless it may have changed something. Its stop asks then.
+    pub(crate) fn cancel_if_recovered(&mut self, at: Moment, id: &str) {
+        let run = &self.runs[id];
+        let Some((service, region)) = recovered_side(run, &self.records()) else { return };
+        let has_changed_nothing = run.steps.iter().enumerate().all(|(index, state)| {
+            let step = scope::step(run, &self.plans, index);
+            let is_manual = matches!(step.work.action, Action::Manual(_)) && state.status != Status::Waiting;
+            state.attempts.is_empty() && !is_manual
+                || step.undo.as_ref().is_some_and(|undo| undo.action == Action::Noop)
+        });
+        if has_changed_nothing && run.heading() == Heading::Through && run.ended.is_none() {
+            self.cancel_unasked(at, id, false, &format!("{service} serves in {region} again"));
         }
     }
 }

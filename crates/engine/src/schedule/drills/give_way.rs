@@ -36,7 +36,7 @@ impl Transition<'_> {
             let acted = matches!(state.status, Status::Succeeded | Status::UndoFailed | Status::Undoing);
             let is_doubtful =
                 state.current().is_some_and(|attempt| attempt.begun.is_some() && !attempt.had_no_effect);
-            let has_undo = self.step(**index).undo.is_some();
+            let has_undo = self.undo_of(**index).is_some();
             !self.is_group(**index) && (acted && has_undo || is_doubtful || state.may_have_acted())
         };
         let left: BTreeSet<_> =

@@ -6,7 +6,7 @@ use baton_plan::plan::{Action, StepIndex};
 
 use crate::guard::successor::LastStop;
 use crate::log::{AttemptKey, Direction};
-use crate::run::intent::{can_activate, changed_services};
+use crate::run::intent::{can_activate, changed_services, recovered_side};
 use crate::run::isolating;
 use crate::run::scope::{self, OuterScope, RunScope};
 use crate::run::standing;
@@ -17,8 +17,8 @@ use crate::schedule::guard::verdict::Verdict;
 use crate::schedule::transition::Transition;
 use crate::services::intent::{Change, Intent, Planned};
 use crate::services::standing::Serves;
-use crate::services::state::{Activity, Side};
-use crate::services::warning::{Breach, Unfit};
+use crate::services::state::{Activity, Doubt, Side};
+use crate::services::warning::{Breach, LimitWarning, Unfit};
 use crate::state::State;
 
 impl Transition<'_> {
@@ -55,6 +55,12 @@ impl Transition<'_> {
         if *activity == Activity::Inactive {
             return None;
         }
+        if recovered_side(self.run, &records) == Some((service, region))
+            && let Some(question) =
+                self.ask_unless_overridden(index, LimitWarning::new(service, region, Breach::Recovered))
+        {
+            return Some(question);
+        }
         let others = Vec::from_iter(records.serving(service).filter(|other| !is_stopped(other)));
         if !others.is_empty() {
             return others
@@ -66,8 +72,11 @@ impl Transition<'_> {
         let mut last =
             LastStop { service, region, serves: serves == Serves::Yes, stops: whole.stops(service) };
         let is_undo = self.direction(index) == Direction::Undo;
-        let successors =
-            if is_undo { self.undone_stops(index, &last)? } else { self.successors(index, &last, side)? };
+        let successors = if is_undo {
+            self.undone_stops(index, &last)?
+        } else {
+            self.successors(index, &last, side, activity)?
+        };
         if is_undo {
             last.stops = whole.activations(service).map(|one| &*one.change.region).collect();
         }
@@ -120,7 +129,13 @@ impl Transition<'_> {
     }
 
     /// The activations that are left in the nearest plan that has any. `None` if the run is only meant to stop the service.
-    fn successors(&self, index: StepIndex, last: &LastStop<'_>, side: &Side) -> Option<Intent> {
+    fn successors(
+        &self,
+        index: StepIndex,
+        last: &LastStop<'_>,
+        side: &Side,
+        activity: &Activity,
+    ) -> Option<Intent> {
         let frames = || self.run.frames_around(self.run.steps[index].origin.frame);
         let of_steps = frames().map(|frame| {
             let (mut left, first) = (Intent::default(), self.run.frames[frame].first);
@@ -130,10 +145,24 @@ impl Transition<'_> {
         });
         let of_finally = frames().map(|frame| Intent::of_finally(self.run, self.plans, self.rules, frame));
         let left = of_steps.chain(of_finally).find(|left| left.activations(last.service).next().is_some());
+        let requested =
+            self.run.services.requested().map_or(self.run.started.index, |requested| requested.entry);
         let needs_successor = match &side.history.activation {
             // A plan may start a service for a while.
             _ if side.is_activated_by(&self.run.id) => self.has_predecessor(last),
-            Some(activation) if activation.at.index > self.run.started.index => true,
+            Some(activation) if activation.at.index > requested => true,
+            // The record took it for a standby.
+            _ if self.run.services.returned_region().is_none()
+                && matches!(
+                    activity,
+                    Activity::Unknown(
+                        Doubt::Drift { found_active: true }
+                            | Doubt::Restored { was_active: None | Some(false) }
+                    )
+                ) =>
+            {
+                true
+            }
             _ => can_activate(self.run, self.plans, last.service),
         };
         left.or_else(|| needs_successor.then(Intent::default))
@@ -205,7 +234,7 @@ impl Transition<'_> {
         let changing = isolating::listed_steps(self.run, self.plans, |version| &version.changing);
         for other in changing.into_iter().chain(self.isolating_steps()) {
             let (state, step) = (&self.run.steps[other], self.step(other));
-            if step.undo.as_ref().is_some_and(|undo| undo.action != Action::Noop)
+            if self.undo_of(other).is_some_and(|undo| undo.action != Action::Noop)
                 && state.status != Status::Undone
                 && state.may_have_acted()
                 && self.run.chain(other).any(|step| self.run.undoing.contains(&step))
