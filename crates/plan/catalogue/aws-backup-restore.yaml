@@ -3,8 +3,8 @@
 # Idempotent: yes. Every attempt sends the same token, so AWS returns the existing job. AWS may forget the token after an hour,
 #             so a later attempt first looks for an older job with the same recovery point and metadata.
 # Probe:      none is needed: the next attempt finds the job.
-# Ready:      AWS accepts the agent's credentials. The step is checked in part: AWS has no dry run for a restore, whose rights
-#             also depend on the vault, the key and `role`.
+# Ready:      the agent may list restore jobs. If it may also read the vaults, and there are at most five, one of them has the
+#             recovery point. The step is checked in part: AWS has no dry run for a restore.
 # Undo:       none. Delete the restored resource yourself.
 # Traps:      if an older job restores the same recovery point with other metadata, the step fails and names it. Check whether
 #             that job belongs to this run.
@@ -39,6 +39,12 @@ spec:
     - ${params.metadata}
     - ${params.poll}
   ready:
-    command: [aws, --region, "${params.region}", sts, get-caller-identity]
+    command:
+      - sh
+      - -euc
+      - !include aws-backup-restore.ready.sh
+      - aws-backup-restore
+      - ${params.region}
+      - ${params.recovery-point}
   timeout: 24h
   estimate: 30m

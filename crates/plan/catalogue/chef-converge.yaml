@@ -2,7 +2,8 @@
 #
 # Idempotent: only if the recipes are. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      none. Run it again: `0/… resources updated` means that everything was done.
-# Ready:      Chef is installed. The step is checked in part: only a run shows which rights the recipes need.
+# Ready:      Chef is installed and, if the host has `knife`, the server does not deny that the environment exists. The step is
+#             checked in part: chef-client reads its run list only in a run.
 # Undo:       none. Write a recipe that reverts the changes.
 # Traps:      if a recipe requests a reboot at the end of the run, the step succeeds with `restarts=true`. Later steps should
 #             wait for the node.
@@ -31,6 +32,11 @@ spec:
     - ${params.environment}
   retry: {attempts: 3, backoff: 30s, maxBackoff: 2m}
   ready:
-    command: [chef-client, --version]
+    command:
+      - sh
+      - -euc
+      - !include chef-converge.ready.sh
+      - chef-converge
+      - ${params.environment}
   timeout: 1h
   estimate: 2m

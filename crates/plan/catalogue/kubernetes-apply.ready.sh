@@ -2,9 +2,12 @@ for value; do case $value in -*) echo "$value would be an option of kubectl" >&2
 . ./prelude.sh
 context=$1 namespace=$2
 workload=$4
+kind=$(lower "${workload%%[./]*}")
+case $kind in deploy) kind=deployment ;; sts) kind=statefulset ;; ds) kind=daemonset ;; *) kind=${kind%s} ;; esac
+case $kind in '' | deployment | statefulset | daemonset) ;; *) refuse "$workload has no rollout; name a deployment, statefulset or daemonset" ;; esac
 has() { printf '%s\n' "$said" | grep -q "$@"; }
 if said=$(kube apply --server-side --field-manager=baton --force-conflicts="$5" --dry-run=server -o name -f "$3" 2>&1); then
-  [ -z "$workload" ] || has "/${workload#*/}\$" || kube get "$workload" -o name
+  [ -z "$workload" ] || has -xF "$kind.apps/${workload#*/}" || kube get "$workload" -o name
   exit
 fi
 errors=$(printf '%s\n' "$said" | grep -vE '^[a-z0-9.-]+/[^ ]+$|^Warning: |^$') || errors='kubectl has failed without a message'

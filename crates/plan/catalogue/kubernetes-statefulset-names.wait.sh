@@ -4,6 +4,7 @@ context=$1 namespace=$2 name=$3 from=$4 command=$5
 found=$(kube get statefulset "$name" -o 'jsonpath={.spec.replicas} {.spec.serviceName} {.spec.ordinals.start}') || exit 2
 set -f
 set -- $found
+[ "$1" != 0 ] || { echo "$name has 0 replicas; scale it up" >&2; exit 1; }
 [ $# -ge 2 ] || { echo "$name names no service" >&2; exit 2; }
 first=${3:-0} last=$((${3:-0} + $1 - 1)) service=$2
 for number in $(seq "$first" "$last"); do

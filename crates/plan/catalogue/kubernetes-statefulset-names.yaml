@@ -8,6 +8,7 @@
 # Traps:      by default, the step only looks the names up. Set `command` to test a connection. The container must have that
 #             program.
 #             The names exist only if `serviceName` is a headless service that selects the pods.
+#             With 0 replicas, the step keeps waiting.
 # Tested:     against the control plane of Kubernetes 1.34, with a stub for `kubectl exec`.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -7,6 +7,7 @@
 # Undo:       none is needed.
 # Traps:      with the update strategy `OnDelete`, and for the pods below a `partition`, the revision is not checked.
 #             A pod whose volume cannot be bound stays Pending. Use `kubernetes-pvc-bound` first.
+#             With 0 replicas, the step keeps waiting.
 # Tested:     against the control plane of Kubernetes 1.34; a script stood in for the node.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,9 +1,11 @@
 url=$1 data=$2
+. ./prelude.sh
 case $(curl -fsS -m 5 "$url/config" | tr -d ' ') in
   *'"pause":true'*) echo "$url is in maintenance mode, and would not copy: its data are left alone" >&2; exit 75 ;;
   *'"standby_cluster":{'*'"create_replica_methods":['*) ;;
   *) echo "$url is no standby cluster with create_replica_methods: its data are left alone" >&2; exit 75 ;;
 esac
+require_patroni_data
 if [ -e "$data" ]; then mv "$data" "$data.baton-old-$$"; fi
 # Those of earlier attempts as well.
 for old in "$data".baton-old-*; do
@@ -18,3 +20,5 @@ for old in "$data".baton-old-*; do
   done
   rm -rf "$old"
 done
+echo "waiting until Patroni runs a new copy in $data"
+until patroni_shows '"state":"running".*"replayed_location":[0-9]' && [ -f "$data/PG_VERSION" ]; do sleep 0.5; done

@@ -3,7 +3,7 @@
 #
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      none is needed.
-# Ready:      psql is installed.
+# Ready:      the server shows the setting. Unless the role is a superuser, the step is checked in part.
 # Undo:       none.
 # Traps:      until the rebuild, each commit exists on one server only.
 # Tested:     against PostgreSQL 15 and 18.
@@ -36,7 +36,19 @@ spec:
       - ${params.port}
     secrets: {PGPASSWORD: "${params.password}"}
   ready:
-    command: ["${params.bin}/psql", --version]
+    command:
+      run:
+        - sh
+        - -euc
+        - !include postgres-commit-alone.ready.sh
+        - postgres-commit-alone
+        - ${params.bin}
+        - ${params.owner}
+        - ${params.user}
+        - ${params.tls}
+        - ${params.host}
+        - ${params.port}
+      secrets: {PGPASSWORD: "${params.password}"}
   strict: true
   timeout: 1m
   estimate: 1s

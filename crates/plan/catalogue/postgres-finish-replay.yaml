@@ -3,7 +3,7 @@
 #
 # Idempotent: yes.
 # Probe:      none is needed.
-# Ready:      psql is installed.
+# Ready:      the server shows its sessions. Unless it replays and the role is a superuser, the step is checked in part.
 # Undo:       none is needed.
 # Traps:      it also succeeds if the replay is paused, or stands still for another reason.
 # Tested:     against PostgreSQL 15 and 18.
@@ -36,7 +36,19 @@ spec:
       - ${params.port}
     secrets: {PGPASSWORD: "${params.password}"}
   ready:
-    command: ["${params.bin}/psql", --version]
+    command:
+      run:
+        - sh
+        - -euc
+        - !include postgres-finish-replay.ready.sh
+        - postgres-finish-replay
+        - ${params.bin}
+        - ${params.owner}
+        - ${params.user}
+        - ${params.tls}
+        - ${params.host}
+        - ${params.port}
+      secrets: {PGPASSWORD: "${params.password}"}
   timeout: 10m
   estimate: 1s
   undo: {noop: {}}

@@ -7,7 +7,8 @@
 #
 # Idempotent: yes. After an interrupted rewind, the next attempt copies.
 # Probe:      none is needed.
-# Ready:      pg_rewind is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
+# Ready:      `host` accepts the role for replication, and the directory holds no other database. While `host` is a standby, or the
+#             directory has no database, the step is checked in part.
 # Undo:       none.
 # Traps:      a rewind needs checksums or `wal_log_hints`, and the log since the two parted (`wal_keep_size`). It changes the directory in place.
 #             Logical slots are dropped. If the `primary_conninfo` of neither server works, `user` and its password are stored there.
@@ -56,6 +57,19 @@ spec:
     secrets: {PGPASSWORD: "${params.password}"}
   noEffect: [75]
   ready:
-    command: ["${params.bin}/pg_rewind", --version]
+    command:
+      run:
+        - sh
+        - -euc
+        - !include postgres-rebuild.ready.sh
+        - postgres-rebuild
+        - ${params.bin}
+        - ${params.owner}
+        - ${params.user}
+        - ${params.tls}
+        - ${params.host}
+        - ${params.port}
+        - ${params.data}
+      secrets: {PGPASSWORD: "${params.password}"}
   timeout: 12h
   estimate: 1m

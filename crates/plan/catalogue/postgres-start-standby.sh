@@ -9,3 +9,8 @@ as "$bin/pg_ctl" status -D "$data" >/dev/null || {
   echo "$BATON_RUN" | as tee "$data/baton.started-by" >/dev/null
   as "$bin/pg_ctl" start -w -t 300 -D "$data" -l "$log" -o "${settings:+-c config_file='$settings'}"
 }
+# The server of an earlier attempt may still be starting.
+until server_has_started; do
+  server_runs || { echo "the server of $data has stopped; read its log" >&2; exit 1; }
+  sleep 0.1
+done

@@ -2,8 +2,9 @@
 # never starts a second primary.
 #
 # Idempotent: yes. A server that runs goes on running.
-# Probe:      a server runs on the directory.
-# Ready:      pg_ctl is installed. The step is checked in part: earlier steps usually prepare the directory and the primary.
+# Probe:      a server runs on the directory, and has finished starting.
+# Ready:      the agent can act as the owner of the directory. While that lacks `standby.signal`, the step is checked in part: an
+#             earlier step usually restores it.
 # Undo:       stops it, if this run started it.
 # Traps:      the server runs outside of its systemd unit until the next boot, and logs to the file `log`.
 # Tested:     against PostgreSQL 15 and 18, and with a cluster of Debian's `pg_createcluster`.
@@ -41,7 +42,14 @@ spec:
       - ${params.bin}
       - ${params.user}
   ready:
-    command: ["${params.bin}/pg_ctl", --version]
+    command:
+      - sh
+      - -euc
+      - !include postgres-start-standby.ready.sh
+      - postgres-start-standby
+      - ${params.data}
+      - ${params.bin}
+      - ${params.user}
   timeout: 6m
   estimate: 5s
   undo:

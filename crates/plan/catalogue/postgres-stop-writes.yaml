@@ -35,13 +35,19 @@ spec:
     user: ${params.user}
     password: {secret: "${params.password}"}
     tls: {ca: "${params.tls}"}
-    # The setting holds for sessions that begin after it is committed, so the others are ended after that.
+    # The setting holds for sessions that begin after it is committed, so the others are ended after that. One that is
+    # committing finishes first, so the step waits until they are gone.
     sql: |
       BEGIN READ WRITE;
       DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = on', current_database()); END$$;
       COMMIT;
-      SELECT count(pg_terminate_backend(pid)) AS ended FROM pg_stat_activity
-      WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid();
+      DO $$DECLARE sessions int[] := ARRAY(SELECT pid FROM pg_stat_activity
+        WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid());
+      BEGIN
+        PERFORM set_config('baton.ended', count(pg_terminate_backend(pid))::text, true) FROM unnest(sessions) pid;
+        WHILE EXISTS (SELECT FROM pg_stat_activity WHERE pid = ANY (sessions)) LOOP PERFORM pg_sleep(0.02), pg_stat_clear_snapshot(); END LOOP;
+      END$$;
+      SELECT current_setting('baton.ended') AS ended;
     timeout: 30s
   probe:
     postgres:

@@ -109,6 +109,14 @@ are_machines_off() {
 # Not as an argument, where others could read it.
 authorization() { printf 'Authorization: %s\n' "${AUTHORIZATION-}"; }
 
+patroni_shows() { curl -fs -m 5 "$url/patroni" | tr -d ' ' | grep -q "$1"; }
+
+# The directory may be missing only while Patroni has no server, or after an attempt has renamed it.
+require_patroni_data() {
+  for file in "$data/PG_VERSION" "$data".baton-old-*; do [ ! -e "$file" ] || return 0; done
+  ! patroni_shows '"state":"running"' || refuse "$url runs a server, but $data is no data directory; correct the path"
+}
+
 # Sends the query $2 to the Prometheus $1 for the tenant $3, and waits $4 seconds. Sets `compact`, the answer without spaces.
 ask_prometheus() {
   case $3 in *[[:cntrl:]]*) refuse "$3 has a character that is special to HTTP" ;; esac
@@ -168,6 +176,9 @@ server_pid() { head -n 1 "$data/postmaster.pid" 2>/dev/null; }
 
 # Only 3 means that no server runs.
 server_runs() { [ -e "$data/postmaster.pid" ] && { as "$bin/pg_ctl" status -D "$data" >/dev/null 2>&1 || [ $? != 3 ]; }; }
+
+# Without `hot_standby`, a standby never becomes `ready`.
+server_has_started() { grep -qsE '^(ready|standby) *$' "$data/postmaster.pid"; }
 
 # The titles of the server's processes.
 server_processes() {

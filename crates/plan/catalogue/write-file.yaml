@@ -3,8 +3,8 @@
 # Idempotent: yes.
 # Probe:      the file is there and holds the text.
 # Ready:      the directory exists, and the agent may write to it.
-# Undo:       restores the previous file from `.NAME.before-RUN`. It deletes the file if there was none, or if that had the same
-#             text. A file that someone else has changed since stays.
+# Undo:       restores the previous file from `.NAME.before-RUN-NUMBER`, of which each step has its own. It deletes the file if there
+#             was none, or if only a repeated attempt found one, with the same text. A file that someone else has changed since stays.
 # Traps:      the text is visible in the process list, so it must not be secret.
 # Tested:     on Linux.
 apiVersion: baton/v1

@@ -297,6 +297,15 @@ mod tests {
     }
 
     #[test]
+    fn every_query_names_the_tenant() {
+        let files = fill(&Kit::find("active-active").unwrap(), &[("tenant", "a|b")]).unwrap().files;
+        let plans = files.iter().filter(|file| file.command == "plan");
+        let steps = plans.flat_map(|file| check(&file.text).unwrap().plan.steps);
+        let tenants = steps.flat_map(|step| step.with).filter(|binding| binding.name == "tenant");
+        assert_eq!(Vec::from_iter(tenants.map(|binding| binding.value.to_string())), ["a|b"; 7]);
+    }
+
+    #[test]
     fn wrong_values_are_refused() {
         let kit = Kit::find("postgres").unwrap();
         for (value, expected) in [

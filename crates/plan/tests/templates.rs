@@ -175,12 +175,12 @@ fn the_template_of_the_binary_does_what_it_says() {
         let filled = filled.map(|text| match text.as_str() {
             "${params.path}" => path.to_str().unwrap().to_owned(),
             "${params.text}" => "two\nlines\n".to_owned(),
-            other => other.to_owned(),
+            other => other.replace("$${", "${"),
         });
         let filled: Vec<String> = filled.collect();
         let mut process = std::process::Command::new(&filled[0]);
         process.args(&filled[1..]).env("BATON_TOKEN", "7").env("BATON_OUTPUT", &outputs);
-        process.env("BATON_RUN", "run-1");
+        process.env("BATON_RUN", "run-1").env("BATON_STEP", "write");
         process.status().unwrap().code().unwrap()
     };
     let Action::Command(write) = &template.work.action else { panic!("{template:?}") };

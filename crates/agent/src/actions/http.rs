@@ -202,7 +202,7 @@ impl Http {
         let path = uri.path_and_query().map_or("/", |path| path.as_str());
         let body = match (&self.body, &self.json) {
             (Some(body), _) => body.clone(),
-            (None, Some(json)) => json.to_string(),
+            (None, Some(json)) => fit_pager_summary(json.clone()).to_string(),
             (None, None) => String::new(),
         };
         let request = Request::builder().method(method).uri(path).body(Full::from(body));
@@ -328,6 +328,18 @@ impl ReceivedResponse {
             other => other.to_string(),
         })
     }
+}
+
+/// Shortens the summary of an event for PagerDuty, which would refuse the whole event.
+fn fit_pager_summary(mut json: Value) -> Value {
+    const MAX_CHARS: usize = 1024;
+    if json["event_action"] == "trigger"
+        && let Some(Value::String(summary)) = json.pointer_mut("/payload/summary")
+        && summary.chars().count() > MAX_CHARS
+    {
+        *summary = summary.chars().take(MAX_CHARS - 1).chain(['…']).collect();
+    }
+    json
 }
 
 /// The first 200 characters of a body, for an error message.

@@ -127,13 +127,19 @@ async fn a_secret_reaches_only_the_steps_that_name_it() {
     bench.leader.hello(3).await;
     assert_eq!(bench.execute(step_with_secret_names(&bench, 8, "", show)).await.stdout, " plain \n");
     // A program may have failed because it lacks the variable. A native action reads none.
-    let program = step_with_secret_names(&bench, 12, "", "exit 1");
+    let program = step_with_secret_names(&bench, 12, "", "test -n \"$DEPLOY_TOKEN\"");
     let native = Assignment {
         environment: program.environment.clone(),
         ..bench.native(13, "http", json!({"url": "?"}))
     };
     bench.execute(program).await.assert_reason_has("DEPLOY_TOKEN");
     assert!(!bench.execute(native).await.assert_failure(75).reason.contains("DEPLOY_TOKEN"));
+    for (token, script, is_noted) in
+        [(14, "echo no password; false", true), (15, "echo disk full; false", false)]
+    {
+        let report = bench.execute(step_with_secret_names(&bench, token, "", script)).await;
+        assert_eq!(report.reason.contains("DEPLOY_TOKEN"), is_noted, "{report:?}");
+    }
     // A probe or an undo of the step that names it gets it, whatever it names itself.
     assert_eq!(
         bench.execute(step_with_secret_names(&bench, 9, "DEPLOY_TOKEN", show)).await.stdout,

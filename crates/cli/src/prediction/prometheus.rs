@@ -20,7 +20,10 @@ const LIMITS: Limits =
     Limits { timeout: Duration::from_secs(60), answer_bytes: 256 << 20, requires_https: false };
 
 #[derive(Debug, Clone)]
-pub(crate) struct Prometheus(String);
+pub(crate) struct Prometheus {
+    url: String,
+    tenant: Option<String>,
+}
 
 /// The alerts that rules would have given.
 pub(crate) struct PastAlerts {
@@ -66,14 +69,20 @@ impl Series {
 }
 
 impl Prometheus {
-    pub(crate) fn parse(url: &str) -> Result<Prometheus, Failure> {
+    pub(crate) fn parse(url: &str, tenant: Option<String>) -> Result<Prometheus, Failure> {
         let url = url.trim().trim_end_matches('/');
         if !matches!(url.split_once("://"), Some(("http" | "https", _))) || url.contains(['@', '?', '#']) {
             return Err(Failure::usage(
                 "--prometheus needs a URL such as http://prometheus:9090, without a password or a query",
             ));
         }
-        Ok(Prometheus(url.to_owned()))
+        if tenant
+            .as_ref()
+            .is_some_and(|name| name.is_empty() || !name.bytes().all(|byte| byte.is_ascii_graphic()))
+        {
+            return Err(Failure::usage("--tenant needs a name such as shop, in ASCII and without spaces"));
+        }
+        Ok(Prometheus { url: url.to_owned(), tenant })
     }
 
     pub(crate) async fn past_alerts(
@@ -107,7 +116,7 @@ impl Prometheus {
             let since = Time::from_ms(*window_ms.start());
             return Err(Failure::new(
                 Exit::NotFound,
-                format!("{} has no data for the metrics of the rules since {since}", self.0),
+                format!("{} has no data for the metrics of the rules since {since}", self.url),
             )
             .hint("check the names of the metrics, or look further back with --since"));
         }
@@ -122,18 +131,21 @@ impl Prometheus {
         let failed = |why: String| {
             Failure::internal(why).hint("check that --prometheus is the address of a running Prometheus")
         };
-        let answer = post_within(&format!("{}/api/v1/query_range", self.0), &form, LIMITS).await;
+        let headers = self.tenant.as_deref().map(|tenant| ("X-Scope-OrgID", tenant));
+        let answer =
+            post_within(&format!("{}/api/v1/query_range", self.url), headers.as_slice(), &form, LIMITS).await;
         let answer = answer.map_err(|error| failed(error.0))?;
         match answer.json::<Answer>() {
             Some(Answer { error: Some(error), .. }) => {
                 Err(Failure::internal(format!("Prometheus cannot evaluate the rule {}: {error}", rule.name)))
             }
-            Some(answer) if answer.lacks_data() => {
-                Err(Failure::internal(format!("{} gave a partial answer for the rule {}", self.0, rule.name))
-                    .hint("try again when all of its stores answer"))
-            }
+            Some(answer) if answer.lacks_data() => Err(Failure::internal(format!(
+                "{} gave a partial answer for the rule {}",
+                self.url, rule.name
+            ))
+            .hint("try again when all of its stores answer")),
             Some(Answer { data: Some(data), .. }) => Ok(data.result),
-            _ => Err(failed(answer.describe_unexpected(&self.0))),
+            _ => Err(failed(answer.describe_unexpected(&self.url))),
         }
     }
 }
@@ -155,6 +167,24 @@ fn split(rule: &Rule, window_ms: &RangeInclusive<i64>) -> Result<Vec<[i64; 2]>, 
 
 #[cfg(test)]
 mod tests {
+    use std::io::{BufRead as _, BufReader};
+
+    #[tokio::test]
+    async fn a_query_names_the_tenant() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let head = std::thread::spawn(move || {
+            let lines = BufReader::new(listener.accept().unwrap().0).lines().map(Result::unwrap);
+            Vec::from_iter(lines.take_while(|line| !line.is_empty()))
+        });
+        let rules =
+            crate::prediction::rules::parse("groups: [{rules: [{alert: A, expr: up}]}]", &[].into()).unwrap();
+        let prometheus = |tenant: &str| super::Prometheus::parse(&url, Some(tenant.into()));
+        assert!(prometheus("a\r\nb").is_err());
+        let _ = prometheus("shop").unwrap().query(&rules[0], "up", [0, 0]).await;
+        assert!(head.join().unwrap().contains(&"x-scope-orgid: shop".into()));
+    }
+
     #[test]
     fn a_comment_on_the_query_makes_no_answer_partial() {
         let lacks_data = |json| serde_json::from_str::<super::Answer>(json).unwrap().lacks_data();

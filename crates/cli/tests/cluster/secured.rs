@@ -328,6 +328,41 @@ fn people_log_in_at_the_provider_and_stay_while_it_is_gone() {
 }
 
 #[test]
+fn people_and_coordinators_reach_the_provider_through_a_proxy() {
+    let mut cluster = start_secured_cluster(&[]);
+    let (provider, proxy) =
+        Provider::start_behind_proxy(r#""sub": "1", "email": "ana@example.com""#, &cluster.path(""));
+    let (url, authority) = (format!("http://a:b@{}", proxy.address), cluster.file("provider.pem"));
+    let variables = [("BATON_PROXY", url.as_str()), ("SSL_CERT_FILE", &authority)];
+    for id in 1..=3 {
+        let mut env = std::process::Command::new("env");
+        env.envs(variables);
+        cluster.stop_server(id);
+        cluster.start_server_via(id, env);
+    }
+    cluster.wait_until_ready();
+    let (servers, admin) = (cluster.servers(), cluster.certs_of("admin"));
+    let set = [
+        "access",
+        "provider",
+        "--issuer",
+        &provider.issuer,
+        "--client",
+        "baton",
+        "--servers",
+        &servers,
+        "--certs",
+        &admin,
+    ];
+    let told = run_baton(&set, &variables).success().stdout;
+    let login = ["login", told.split_whitespace().last().unwrap(), "--certs", &cluster.certs_of("ana")];
+    let refused = run_baton(&login, &[("BATON_PROXY", &proxy.address)]);
+    assert!(refused.stderr.contains("proxy authorization required"), "{refused:?}");
+    let output = run_baton(&login, &variables).success();
+    assert!(output.stdout.contains("you are person/ana@example.com"), "{output:?}");
+}
+
+#[test]
 fn a_person_is_identified_by_account_not_by_the_name_from_the_provider() {
     let mut cluster = start_secured_cluster(&[]);
     let provider = Provider::start(r#""sub": "b-1", "preferred_username": "ben""#);

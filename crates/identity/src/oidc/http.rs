@@ -62,20 +62,25 @@ impl Answer {
 
 /// Reads a document.
 pub(super) async fn get<T: DeserializeOwned>(address: &str) -> Result<T, Error> {
-    let answer = fetch(Method::GET, address, String::new(), PROVIDER).await?;
+    let answer = fetch(Method::GET, address, &[], String::new(), PROVIDER).await?;
     let found = if answer.status == 200 { answer.json() } else { None };
     found.ok_or_else(|| Error(answer.describe_unexpected(address)))
 }
 
 /// Sends a form.
 pub(super) async fn post(address: &str, form: &[(&str, &str)]) -> Result<Answer, Error> {
-    post_within(address, form, PROVIDER).await
+    post_within(address, &[], form, PROVIDER).await
 }
 
 /// Sends a form to any server.
-pub async fn post_within(address: &str, form: &[(&str, &str)], limits: Limits) -> Result<Answer, Error> {
+pub async fn post_within(
+    address: &str,
+    headers: &[(&str, &str)],
+    form: &[(&str, &str)],
+    limits: Limits,
+) -> Result<Answer, Error> {
     let fields: Vec<_> = form.iter().map(|(name, value)| format!("{name}={}", url_encode(value))).collect();
-    fetch(Method::POST, address, fields.join("&"), limits).await
+    fetch(Method::POST, address, headers, fields.join("&"), limits).await
 }
 
 /// URL-encodes a form value.
@@ -87,15 +92,22 @@ fn url_encode(value: &str) -> String {
         .collect()
 }
 
-async fn fetch(method: Method, address: &str, body: String, limits: Limits) -> Result<Answer, Error> {
+async fn fetch(
+    method: Method,
+    address: &str,
+    headers: &[(&str, &str)],
+    body: String,
+    limits: Limits,
+) -> Result<Answer, Error> {
     let failed = |why: String| Error(format!("{address} cannot be reached: {why}"));
-    let asked = tokio::time::timeout(limits.timeout, exchange(method, address, body, limits)).await;
+    let asked = tokio::time::timeout(limits.timeout, exchange(method, address, headers, body, limits)).await;
     asked.map_err(|_| failed("it does not answer".into()))?.map_err(|error| failed(error.to_string()))
 }
 
 async fn exchange(
     method: Method,
     address: &str,
+    headers: &[(&str, &str)],
     body: String,
     limits: Limits,
 ) -> Result<Answer, Box<dyn StdError + Send + Sync>> {
@@ -106,7 +118,9 @@ async fn exchange(
         return Err("a provider must have an address that begins with https://".into());
     }
     let port = uri.port_u16().unwrap_or(if secure { 443 } else { 80 });
-    let mut request = Request::builder()
+    let mut request = headers
+        .iter()
+        .fold(Request::builder(), |request, (name, value)| request.header(*name, *value))
         .method(method)
         .uri(uri.path_and_query().map_or("/", |path| path.as_str()))
         .header(HOST, uri.authority().map_or(host.as_str(), |authority| authority.as_str()))

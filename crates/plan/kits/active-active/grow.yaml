@@ -24,7 +24,7 @@ spec:
       # The balancers know a peak too, and Prometheus may be in the region that was lost.
       optional: true
       uses: prometheus-query
-      with: {url: "${params.prometheus}", query: "${params.peak}", allow-partial: true}
+      with: {url: "${params.prometheus}", tenant: "<<tenant>>", query: "${params.peak}", allow-partial: true}
     - name: size
       description: Find the number of replicas, which is never less than there are.
       needs: [peak]

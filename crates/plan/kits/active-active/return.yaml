@@ -50,7 +50,7 @@ spec:
       elsewhere: false
       timeout: 15s
       uses: prometheus-wait
-      with: &health {url: "${params.prometheus}", query: "${params.health}"}
+      with: &health {url: "${params.prometheus}", tenant: "<<tenant>>", query: "${params.health}"}
 
     - name: shift-50
       needs: [health-10]

@@ -5,6 +5,7 @@ params:
   watch: {type: integer, min: 1, max: 1500, default: 30, description: "For how many seconds health is watched after each stage, such as 30 or 2m."}
   max-errors: {type: string, pattern: '100|[0-9]{1,2}(\.[0-9]+)?', default: "1", description: "How many errors a region may have in that time, in percent of its requests, such as 0.5."}
   prometheus: {type: string, pattern: "(https?://[^ ?#]+)?", default: "", description: "The address of Prometheus, for `health` and `peak`, such as http://10.0.3.2:9090."}
+  tenant: {type: string, default: "", description: "The header X-Scope-OrgID of its queries, for Mimir and Cortex."}
   health: {type: string, default: "", description: "A comparison in PromQL that must hold after each stage."}
   workload: {type: string, pattern: "((deployment|statefulset)/[a-z0-9.-]+)?", default: "", description: "What to scale in Kubernetes: deployment/NAME or statefulset/NAME. Without it, nothing is scaled."}
   namespace: {type: string, pattern: "[a-z0-9-]+", default: default, description: "The namespace of the workload, such as shop."}

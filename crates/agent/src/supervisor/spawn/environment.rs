@@ -16,6 +16,8 @@ use crate::secret::{KnownSources, Secrets};
 /// A variable from the coordinator: the names, separated by spaces, of the agent's variables that the step uses as
 /// secrets in its action, its probe or its undo. Only the supervisor reads it.
 const NAMED_SECRETS: &str = "BATON_SECRETS";
+/// Parts of the words with which programs report a failed login. Many read their variable without naming it.
+const LOGIN_WORDS: [&str; 7] = ["auth", "credential", "password", "secret", "token", "401", "403"];
 
 /// The environment of one process.
 #[derive(Debug, Default)]
@@ -24,6 +26,8 @@ pub(in crate::supervisor) struct Environment {
     pub(super) variables: Vec<(String, OsString)>,
     /// The agent's variables that the process does not get, because other steps use them as secrets.
     pub(super) withheld: Vec<String>,
+    /// Those of them that its arguments name.
+    withheld_in_arguments: Vec<String>,
     /// Variables that are too long for Linux.
     left_out: Vec<String>,
 }
@@ -76,7 +80,9 @@ impl Environment {
         let secrets = secrets.variables().iter().map(|(name, value)| (name.clone(), OsString::from(value)));
         let given = given.into_iter().map(|(name, value)| (name, OsString::from(value)));
         let variables = given.chain(secrets).chain(file).chain(own).collect();
-        Ok(Environment { variables, withheld, left_out })
+        let is_named = |name: &&String| argv.iter().any(|argument| argument.contains(*name));
+        let withheld_in_arguments = withheld.iter().filter(is_named).cloned().collect();
+        Ok(Environment { variables, withheld, withheld_in_arguments, left_out })
     }
 
     /// Whether a step gets a secret variable of the agent. An older coordinator does not say which ones a step names. It
@@ -85,15 +91,25 @@ impl Environment {
         assignment.environment.get(NAMED_SECRETS).is_none_or(|named| named.split(' ').any(|one| one == name))
     }
 
-    /// Notes for people about missing variables. The withheld ones matter only if a program has failed.
-    pub(in crate::supervisor) fn notes(&self, program_failed: bool) -> impl Iterator<Item = String> {
+    /// Notes for people about missing variables. `failure` is the output of a program that has failed.
+    pub(in crate::supervisor) fn notes(&self, failure: Option<&str>) -> impl Iterator<Item = String> {
         let named = |what: &str, names: &[String]| {
             (!names.is_empty()).then(|| format!("{what}: {}", names.join(", ")))
         };
         let left_out = "too long for a variable, so only in the file that BATON_OUTPUTS_FILE names";
         let withheld = "the step did not get these variables, which are secrets of other steps (name them in its `secrets` if it needs them)";
-        let withheld = named(withheld, &self.withheld).filter(|_| program_failed);
+        let withheld = failure.and_then(|output| named(withheld, &self.suspects(output)));
         named(left_out, &self.left_out).into_iter().chain(withheld)
+    }
+
+    /// The withheld variables that may explain a failure with this output.
+    fn suspects(&self, output: &str) -> Vec<String> {
+        let lowercase = output.to_lowercase();
+        let is_about_login = LOGIN_WORDS.iter().any(|word| lowercase.contains(word));
+        let is_suspect = |name: &&String| {
+            is_about_login || output.contains(*name) || self.withheld_in_arguments.contains(name)
+        };
+        self.withheld.iter().filter(is_suspect).cloned().collect()
     }
 }
 

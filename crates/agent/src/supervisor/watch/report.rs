@@ -38,8 +38,9 @@ impl Watch {
             let footprint = Footprint::of_children(self.cgroup.as_ref(), &self.assignment);
             values.extend(serde_json::to_string(&footprint).map(|json| (FOOTPRINT.to_owned(), json)));
         }
-        let notes =
-            self.environment.notes(outcome != Outcome::Succeeded && !self.assignment.action.is_native());
+        let failure = (outcome != Outcome::Succeeded && !self.assignment.action.is_native())
+            .then(|| self.stdout.tail.text(&self.secrets) + &self.stderr.tail.text(&self.secrets));
+        let notes = self.environment.notes(failure.as_deref());
         let notes = std::iter::once(reason).chain(problems).chain(notes).filter(|note| !note.is_empty());
         let reason = self.secrets.mask(&notes.collect::<Vec<_>>().join("; "));
         values.extend(success.map(|value| (reserved::SUCCESS.to_owned(), value.to_string())));

@@ -1,6 +1,7 @@
 //! The contract of the templates that are not idempotent: whatever goes wrong, the step has exactly one effect, fails with the
 //! target's reason, or ends in doubt. Each target is a script in `contract/`; `contract/target.sh` says what it provides.
-//! No row may succeed if its target is missing, or before the target shows the effect.
+//! No row may succeed if its target is missing, or before the target shows the effect. `effects.rs` has these two
+//! columns for the idempotent templates.
 
 use std::fs;
 use std::process::Command;
@@ -57,7 +58,7 @@ const CLOUD: &[(Fault, End)] =
 /// Makes a test of each row: the template, its target with arguments, the ends for [`COLUMNS`], and further faults.
 macro_rules! contract {
     ($($test:ident: $template:literal, $target:literal, $ends:expr, $more:expr;)*) => {
-        const TEMPLATES: &[&str] = &[$($template),*];
+        pub(super) const TEMPLATES: &[&str] = &[$($template),*];
         $(#[tokio::test(flavor = "multi_thread")]
         async fn $test() {
             check($template, $target, $ends, $more).await;
@@ -119,7 +120,10 @@ async fn check(template: &str, script: &'static str, ends: [End<'_>; 5], more: &
     let bench = Bench::start().await;
     let Some(target) = Target::start(script) else { return };
     let step = target.arrange(&bench, template, ComesLate);
-    check_missing_target(&bench, template, &target).await;
+    let absent = check_missing_target(&bench, template, &target).await;
+    if absent.template.ready.0.is_some() {
+        assert_ne!(absent.ready().await.outcome(), Outcome::Succeeded);
+    }
     step.run().await.assert_success();
     target.call("shows_effect");
     let cases = more.iter().copied().chain(COLUMNS.into_iter().zip(ends));
@@ -156,16 +160,15 @@ async fn check(template: &str, script: &'static str, ends: [End<'_>; 5], more: &
     }
 }
 
-async fn check_missing_target(bench: &Bench, template: &str, target: &Target) {
+/// Returns the step whose target is missing.
+pub(super) async fn check_missing_target(bench: &Bench, template: &str, target: &Target) -> Step {
     let step = target.step(bench, template, &target.call("absent"));
-    if step.template.ready.0.is_some() {
-        assert_ne!(step.ready().await.outcome(), Outcome::Succeeded);
-    }
     let report = step.run().await;
     assert_ne!(report.outcome(), Outcome::Succeeded, "{report:?}");
     if step.template.work.probe.is_some() {
         assert_ne!(step.probe().await.outcome(), Outcome::Succeeded);
     }
+    step
 }
 
 /// Runs the first attempt, and kills all of its processes if the target asks for that.
@@ -208,11 +211,11 @@ async fn settle(step: &Step, mut report: Report) -> (Outcome, Report) {
 }
 
 /// A target in a folder of its own. It is stopped when dropped.
-struct Target(tempfile::TempDir);
+pub(super) struct Target(tempfile::TempDir);
 
 impl Target {
     /// `None` where a program is missing.
-    fn start(script: &str) -> Option<Target> {
+    pub(super) fn start(script: &str) -> Option<Target> {
         let target = Target(tempfile::tempdir().unwrap());
         let (name, kind) = script.split_once(' ').unwrap_or((script, ""));
         let ports: String = (1..=6).map(|number| format!(" port{number}={}", free_port())).collect();
@@ -224,6 +227,7 @@ impl Target {
         {
             fs::write(folder.join(file.file_name()), fs::read(file.path()).unwrap()).unwrap();
         }
+        fs::write(folder.join("kubernetes.py"), include_str!("../targets/kubernetes.py")).unwrap();
         let entry =
             format!("T={} kind={kind}{ports}\n. $T/target.sh\n. $T/{name}.sh\n\"$@\"\n", folder.display());
         fs::write(folder.join("call"), entry).unwrap();
@@ -242,7 +246,7 @@ impl Target {
     }
 
     /// A step with the target's parameters, of which `changes` replaces some.
-    fn step(&self, bench: &Bench, template: &str, changes: &str) -> Step {
+    pub(super) fn step(&self, bench: &Bench, template: &str, changes: &str) -> Step {
         let search = format!("{}/bin:{}", self.0.path().display(), std::env::var("PATH").unwrap());
         bench
             .step(template, &parse_params(&(self.call("params") + changes), '\n'))
@@ -253,7 +257,7 @@ impl Target {
         self.0.path().join(file).exists()
     }
 
-    fn call(&self, function: &str) -> String {
+    pub(super) fn call(&self, function: &str) -> String {
         let ended =
             Command::new("sh").arg(self.0.path().join("call")).args(function.split(' ')).output().unwrap();
         let log = || fs::read_to_string(self.0.path().join("log")).unwrap_or_default();

@@ -213,11 +213,23 @@ async fn readiness_reads_the_target(cluster: &Cluster) {
     cluster.scale_step("deployment/missing", 1).assert_ready(No("not found")).await;
     cluster.step("kubernetes-statefulset-ready", "name=missing").assert_ready(No("not found")).await;
     cluster.step("kubernetes-pvc-bound", "name=missing").assert_ready(InPart).await;
+    cluster.apply(&workload("StatefulSet", "idle", 0));
+    for name in ["kubernetes-statefulset-ready", "kubernetes-statefulset-names"] {
+        cluster
+            .step(name, "name=idle")
+            .query()
+            .await
+            .assert_outcome(Outcome::Failed)
+            .assert_stderr_has("0 replicas");
+    }
     let new = workload("Deployment", "new", 1);
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "own"}});
     let both = json!({"apiVersion": "v1", "kind": "List", "items": [namespace, new]});
     for (manifest, with, verdict) in [
         (&new, "workload=deployment/new", InDepth),
+        (&new, "workload=deploy/new", InDepth),
+        (&new, "workload=statefulset/new", No("not found")),
+        (&new, "workload=service/new", No("has no rollout")),
         (&new, "workload=deployment/missing", No("not found")),
         (&new, "context=admin namespace=own", No("not found")),
         (&both, "context=admin namespace=own", InPart),

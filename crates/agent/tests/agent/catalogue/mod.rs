@@ -6,6 +6,7 @@ mod checks;
 mod clouds;
 mod contract;
 mod database;
+mod effects;
 mod kubernetes;
 mod patroni;
 mod proxies;
@@ -169,6 +170,7 @@ impl Step {
         let mut environment = self.environment.clone();
         environment.entry("BATON_RUN".into()).or_insert("run-1".into());
         environment.entry("BATON_STEP".into()).or_insert("step".into());
+        environment.entry("BATON_REGION".into()).or_insert("west".into());
         environment.insert("BATON_REQUEST_ID".into(), "run-1:step".into());
         let probe = matches!(part, Part::Probe | Part::Ask);
         let plain = assignment(self.leader.next_token(), action);

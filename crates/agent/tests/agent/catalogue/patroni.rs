@@ -126,10 +126,13 @@ async fn only_the_data_of_a_standby_are_thrown_away() {
     for (config, outcome) in [("{}", Outcome::Failed), (standby, Outcome::Succeeded)] {
         // After a restart of the host, another process has this pid.
         fs::write(data.join("postmaster.pid"), format!("{}\n", std::process::id())).unwrap();
-        let own = MockServer::start(&[&json_answer(config)]);
+        fs::write(data.join("PG_VERSION"), "15").unwrap();
+        let copied = json_answer(r#"{"state": "running", "xlog": {"replayed_location": 9}}"#);
+        let own = MockServer::start(&[&json_answer(config), &copied]);
         let with = [("url", own.address.as_str()), ("data", data.to_str().unwrap())];
-        bench.step("patroni-rebuild", &with).with_path().run().await.assert_outcome(outcome);
-        assert_eq!(data.exists(), outcome == Outcome::Failed);
+        let copy = "mkdir $D/database && touch $D/database/PG_VERSION";
+        bench.step("patroni-rebuild", &with).with_stub("sleep", copy).run().await.assert_outcome(outcome);
+        assert_eq!(data.join("postmaster.pid").exists(), outcome == Outcome::Failed);
         assert_eq!(segment.exists(), outcome == Outcome::Failed);
         assert!(saved.exists());
     }

@@ -229,3 +229,21 @@ esac"#;
     let none = bench.step("rabbitmq-depth", &with).with_stub("rabbitmqctl", answers).run().await;
     assert_eq!(none.exit_code, Some(3), "{none:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_step_that_writes_a_file_restores_what_it_found() {
+    let bench = Bench::start().await;
+    bench.write("motd", "open");
+    let steps =
+        [("warn", "closing"), ("shop/close[1]", "closed"), ("again", "closed")].map(|(name, text)| {
+            let step = bench.step("write-file", &[("path", &bench.path_text("motd")), ("text", text)]);
+            step.with_variable("BATON_STEP", name).with_variable("BATON_ATTEMPT", "1")
+        });
+    for step in &steps {
+        step.run().await.assert_success();
+    }
+    for (step, found) in steps.iter().rev().zip(["closed", "closing", "open"]) {
+        step.undo().await.assert_success();
+        assert_eq!(bench.lines("motd"), [found]);
+    }
+}

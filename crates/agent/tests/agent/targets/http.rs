@@ -347,3 +347,17 @@ async fn a_secret_url_is_in_no_report() {
     assert!(mock.requests()[0].starts_with("GET /hooks/made-up-word HTTP"));
     assert!(!format!("{report:?}").contains("made-up-word"), "{report:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_summary_that_pagerduty_would_refuse_is_shortened() {
+    let bench = Bench::start().await;
+    let mock = MockServer::start(&[&answer("202 Accepted", "")]);
+    for (action, given, kept) in [("trigger", 1024, 1024), ("trigger", 1025, 1023), ("other", 1025, 1025)] {
+        let event = json!({"event_action": action, "payload": {"summary": "é".repeat(given)}});
+        bench
+            .run_native("http", json!({"url": mock.address, "method": "POST", "json": event}))
+            .await
+            .assert_success();
+        assert_eq!(mock.requests().pop().unwrap().matches('é').count(), kept);
+    }
+}

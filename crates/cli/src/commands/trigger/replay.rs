@@ -42,6 +42,9 @@ pub(crate) struct TestArgs {
     /// Evaluate --rules on the data of this Prometheus, instead of using the recorded signals
     #[arg(long, value_name = "URL", requires = "rules")]
     prometheus: Option<String>,
+    /// Send this tenant in the header X-Scope-OrgID, for Mimir and Cortex
+    #[arg(long, value_name = "NAME", requires = "prometheus")]
+    tenant: Option<String>,
     /// A Prometheus rule file with the alert of the trigger
     #[arg(long, value_name = "FILE", value_parser = file_name::parser(), requires = "prometheus")]
     rules: Option<String>,
@@ -116,7 +119,10 @@ pub(super) async fn run(arguments: TestArgs) -> Result<Exit, Failure> {
             let rules = rules::parse(&String::from_utf8_lossy(&read(&file)?), labels);
             let rules =
                 rules.map_err(|why| Failure::usage(format!("cannot use the rule file {file}: {why}")))?;
-            replay_alerts(trigger, Prometheus::parse(&url)?.past_alerts(&rules, window_ms, &bar).await?)
+            replay_alerts(
+                trigger,
+                Prometheus::parse(&url, arguments.tenant)?.past_alerts(&rules, window_ms, &bar).await?,
+            )
         }
         None => {
             let client = connection.client()?;

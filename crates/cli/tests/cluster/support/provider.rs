@@ -2,7 +2,9 @@
 //! its gateway fails once in each login.
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
 use base64::Engine as _;
@@ -13,6 +15,7 @@ use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as 
 /// A provider on a port of its own.
 pub(crate) struct Provider {
     pub(crate) issuer: String,
+    address: SocketAddr,
     /// The claims for the next login; `None` once the provider has stopped.
     claims: Arc<Mutex<Option<&'static str>>>,
 }
@@ -20,9 +23,26 @@ pub(crate) struct Provider {
 impl Provider {
     /// Starts a provider that returns these claims.
     pub(crate) fn start(claims: &'static str) -> Provider {
+        Provider::start_as(None, claims)
+    }
+
+    /// Starts a provider that only the proxy can reach. Its certificate is `provider.pem` in the folder.
+    pub(crate) fn start_behind_proxy(claims: &'static str, folder: &Path) -> (Provider, Proxy) {
+        let provider = Provider::start_as(Some("https://login.invalid"), claims);
+        let mut python = Command::new("python3");
+        python.args(["-c", include_str!("proxy.py"), &provider.address.port().to_string()]);
+        let process = python.current_dir(folder).stdout(Stdio::piped()).spawn().expect("python3");
+        let mut proxy = Proxy { address: String::new(), process };
+        let mut lines = BufReader::new(proxy.process.stdout.take().expect("a pipe")).lines();
+        proxy.address = lines.next().expect("the proxy starts").expect("its address");
+        (provider, proxy)
+    }
+
+    fn start_as(issuer: Option<&str>, claims: &'static str) -> Provider {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let issuer = format!("http://{}", listener.local_addr().expect("an address"));
-        let own = Provider { issuer: issuer.clone(), claims: Arc::new(Mutex::new(Some(claims))) };
+        let address = listener.local_addr().expect("an address");
+        let issuer = issuer.map_or_else(|| format!("http://{address}"), str::to_owned);
+        let own = Provider { issuer: issuer.clone(), address, claims: Arc::new(Mutex::new(Some(claims))) };
         let claims = Arc::clone(&own.claims);
         std::thread::spawn(move || {
             let random = SystemRandom::new();
@@ -81,7 +101,20 @@ impl Provider {
     pub(crate) fn stop(self) {
         *self.claims.lock().expect("claims") = None;
         // Unblocks the listener, so that its thread notices the stop.
-        drop(TcpStream::connect(self.issuer.trim_start_matches("http://")));
+        drop(TcpStream::connect(self.address));
+    }
+}
+
+/// An HTTP proxy for the user `a` with the password `b`. It is stopped when dropped.
+pub(crate) struct Proxy {
+    pub(crate) address: String,
+    process: Child,
+}
+
+impl Drop for Proxy {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
     }
 }
 

@@ -11,6 +11,7 @@ member() {
  "bootstrap": {"dcs": {"ttl": 120, "loop_wait": 1, "retry_timeout": 30, $standby}},
  "postgresql": {"listen": "127.0.0.1:$2", "connect_address": "127.0.0.1:$2", "data_dir": "$T/$1", "bin_dir": "$bin",
   "pgpass": "$T/$1.pgpass", "pre_promote": "sh $T/call pre_promote", "basebackup": ["no-sync", {"checkpoint": "fast"}],
+  "copy": {"command": "sh $T/call copy", "no_leader": true, "no_master": true, "no_params": true},
   "authentication": {"superuser": {"username": "postgres"}, "replication": {"username": "postgres"}}}}
 END
   spawn $as patroni "$1.json"
@@ -23,6 +24,7 @@ start() {
     --listen-peer-urls "http://127.0.0.1:$port4" --initial-advertise-peer-urls "http://127.0.0.1:$port4" \
     --initial-cluster "default=http://127.0.0.1:$port4"
   create data
+  cp -a data saved
   await curl -fs "127.0.0.1:$port3/health"
   member data "$port1" "$port2"
   printf 'Basic %s' "$(printf a:b | base64)" >authorization
@@ -49,3 +51,22 @@ is_primary() { curl -fs "127.0.0.1:$port2/patroni" | grep '"location"'; }
 shows_effect() { is_primary; }
 finish() { rm -f hold; [ "$fault" = Refused ] || await is_primary; }
 stop() { stop_spawned; halt data; halt other; }
+
+configure() { await curl -fs -u a:b -X PATCH -d "{\"standby_cluster\": $1}" "127.0.0.1:$port2/config"; }
+case $template in
+  patroni-rebuild)
+    reset() { await is_standby; configure '{"create_replica_methods": ["copy"]}'; await grep create_replica data/patroni.dynamic.json; }
+    copy() { await test ! -e hold; cp -aT saved data; touch data/copied; }
+    params() { lines "url=http://127.0.0.1:$port2" "data=$T/data"; }
+    absent() { echo "data=$T/no-such"; }
+    hold() { touch hold; }
+    finish() { rm hold; }
+    shows_effect() { [ -e data/copied ] && prints t sql 'SELECT pg_is_in_recovery()'; } ;;
+  patroni-demote)
+    reset() { configure null; await is_primary; }
+    # The cluster also answers for the one that it is to follow.
+    params() { lines "url=http://127.0.0.1:$port2" "leader=http://127.0.0.1:$port2" "port=$port5" "authorization=file:$T/authorization"; }
+    hold() { sql "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'" >frozen; kill -STOP "$(cat frozen)"; }
+    finish() { kill -CONT "$(cat frozen)"; }
+    shows_effect() { LC_ALL=C "$bin/pg_controldata" data | grep 'state:.*recovery'; } ;;
+esac

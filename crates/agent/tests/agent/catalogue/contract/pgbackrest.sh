@@ -27,3 +27,10 @@ on_pgbackrest() {
 # The backup is in a repository that cannot be read now.
 finish() { [ "$fault" != KilledElsewhere ] || chmod 0 repo; }
 effects() { chmod 700 repo; backrest info | grep -c 'full backup:' || :; }
+
+if [ "$template" = pgbackrest-restore ]; then
+  reset() { backrest stanza-create; backrest --type=full backup; }
+  params() { lines stanza=shop "config=$T/config" "data=$T/restored"; }
+  # pgBackRest restores this file last.
+  shows_effect() { [ -f restored/global/pg_control ]; }
+fi

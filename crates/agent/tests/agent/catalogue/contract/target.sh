@@ -8,9 +8,15 @@
 #   finish     lets a pending operation end, and waits for that
 #   effects    prints how many operations the target has carried out since the reset
 #   stop       stops its processes
+#
+# For the rows of `effects.rs`, it gets $template, and also defines:
+#
+#   hold           keeps the next effect back until `finish`, which the step's third pause calls
+#   shows_effect   whether the effect is there
 set -eu
 cd "$T"
-needs='' fault=''
+needs='' fault='' template=''
+[ ! -e template ] || read -r template <template
 [ ! -e fault ] || read -r fault <fault
 PATH=${PATH#"$T/bin:"}:/usr/sbin
 
@@ -36,6 +42,10 @@ arrange() {
   chmod a+rw fault effects
   reset
 }
+choose() { echo "$1" >template; rm -f bin/sleep pauses; }
+delay() { hold; replace sleep; }
+on_sleep() { echo >>pauses; if [ "$(wc -l <pauses)" = 3 ]; then finish >>log; else sleep 0.05; fi; }
+lacks_effect() { ! shows_effect; }
 
 lines() { printf '%s\n' "$@"; }
 await() {

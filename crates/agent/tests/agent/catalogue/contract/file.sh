@@ -1,0 +1,4 @@
+# A file.
+params() { lines "path=$T/motd" text=closed; }
+absent() { echo "path=$T/no-such/motd"; }
+shows_effect() { prints closed cat motd; }
