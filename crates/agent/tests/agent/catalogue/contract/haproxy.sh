@@ -1,7 +1,7 @@
 # An HAProxy with two servers. Each row begins where the one before it has ended.
 needs='haproxy socat'
 
-tell() { echo "$1" | socat - "$T/socket"; }
+tell() { echo "$1" | socat - "UNIX-CONNECT:$T/socket"; }
 # Column 5 has the sessions, 18 the status and 19 the weight.
 east() { tell 'show stat' | grep ^app,east, | cut -d, -f"$1"; }
 # 0 is ready, 1 maintenance and 8 drain.
