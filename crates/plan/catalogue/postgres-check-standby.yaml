@@ -33,6 +33,7 @@ spec:
       SELECT CASE
         WHEN NOT pg_is_in_recovery() THEN 'the server is not a standby'
         WHEN $1 = 'ungraceful' THEN 'ready'
+        WHEN NOT pg_has_role('pg_read_all_stats', 'usage') THEN 'the role lacks pg_monitor'
         WHEN NOT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming') THEN 'the standby does not stream'
         WHEN pg_is_wal_replay_paused() THEN 'the replay of the standby is paused'
         ELSE 'ready' END

@@ -6,7 +6,7 @@ if [ "$may_be_empty" = true ] && [ -x "$(dirname "$data")" ] && is_empty "$data"
 # The last line of several counts.
 aimless=$(for kind in '' _lsn _name _time _xid; do echo "recovery_target$kind = ''"; done)
 [ "$(tail -n 5 "$data/postgresql.auto.conf")" = "$aimless" ] || printf '\n%s\n' "$aimless" | as tee -a "$data/postgresql.auto.conf" >/dev/null
-as touch "$data/standby.signal"
+[ -f "$data/standby.signal" ] || as touch "$data/standby.signal"
 find_server
 if [ "$mode" = fast ]; then hold_log; shut_down 45; release_log; else shut_down 0; fi
 for _ in $(seq 50); do server_runs || break; sleep 0.1; done

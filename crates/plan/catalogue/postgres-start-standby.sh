@@ -14,3 +14,7 @@ until server_has_started; do
   server_runs || { echo "the server of $data has stopped; read its log" >&2; exit 1; }
   sleep 0.1
 done
+if as env LC_ALL=C "$bin/pg_controldata" "$data" | grep -q 'state: *in production'; then
+  echo "the server of $data runs as a primary; stop it first" >&2
+  exit 1
+fi

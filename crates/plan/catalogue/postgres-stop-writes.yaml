@@ -36,13 +36,14 @@ spec:
     password: {secret: "${params.password}"}
     tls: {ca: "${params.tls}"}
     # The setting holds for sessions that begin after it is committed, so the others are ended after that. One that is
-    # committing finishes first, so the step waits until they are gone.
+    # committing finishes first, so the step waits until they are gone. Only `pg_read_all_stats` shows the type of another role's session.
     sql: |
       BEGIN READ WRITE;
       DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = on', current_database()); END$$;
       COMMIT;
       DO $$DECLARE sessions int[] := ARRAY(SELECT pid FROM pg_stat_activity
-        WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid());
+        WHERE datname = current_database() AND pid <> pg_backend_pid() AND coalesce(backend_type = 'client backend', usesysid IS NOT NULL)
+          AND pid NOT IN (SELECT pid FROM pg_stat_replication UNION SELECT coalesce(pid, 0) FROM pg_stat_subscription));
       BEGIN
         PERFORM set_config('baton.ended', count(pg_terminate_backend(pid))::text, true) FROM unnest(sessions) pid;
         WHILE EXISTS (SELECT FROM pg_stat_activity WHERE pid = ANY (sessions)) LOOP PERFORM pg_sleep(0.02), pg_stat_clear_snapshot(); END LOOP;
@@ -91,7 +92,8 @@ spec:
         DO $$BEGIN EXECUTE format('ALTER DATABASE %I RESET default_transaction_read_only', current_database()); END$$;
         COMMIT;
         SELECT count(pg_terminate_backend(pid)) AS ended FROM pg_stat_activity
-        WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid();
+        WHERE datname = current_database() AND pid <> pg_backend_pid() AND coalesce(backend_type = 'client backend', usesysid IS NOT NULL)
+          AND pid NOT IN (SELECT pid FROM pg_stat_replication UNION SELECT coalesce(pid, 0) FROM pg_stat_subscription);
       timeout: 30s
     retry: {attempts: 3, backoff: 1s, maxBackoff: 10s}
     timeout: 1m

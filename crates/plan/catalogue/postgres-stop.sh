@@ -12,7 +12,7 @@ find_server
 # A target of an earlier restore would promote the server at its next start. The last line of several counts.
 ! grep -Eq "^recovery_target(_lsn|_name|_time|_xid)? *= *'[^']" "$data/postgresql.auto.conf" ||
   printf "\nrecovery_target%s = ''" '' _lsn _name _time _xid | as tee -a "$data/postgresql.auto.conf" >/dev/null
-as touch "$data/standby.signal"
+[ -f "$data/standby.signal" ] || as touch "$data/standby.signal"
 if [ "$mode" = graceful ]; then patience=86400; else patience=10; fi
 hold_log
 shut_down "$patience"

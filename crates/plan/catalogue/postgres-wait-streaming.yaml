@@ -4,6 +4,7 @@
 # Probe:      none is needed.
 # Undo:       none is needed.
 # Traps:      a standby that was rebuilt takes connections long before it has caught up; only `streaming` says that it has.
+#             The role needs `pg_monitor`.
 # Tested:     against PostgreSQL 15; its SQL against 18 as well.
 apiVersion: baton/v1
 kind: StepTemplate

@@ -1,4 +1,4 @@
-# Writes a text to a file, atomically.
+# Writes a text to a file, atomically. It follows a link, and keeps the owner and the mode if the agent may.
 #
 # Idempotent: yes.
 # Probe:      the file is there and holds the text.

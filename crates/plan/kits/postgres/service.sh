@@ -1,5 +1,5 @@
-bin=$1 user=$2 has_keeper=$3
-if [ "$BATON_REGION" = "$4" ]; then shift 4; else shift 7; fi
+bin=$1 user=$2
+if [ "$BATON_REGION" = "$3" ]; then shift 3; else shift 6; fi
 data=$1 host=$2 port=$3
 control=$(LC_ALL=C "$bin/pg_controldata" "$data") || exit 2
 # A crashed primary that starts as a standby is "in production" until its recovery begins.
@@ -18,8 +18,7 @@ timeout 2 "$bin/pg_isready" --quiet --timeout 0 --host "$host" --port "$port" --
 case $? in
   1) blocks "rejects new connections, as in a smart shutdown" ;;
   124) blocks "does not answer at $host:$port" ;;
-  # With a lease, the keeper watches the port, and closes it on purpose.
-  2) [ "$has_keeper" = true ] || blocks "cannot be reached at $host:$port" ;;
+  2) blocks "cannot be reached at $host:$port" ;;
 esac
 # The titles of its processes need no login, and no free connection.
 waits() {

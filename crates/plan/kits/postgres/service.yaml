@@ -24,7 +24,6 @@ spec:
       - is-primary
       - "<<bin>>"
       - "<<user>>"
-      - "<<automatic>>"
       - "<<from>>"
       - "<<primary-data>>"
       - "<<primary-host>>"

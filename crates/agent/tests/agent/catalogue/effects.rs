@@ -146,3 +146,23 @@ async fn check(script: &str, rows: &[(&str, Missing, Effect)]) {
         target.call("shows_effect");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_written_file_keeps_its_link_and_mode_and_its_newest_text_for_the_undo() {
+    use std::os::unix::fs::{PermissionsExt, symlink};
+
+    let bench = Bench::start().await;
+    let (file, link) = (bench.path_text("motd"), bench.path_text("link"));
+    symlink(&file, &link).unwrap();
+    let step = bench.step("write-file", &[("path", &link), ("text", "closed")]);
+    for text in ["first", "second"] {
+        bench.write("motd", text);
+        std::fs::set_permissions(&file, PermissionsExt::from_mode(0o600)).unwrap();
+        step.run().await.assert_success();
+        assert_eq!(bench.lines("motd"), ["closed"]);
+        assert_eq!(std::fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
+        step.undo().await.assert_success();
+        assert_eq!(bench.lines("link"), [text]);
+    }
+    assert_eq!(bench.step("write-file", &[("path", &bench.path_text("."))]).run().await.exit_code, Some(1));
+}

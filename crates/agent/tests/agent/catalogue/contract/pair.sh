@@ -35,10 +35,12 @@ case $template in
     shows_effect() { prints 1 sql 'SELECT count(*) FROM baton_writes'; } ;;
   postgres-stop-writes)
     writer="query = 'SELECT pg_sleep(600)'"
-    params() { primary database=template1; }
+    # This role may not see the details of the writer's session.
+    reset() { sql 'CREATE ROLE app LOGIN; CREATE ROLE owner LOGIN IN ROLE pg_signal_backend; ALTER DATABASE template1 OWNER TO owner'; }
+    params() { primary database=template1 user=owner; }
     absent() { echo database=no-such; }
     hold() {
-      spawn "$bin/psql" -X -h 127.0.0.1 -p "$port1" -U postgres -c 'SELECT pg_sleep(600)' template1
+      spawn "$bin/psql" -X -h 127.0.0.1 -p "$port1" -U app -c 'SELECT pg_sleep(600)' template1
       freeze "$writer"
       spawn sh call finish
     }
