@@ -142,7 +142,8 @@ async fn renew(shared: &Arc<Shared>, config: &Config) {
             log_failure(service, side.confirm_ports(&config.protected[service], &unserved));
             log_failure(service, side.follow_request());
             let timer = log_failure(service, side.start_timer());
-            let (report, peer) = (side.report(&unserved), side.keeper.peer().cloned());
+            let (report, peer) =
+                (side.report(&config.protected[service], &unserved), side.keeper.peer().cloned());
             renewals.insert(
                 service.clone(),
                 Renewal { report, timer, peer, misses_leader: side.misses_leader() },

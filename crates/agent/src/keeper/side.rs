@@ -189,11 +189,11 @@ impl Side {
         Ok(())
     }
 
-    pub(super) fn report(&self, unserved: &BTreeSet<SocketAddr>) -> Report {
+    pub(super) fn report(&self, ports: &[SocketAddr], unserved: &BTreeSet<SocketAddr>) -> Report {
         let mut host = Status::default();
         (host.is_open, host.is_listening, host.can_be_flushed) =
             (self.is_open(), is_served(&self.journal.served, unserved), self.table.can_be_flushed());
-        (host.protected, host.opening) = (self.table.protected.clone(), self.journal.opening.clone());
+        (host.protected, host.opening) = (ports.to_vec(), self.journal.opening.clone());
         host.misses_peer = self.keeper.peer().is_some()
             && !self.hears(Source::Peer)
             && now_ms() > self.started_ms + HEARD_TIMEOUT_MS;
