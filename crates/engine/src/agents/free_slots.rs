@@ -28,6 +28,15 @@ impl FreeSlots {
         }
     }
 
+    /// Gives an agent another number of free slots, if it is live.
+    pub(crate) fn update(&mut self, region: &str, agent: &str, before: u32, free: u32) {
+        if let Some(agents) = self.0.get_mut(region)
+            && let Some((_, name)) = agents.take(&(Reverse(before), agent.to_owned()))
+        {
+            agents.insert((Reverse(free), name));
+        }
+    }
+
     /// The agent with the most free slots in the regions that `is_right` accepts, and how many it has.
     pub(crate) fn first(&self, is_right: impl Fn(&str) -> bool) -> Option<(u32, &str)> {
         let regions = self.0.iter().filter(|(region, _)| is_right(region));

@@ -178,6 +178,14 @@ impl Agents {
         Some(changed)
     }
 
+    /// [`Agents::change`] for the attempts of an agent, which change twice for each step.
+    fn change_attempts<T>(&mut self, name: &str, change: impl FnOnce(&mut Agent) -> T) -> Option<T> {
+        let agent = self.by_name.get_mut(name)?;
+        let (before, changed) = (agent.free_slots(), change(agent));
+        self.free_slots.update(&agent.join.region, name, before, agent.free_slots());
+        Some(changed)
+    }
+
     /// The agent of that name, if it still has this journal.
     pub fn instance(&self, instance: &AgentInstance) -> Option<&Agent> {
         self.by_name.get(&instance.agent).filter(|agent| agent.join.instance == *instance)
@@ -209,7 +217,7 @@ impl Agents {
     /// Notes that the agent holds this token.
     pub fn hold(&mut self, instance: &AgentInstance, token: u64, run: &str, step: StepIndex, index: u64) {
         if self.instance(instance).is_some() {
-            self.change(&instance.agent, |agent| agent.open.insert(token, (run.to_owned(), step)));
+            self.change_attempts(&instance.agent, |agent| agent.open.insert(token, (run.to_owned(), step)));
             self.touch(instance, index);
         }
     }
@@ -217,7 +225,7 @@ impl Agents {
     /// Notes that the agent has let go of this token.
     pub fn release(&mut self, instance: &AgentInstance, token: u64, index: u64) {
         if self.instance(instance).is_some_and(|agent| agent.open.contains_key(&token)) {
-            self.change(&instance.agent, |agent| agent.open.remove(&token));
+            self.change_attempts(&instance.agent, |agent| agent.open.remove(&token));
             self.touch(instance, index);
             self.freed += 1;
         }

@@ -24,7 +24,9 @@ impl PlanKind {
     /// The kind of a plan.
     pub fn of(plan: &str) -> PlanKind {
         let made = [PlanKind::Drill, PlanKind::Finally, PlanKind::Watch, PlanKind::Notification];
-        made.into_iter().find(|kind| kind.file(plan).is_some()).unwrap_or(PlanKind::Registered)
+        plan.split_once(':')
+            .and_then(|(word, _)| made.into_iter().find(|kind| kind.word() == word))
+            .unwrap_or(PlanKind::Registered)
     }
 
     /// The kind as programs see it.

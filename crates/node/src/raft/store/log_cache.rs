@@ -13,7 +13,7 @@ use super::formats::Payload;
 use crate::raft::types::*;
 
 /// How many bytes of the newest entries are kept decoded as well.
-const MAX_DECODED_BYTES: usize = 1024 * 1024;
+const MAX_DECODED_BYTES: usize = 128 * 1024;
 
 /// Entries by index.
 #[derive(Default)]
