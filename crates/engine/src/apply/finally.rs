@@ -78,7 +78,8 @@ impl State {
             version: Some(own.version),
             mode: parent.map_or(run.mode, |step| scope::mode(run, step)),
             drill: run.drill,
-            queue: self.rules().guards_finally(),
+            // That of a drill would get ahead of the real run that has ended the drill.
+            queue: self.rules().guards_finally() && !run.drill,
             follows: self.outcome(run, frame, &own.plan),
             follows_number: is_reconciled.then(|| run.follows_number.unwrap_or(run.number)),
             ..Start::new(&request, plan, &params, &salt)

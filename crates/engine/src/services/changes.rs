@@ -8,7 +8,7 @@ use baton_plan::service::Service;
 use baton_plan::since::Rules;
 
 use crate::log::Moment;
-use crate::services::intent::Change;
+use crate::services::intent::{Change, Intent};
 use crate::services::state::{
     Activation, Activity, Doubt, History, IsolationFacts, Move, Outage, ServiceState, Services, Side,
 };
@@ -49,6 +49,15 @@ impl Services {
     /// Takes the record of one service, if the others have it.
     pub(crate) fn copy_from(&mut self, others: &Services, name: &str) {
         self.by_name.extend(others.by_name.get(name).map(|record| (name.to_owned(), Arc::clone(record))));
+    }
+
+    /// The records as they would be if these changes were undone.
+    pub(crate) fn without_changes(&self, at: Moment, intent: &Intent) -> Services {
+        let mut earlier = self.clone();
+        for Change { service, region, activates } in intent.changes.iter().rev().map(|one| &one.change) {
+            earlier.change(at, (service, region), None, |side| *side = Side::new(!activates));
+        }
+        earlier
     }
 
     pub(crate) fn set_by_person(

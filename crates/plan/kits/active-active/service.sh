@@ -1,5 +1,17 @@
 . ./prelude.sh
 regions=$3
 for one in $(echo "$1" | tr , ' '); do
-  each_server "$one" "$2" 'region == ENVIRON["BATON_REGION"] { print out || !weight ? "out" : weight == full ? "full" : "part" }'
-done | awk '{ count[$1]++ } END { exit count["full"] ? 0 : NR && count["out"] == NR ? 1 : 2 }'
+  each_server "$one" "$2" '
+    region == ENVIRON["BATON_REGION"] { print out || !weight ? "out" : weight == full ? "full" : "part" }
+    serves { has_server = 1 }
+    END { if (!has_server) print "empty", at }'
+done | awk '
+  $1 == "empty" { empty = $2; next }
+  { count[$1]++; all++ }
+  END {
+    if (all && count["out"] == all) exit 1
+    if (empty) { print "no server takes traffic at " empty; exit 2 }
+    if (count["full"]) exit 0
+    print all ? "the region gets only a part of its traffic" : "no balancer lists a server of the region"
+    exit 2
+  }'

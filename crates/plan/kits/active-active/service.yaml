@@ -10,7 +10,8 @@ spec:
   join: "<<name>>-return"
   # The services that must move first, such as its database.
   needs: []
-  # Finds changes by hand, and a reload that has brought a drained region back. Health does not count here.
+  # Finds changes by hand, and a reload that has brought a drained region back.
+  # A sick region stays active. If a balancer has no healthy server left, the check gives no answer, and Baton calls a person.
   check:
     command:
       - sh

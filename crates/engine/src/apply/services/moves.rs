@@ -17,6 +17,7 @@ use crate::run::state::Run;
 use crate::services::intent::Intent;
 use crate::services::moves::MoveState;
 use crate::services::selection::Selection;
+use crate::services::standing::Records;
 use crate::state::State;
 
 impl State {
@@ -78,8 +79,26 @@ impl State {
         runs
     }
 
+    /// A move cancels and undoes a drill, so it is needed if the record from before that drill calls for it.
     fn moves_of(&self, name: &str, wanted: &MoveRequest, runs: &[&Run]) -> Result<Vec<ServiceMove>, String> {
-        let records = self.records();
+        let after_undo = self.drill_changing(name).and_then(|drill| {
+            let services = self
+                .services
+                .without_changes(drill.started, &Intent::of_run(drill, &self.plans, self.rules()));
+            let moves =
+                self.moves_by(Records { services: &services, ..self.records() }, name, wanted, runs).ok();
+            moves.filter(|moves| moves.iter().any(|one| one.result == MoveResult::Planned))
+        });
+        after_undo.map_or_else(|| self.moves_by(self.records(), name, wanted, runs), Ok)
+    }
+
+    fn moves_by(
+        &self,
+        records: Records<'_>,
+        name: &str,
+        wanted: &MoveRequest,
+        runs: &[&Run],
+    ) -> Result<Vec<ServiceMove>, String> {
         let Some((service, record)) = records.find(name) else { return Ok(Vec::new()) };
         let fits = |one: &ServiceMove| match wanted.is_home {
             true => {

@@ -120,6 +120,11 @@ impl State {
         Some(self.runs.get(&self.locks.holder(self.rules(), &lock_of_service(name))?.owner.run)?)
     }
 
+    /// The drill that is changing a service. A real run would undo it, so the record says nothing about that run's work.
+    pub(crate) fn drill_changing(&self, name: &str) -> Option<&Run> {
+        self.holder_of_service(name).filter(|run| run.drill && !run.services.progress().is_empty())
+    }
+
     /// The service, if a trigger's run only stops a side that has returned, and no other run may activate that side.
     pub(super) fn urgent_stop<'a>(&self, trigger: &'a Trigger, cause: &Cause, run: &Run) -> Option<&'a str> {
         let When::Service(ServiceCondition { service, event: ServiceEvent::Returned, .. }) = &trigger.when
@@ -142,7 +147,8 @@ impl State {
     /// Why a trigger's run is needless, by the records of its services.
     pub(crate) fn explain_needless(&self, run: &Run) -> Option<String> {
         let intent = self.rules().judges_serving().then(|| Intent::of_run(run, &self.plans, self.rules()))?;
-        self.records().explain_needless(&intent, run.services.lost_region())
+        let is_drilled = intent.services().into_iter().any(|name| self.drill_changing(name).is_some());
+        self.records().explain_needless(&intent, run.services.lost_region()).filter(|_| !is_drilled)
     }
 
     /// Why a condition may be about an earlier side of a service, and not about the one that the run would leave.
