@@ -4,7 +4,7 @@
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      transactions are read-only by default.
 # Ready:      the role owns the database, and may end sessions.
-# Undo:       allows writes again, and ends the sessions that are still read-only.
+# Undo:       allows writes, even if the database was read-only before, and ends the sessions that are still read-only.
 # Traps:      this is no fence: `BEGIN READ WRITE` and a role's own `default_transaction_read_only` override it. To be certain,
 #             use `postgres-fence`.
 #             The role must own the database, and be a member of `pg_signal_backend`. Only a superuser can end a superuser's

@@ -159,7 +159,19 @@ impl Transition<'_> {
 
     fn doubt(&self, index: StepIndex) -> Activity {
         let state = &self.run.steps[index];
-        let can_act = |attempt: &Attempt| !attempt.gone && !self.is_without_effect(index, attempt);
+        // Its agent never reports a stop that was given up before it could ask to begin. The check must then decide.
+        let is_void = |attempt: &Attempt| {
+            self.rules.judges_serving()
+                && !attempt.is_under_way()
+                && attempt.idempotent
+                && attempt.begun == Some(attempt.granted)
+                && self
+                    .step(index)
+                    .activity_changes()
+                    .all(|change| change.activates != (attempt.direction == Direction::Do))
+        };
+        let can_act =
+            |attempt: &Attempt| !attempt.gone && !is_void(attempt) && !self.is_without_effect(index, attempt);
         let may_act =
             state.status.is_open() && state.status != Status::InDoubt || state.attempts.iter().any(can_act);
         Activity::Unknown(Doubt::Attempt { run: self.run.id.clone(), step: index, may_act })
