@@ -31,7 +31,7 @@ impl<'a> Selection<'a> {
             side.history.is_stopped_on_purpose && side.activity == Activity::Inactive
         };
         !self.record.last_active.iter().all(is_stopped)
-            && wanted.from.as_ref().is_none_or(|from| self.is_in(from))
+            && wanted.from.as_ref().is_none_or(|from| self.is_in(from) || self.run_leaving(from).is_some())
     }
 
     /// Whether a move must still take the service out of a region. A returned side beside its successor only needs a stop.
@@ -39,6 +39,13 @@ impl<'a> Selection<'a> {
         self.record.last_active.contains(region)
             || self.service.at_most.is_none()
                 && self.record.sides.get(region).is_some_and(|side| side.may_be_active())
+    }
+
+    /// The run that may still be draining a side in stages. The side is inactive from the first of them on.
+    fn run_leaving(&self, region: &str) -> Option<&'a String> {
+        let run = &self.record.last_move.as_ref()?.run;
+        (!self.has_successor && self.record.sides.contains_key(region) && self.active_runs.contains(run))
+            .then_some(run)
     }
 
     fn is_active(&self, region: &str) -> bool {
@@ -54,6 +61,11 @@ impl<'a> Selection<'a> {
         let legs = self.legs(wanted)?;
         if !legs.is_empty() {
             return legs.into_iter().map(|leg| self.describe(leg, wanted.mode)).collect();
+        }
+        if let Some(run) = wanted.from.as_ref().and_then(|from| self.run_leaving(from)) {
+            return Err(format!(
+                "{run} is changing it; wait for its end, or hurry it with `baton run escalate {run}`"
+            ));
         }
         let serving = Vec::from_iter(self.records.serving(&about.name));
         let home = self.service.active.iter().filter(|_| wanted.is_home);
