@@ -234,6 +234,12 @@ impl Records<'_> {
                 return None;
             }
             Activity::Active | Activity::Inactive => drift,
+            // It still has the permit, so no other side has served since its stop.
+            Activity::Unknown(Doubt::Drift { found_active: true })
+                if is_active && side.history.health == Health::Serving && has_room() =>
+            {
+                Activity::Active
+            }
             Activity::Unknown(Doubt::Drift { found_active: true }) => return None,
             Activity::Unknown(Doubt::Restored { was_active: Some(was_active) })
                 if *was_active != is_active =>

@@ -93,7 +93,7 @@ spec:
         tls: "<<tls>>"
         bin: "<<bin>>"
     - name: fence
-      description: Stop the primary, and keep it from starting as a primary again. Until the promotion, an undo starts it.
+      description: Stop the primary, and keep it from starting as a primary again. Until the promotion, an undo starts it if it was running.
       needs: [check-setup, prepare]
       region: ${params.from}
       agent: "${params.from}<<agent-suffix>>"
