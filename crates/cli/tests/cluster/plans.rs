@@ -70,12 +70,14 @@ fn modes_drills_and_a_template_from_the_catalogue() {
     assert_eq!(std::fs::read_to_string(&target).expect("the file"), "said \"so\"");
     let (steps, mode, _, _) = start(&[]);
     assert_eq!((&*steps, mode), ("drain skipped, stop succeeded", json!("ungraceful")));
+    std::fs::write(&target, "earlier").expect("a file");
     let (steps, _, drill, shown) = start(&["--drill"]);
     assert_eq!((&*steps, drill), ("drain skipped, stop succeeded", json!(true)));
     assert_eq!(attempts(&shown["steps"][1]), 0);
+    assert_eq!(std::fs::read_to_string(&target).expect("the file"), "said \"so\"");
     cluster.baton(&["run", "undo", text(&shown, "run")]).success();
     cluster.baton(&["run", "wait", text(&shown, "run")]).with_code(9);
-    assert!(!std::path::Path::new(&target).exists(), "the template's undo was not carried out");
+    assert_eq!(std::fs::read_to_string(&target).expect("the file"), "earlier");
 }
 
 #[test]
