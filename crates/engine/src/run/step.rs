@@ -181,6 +181,16 @@ impl Attempt {
         self.outcome.is_none()
     }
 
+    /// Whether it counts as begun only because it was granted: its agent has not asked to begin.
+    pub(crate) fn is_assumed_begun(&self) -> bool {
+        self.begun == Some(self.granted)
+    }
+
+    /// Whether it has begun by more than its grant.
+    pub(crate) fn has_begun_since_grant(&self) -> bool {
+        self.begun.is_some() && !self.is_assumed_begun()
+    }
+
     /// The reason of its outcome, for decisions.
     pub fn cause(&self) -> Option<Cow<'_, Reason>> {
         Some(self.reason.as_ref()?.cause())

@@ -111,7 +111,7 @@ impl Transition<'_> {
             attempt.ended == Some(self.at)
                 && attempt.lapsed
                 && !attempt.gone
-                && attempt.begun.is_some_and(|begun| begun != attempt.granted)
+                && attempt.has_begun_since_grant()
                 && !matches!(attempt.cause().as_deref(), Some(Reason::ReportedLate(_)))
         };
         let attempt = self.run.steps[index].attempts.iter().rfind(is_given_up);
@@ -164,7 +164,7 @@ impl Transition<'_> {
             self.rules.judges_serving()
                 && !attempt.is_under_way()
                 && attempt.idempotent
-                && attempt.begun == Some(attempt.granted)
+                && attempt.is_assumed_begun()
                 && self
                     .step(index)
                     .activity_changes()

@@ -39,7 +39,7 @@ impl State {
         // An attempt can count as begun before its agent has asked: an idempotent one, because older agents do not ask, and
         // any that is older than a restore. An agent that asks has not started it.
         let is_assumed = |begun: Moment| {
-            attempt.idempotent && begun == attempt.granted || begun.index <= self.reconciliation.began.index
+            attempt.idempotent && attempt.is_assumed_begun() || begun.index <= self.reconciliation.began.index
         };
         if attempt.begun.is_some_and(|begun| !(self.rules().guards_steps() && is_assumed(begun))) {
             return Ok(Answer::Begun);

@@ -158,9 +158,8 @@ impl Transition<'_> {
     /// Whether an attempt of the step has been allowed to begin, and is not known to have had no effect.
     fn has_acted(&self, index: StepIndex) -> bool {
         let state = &self.run.steps[index];
-        let is_acting = state.current().is_some_and(|attempt| {
-            attempt.is_under_way() && attempt.begun.is_some_and(|begun| begun != attempt.granted)
-        });
+        let is_acting =
+            state.current().is_some_and(|attempt| attempt.is_under_way() && attempt.has_begun_since_grant());
         is_acting || state.status == Status::Succeeded || state.may_have_acted()
     }
 
