@@ -31,6 +31,27 @@ fn a_branch_is_repeated_under_another_leader_and_nothing_in_it_takes_effect_twic
 }
 
 #[test]
+fn a_retry_warns_of_exactly_the_effects_that_it_may_repeat() {
+    let cluster = Cluster::start(&REGIONS, "");
+    let fails = "region: west, onFailure: continue, command: exit 3";
+    let spec = format!(
+        "  steps:
+    - {{name: charge, idempotent: false, {fails}}}
+    - {{name: safe, idempotent: true, {fails}}}
+    - {{name: probed, idempotent: false, probe: {{command: exit 1}}, {fails}}}
+    - {{name: refused, idempotent: false, noEffect: [3], {fails}}}
+    - {{name: spare, idempotent: false, optional: true, region: west, command: exit 3}}
+"
+    );
+    let run = cluster.run_plan("shop", &spec);
+    for which in [&[run.as_str()][..], &["--all-of", "shop"]] {
+        cluster.wait_for_run(&run, "failed");
+        let retried = cluster.baton(&[&["run", "retry"], which].concat()).success();
+        assert!(retried.stderr.contains(": charge must not happen twice"), "{retried:?}");
+    }
+}
+
+#[test]
 fn a_run_begins_when_its_time_has_come() {
     let cluster = Cluster::start(&REGIONS, "");
     let plan = cluster.plan("shop", "  locks: [shop]\n  steps: [{name: a, noop: {}}]\n");

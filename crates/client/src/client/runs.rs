@@ -1,6 +1,7 @@
 //! Runs: start, list, read and decide.
 
 use std::collections::BTreeMap;
+use std::iter::successors;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use baton_api as api;
@@ -242,6 +243,11 @@ impl Client {
                 let Ok(view) = self.get_run(run, false).await else { return Vec::new() };
                 Vec::from_iter(view.step(step).and_then(|step| step.doubt.as_ref()?.danger.clone()))
             }
+            (DecisionKind::Retry | DecisionKind::Repeat, _) => {
+                let request = api::GetRunRequest { run: run.to_owned(), stale: false };
+                let view = self.ask(None, request, rpc!(get_run)).await.unwrap_or_default();
+                retry_dangers(&view.steps, step.unwrap_or_default())
+            }
             (DecisionKind::Escalate, None) => {
                 let Ok(RunView { plan, params, drill, .. }) = self.get_run(run, false).await else {
                     return Vec::new();
@@ -268,6 +274,25 @@ impl Client {
         };
         regions.into_iter().map(danger).collect()
     }
+}
+
+/// For each region: the effects that may happen twice if this step or group is retried. An empty name means the whole run.
+fn retry_dangers(steps: &[api::StepView], retried: &str) -> Vec<Danger> {
+    let parents: BTreeMap<&str, &str> = steps.iter().map(|step| (&*step.step, &*step.parent)).collect();
+    let mut by_region: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for step in steps.iter().filter(|step| step.retry_may_repeat) {
+        if successors(Some(&*step.step), |name| parents.get(name).copied()).any(|name| name == retried) {
+            by_region.entry(&step.region).or_default().push(&step.step);
+        }
+    }
+    let danger = |(region, names): (&str, Vec<&str>)| Danger {
+        region: region.to_owned(),
+        text: format!(
+            "{} must not happen twice, and may have acted in {region} already. Without a probe, a retry repeats it",
+            names.join(", ")
+        ),
+    };
+    by_region.into_iter().map(danger).collect()
 }
 
 fn start_request(start: &Start, options: &StartOptions, origin: &Origin) -> api::StartRunRequest {

@@ -13,7 +13,7 @@ use crate::run::state::{Heading, Run};
 use crate::run::step::{Status, StepState};
 use crate::run::{isolating, scope, standing};
 use crate::schedule::availability::Availability;
-use crate::schedule::doubt::must_probe_first;
+use crate::schedule::doubt::{may_repeat_effect, must_probe_first};
 use crate::state::State;
 
 /// Placeholder for the reason, quoted because a reason contains blanks.
@@ -80,6 +80,21 @@ impl State {
         let question = (self.rules().numbers_questions()).then(|| run.question(&advisor.name));
         let question = question.flatten().map(|entry| entry.sequence);
         Some(Prompt { known: known.trim().to_owned(), choices, danger: advisor.danger(), question })
+    }
+
+    /// Whether a retry could repeat the effect of a failed step or undo, because no probe is asked first.
+    pub fn retry_may_repeat(&self, run: &Run, index: StepIndex) -> bool {
+        let (step, work) = (&run.steps[index], scope::work(run, &self.plans, index));
+        let is_retried = match step.status {
+            Status::Failed | Status::Canceled => !run.chain(index).any(|index| run.steps[index].done),
+            Status::UndoFailed => run.undoing.contains(&index),
+            _ => false,
+        };
+        is_retried
+            && (run.status == RunStatus::Failed || !run.status.has_ended())
+            && !run.is_replaced(index)
+            && work.probe.is_none()
+            && may_repeat_effect(work, step)
     }
 
     /// The roles that the approval of a step asks for.
@@ -510,7 +525,7 @@ impl StepAdvisor<'_> {
     }
 
     fn failed_choices(&self) -> Vec<ChoiceText> {
-        let acted = !self.work().idempotent && !self.step().attempts.is_empty();
+        let acted = self.state.retry_may_repeat(self.run, self.index);
         let retry = match (must_probe_first(self.work(), self.step()), acted) {
             (true, _) => {
                 "its probe is asked first; if it says that it did not happen, it is attempted again, and the run goes on"

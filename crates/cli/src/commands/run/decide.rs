@@ -251,9 +251,10 @@ impl RetryArgs {
             (true, false) => DecisionKind::Repeat,
             (true, true) => DecisionKind::RepeatDespiteEffects,
         };
+        let yes = self.which.yes;
         let whole = DecisionRequest::new(Runs::of(self.which), decision, self.reason, self.terms);
         // The JSON of a retried run has an empty step, not `null`.
-        DecisionRequest { step: Some(self.step.unwrap_or_default()), question: self.question, ..whole }
+        DecisionRequest { step: Some(self.step.unwrap_or_default()), question: self.question, yes, ..whole }
     }
 }
 
@@ -301,6 +302,10 @@ pub(super) async fn retry(arguments: RetryArgs) -> Result<Exit, Failure> {
             return Err(Failure::usage(format!("parameter `{name}` is given twice")));
         }
     }
+    let dangers =
+        client.find_decision_dangers(DecisionKind::Retry, run, correction.step.as_deref(), &origin).await;
+    // The confirmation of the changes covers these too.
+    confirm_dangers(dangers, true, terms.output)?;
     if !dry_run && !which.yes && prompt::is_at_terminal() {
         correction.dry_run = true;
         stderr::print_line(output::text(
@@ -363,15 +368,15 @@ pub(super) async fn run(decided: DecisionRequest) -> Result<Exit, Failure> {
         }
         Runs::Found(which) => {
             let runs = which.find(&client, decision == DecisionKind::Retry).await?;
+            for run in &runs {
+                let dangers = client.find_decision_dangers(decision, run, step, &origin).await;
+                let named = |danger: Danger| Danger { text: format!("{run}: {}", danger.text), ..danger };
+                confirm_dangers(dangers.into_iter().map(named).collect(), yes, terms.output)?;
+            }
             return decide_all(&client, &runs, decision, step, &reason, &origin, terms.output).await;
         }
     };
-    for Danger { region, text } in client.find_decision_dangers(decision, &run, step, &origin).await {
-        stderr::print_line(format!("BEWARE: {text}"));
-        if !yes && prompt::is_at_terminal() {
-            prompt::confirm("Type the region's name to continue:", &region, "nothing was decided")?;
-        }
-    }
+    confirm_dangers(client.find_decision_dangers(decision, &run, step, &origin).await, yes, terms.output)?;
     let answer = client.send_decision(decision, &run, step, question, &reason, &origin).await?;
     // The decision is made, even if the run cannot be read after it.
     let ends = matches!(decision, DecisionKind::Undo | DecisionKind::Cancel | DecisionKind::CancelUndo);
@@ -395,6 +400,17 @@ pub(super) async fn run(decided: DecisionRequest) -> Result<Exit, Failure> {
         stderr::notice(&said, terms.output.format);
     }
     Ok(Exit::Done)
+}
+
+/// Prints the dangers of a decision. A person at a terminal must confirm each of them.
+fn confirm_dangers(dangers: Vec<Danger>, yes: bool, output: Output) -> Result<(), Failure> {
+    for Danger { region, text } in dangers {
+        stderr::notice(&format!("BEWARE: {text}"), output.format);
+        if !yes && prompt::is_at_terminal() {
+            prompt::confirm("Type the region's name to continue:", &region, "nothing was decided")?;
+        }
+    }
+    Ok(())
 }
 
 /// Sends the same decision for several runs. A refusal for one run does not affect the others.

@@ -101,6 +101,7 @@ pub(super) fn step(
         kind: kind(run, plans, index).into(),
         direction: seen.direction.word().into(),
         undoable: described.undo.is_some(),
+        retry_may_repeat: state.retry_may_repeat(run, index),
         modes: described.modes.iter().map(|setting| setting.word().to_owned()).collect(),
         mode: scope::mode_word(scope::mode(run, index)).into(),
         needs: needs(run, plans, index),
