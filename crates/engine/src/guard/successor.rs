@@ -83,9 +83,9 @@ impl LastStop<'_> {
             return Some(Unfit::NoAgent(place.to_owned()));
         }
         if let Some(late) =
-            side.history.late_stops.values().find(|late| self.serves || !regions.is_live(late))
+            side.history.late_stops.values().find(|late| self.serves || !regions.can_report(late))
         {
-            return Some(Unfit::LateStop(late.clone()));
+            return Some(Unfit::LateStop(late.instance.agent.clone()));
         }
         let is_stopped =
             |other: &str| other == self.region || self.stops.contains(other) || self.stops.contains("");

@@ -14,7 +14,7 @@ use crate::run::step::{Attempt, Status};
 use crate::schedule::transition::Transition;
 use crate::services::intent::Change;
 use crate::services::standing::{Records, Regions};
-use crate::services::state::{Activity, Doubt};
+use crate::services::state::{Activity, Doubt, LateStop};
 
 impl Transition<'_> {
     /// The changes of a step, or of its undo, whether or not its present work makes them.
@@ -121,7 +121,8 @@ impl Transition<'_> {
         };
         let is_reversed = attempt.direction != self.direction(index);
         for change in self.service_changes(index).iter().filter(|change| change.activates == is_reversed) {
-            self.services.note_late_stop(change, attempt.token, &attempt.instance.agent);
+            let late = LateStop { instance: (*attempt.instance).clone(), host: attempt.host.to_string() };
+            self.services.note_late_stop(change, attempt.token, late);
         }
     }
 

@@ -10,7 +10,8 @@ use baton_plan::since::Rules;
 use crate::log::Moment;
 use crate::services::intent::{Change, Intent};
 use crate::services::state::{
-    Activation, Activity, Doubt, History, IsolationFacts, Move, Outage, ServiceState, Services, Side,
+    Activation, Activity, Doubt, History, IsolationFacts, LateStop, Move, Outage, ServiceState, Services,
+    Side,
 };
 
 /// A service and one of its regions.
@@ -153,13 +154,13 @@ impl Services {
         }
     }
 
-    pub(crate) fn note_late_stop(&mut self, stop: &Change, token: u64, agent: &str) {
+    pub(crate) fn note_late_stop(&mut self, stop: &Change, token: u64, late: LateStop) {
         if self
             .side(&stop.service, &stop.region)
             .is_some_and(|side| !side.history.late_stops.contains_key(&token))
             && let Some(history) = self.history_mut(&stop.service, &stop.region)
         {
-            history.late_stops.insert(token, agent.to_owned());
+            history.late_stops.insert(token, late);
         }
     }
 
@@ -323,14 +324,14 @@ impl Services {
         }
     }
 
-    /// Forgets the given-up stops that can no longer act. `is_over` gets the token and the agent of each.
-    pub(crate) fn end_late_stops(&mut self, is_over: impl Fn(u64, &str) -> bool) {
+    /// Forgets the given-up stops that can no longer act. `is_over` gets the token and the place of each.
+    pub(crate) fn end_late_stops(&mut self, is_over: impl Fn(u64, &LateStop) -> bool) {
         for (name, record) in &mut self.by_name {
             let mut stops = record.sides.values().flat_map(|side| &side.history.late_stops);
-            if stops.any(|(token, agent)| is_over(*token, agent)) {
+            if stops.any(|(token, late)| is_over(*token, late)) {
                 self.changed.insert(name.clone());
                 for side in Arc::make_mut(record).sides.values_mut() {
-                    side.history.late_stops.retain(|token, agent| !is_over(*token, agent));
+                    side.history.late_stops.retain(|token, late| !is_over(*token, late));
                 }
             }
         }

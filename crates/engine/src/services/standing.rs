@@ -12,7 +12,7 @@ use crate::automations::state::Automations;
 use crate::locks::Locks;
 use crate::log::Rejection;
 use crate::regions::state::{Contacts, Lost, LostRegions};
-use crate::services::state::{Activity, Doubt, IsolationFacts, ServiceState, Services, Side};
+use crate::services::state::{Activity, Doubt, IsolationFacts, LateStop, ServiceState, Services, Side};
 
 /// Whether a side serves. This never permits an activation: only `atMost` does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -94,8 +94,9 @@ impl Regions<'_> {
         self.contacts.by_region().get(region)?.last_answer_ms.filter(|_| self.is_silent(region))
     }
 
-    pub(crate) fn is_live(&self, agent: &str) -> bool {
-        self.agents.by_name.get(agent).is_some_and(|agent| agent.live)
+    /// Whether the agent that can report the end of this stop is live.
+    pub(crate) fn can_report(&self, late: &LateStop) -> bool {
+        self.agents.instance(&late.instance).is_some_and(|agent| agent.live && agent.join.host == late.host)
     }
 
     /// Whether the region is silent or lost.

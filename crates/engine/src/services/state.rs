@@ -11,7 +11,7 @@ use baton_plan::stored::since_5;
 use serde::{Deserialize, Serialize};
 
 use crate::derived::Derived;
-use crate::log::{Direction, Moment};
+use crate::log::{AgentInstance, Direction, Moment};
 use crate::services::moves::NewestMove;
 
 /// The records of all services.
@@ -133,13 +133,20 @@ pub(crate) struct History {
     pub(crate) check_due_ms: Option<u64>,
     /// Why its check gives no answer.
     pub(crate) check_failure: Option<String>,
-    /// The agents of the stops that Baton has given up and that may still act, by token.
-    pub(crate) late_stops: BTreeMap<u64, String>,
+    /// The stops that Baton has given up and that may still act, by token.
+    pub(crate) late_stops: BTreeMap<u64, LateStop>,
     /// What the service's lease shows about its clients, and since when.
     pub(crate) health: Health,
     pub(super) health_since_ms: u64,
     /// The last opening without a permit that the audit has.
     pub(super) opened_wall_ms: Option<i64>,
+}
+
+/// The place of a stop that may still act. An agent with the same name on another host knows nothing about it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LateStop {
+    pub(crate) instance: AgentInstance,
+    pub(crate) host: String,
 }
 
 /// The activation of a side that was not active before.

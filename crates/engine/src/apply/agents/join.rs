@@ -52,7 +52,7 @@ impl State {
             self.expect_checks(at, join);
         }
         if kind == JoinKind::NewJournal || kind == JoinKind::Returned && has_booted {
-            self.services.end_late_stops(|_, agent| agent == name);
+            self.services.end_late_stops(|_, late| late.instance.agent == name && late.host == join.host);
         }
         self.note_heard(at, &join.region);
         let (before, held) = self.store_agent(kind, join, at);

@@ -85,12 +85,13 @@ impl Transition<'_> {
     pub(super) fn judge_late_stops(&self, index: StepIndex) -> Option<Verdict> {
         self.service_changes(index).iter().filter(|change| change.activates).find_map(
             |Change { service, region, .. }| {
-                let agent = self.services.side(service, region)?.history.late_stops.values().next()?;
-                let warning = LimitWarning::new(service, region, Breach::LateStop(agent.clone()));
+                let late = self.services.side(service, region)?.history.late_stops.values().next()?;
+                let warning =
+                    LimitWarning::new(service, region, Breach::LateStop(late.instance.agent.clone()));
                 let waits =
                     format!("it waits for a report: {warning}; if it has ended, say so with `service set`");
                 let ask = self.ask_unless_overridden(index, warning)?;
-                Some(if self.regions().is_live(agent) {
+                Some(if self.regions().can_report(late) {
                     Verdict::Wait(Blocker::Guard(waits.into()))
                 } else {
                     ask
