@@ -279,13 +279,14 @@ impl Client {
 /// For each region: the effects that may happen twice if this step or group is retried. An empty name means the whole run.
 fn retry_dangers(steps: &[api::StepView], retried: &str) -> Vec<Danger> {
     let parents: BTreeMap<&str, &str> = steps.iter().map(|step| (&*step.step, &*step.parent)).collect();
-    let mut by_region: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut by_region: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for step in steps.iter().filter(|step| step.retry_may_repeat) {
         if successors(Some(&*step.step), |name| parents.get(name).copied()).any(|name| name == retried) {
-            by_region.entry(&step.region).or_default().push(&step.step);
+            let prefix = if step.direction == "undo" { "the undo of " } else { "" };
+            by_region.entry(&step.region).or_default().push(format!("{prefix}{}", step.step));
         }
     }
-    let danger = |(region, names): (&str, Vec<&str>)| Danger {
+    let danger = |(region, names): (&str, Vec<String>)| Danger {
         region: region.to_owned(),
         text: format!(
             "{} must not happen twice, and may have acted in {region} already. Without a probe, a retry repeats it",

@@ -13,7 +13,7 @@ use crate::run::state::{Heading, Run};
 use crate::run::step::{Status, StepState};
 use crate::run::{isolating, scope, standing};
 use crate::schedule::availability::Availability;
-use crate::schedule::doubt::{may_repeat_effect, must_probe_first};
+use crate::schedule::doubt::must_probe_first;
 use crate::state::State;
 
 /// Placeholder for the reason, quoted because a reason contains blanks.
@@ -72,7 +72,8 @@ impl State {
                 (format!("its undo failed: {reason}"), advisor.undo_failed_choices())
             }
             Status::AwaitingApproval => advisor.describe_question(reason),
-            Status::Failed if run.status == RunStatus::Paused && !step.done => {
+            // A child plan that has ended is decided as a whole.
+            Status::Failed if run.status == RunStatus::Paused && !step.done && !run.frame(index).ended => {
                 (format!("it failed: {reason}"), advisor.failed_choices())
             }
             _ => return None,
@@ -84,17 +85,15 @@ impl State {
 
     /// Whether a retry could repeat the effect of a failed step or undo, because no probe is asked first.
     pub fn retry_may_repeat(&self, run: &Run, index: StepIndex) -> bool {
-        let (step, work) = (&run.steps[index], scope::work(run, &self.plans, index));
-        let is_retried = match step.status {
-            Status::Failed | Status::Canceled => !run.chain(index).any(|index| run.steps[index].done),
+        let is_retried = match run.steps[index].status {
+            Status::Failed | Status::Canceled => !run.went_past(index),
             Status::UndoFailed => run.undoing.contains(&index),
             _ => false,
         };
         is_retried
             && (run.status == RunStatus::Failed || !run.status.has_ended())
             && !run.is_replaced(index)
-            && work.probe.is_none()
-            && may_repeat_effect(work, step)
+            && run.may_repeat_unprobed(&self.plans, index)
     }
 
     /// The roles that the approval of a step asks for.

@@ -12,6 +12,7 @@ use crate::plans::versions::Plans;
 use crate::run::scope;
 use crate::run::state::{Heading, Run};
 use crate::run::step::{Status, StepState};
+use crate::schedule::doubt::may_repeat_effect;
 use crate::schedule::transition::Transition;
 
 impl StepState {
@@ -34,7 +35,18 @@ impl Run {
         self.chain(index).any(is_dropped)
     }
 
-    /// Steps within these that have taken effect, must not do so twice, and cannot be undone.
+    /// Whether the run went on after the step, or after a group around it.
+    pub(crate) fn went_past(&self, index: StepIndex) -> bool {
+        self.chain(index).any(|index| self.steps[index].done)
+    }
+
+    /// Whether another attempt could repeat the effect of the last one, without a probe before it.
+    pub(crate) fn may_repeat_unprobed(&self, plans: &Plans, index: StepIndex) -> bool {
+        let work = scope::work(self, plans, index);
+        work.probe.is_none() && may_repeat_effect(work, &self.steps[index])
+    }
+
+    /// Steps within these that may have taken effect, must not do so twice, and cannot be undone.
     pub(crate) fn irreversible(
         &self,
         plans: &Plans,
@@ -48,7 +60,16 @@ impl Run {
             let acted = state.status == Status::Succeeded || state.may_have_acted();
             let mut doings = state.attempts.iter().filter(|attempt| attempt.direction == Direction::Do);
             let once = doings.any(|attempt| !attempt.idempotent);
-            if state.members.is_empty() && acted && once && scope::undo(self, plans, index, rules).is_none() {
+            let stays = if acted {
+                once && scope::undo(self, plans, index, rules).is_none()
+            } else {
+                // A step that has reported a failure is never undone.
+                rules.repeats_undone_work()
+                    && state.direction == Direction::Do
+                    && self.went_past(index)
+                    && self.may_repeat_unprobed(plans, index)
+            };
+            if state.members.is_empty() && stays {
                 found.insert(index);
             }
             open.extend(state.members.clone());

@@ -109,8 +109,7 @@ impl Transition<'_> {
         index: StepIndex,
         decision: &StepDecision<'_>,
     ) -> Result<(), Rejection> {
-        let is_done = self.run.chain(index).any(|index| self.run.steps[index].done);
-        decision.refuse_if(is_done, "the run went on without it")
+        decision.refuse_if(self.run.went_past(index), "the run went on without it")
     }
 
     /// Refuses the decision if what was done for the step has been undone.
