@@ -262,10 +262,15 @@ impl Transition<'_> {
             let has_succeeded = |step: StepIndex| self.run.steps[step].status == Status::Succeeded;
             // In a parent plan, only the end of the service's own plan counts.
             let is_finished = is_complete || self.run.frame(index).parent.is_some_and(has_succeeded);
-            for change in
-                self.service_changes(index).iter().filter(|change| change.activates && has_succeeded(index))
-            {
-                self.services.end_activation(change, &self.run.id, is_finished);
+            for change in &self.service_changes(index) {
+                match (change.activates, self.run.steps[index].status) {
+                    (true, Status::Succeeded) => {
+                        self.services.end_activation(change, &self.run.id, is_finished)
+                    }
+                    (false, Status::Succeeded) if is_finished => self.services.finish_stop(change),
+                    (false, Status::Undone) => self.services.finish_stop(change),
+                    _ => {}
+                }
             }
         }
         for name in changed_services(self.run, self.plans) {

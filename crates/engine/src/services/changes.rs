@@ -179,6 +179,14 @@ impl Services {
         }
     }
 
+    pub(crate) fn finish_stop(&mut self, stop: &Change) {
+        if self.side(&stop.service, &stop.region).is_some_and(|side| side.history.unfinished_stop.is_some())
+            && let Some(history) = self.history_mut(&stop.service, &stop.region)
+        {
+            history.unfinished_stop = None;
+        }
+    }
+
     /// Notes the end of a run that has activated a side, or has found it active.
     pub(crate) fn end_activation(&mut self, change: &Change, run: &str, is_finished: bool) {
         let history = self.history_mut(&change.service, &change.region);

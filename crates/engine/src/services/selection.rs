@@ -41,11 +41,9 @@ impl<'a> Selection<'a> {
                 && self.record.sides.get(region).is_some_and(|side| side.may_be_active())
     }
 
-    /// The run that may still be draining a side in stages. The side is inactive from the first of them on.
+    /// The run that has not finished draining a side in stages. The side is inactive from the first of them on.
     fn run_leaving(&self, region: &str) -> Option<&'a String> {
-        let run = &self.record.last_move.as_ref()?.run;
-        (!self.has_successor && self.record.sides.contains_key(region) && self.active_runs.contains(run))
-            .then_some(run)
+        self.record.sides.get(region)?.history.unfinished_stop.as_ref().filter(|_| !self.has_successor)
     }
 
     fn is_active(&self, region: &str) -> bool {
@@ -63,9 +61,13 @@ impl<'a> Selection<'a> {
             return legs.into_iter().map(|leg| self.describe(leg, wanted.mode)).collect();
         }
         if let Some(run) = wanted.from.as_ref().and_then(|from| self.run_leaving(from)) {
-            return Err(format!(
-                "{run} is changing it; wait for its end, or hurry it with `baton run escalate {run}`"
-            ));
+            return Err(if self.active_runs.contains(run) {
+                format!("{run} is changing it; wait for its end, or hurry it with `baton run escalate {run}`")
+            } else {
+                format!(
+                    "{run} has not finished taking it out; start that plan again, or confirm its state with `baton service set`"
+                )
+            });
         }
         let serving = Vec::from_iter(self.records.serving(&about.name));
         let home = self.service.active.iter().filter(|_| wanted.is_home);

@@ -121,6 +121,8 @@ pub(crate) struct Side {
 pub(crate) struct History {
     /// When a run or a person made it active, unless it was stopped since.
     pub(crate) activation: Option<Activated>,
+    /// The run that has stopped it, until that plan has finished. Later stages may still have to drain it.
+    pub(super) unfinished_stop: Option<String>,
     /// When its check last began to deny it while it was active, in cluster time.
     pub(crate) denied_ms: Option<u64>,
     /// When its isolation or its manual fence lapsed, unless it was stopped or activated since.
@@ -163,6 +165,7 @@ impl History {
     /// Notes that a run or a person has activated or stopped the side.
     pub(super) fn note_change(&mut self, at: Moment, run: Option<&str>, before: &Activity, is_active: bool) {
         (self.returned_ms, self.is_fenced_by_hand) = (None, false);
+        self.unfinished_stop = run.filter(|_| !is_active).map(str::to_owned);
         if is_active {
             // The check and the keeper have yet to see the new server.
             (self.denied_ms, self.health_since_ms) = (None, at.stamp.time_ms);
