@@ -52,7 +52,7 @@ impl State {
         let names = Vec::from_iter(twice.into_iter().map(|index| scope::name(run, &self.plans, index)));
         Err(Rejection::Refused(format!(
             "run `{id}` cannot continue: its undone steps would start over, and this would happen twice with them: {}; if it may, \
-             name the failed step in `baton run retry {id} STEP --from-start --despite-effects --reason \"…\"`",
+             name the step that ended the run in `baton run retry {id} STEP --from-start --despite-effects --reason \"…\"`",
             listed(&names, ", "),
             id = run.id
         )))
