@@ -274,7 +274,7 @@ async fn heal(
         let settled = began.elapsed() > DOUBT_TIMEOUT;
         // A decision lets its run continue, so the runs must be checked again.
         let moving = settled && person.resolve_doubts(&runs).await;
-        let open = runs.iter().filter(|run| !checker::is_decided(run)).count();
+        let open = runs.iter().filter(|run| !checker::is_decided(run, &runs)).count();
         if began.elapsed() > DECISION_TIMEOUT || (settled && !moving && open == 0 && !runs.is_empty()) {
             return Ok(());
         }

@@ -14,7 +14,7 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
         Err(why) => return Verdict::unknown(why),
     };
     let ended = last.runs.iter().filter(|run| run.has_ended()).count();
-    let wrong = last.runs.iter().filter(|run| !is_decided(run));
+    let wrong = last.runs.iter().filter(|run| !is_decided(run, &last.runs));
     let shown = |run: &Run| {
         let open = run.steps.iter().filter(|step| {
             !matches!(&*step.status, "succeeded" | "waiting" | "skipped" | "undone" | "canceled")
@@ -29,13 +29,19 @@ pub(super) fn check(evidence: &Evidence) -> Verdict {
     Verdict::from_findings(note, wrong.map(shown).collect())
 }
 
-/// Whether the run has ended, or it or one of its steps waits for a person and gives a reason.
-pub(crate) fn is_decided(run: &Run) -> bool {
+/// Whether the run has ended, is parked, or is queued behind a parked run.
+pub(crate) fn is_decided(run: &Run, all: &[Run]) -> bool {
+    let is_awaited = |other: &Run| run.waits_for_locks.iter().any(|lock| lock["run"] == *other.run);
+    run.has_ended() || is_parked(run) || all.iter().any(|other| is_awaited(other) && is_parked(other))
+}
+
+/// Whether the run or one of its steps waits for a person and gives a reason.
+fn is_parked(run: &Run) -> bool {
     let says = |text: &Option<String>| text.as_ref().is_some_and(|text| !text.is_empty());
     let asks = run.steps.iter().any(|step| step.status == "awaiting_approval");
-    run.has_ended()
-        || (run.needs_operator
-            && (says(&run.reason) || asks || run.steps.iter().any(|step| says(&step.reason))))
+    !run.has_ended()
+        && run.needs_operator
+        && (says(&run.reason) || asks || run.steps.iter().any(|step| says(&step.reason)))
 }
 
 #[cfg(test)]
@@ -45,6 +51,17 @@ mod tests {
     use super::super::Valid;
     use super::super::fixtures::{evidence, history, note, run};
     use super::*;
+
+    #[test]
+    fn a_queue_may_wait_only_for_a_parked_run() {
+        let queued = Run { waits_for_locks: vec![json!({"run": "first"})], ..Run::default() };
+        let parked =
+            Run { run: "first".into(), needs_operator: true, reason: Some("stuck".into()), ..Run::default() };
+        assert!(!is_decided(&queued, &[Run { needs_operator: false, ..parked.clone() }]));
+        assert!(!is_decided(&queued, &[Run { ended_at: Some("then".into()), ..parked.clone() }]));
+        assert!(!is_decided(&queued, &[Run { run: "other".into(), ..parked.clone() }]));
+        assert!(is_decided(&queued, &[parked]));
+    }
 
     #[test]
     fn a_run_that_hangs_is_found() {
