@@ -60,12 +60,16 @@ impl<'a> Selection<'a> {
         if !legs.is_empty() {
             return legs.into_iter().map(|leg| self.describe(leg, wanted.mode)).collect();
         }
-        if let Some(run) = wanted.from.as_ref().and_then(|from| self.run_leaving(from)) {
+        if let Some(from) = &wanted.from
+            && let Some(run) = self.run_leaving(from)
+        {
             return Err(if self.active_runs.contains(run) {
                 format!("{run} is changing it; wait for its end, or hurry it with `baton run escalate {run}`")
             } else {
                 format!(
-                    "{run} has not finished taking it out; start that plan again, or confirm its state with `baton service set`"
+                    "{run} has not finished taking it out; start that plan again, or, if {from} gets no traffic, run \
+                     `baton service set {} {from} inactive --reason \"…\"`",
+                    about.name
                 )
             });
         }
