@@ -46,12 +46,6 @@ impl Contacts {
             .is_some_and(|from_ms| from_ms <= now_ms + SILENCE_TO_NOTIFY.after_ms)
     }
 
-    /// From when a live agent in a region proves that its host runs. Before that, it may have died with the coordinator.
-    pub(crate) fn trusts_agents_from(&self, region: &str) -> u64 {
-        self.silent_from(region, SILENCE_TO_NOTIFY)
-            .map_or(0, |from_ms| from_ms + 2 * SILENCE_TO_NOTIFY.after_ms)
-    }
-
     /// Notes which regions are silent. Returns those that have just fallen silent, and when the next one may.
     pub(crate) fn mark_silent_regions(
         &mut self,

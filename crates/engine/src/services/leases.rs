@@ -133,6 +133,8 @@ impl Records<'_> {
 
     /// Since when a closed side has had an agent, if the other serves. It answers no client, so it can wait for the end of the move.
     pub(super) fn rejoinable_since_ms(&self, name: &str, region: &str) -> Option<u64> {
+        // The agent of a dead host can count as live for longer than the failover takes. Its keeper cannot.
+        self.services.lease((name, region)).filter(|(lease, side)| lease.seen().keepers[*side].is_some())?;
         let (service, record) = self.find(name)?;
         let side = record.sides.get(region).filter(|side| side.activity != Activity::Active)?;
         let agents = self.regions.agents.in_region(region);

@@ -61,14 +61,10 @@ impl State {
         let mut found = Vec::new();
         for side in 0..self.service(&condition.service).map_or(0, |(file, _)| file.regions.len()) {
             let Some((since_ms, cause)) = self.cause_on_side(at, condition, side) else { continue };
-            let (region, usual_ms) = (&cause.labels["region"], since_ms.saturating_add(condition.after_ms));
-            let due_ms = match self.health_of(&condition.service, region) {
+            let due_ms = match self.health_of(&condition.service, &cause.labels["region"]) {
                 // The lease has waited for the side already.
                 Health::RunOut => since_ms,
-                Health::Closed if condition.event == ServiceEvent::Returned => {
-                    usual_ms.max(self.contacts.trusts_agents_from(region))
-                }
-                _ => usual_ms,
+                _ => since_ms.saturating_add(condition.after_ms),
             };
             if due_ms > at.stamp.time_ms {
                 self.automations.alarm_at(Some(due_ms));
