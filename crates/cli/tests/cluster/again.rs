@@ -35,7 +35,8 @@ fn a_retry_warns_of_exactly_the_effects_that_it_may_repeat() {
     let cluster = Cluster::start(&REGIONS, "");
     let fails = "region: west, onFailure: continue, command: exit 3";
     let spec = format!(
-        "  steps:
+        "  params: {{size: {{type: string, default: small}}}}
+  steps:
     - {{name: charge, idempotent: false, {fails}}}
     - {{name: safe, idempotent: true, {fails}}}
     - {{name: probed, idempotent: false, probe: {{command: exit 1}}, {fails}}}
@@ -44,7 +45,13 @@ fn a_retry_warns_of_exactly_the_effects_that_it_may_repeat() {
 "
     );
     let run = cluster.run_plan("shop", &spec);
-    for which in [&[run.as_str()][..], &["--all-of", "shop"]] {
+    for which in [
+        &[run.as_str()][..],
+        &["--all-of", "shop"],
+        &[&run, "safe", "--from-start"],
+        &[&run, "safe", "--from-start", "--despite-effects", "--reason", "once more"],
+        &[&run, "safe", "--param", "size=large", "--dry-run"],
+    ] {
         cluster.wait_for_run(&run, "failed");
         let retried = cluster.baton(&[&["run", "retry"], which].concat()).success();
         assert!(retried.stderr.contains(": charge must not happen twice"), "{retried:?}");

@@ -243,10 +243,12 @@ impl Client {
                 let Ok(view) = self.get_run(run, false).await else { return Vec::new() };
                 Vec::from_iter(view.step(step).and_then(|step| step.doubt.as_ref()?.danger.clone()))
             }
-            (DecisionKind::Retry | DecisionKind::Repeat, _) => {
+            (DecisionKind::Retry | DecisionKind::Repeat | DecisionKind::RepeatDespiteEffects, _) => {
                 let request = api::GetRunRequest { run: run.to_owned(), stale: false };
                 let view = self.ask(None, request, rpc!(get_run)).await.unwrap_or_default();
-                retry_dangers(&view.steps, step.unwrap_or_default())
+                // An ended run continues as a whole, whichever step is named.
+                let is_active = view.summary.is_some_and(|summary| summary.ended_at_ms == 0);
+                retry_dangers(&view.steps, step.filter(|_| is_active).unwrap_or_default())
             }
             (DecisionKind::Escalate, None) => {
                 let Ok(RunView { plan, params, drill, .. }) = self.get_run(run, false).await else {

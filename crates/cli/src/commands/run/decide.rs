@@ -302,8 +302,8 @@ pub(super) async fn retry(arguments: RetryArgs) -> Result<Exit, Failure> {
             return Err(Failure::usage(format!("parameter `{name}` is given twice")));
         }
     }
-    let dangers =
-        client.find_decision_dangers(DecisionKind::Retry, run, correction.step.as_deref(), &origin).await;
+    // The step only selects the plan to correct. All failed steps are retried.
+    let dangers = client.find_decision_dangers(DecisionKind::Retry, run, None, &origin).await;
     // The confirmation of the changes covers these too.
     confirm_dangers(dangers, true, terms.output)?;
     if !dry_run && !which.yes && prompt::is_at_terminal() {
