@@ -1,5 +1,6 @@
 //! `baton run …`: the commands for runs.
 
+mod confirmation;
 pub(crate) mod decide;
 pub(crate) mod events;
 mod graph;

@@ -1,6 +1,6 @@
 //! Runs: start, list, read and decide.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -246,9 +246,14 @@ impl Client {
             (DecisionKind::Retry | DecisionKind::Repeat | DecisionKind::RepeatDespiteEffects, _) => {
                 let request = api::GetRunRequest { run: run.to_owned(), stale: false };
                 let view = self.ask(None, request, rpc!(get_run)).await.unwrap_or_default();
-                // An ended run continues as a whole, whichever step is named.
-                let is_active = view.summary.is_some_and(|summary| summary.ended_at_ms == 0);
-                retry_dangers(&view.steps, step.filter(|_| is_active).unwrap_or_default())
+                let has_ended = view.summary.is_some_and(|summary| summary.ended_at_ms != 0);
+                let retried = match step.unwrap_or_default() {
+                    step if decision == DecisionKind::Retry => BTreeSet::from([step]),
+                    // An ended run continues as a whole.
+                    _ if has_ended => BTreeSet::from([""]),
+                    step => with_needs(&view.steps, step),
+                };
+                retry_dangers(&view.steps, &retried)
             }
             (DecisionKind::Escalate, None) => {
                 let Ok(RunView { plan, params, drill, .. }) = self.get_run(run, false).await else {
@@ -278,12 +283,27 @@ impl Client {
     }
 }
 
-/// For each region: the effects that may happen twice if this step or group is retried. An empty name means the whole run.
-fn retry_dangers(steps: &[api::StepView], retried: &str) -> Vec<Danger> {
+/// A step and all steps before it, which include its branch.
+fn with_needs<'a>(steps: &'a [api::StepView], last: &'a str) -> BTreeSet<&'a str> {
+    let by_name: BTreeMap<&str, &api::StepView> = steps.iter().map(|step| (&*step.step, step)).collect();
+    let (mut found, mut open) = (BTreeSet::new(), vec![last]);
+    while let Some(name) = open.pop() {
+        if found.insert(name)
+            && let Some(&step) = by_name.get(name)
+        {
+            open.extend(step.needs.iter().map(String::as_str));
+        }
+    }
+    found
+}
+
+/// For each region: the effects that may happen twice if these steps or groups are retried. An empty name means the whole run.
+fn retry_dangers(steps: &[api::StepView], retried: &BTreeSet<&str>) -> Vec<Danger> {
     let parents: BTreeMap<&str, &str> = steps.iter().map(|step| (&*step.step, &*step.parent)).collect();
     let mut by_region: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for step in steps.iter().filter(|step| step.retry_may_repeat) {
-        if successors(Some(&*step.step), |name| parents.get(name).copied()).any(|name| name == retried) {
+        if successors(Some(&*step.step), |name| parents.get(name).copied()).any(|name| retried.contains(name))
+        {
             let prefix = if step.direction == "undo" { "the undo of " } else { "" };
             by_region.entry(&step.region).or_default().push(format!("{prefix}{}", step.step));
         }

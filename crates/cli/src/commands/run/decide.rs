@@ -6,6 +6,7 @@ use clap::{ArgGroup, ValueEnum};
 
 use crate::arguments::operator::derived_origin;
 use crate::commands::flags::{DecisionArgs, parse_non_blank};
+use crate::commands::run::confirmation::{confirm, confirm_dangers};
 use crate::commands::run::selection::RunSelection;
 use crate::commands::run::start::parse_key_value;
 use crate::failure::{Exit, Failure};
@@ -294,7 +295,6 @@ pub(super) async fn retry(arguments: RetryArgs) -> Result<Exit, Failure> {
         (terms.decider.origin()?, terms.connection.client()?, which.named().unwrap_or_default());
     let mut correction = Correction::default();
     (correction.step, correction.question, correction.plan_version) = (step, question, plan_version);
-    let reason = reason.or(dry_run.then(|| "dry run".to_owned()));
     correction.reason = parse_non_blank(&reason.unwrap_or_default())
         .map_err(|why| Failure::usage(format!("--reason: {why}")))?;
     for (name, value) in params {
@@ -305,14 +305,14 @@ pub(super) async fn retry(arguments: RetryArgs) -> Result<Exit, Failure> {
     // The step only selects the plan to correct. All failed steps are retried.
     let dangers = client.find_decision_dangers(DecisionKind::Retry, run, None, &origin).await;
     // The confirmation of the changes covers these too.
-    confirm_dangers(dangers, true, terms.output)?;
+    confirm_dangers(&client, run, dangers, true, terms.output).await?;
     if !dry_run && !which.yes && prompt::is_at_terminal() {
         correction.dry_run = true;
         stderr::print_line(output::text(
             &client.correct_run(run, &correction, &origin).await?,
             Format::Table,
         )?);
-        prompt::confirm("Type the run's id to continue it with these changes:", run, "nothing was changed")?;
+        confirm(&client, run, "Type the run's id to continue it with these changes:", run).await?;
     }
     correction.dry_run = dry_run;
     output::print(&client.correct_run(run, &correction, &origin).await?, terms.output)
@@ -371,12 +371,14 @@ pub(super) async fn run(decided: DecisionRequest) -> Result<Exit, Failure> {
             for run in &runs {
                 let dangers = client.find_decision_dangers(decision, run, step, &origin).await;
                 let named = |danger: Danger| Danger { text: format!("{run}: {}", danger.text), ..danger };
-                confirm_dangers(dangers.into_iter().map(named).collect(), yes, terms.output)?;
+                confirm_dangers(&client, run, dangers.into_iter().map(named).collect(), yes, terms.output)
+                    .await?;
             }
             return decide_all(&client, &runs, decision, step, &reason, &origin, terms.output).await;
         }
     };
-    confirm_dangers(client.find_decision_dangers(decision, &run, step, &origin).await, yes, terms.output)?;
+    let dangers = client.find_decision_dangers(decision, &run, step, &origin).await;
+    confirm_dangers(&client, &run, dangers, yes, terms.output).await?;
     let answer = client.send_decision(decision, &run, step, question, &reason, &origin).await?;
     // The decision is made, even if the run cannot be read after it.
     let ends = matches!(decision, DecisionKind::Undo | DecisionKind::Cancel | DecisionKind::CancelUndo);
@@ -400,17 +402,6 @@ pub(super) async fn run(decided: DecisionRequest) -> Result<Exit, Failure> {
         stderr::notice(&said, terms.output.format);
     }
     Ok(Exit::Done)
-}
-
-/// Prints the dangers of a decision. A person at a terminal must confirm each of them.
-fn confirm_dangers(dangers: Vec<Danger>, yes: bool, output: Output) -> Result<(), Failure> {
-    for Danger { region, text } in dangers {
-        stderr::notice(&format!("BEWARE: {text}"), output.format);
-        if !yes && prompt::is_at_terminal() {
-            prompt::confirm("Type the region's name to continue:", &region, "nothing was decided")?;
-        }
-    }
-    Ok(())
 }
 
 /// Sends the same decision for several runs. A refusal for one run does not affect the others.
