@@ -1,5 +1,9 @@
 //! Branches that are repeated, runs that begin later, and decisions about several runs at once.
 
+use std::fs::File;
+use std::io::Write;
+use std::process::{Command, Stdio};
+
 use crate::support::marks::statuses;
 use crate::support::{Cluster, REGIONS};
 
@@ -56,6 +60,63 @@ fn a_retry_warns_of_exactly_the_effects_that_it_may_repeat() {
         let retried = cluster.baton(&[&["run", "retry"], which].concat()).success();
         assert!(retried.stderr.contains(": charge must not happen twice"), "{retried:?}");
     }
+}
+
+#[test]
+fn a_repeated_branch_warns_of_its_own_failed_steps() {
+    let cluster = Cluster::start(&REGIONS, "");
+    let spec = "  onFailure: pause
+  steps:
+    - {name: charge, region: west, idempotent: false, onFailure: continue, command: exit 3}
+    - {name: other, region: west, idempotent: false, onFailure: continue, command: exit 3}
+    - {name: consent, approval: {message: now?}}
+    - {name: either, needs: [charge, consent], barrier: {atLeast: 1}}
+    - {name: check, needs: [either], region: west, idempotent: true, command: exit 3}
+";
+    let run = cluster.run_plan("shop", spec);
+    cluster.wait_until("two failures", || {
+        statuses(&cluster.show(&run)).iter().filter(|status| status.contains("failed")).count() == 2
+    });
+    cluster.baton(&["run", "approve", &run, "consent"]).success();
+    cluster.wait_for_run(&run, "paused");
+    let retried = cluster.baton(&["run", "retry", &run, "check", "--from-start"]).success();
+    assert!(retried.stderr.contains(": charge must not happen twice"), "{retried:?}");
+}
+
+#[test]
+fn of_two_people_who_confirm_a_retry_only_the_first_repeats_the_step() {
+    if Command::new("script").arg("--version").output().is_err() {
+        return crate::skip::skip("`script` of util-linux is not installed");
+    }
+    let cluster = Cluster::start(&REGIONS, "");
+    let charge = cluster.mark("charged");
+    let spec = format!(
+        "  steps: [{{name: charge, region: west, idempotent: false, command: '{charge}; exit 3'}}]\n"
+    );
+    let run = cluster.run_plan("shop", &spec);
+    cluster.wait_for_run(&run, "failed");
+    let terminals = ["ana", "ben"].map(|person| {
+        let terminal = Command::new("script")
+            .args(["-qec", &format!("\"$BATON\" run retry {run}"), "/dev/null"])
+            .env("BATON", env!("CARGO_BIN_EXE_baton"))
+            .envs([("BATON_SERVERS", &*cluster.servers()), ("BATON_OPERATOR", person)])
+            .env("XDG_CONFIG_HOME", "/dev/null")
+            .env_remove("BATON_CONTEXT")
+            .stdin(Stdio::piped())
+            .stdout(File::create(cluster.file(person)).unwrap())
+            .spawn();
+        cluster.wait_until("the question", || cluster.witness(person).concat().contains("Type the region"));
+        terminal.unwrap()
+    });
+    let codes = terminals.map(|mut terminal| {
+        terminal.stdin.as_mut().unwrap().write_all(b"west\n").unwrap();
+        let code = terminal.wait().unwrap().code();
+        cluster.wait_for_run(&run, "failed");
+        code
+    });
+    assert_eq!(codes, [Some(0), Some(7)]);
+    assert!(cluster.witness("ben").concat().contains("`charge` has failed since you were asked"));
+    assert_eq!(cluster.witness("charged").len(), 2);
 }
 
 #[test]
