@@ -54,7 +54,7 @@ fn a_retry_warns_of_exactly_the_effects_that_it_may_repeat() {
         &["--all-of", "shop"],
         &[&run, "safe", "--from-start"],
         &[&run, "safe", "--from-start", "--despite-effects", "--reason", "once more"],
-        &[&run, "safe", "--param", "size=large", "--reason", "too small"],
+        &[&run, "safe", "--param", "size=large", "--reason", "too small", "--dry-run"],
     ] {
         cluster.wait_for_run(&run, "failed");
         let retried = cluster.baton(&[&["run", "retry"], which].concat()).success();
