@@ -199,7 +199,7 @@ impl LocalCluster {
 
     async fn restart_process(&mut self, index: usize) -> anyhow::Result<()> {
         let process = &mut self.manifest.processes[index];
-        while Path::new(&format!("/proc/{}/fd/0", process.pid)).exists() {
+        while is_running(process.pid) {
             sleep(POLL_INTERVAL).await;
         }
         let child = Process::spawn_baton(&process.command, &process.log)?;
@@ -260,4 +260,10 @@ impl Drop for LocalCluster {
         let _ = kill_process(Pid::from_child(&self.dev), Signal::TERM);
         let _ = self.dev.wait();
     }
+}
+
+/// A killed process keeps its port until its last thread has ended. The main thread may end before that.
+fn is_running(pid: u32) -> bool {
+    fs::read_to_string(format!("/proc/{pid}/status"))
+        .is_ok_and(|status| !(status.contains("State:\tZ") && status.contains("Threads:\t1\n")))
 }
