@@ -30,6 +30,8 @@ def call(method: str, path: str, body: object = None) -> Any:
 def wait_for(path: str, server: subprocess.Popen[bytes]) -> None:
     while server.poll() is None:
         with contextlib.suppress(OSError):
+            # The controller manager gives up after ten seconds without a healthy API server.
+            client.open(f"{SERVER}/healthz").close()
             call("GET", path)
             return
         time.sleep(0.2)
