@@ -263,4 +263,31 @@ changes! {
     STAND_IN_UNDOS = 5 => skips_undos_of_stand_ins;
     /// A retry repeats the undone steps of child plans too, and all that depended on an undone step.
     UNDONE_WORK = 5 => repeats_undone_work;
+
+    // Cluster version 6: data and services.
+
+    /// The guard asks before a loss beyond the objective, and moves choose the copy that loses least.
+    GUARDED_LOSSES = 6 => guards_losses;
+    /// A gate that asks about a dataset is judged again after each measurement.
+    REJUDGED_GATES = 6 => rejudges_gates;
+    /// A side without the permit is closed when its check finds it active.
+    CLOSED_WRITERS = 6 => closes_second_writers;
+    /// A `down` trigger fires again after a run that has failed without a lasting effect.
+    REPEATED_FAILOVERS = 6 => repeats_failovers;
+
+    // Cluster version 6: keepers.
+
+    /// Keepers report why they cannot close a side or journal a permit, and the lease does not rely on them then.
+    KEEPER_PROBLEMS = 6 => heeds_keeper_problems;
+
+    // Cluster version 6: administration.
+
+    /// A prune keeps a service that is away from home or in doubt, and a pruned trigger stays disabled.
+    SAFE_PRUNING = 6 => prunes_safely;
+    /// A correction cannot take `finally` past an approval.
+    APPROVED_FINALLY = 6 => approves_finally;
+    /// The audit records the answer to each request, and each login.
+    AUDITED_ANSWERS = 6 => audits_answers;
+    /// Naming a plan as `move` or `join`, and entering a set, need the role `author` there.
+    OWNED_MOVES = 6 => guards_ownership;
 }
