@@ -43,7 +43,7 @@
 //! | Why is a region not isolated yet? | `regions/objection`, `regions/caveat` |
 //! | What follows when a person declares a region lost? | `apply/regions/declare_lost` |
 //! | What fires a trigger? Why does a repeated alert fire only once? | `triggers/alerts`; `apply/triggers/signal`, `silence`, `watch`, `service` |
-//! | When does a trigger start a run, ask, or hold back? | `apply/triggers/fire`, `held` |
+//! | When does a trigger start a run, ask, or hold back? | `apply/triggers/fire`, `held`; after a failed run, `repeat` |
 //! | Does a side serve? May it be stopped? When does an outage call a person? | `services/standing`; `guard/successor`; `apply/services/outage` |
 //! | Which services move where, and in which order? Which questions do they share? | `services/selection`, `moves`; `run/view/moving`, `apply/triggers/shared_questions` |
 //! | Which corrections of a run are allowed? | `apply/decide/correct`, `differences` |
@@ -52,6 +52,7 @@
 //! | How are roles kept and changed? What is in the audit? | `access/state`, `apply/access/change`; `access/audit` |
 //! | What must be checked to know that a plan would work, and what do the answers mean? | `readiness/stage`, `obstacles`, `checks`; `readiness/judge` |
 //! | What would a copy of a dataset lose? When does its home move? | `data/copies`; `apply/data/record` |
+//! | When does a loss need a person? Which side loses least? | `schedule/guard/loss`; `services/losses` |
 //! | When does a drill start, and what does it check while it runs? | `apply/drills/schedule`, `schedule/drills/checks` |
 //! | What does a drill do when a real run starts? | `apply/drills/real_runs`, `schedule/drills/give_way` |
 //! | How much did a drill execute, and when does it prove nothing? | `query/evidence` |

@@ -6,6 +6,7 @@
 
 pub(crate) mod checks;
 pub(crate) mod data;
+pub(crate) mod hosts;
 pub(crate) mod inspection;
 pub(crate) mod judge;
 pub(crate) mod leases;

@@ -6,6 +6,7 @@
 //! | `standing` | what a record counts as now, with isolations and silences, and whether a side serves |
 //! | `outage` | whether no side serves |
 //! | `leases` | the lease of a service, and its meaning for the record |
+//! | `losses` | what a side would lose, and which side loses least |
 //! | `intent` | the changes that steps are expected to make |
 //! | `direction`, `usage` | the values that a run takes from services, and its part of their state |
 //! | `selection`, `moves` | the moves that a request needs, and the order of their runs |
@@ -15,6 +16,7 @@ pub(crate) mod changes;
 pub(crate) mod direction;
 pub(crate) mod intent;
 pub(crate) mod leases;
+pub(crate) mod losses;
 pub(crate) mod moves;
 pub(crate) mod outage;
 pub(crate) mod selection;

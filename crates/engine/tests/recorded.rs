@@ -39,6 +39,11 @@ fn cluster_version_4_is_applied_as_by_its_release() {
     check_release("9ead692");
 }
 
+#[test]
+fn cluster_version_5_is_applied_as_by_its_release() {
+    check_release("79f45e1");
+}
+
 fn read(name: &str) -> Vec<u8> {
     std::fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded").join(name)).unwrap()
 }

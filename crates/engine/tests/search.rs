@@ -211,6 +211,17 @@ fn a_service_is_neither_harmed_nor_ignored() {
 }
 
 #[test]
+fn version_5_loses_more_than_the_objective_and_version_6_does_not() {
+    for opening in [Opening::LossWithObjective, Opening::MoveWithObjective] {
+        let harms = |version| {
+            let found = search(opening, ServiceWorld::new(version, opening), Budget::Only(&["lag"]));
+            Vec::from_iter(found.into_keys().map(|(harm, _)| harm))
+        };
+        assert_eq!((harms(5), harms(6)), (vec![Harm::UnacceptedLoss], vec![]), "{opening:?}");
+    }
+}
+
+#[test]
 fn version_4_breaks_each_law_of_serving_and_version_5_does_not() {
     let breaches: [(Harm, Opening, &[&str]); 7] = [
         (Harm::NoSuccessor, Opening::Loss, &["second start"]),

@@ -200,6 +200,11 @@ impl Uses {
         TEMPLATES.iter().any(|row| row.name == self.name && row.effect == Effect::StartsServer)
     }
 
+    /// Whether the template is a built-in one that acts on the host of its agent.
+    pub fn acts_on_own_host(&self) -> bool {
+        self.builtin().is_some_and(|row| matches!(row.target, Target::OwnHost))
+    }
+
     pub(crate) fn builtin(&self) -> Option<&'static Builtin> {
         TEMPLATES.iter().find(|row| self.version == 0 && row.name == self.name)
     }

@@ -113,6 +113,16 @@ impl Dataset {
         }
     }
 
+    /// How much an activation in this region may lose without a question, in milliseconds. `None` if there is no limit.
+    pub fn loss_limit_ms(&self, region: &str) -> Option<u64> {
+        let Some(copy) = self.copies.get(region) else { return self.rpo_ms.filter(|_| self.home == region) };
+        match copy.by {
+            CopyMethod::Merge | CopyMethod::BothWays => None,
+            by if by.is_periodic() => Some(self.rpo_ms?.max(copy.every_ms.unwrap_or(0))),
+            _ => self.rpo_ms,
+        }
+    }
+
     /// The stricter of its own objective and that of a plan, in milliseconds.
     pub fn objective_ms(&self, plan: &Plan) -> Option<u64> {
         self.rpo_ms.into_iter().chain(plan.rpo_ms).min()

@@ -163,6 +163,14 @@ impl Expression {
         self.source().contains(facts::LOSS_IF_WRITING) && self.may_read(&["data"])
     }
 
+    /// Whether it can compare what a copy would lose. This never parses, so it can be called while a log entry is applied.
+    pub fn judges_loss(&self, data: &str, region: &str) -> bool {
+        // A path ends where a parameter chooses the copy, so only the source has the field.
+        self.reads(&["data", data, region]) != Some(false)
+            && self.source.contains(data)
+            && facts::LOSS_FIELDS.iter().any(|field| self.source.contains(field))
+    }
+
     /// The paths that it reads, in the order of its source. Parses the condition if they were not stored.
     pub fn paths(&self) -> Vec<Path> {
         self.paths.0.clone().unwrap_or_else(|| self.names().paths)

@@ -51,7 +51,12 @@ impl State {
             if changed.is_empty() || !self.rules().judges_serving() {
                 return;
             }
-            changed.iter().for_each(|name| self.services.enroll(at, name));
+            for name in &changed {
+                self.services.enroll(at, name);
+                if self.rules().guards_losses() {
+                    self.services.follow_stopped_sides(at, name);
+                }
+            }
             let is_concerned = |run: &Run| {
                 let read = run.services.defaults().keys().map(String::as_str);
                 let mut read = read.chain(run.services.wait().map(Wait::service));

@@ -4,6 +4,7 @@ pub(crate) mod fire;
 pub(crate) mod held;
 pub(crate) mod legacy;
 pub(crate) mod notify;
+pub(crate) mod repeat;
 pub(crate) mod service;
 pub(crate) mod shared_questions;
 pub(crate) mod signal;

@@ -30,6 +30,8 @@ pub struct CopyRef<'a> {
     pub(crate) home_lost_ms: Option<u64>,
     /// A lease closed the home at that moment, whatever else still runs there.
     pub(crate) is_home_closed: bool,
+    /// Since when the record or the lease of its service shows that the home takes no writes.
+    pub(crate) home_stopped: Option<Stamp>,
 }
 
 /// What is known of a copy at one moment.
@@ -131,6 +133,16 @@ impl CopyRef<'_> {
         self.state.stop.as_ref().filter(|stop| stop.ends(positions))
     }
 
+    /// When its service stopped in the home, unless the home has answered since.
+    fn service_stop_ms(&self, positions: &Positions) -> Option<u64> {
+        self.home_stopped.map(|at| at.time_ms).filter(|ms| positions.is_quiet_since(*ms))
+    }
+
+    /// The cluster time at which the home fell silent or stopped.
+    pub(crate) fn home_end_ms(&self) -> Option<u64> {
+        self.home_lost_ms.into_iter().chain(self.home_stopped.map(|at| at.time_ms)).min()
+    }
+
     /// Whether the copy has the final position of a stopped home.
     fn is_complete(&self, positions: &Positions) -> bool {
         self.stop(positions)
@@ -152,6 +164,7 @@ impl CopyRef<'_> {
         let ends = [
             self.home_lost_ms.map(|silent_ms| positions.last_write_ms(silent_ms, self.interval_ms())),
             stop.map(|stop| stop.at.time_ms),
+            self.service_stop_ms(positions),
         ];
         let now_ms = positions.measured.time_ms + if is_live { 0 } else { age_ms };
         let until_ms = ends.into_iter().flatten().fold(now_ms, u64::min);
@@ -200,7 +213,7 @@ impl CopyRef<'_> {
     pub fn loss_if_writing_ms(&self, fence: Option<Stamp>) -> Option<u64> {
         let known = self.recorded()?;
         let Some(positions) = &known.positions else {
-            let fence_ms = fence?.wall_ms;
+            let fence_ms = fence.into_iter().chain(self.home_stopped).map(|at| at.wall_ms).min()?;
             let sample = known.sample(known.home_lost_wall_ms(self.home_lost_wall_ms))?;
             let until_ms = self.written_until_wall_ms(fence_ms)?.min(sample.wall_ms);
             return Some(self.status(fence_ms).loss_ms? + elapsed_ms(until_ms, fence_ms));
@@ -211,7 +224,8 @@ impl CopyRef<'_> {
         let closed_ms =
             self.home_lost_ms.filter(|_| self.is_home_closed).map(|ms| ms + LAST_WRITE_MS.unsigned_abs());
         let fence = self.stop(positions).map(|stop| stop.at).or(fence);
-        let fence_ms = fence.map(|fence| fence.time_ms).into_iter().chain(closed_ms).min()?;
+        let ends = [fence.map(|fence| fence.time_ms), closed_ms, self.service_stop_ms(positions)];
+        let fence_ms = ends.into_iter().flatten().min()?;
         // A home that has answered after its fence may have written until then.
         Some(fence_ms.max(positions.compared_ms?).saturating_sub(positions.received_ms()?))
     }
@@ -222,6 +236,16 @@ impl CopyRef<'_> {
         known.positions.as_ref().zip(self.home_lost_ms).is_some_and(|(positions, lost_ms)| {
             !positions.is_home_up(Some(lost_ms)) && lost_ms < positions.measured.time_ms
         })
+    }
+
+    /// Whether a measurement from the last `within_ms` is known, or a newer one could not tell more.
+    pub(crate) fn is_fresh(&self, within_ms: u64, now_wall_ms: i64) -> bool {
+        let is_blind =
+            self.home_lost_ms.is_some() && self.recorded().is_some_and(|known| !known.has_positions());
+        self.copy.by.is_periodic()
+            || is_blind
+            || self.is_measured_after_end()
+            || self.status(now_wall_ms).age_ms.is_some_and(|age_ms| age_ms <= within_ms + FRESH_MS)
     }
 
     fn max_age_ms(&self) -> u64 {

@@ -52,11 +52,33 @@ impl State {
             _ => None,
         };
         let (_, _, expression) = pending.filter(|(_, awaited, _)| *awaited == subject)?;
+        Some(self.with_facts(run, index, subject, expression))
+    }
+
+    /// The gates that ask a person, and that a measurement of this dataset may open. Only the value `true` counts.
+    pub fn gates_on(&self, data: &str) -> Vec<Evaluation> {
+        let runs = self.active_runs().filter(|_| self.rules().rejudges_gates());
+        let gates =
+            runs.flat_map(|run| waiting_gates(run, &self.plans).map(move |(index, gate)| (run, index, gate)));
+        gates
+            .filter(|(_, _, gate)| datasets_of(gate).any(|name| name == data))
+            .map(|(run, index, gate)| self.with_facts(run, index, Subject::Gate, gate.clone()))
+            .collect()
+    }
+
+    fn with_facts(
+        &self,
+        run: &Run,
+        index: StepIndex,
+        subject: Subject,
+        expression: Expression,
+    ) -> Evaluation {
+        let plans = &self.plans;
         let step = scope::name(run, plans, index);
         let mut facts = facts(&RunScope { run, plans, index }, subject, self.rules());
         let read = self.service_names().filter(|name| expression.reads(&["services", name]) == Some(true));
         facts.services = read.filter_map(|name| Some((name.to_owned(), self.service_facts(name)?))).collect();
-        Some(Evaluation { run: id.to_owned(), step, subject, expression, facts, losses: Default::default() })
+        Evaluation { run: run.id.clone(), step, subject, expression, facts, losses: Default::default() }
     }
 }
 
@@ -90,6 +112,28 @@ pub(crate) fn success_for_agent(scope: &RunScope<'_>, token: u64, rules: Rules) 
         json.filter(|json| rules.reads_reserved_outputs() && json.len() <= MAX_SUCCESS_BYTES)
             .unwrap_or_default(),
     )
+}
+
+/// The gates of a run that do not hold, and ask a person. A paused run would pass one long after its verdict.
+pub(crate) fn waiting_gates<'a>(
+    run: &'a Run,
+    plans: &'a Plans,
+) -> impl Iterator<Item = (StepIndex, &'a Expression)> {
+    let asks = |index: &&StepIndex| {
+        run.status == RunStatus::Running && run.steps[**index].status == Status::AwaitingApproval
+    };
+    run.open.iter().filter(asks).filter_map(|index| match &scope::work(run, plans, *index).action {
+        Action::Gate(gate) => Some((*index, &gate.expression)),
+        _ => None,
+    })
+}
+
+/// The datasets that a condition names. This may parse it, so do not call it while a log entry is applied.
+pub(crate) fn datasets_of(expression: &Expression) -> impl Iterator<Item = String> + use<> {
+    expression.paths().into_iter().filter_map(|path| match &path[..] {
+        [root, name, ..] if root == "data" => Some(name.clone()),
+        _ => None,
+    })
 }
 
 /// Whether the run has an expression that must be evaluated.

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use baton_plan::stored::{since_4, since_5};
+use baton_plan::stored::{since_4, since_5, since_6};
 use serde::{Deserialize, Serialize};
 
 use crate::log::Moment;
@@ -34,6 +34,9 @@ pub struct GuardState {
     /// The approvals that a correction has asked for again.
     #[serde(with = "since_5")]
     renewed_approvals: BTreeSet<usize>,
+    /// The warnings that people have overridden at any of its steps.
+    #[serde(with = "since_6")]
+    overridden: Vec<(Moment, LimitWarning)>,
 }
 
 /// A time in which a recovery can start no step.
@@ -100,6 +103,15 @@ impl GuardState {
 
     pub(crate) fn set_renewed_approvals(&mut self, steps: BTreeSet<usize>) {
         self.renewed_approvals = steps;
+    }
+
+    pub(crate) fn overridden(&self) -> &[(Moment, LimitWarning)] {
+        &self.overridden
+    }
+
+    pub(crate) fn note_override(&mut self, at: Moment, warning: LimitWarning) {
+        self.overridden.retain(|(_, earlier)| *earlier != warning);
+        self.overridden.push((at, warning));
     }
 
     pub(crate) fn leave_start_to_person(&mut self) {

@@ -406,18 +406,33 @@ impl StepAdvisor<'_> {
     /// The ways past a limit of a service, if the step waits for that.
     fn limit_choices(&self) -> Vec<ChoiceText> {
         let Some(Reason::ServiceLimit(warning)) = self.warning() else { return Vec::new() };
-        let show = format!("baton service show {}", warning.service);
-        vec![
-            Self::other(show, "shows why; if the record is wrong, correct it with `service set`"),
-            self.choice(Choice::Override, format!("it begins anyway. BEWARE: {warning}")),
-        ]
+        let show = match warning.loss() {
+            Some(loss) => {
+                Self::other(format!("baton data show {}", loss.data), "shows the state of the copy")
+            }
+            None => Self::other(
+                format!("baton service show {}", warning.service),
+                "shows why; if the record is wrong, correct it with `service set`",
+            ),
+        };
+        vec![show, self.choice(Choice::Override, format!("it begins anyway. BEWARE: {warning}"))]
+    }
+
+    /// The present figure for the guard's question about a loss.
+    fn describe_present_loss(&self) -> Option<String> {
+        let Some(Reason::ServiceLimit(warning)) = self.warning() else { return None };
+        let loss = warning.loss()?;
+        let figure = self.state.records().loss_ms(&loss.data, &warning.region, loss.is_revoked).map(|ms| {
+            format!(" It would lose up to {} now.", baton_plan::duration::format(ms.next_multiple_of(1000)))
+        });
+        Some(format!(".{} The step begins by itself if the copy catches up.", figure.unwrap_or_default()))
     }
 
     fn describe_question(&self, question: String) -> (String, Vec<ChoiceText>) {
         let no = self.failure_consequence();
         if self.step().awaits_override() {
             return (
-                question,
+                question + &self.describe_present_loss().unwrap_or_default(),
                 [self.limit_choices(), vec![self.choice(Choice::Decline, format!("the step fails: {no}"))]]
                     .concat(),
             );

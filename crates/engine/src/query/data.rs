@@ -1,6 +1,6 @@
 //! The copies of datasets, and what a plan would lose of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::dataset::{Dataset, RecoveredData};
 use baton_plan::duration::format;
@@ -8,38 +8,20 @@ use baton_plan::plan::Plan;
 
 use crate::data::copies::{CopyRef, DataLoss, DataRisk};
 use crate::data::state::{CopyProblem, DatasetState};
+use crate::effect::evaluation::{datasets_of, waiting_gates};
 use crate::plans::kind::PlanKind;
+use crate::run::intent::can_change_services;
 use crate::state::State;
 
 impl State {
     /// The file and the state of a dataset.
     pub fn dataset(&self, name: &str) -> Option<(&Dataset, &DatasetState)> {
-        let state = self.datasets.get(name)?;
-        Some((self.automations.dataset(name)?, state))
+        self.records().dataset(name)
     }
 
     /// The copies of a dataset outside of its current home.
     pub fn copies(&self, name: &str) -> Vec<CopyRef<'_>> {
-        let Some((dataset, state)) = self.dataset(name) else { return Vec::new() };
-        let closed = self.home_closed_at(name, &state.home);
-        let home_lost_wall_ms = closed.map(|at| at.wall_ms).or_else(|| self.lost_since_wall_ms(&state.home));
-        let silent_ms = self.contacts.by_region().get(&state.home).and_then(|contact| contact.last_answer_ms);
-        let home_lost_ms = closed
-            .map(|at| at.time_ms)
-            .or(silent_ms)
-            .or_else(|| Some(self.lost.get(&state.home)?.at.stamp.time_ms));
-        let copies = dataset.copies.iter().filter(|(region, _)| **region != state.home);
-        copies
-            .map(|(region, copy)| CopyRef {
-                dataset,
-                state,
-                region,
-                copy,
-                home_lost_wall_ms,
-                home_lost_ms,
-                is_home_closed: closed.is_some(),
-            })
-            .collect()
+        self.records().copies(name)
     }
 
     /// The copies of all datasets.
@@ -49,7 +31,7 @@ impl State {
 
     /// One copy of a dataset.
     pub fn copy(&self, name: &str, region: &str) -> Option<CopyRef<'_>> {
-        self.copies(name).into_iter().find(|copy| copy.region == region)
+        self.records().copy(name, region)
     }
 
     /// The plans whose newest version recovers a dataset.
@@ -69,13 +51,47 @@ impl State {
                 || self.contacts.isolated().keys().any(|(region, _)| region == home)
                 || side().is_some_and(|side| !side.may_be_active())
         };
-        self.home_closed_at(data, home).is_some() || self.regions().is_silent(home) && is_fenced()
+        let closed = self.service_of(data).and_then(|service| self.records().closed_at((service, home)));
+        closed.is_some() || self.regions().is_silent(home) && is_fenced()
     }
 
     /// When a region was last heard, if it is silent or was declared lost.
     pub fn lost_since_wall_ms(&self, region: &str) -> Option<i64> {
-        let silent_ms = self.contacts.by_region().get(region).and_then(|contact| contact.last_answer_wall_ms);
-        silent_ms.or_else(|| Some(self.lost.get(region)?.at.stamp.wall_ms))
+        self.regions().lost_since_wall_ms(region)
+    }
+
+    /// The datasets for whose next measurement a step or an untimed lease waits.
+    pub fn awaited_datasets(&self) -> BTreeSet<String> {
+        let mut awaited = BTreeSet::new();
+        if self.datasets.is_empty() {
+            return awaited;
+        }
+        for run in self.active_runs() {
+            awaited.extend(waiting_gates(run, &self.plans).flat_map(|(_, gate)| datasets_of(gate)));
+            if can_change_services(run, &self.plans) {
+                let steps = run.runnable.iter().map(|(_, index)| index).chain(&run.open);
+                let reasons = steps.filter_map(|index| run.steps[*index].reason.as_ref());
+                awaited.extend(reasons.filter_map(|reason| reason.cause().dataset().map(str::to_owned)));
+            }
+        }
+        for (name, lease) in self.leases() {
+            if let Some(permit) = lease.permit().filter(|permit| permit.is_followed) {
+                awaited.extend(self.lagging_datasets(name, &lease.regions()[1 - permit.holder]).cloned());
+            }
+        }
+        awaited
+    }
+
+    /// The datasets of a service that serves, of which this side would lose too much. Without a writer, a loss grows with time alone.
+    pub(crate) fn lagging_datasets<'a>(
+        &'a self,
+        name: &'a str,
+        region: &'a str,
+    ) -> impl Iterator<Item = &'a String> {
+        let records = self.records();
+        let service = self.service(name).filter(|_| records.serving(name).next().is_some());
+        let datasets = service.into_iter().flat_map(|(service, _)| &service.data);
+        datasets.filter(move |data| records.find_loss((name, region), data, false).is_some())
     }
 
     /// The datasets that a plan moves without listing them, because it activates their service.

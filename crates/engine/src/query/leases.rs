@@ -7,7 +7,6 @@ use baton_plan::duration::format;
 use baton_plan::plan::LeaseChange;
 
 use crate::command::Command;
-use crate::log::Stamp;
 use crate::readiness_results::Problem;
 use crate::services::state::Activity;
 use crate::state::State;
@@ -23,30 +22,20 @@ impl State {
         self.services.by_name().iter().filter_map(|(name, record)| Some((name.as_str(), record.lease()?)))
     }
 
-    /// Whether a side has an agent, and copies that could take over.
+    /// Whether a side has an agent, and copies that could take over without a question.
     pub fn can_take_over(&self, name: &str, region: &str, now_wall_ms: i64) -> bool {
         let datasets = self.service(name).into_iter().flat_map(|(service, _)| &service.data);
         let mut copies =
             datasets.filter_map(|data| self.copy(data, region)).filter(|copy| copy.copy.behind.is_some());
-        self.agents.has_live_in(region) && copies.all(|copy| copy.status(now_wall_ms).is_ready)
+        self.agents.has_live_in(region)
+            && copies.all(|copy| copy.status(now_wall_ms).is_ready)
+            && self.lagging_datasets(name, region).next().is_none()
     }
 
     /// Whether the check has denied a side whose server listens again. A quick answer keeps `down` from firing.
     pub fn may_have_restarted(&self, name: &str, region: &str) -> bool {
         self.services.side(name, region).is_some_and(|side| side.history.health == Health::Serving)
             && self.records().down_since_ms(name, region).is_some()
-    }
-
-    /// When the lease of its service closed the home of a dataset.
-    pub(crate) fn home_closed_at(&self, data: &str, home: &str) -> Option<Stamp> {
-        let (lease, side) = self.services.lease((self.service_of(data)?, home))?;
-        let time_ms = lease
-            .closed_ms(side)
-            .filter(|_| matches!(lease.health(side), Health::RunOut | Health::Closed))?;
-        Some(Stamp {
-            time_ms,
-            wall_ms: self.stamp.wall_ms.saturating_sub_unsigned(self.stamp.time_ms.saturating_sub(time_ms)),
-        })
     }
 
     /// The permit of a service in a few words.

@@ -221,8 +221,16 @@ impl State {
     }
 
     pub(crate) fn records(&self) -> Records<'_> {
-        let State { automations, services, locks, .. } = self;
-        Records { automations, services, regions: self.regions(), locks, rules: self.rules() }
+        let State { automations, services, locks, datasets, .. } = self;
+        Records {
+            automations,
+            services,
+            regions: self.regions(),
+            locks,
+            datasets,
+            rules: self.rules(),
+            now: self.stamp,
+        }
     }
 
     /// The names of all services, in order.

@@ -278,6 +278,7 @@ impl Survey {
         let is_own = |other: &&Run| other.follows.get("id") == Some(&run.id);
         let main = PlayedRun::new(played, run);
         self.note_failures(&main);
+        self.check_hosts(real, &main);
         if !played.has_recovered(run) && self.stopped.is_empty() {
             let what = format!(
                 "it would not succeed: {}",

@@ -2,12 +2,15 @@
 //! person would.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use baton_plan::automation::{self, Kind, Trigger, When};
+use baton_plan::automation::{self, Kind, ServiceCondition, ServiceEvent, Trigger, When};
 use baton_plan::shell::quoted;
 
 use crate::apply::automations::misfits::Misfit;
 use crate::apply::start::Start;
+use crate::apply::triggers::fire::ObstacleKind;
+use crate::automations::state::Registered;
 use crate::command::{Batch, Command};
 use crate::log::{Answer, Decision, Mode, Moment, Reply, Request, Stamp};
 use crate::readiness::scenario::Survey;
@@ -118,7 +121,8 @@ impl Survey {
         state: &'a State,
         params: &BTreeMap<String, String>,
     ) -> Option<&'a Trigger> {
-        let plan = &self.version.plan;
+        let version = Arc::clone(&self.version);
+        let plan = &version.plan;
         let misfits = state.misfits(&plan.name).into_iter();
         self.warnings.extend(misfits.map(|Misfit { what, next, .. }| Problem::new(what, next)));
         let mut starting = None;
@@ -126,6 +130,7 @@ impl Survey {
             let Some(trigger) = one.trigger().filter(|trigger| trigger.then.plan == plan.name) else {
                 continue;
             };
+            self.check_hold(state, one, trigger);
             let region = silent_region(trigger);
             if matches!(trigger.when, When::Returned { .. } | When::Service(_))
                 || region.is_some() && region != self.if_lost.as_deref()
@@ -155,6 +160,21 @@ impl Survey {
             }
         }
         starting
+    }
+
+    /// Warns if the `hold` of a `down` trigger would prevent the failover.
+    fn check_hold(&mut self, state: &State, one: &Registered, trigger: &Trigger) {
+        let When::Service(ServiceCondition { event: ServiceEvent::Down, .. }) = trigger.when else { return };
+        let Some(region) = self.if_lost.clone().filter(|_| one.disabled.is_none()) else { return };
+        let params = trigger.params(&[("region".to_owned(), region)].into()).unwrap_or_default();
+        let obstacle =
+            state.find_obstacle(Moment { index: FIRST_INDEX, stamp: state.stamp }, trigger, one, &params);
+        if let Some(obstacle) = obstacle.filter(|obstacle| obstacle.kind == ObstacleKind::Hold) {
+            let name = &trigger.about.name;
+            let what = format!("the `hold` of trigger {name} would prevent a failover: {}", obstacle.reason);
+            self.warnings.push(Problem::new(what, format!("baton trigger show {}", quoted(name))));
+            self.is_passing = true;
+        }
     }
 
     /// The part of the state that the run can meet: its plans, services and trigger, and the runs that may hold something.

@@ -65,6 +65,8 @@ pub enum Reason {
     ServiceLimit(Box<LimitWarning>),
     /// The service was active before the step, and its probe has confirmed that.
     AlreadyActive,
+    /// The guard judges the step after the next measurement of this dataset.
+    Measurement(String),
 }
 
 impl From<String> for Reason {
@@ -106,6 +108,7 @@ impl fmt::Display for Reason {
             Reason::ProcessEnded(step) => write!(f, "the process of {step} has ended, and this step needs it"),
             Reason::ServiceLimit(warning) => warning.fmt(f),
             Reason::AlreadyActive => f.write_str("the service was active there already, and its probe confirms that"),
+            Reason::Measurement(data) => write!(f, "it waits for the next measurement of {data}"),
             Reason::IsolationUnneeded => f.write_str("no remaining step relies on the isolation"),
             Reason::RealRun(run) => write!(f, "real run {run} began"),
             Reason::EvaluatingSuccess => f.write_str("evaluating `success`"),
@@ -123,6 +126,15 @@ impl fmt::Display for Reason {
 }
 
 impl Reason {
+    /// The dataset whose next measurement may let the step begin.
+    pub(crate) fn dataset(&self) -> Option<&str> {
+        match self {
+            Reason::Measurement(data) => Some(data),
+            Reason::ServiceLimit(warning) => Some(&warning.loss()?.data),
+            _ => None,
+        }
+    }
+
     /// Whether the guard warns that a condition of the step does not hold.
     pub(crate) fn is_warning(&self) -> bool {
         matches!(self, Reason::NotIsolated(_) | Reason::ProcessEnded(_) | Reason::ServiceLimit(_))

@@ -140,7 +140,7 @@ impl Transition<'_> {
     }
 
     /// Whether an attempt never started, or an exit code, the probe or a person said that it did not happen.
-    fn is_without_effect(&self, index: StepIndex, attempt: &Attempt) -> bool {
+    pub(super) fn is_without_effect(&self, index: StepIndex, attempt: &Attempt) -> bool {
         let state = &self.run.steps[index];
         let is_late = matches!(attempt.cause().as_deref(), Some(Reason::ReportedLate(Some(_))));
         let is_denied = || {
@@ -288,8 +288,16 @@ impl Transition<'_> {
 
 impl Transition<'_> {
     pub(crate) fn records(&self) -> Records<'_> {
-        let Transition { automations, services, locks, .. } = self;
-        Records { automations, services, regions: self.regions(), locks, rules: self.rules }
+        let Transition { automations, services, locks, datasets, .. } = self;
+        Records {
+            automations,
+            services,
+            regions: self.regions(),
+            locks,
+            datasets,
+            rules: self.rules,
+            now: self.at.stamp,
+        }
     }
 
     pub(crate) fn regions(&self) -> Regions<'_> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use baton_lease::Health;
 use baton_plan::plan::StepIndex;
 use baton_plan::service::Service;
 use baton_plan::since::Rules;
@@ -324,6 +325,21 @@ impl Services {
 
     fn history_mut(&mut self, service: &str, region: &str) -> Option<&mut History> {
         Some(&mut self.get_mut(service)?.sides.get_mut(region)?.history)
+    }
+
+    /// Notes since when each side of a service has taken no writes. Closing a side does not end that time.
+    pub(crate) fn follow_stopped_sides(&mut self, at: Moment, name: &str) {
+        let stopped = |side: &Side| match side.history.health {
+            Health::Down | Health::RunOut => side.history.stopped.or(Some(at.stamp)),
+            _ if !side.may_be_active() => side.history.stopped.or(Some(at.stamp)),
+            Health::Closed => side.history.stopped,
+            _ => None,
+        };
+        if let Some(record) = self.by_name.get_mut(name)
+            && record.sides.values().any(|side| stopped(side) != side.history.stopped)
+        {
+            Arc::make_mut(record).sides.values_mut().for_each(|side| side.history.stopped = stopped(side));
+        }
     }
 
     pub(crate) fn set_outage(&mut self, name: &str, outage: Option<Outage>) {

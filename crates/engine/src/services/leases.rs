@@ -77,6 +77,14 @@ impl Services {
         self.change_lease(at, key, if is_active { Lease::claim } else { Lease::declare_off });
     }
 
+    /// Closes a copy that has become a writer.
+    pub(crate) fn close_writer(&mut self, at: Moment, key: SideKey<'_>) {
+        self.change_lease(at, key, Lease::revoke);
+        if let Some(side) = self.get_mut(key.0).and_then(|record| record.sides.get_mut(key.1)) {
+            side.history.has_own_writes = true;
+        }
+    }
+
     /// Gives the permit back to its holder, if a run has revoked it and has then neither stopped nor replaced that side.
     pub(crate) fn restore_permit(&mut self, at: Moment, name: &str) {
         let Some(record) = self.by_name.get(name) else { return };
@@ -104,6 +112,7 @@ impl Services {
                 let health = lease.side_in(region).map(|side| lease.health(side)).unwrap_or_default();
                 if history.health != health {
                     (history.health, history.health_since_ms) = (health, at.stamp.time_ms);
+                    history.has_own_writes &= !matches!(health, Health::Following | Health::Serving);
                 }
             }
             record.lease = (!lease.is_over()).then(|| Box::new(lease));
@@ -113,6 +122,17 @@ impl Services {
 }
 
 impl Records<'_> {
+    /// Whether this answer of the check shows a writer that is open without the permit.
+    pub(crate) fn is_second_writer(&self, (name, region): SideKey<'_>, is_active: bool) -> bool {
+        is_active
+            && self.rules.closes_second_writers()
+            && self.find(name).is_some_and(|(_, record)| !record.is_changing())
+            && self
+                .services
+                .lease((name, region))
+                .is_some_and(|(lease, side)| lease.health(side) == Health::Following)
+    }
+
     /// Whether the keeper of a side without a permit is heard, and has closed it.
     pub(super) fn is_kept_closed(&self, key: SideKey<'_>) -> bool {
         self.services.lease(key).is_some_and(|(lease, side)| {

@@ -18,8 +18,6 @@ pub(crate) struct Selection<'a> {
     pub(crate) record: &'a ServiceState,
     /// Its `move` also activates another side. That of an active-active service only leaves a region.
     pub(crate) has_successor: bool,
-    /// Whether the copies of its datasets in a region can take over.
-    pub(crate) has_copies: &'a dyn Fn(&str) -> bool,
     pub(crate) active_runs: &'a BTreeSet<String>,
 }
 
@@ -126,20 +124,8 @@ impl<'a> Selection<'a> {
         Ok(entered.into_iter().map(|to| (None, Some(to))).chain(leaving).collect())
     }
 
-    /// The first region that can take over. If each has a flaw, the run's guard names that of the first.
-    fn successor(&self, from: &String) -> Result<&'a String, String> {
-        let facts = &self.records.regions;
-        let others = self.service.regions.iter().filter(|region| *region != from && !facts.is_gone(region));
-        let best = others.min_by_key(|region| {
-            let has_agent = facts.agents.in_region(region).any(|agent| agent.live && !agent.is_drained());
-            // A side that a failed move may have activated must not get a rival.
-            (
-                self.is_active(region),
-                !self.record.sides[*region].may_be_active(),
-                !has_agent,
-                !(self.has_copies)(region),
-            )
-        });
+    fn successor(&self, from: &str) -> Result<&'a String, String> {
+        let best = self.records.best_successor(&self.service.about.name, from);
         best.ok_or_else(|| "none of its other regions answers; see `baton region list`".to_owned())
     }
 

@@ -9,8 +9,9 @@ use baton_plan::since::Rules;
 
 use crate::agents::state::{Agent, Agents};
 use crate::automations::state::Automations;
+use crate::data::datasets::Datasets;
 use crate::locks::Locks;
-use crate::log::Rejection;
+use crate::log::{Rejection, Stamp};
 use crate::regions::state::{Contacts, Lost, LostRegions};
 use crate::services::state::{Activity, Doubt, IsolationFacts, LateStop, ServiceState, Services, Side};
 
@@ -94,6 +95,12 @@ impl Regions<'_> {
         self.contacts.by_region().get(region)?.last_answer_ms.filter(|_| self.is_silent(region))
     }
 
+    /// When a region was last heard, if it is silent or was declared lost.
+    pub(crate) fn lost_since_wall_ms(&self, region: &str) -> Option<i64> {
+        let silent_ms = self.contacts.by_region().get(region).and_then(|contact| contact.last_answer_wall_ms);
+        silent_ms.or_else(|| Some(self.lost.get(region)?.at.stamp.wall_ms))
+    }
+
     /// Whether the agent that can report the end of this stop is live.
     pub(crate) fn can_report(&self, late: &LateStop) -> bool {
         self.agents.instance(&late.instance).is_some_and(|agent| agent.live && agent.join.host == late.host)
@@ -133,7 +140,9 @@ pub(crate) struct Records<'a> {
     pub(crate) services: &'a Services,
     pub(crate) regions: Regions<'a>,
     pub(crate) locks: &'a Locks,
+    pub(crate) datasets: &'a Datasets,
     pub(crate) rules: Rules,
+    pub(crate) now: Stamp,
 }
 
 impl<'a> Records<'a> {
@@ -174,6 +183,26 @@ impl<'a> Records<'a> {
         side.history
             .denied_ms
             .filter(|_| side.activity == Activity::Unknown(Doubt::Drift { found_active: false }))
+    }
+
+    /// Whether a side that was down serves again, has been replaced, or was stopped on purpose.
+    pub(crate) fn is_outage_over(&self, name: &str, region: &str) -> bool {
+        let Some(((_, record), side)) = self.find(name).zip(self.services.side(name, region)) else {
+            return true;
+        };
+        self.down_since_ms(name, region).is_none()
+            && (self.serving(name).next().is_some()
+                || !record.last_active.contains(region)
+                || side.history.is_stopped_on_purpose)
+    }
+
+    /// Whether a side is down, or a run has stopped it without a successor.
+    pub(crate) fn is_still_down(&self, name: &str, region: &str) -> bool {
+        let is_stopped = |side: &Side| {
+            matches!(side.activity, Activity::Inactive | Activity::Unknown(Doubt::Attempt { .. }))
+        };
+        self.down_since_ms(name, region).is_some()
+            || self.services.side(name, region).is_some_and(is_stopped) && !self.is_outage_over(name, region)
     }
 
     /// Since when a side that nothing has stopped on its host has had an agent again, if another side serves or is being activated.

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use baton_lease::{Health, Lease};
 use baton_plan::plan::StepIndex;
-use baton_plan::stored::since_5;
+use baton_plan::stored::{since_5, since_6};
 use serde::{Deserialize, Serialize};
 
 use crate::derived::Derived;
-use crate::log::{AgentInstance, Direction, Moment};
+use crate::log::{AgentInstance, Direction, Moment, Stamp};
 use crate::services::moves::NewestMove;
 
 /// The records of all services.
@@ -142,6 +142,12 @@ pub(crate) struct History {
     pub(super) health_since_ms: u64,
     /// The last opening without a permit that the audit has.
     pub(super) opened_wall_ms: Option<i64>,
+    /// Since when the record or the lease shows that it takes no writes.
+    #[serde(with = "since_6")]
+    pub(super) stopped: Option<Stamp>,
+    /// It was closed because it was active without the permit, so it may have writes that no other side has.
+    #[serde(with = "since_6")]
+    pub(crate) has_own_writes: bool,
 }
 
 /// The place of a stop that may still act. An agent with the same name on another host knows nothing about it.

@@ -4,6 +4,7 @@
 
 use std::fmt;
 
+use baton_plan::duration::format;
 use serde::{Deserialize, Serialize};
 
 /// A change of a service that the guard does not allow.
@@ -57,6 +58,18 @@ pub(crate) enum Breach {
     StaysOpen,
     /// The run was started because the side was down, and it serves again.
     Recovered,
+    /// The side would lose too much of a dataset.
+    Loss(Loss),
+}
+
+/// A loss that is unknown, or beyond its limit. It has no measured value, so the question stays the same while it lasts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Loss {
+    pub(crate) data: String,
+    pub(crate) limit_ms: u64,
+    pub(crate) is_known: bool,
+    /// It counts until the lease has closed the home.
+    pub(crate) is_revoked: bool,
 }
 
 /// Why a side cannot take over.
@@ -80,6 +93,26 @@ pub(crate) enum Unfit {
 impl LimitWarning {
     pub(crate) fn new(service: &str, region: &str, breach: Breach) -> LimitWarning {
         LimitWarning { service: service.to_owned(), region: region.to_owned(), breach }
+    }
+
+    pub(crate) fn loss(&self) -> Option<&Loss> {
+        if let Breach::Loss(loss) = &self.breach { Some(loss) } else { None }
+    }
+
+    /// Whether a person who overrides this warning has accepted the loss in another one.
+    pub(crate) fn covers_loss(&self, other: &LimitWarning) -> bool {
+        let Some(loss) = other.loss().filter(|_| self.service == other.service) else { return false };
+        match &self.breach {
+            Breach::Loss(own) => {
+                self.region == other.region && own.data == loss.data && (loss.is_known || !own.is_known)
+            }
+            Breach::Stale => self.region == other.region,
+            Breach::NoSuccessor { successor: Some((region, Unfit::Stale)), .. } => *region == other.region,
+            Breach::NoSuccessor { successor: Some((region, Unfit::Copy(data))), .. } => {
+                *region == other.region && *data == loss.data
+            }
+            _ => false,
+        }
     }
 
     /// Whether it says that no agent could activate the successor.
@@ -187,6 +220,20 @@ impl fmt::Display for LimitWarning {
                 "{region} could become a second writer of {service}, because the lease cannot close it without its keepers"
             ),
             Breach::Recovered => write!(f, "{service} was down in {region}, but serves there again"),
+            Breach::Loss(Loss { data, limit_ms, is_known: true, .. }) => {
+                write!(
+                    f,
+                    "{region} would lose more than the {} of {data} that may be lost",
+                    format(*limit_ms)
+                )
+            }
+            Breach::Loss(Loss { data, limit_ms, .. }) => {
+                write!(
+                    f,
+                    "it is unknown how much of {data} {region} would lose, and only {} may be lost",
+                    format(*limit_ms)
+                )
+            }
             Breach::Circle => write!(f, "its plan would move {service} from {region} to {region}"),
             Breach::NoSuchSide => write!(
                 f,

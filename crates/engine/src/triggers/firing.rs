@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use baton_plan::automation::{Trigger, When};
-use baton_plan::stored::since_3;
+use baton_plan::stored::{since_3, since_6};
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -26,12 +26,15 @@ pub struct Firing {
     /// The end of the run. The run itself is archived by then.
     #[serde(with = "since_3")]
     pub ended: Option<FiringEnd>,
+    /// It repeats a run that has failed in the same outage.
+    #[serde(with = "since_6")]
+    pub(crate) is_repeat: bool,
 }
 
 impl Firing {
     /// A firing without parameters, whose run has not ended.
     pub(crate) fn new(at: Moment, cause: String, result: FiringResult) -> Firing {
-        Firing { at, cause, result, params: Default::default(), ended: Default::default() }
+        Firing { at, cause, result, params: Default::default(), ended: None, is_repeat: false }
     }
 }
 

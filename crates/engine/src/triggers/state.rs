@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use baton_plan::since::Rules;
-use baton_plan::stored::{since_3, since_4, since_5};
+use baton_plan::stored::{since_3, since_4, since_5, since_6};
 use serde::{Deserialize, Serialize};
 
 use crate::log::Moment;
@@ -47,6 +47,19 @@ pub struct TriggerState {
     /// For a trigger that watches a service, by the position of a side: when the condition began on which it last fired.
     #[serde(with = "since_5")]
     fired_sides: BTreeMap<usize, u64>,
+    /// By the region of a side that is still down: how its runs for that outage have ended.
+    #[serde(with = "since_6")]
+    failures: BTreeMap<String, Failures>,
+}
+
+/// The runs that have not ended an outage.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Failures {
+    pub(crate) count: u32,
+    /// The log entry in which the last one ended.
+    pub(crate) index: u64,
+    /// When the trigger fires again, in cluster time. `None` if it has, or if a person must act.
+    pub(crate) repeat_ms: Option<u64>,
 }
 
 /// A call for a person, unless the start that was held back happens before.
@@ -77,9 +90,17 @@ impl TriggerState {
         due_wall_ms: i64,
         salt: String,
     ) -> TriggerState {
-        let TriggerState { has_fired, firings, fired_sides, .. } =
+        let TriggerState { has_fired, firings, fired_sides, failures, .. } =
             known.cloned().unwrap_or_else(|| TriggerState { has_fired, ..TriggerState::default() });
-        TriggerState { has_fired, due_wall_ms, firings, salt, fired_sides, ..TriggerState::default() }
+        TriggerState {
+            has_fired,
+            due_wall_ms,
+            firings,
+            salt,
+            fired_sides,
+            failures,
+            ..TriggerState::default()
+        }
     }
 
     /// What it did, oldest first.
@@ -117,10 +138,27 @@ impl TriggerState {
         self.fired_sides.insert(side, since_ms);
     }
 
+    /// When the condition began on which it last fired for a side.
+    pub(crate) fn fired_since_ms(&self, side: usize) -> Option<u64> {
+        self.fired_sides.get(&side).copied()
+    }
+
+    pub(crate) fn failures(&self, region: &str) -> Option<Failures> {
+        self.failures.get(region).copied()
+    }
+
+    pub(crate) fn set_failures(&mut self, region: &str, failures: Option<Failures>) {
+        match failures {
+            Some(failures) => self.failures.insert(region.to_owned(), failures),
+            None => self.failures.remove(region),
+        };
+    }
+
     /// Drops its held starts for regions and sides, so that it asks about them when it is enabled again.
     pub(crate) fn drop_held_starts(&mut self, name: &str, held: &mut HeldStarts) {
         self.has_fired &= held.remove(name, Condition::Silence).is_none();
         self.fired_sides.retain(|side, _| held.remove(name, Condition::Side(*side)).is_none());
+        self.failures.clear();
     }
 
     pub(crate) fn heard_again_ms(&self) -> Option<u64> {

@@ -6,7 +6,7 @@ use baton_engine::command::{
     AgentChange, AgentInstance, AttemptKey, AttemptResult, AutomationChange, Cause, Choice, ContactUpdate,
     Decision, Disturbances, Join, LeaderFault, Mode, Request, SilentCoordinators,
 };
-use baton_engine::data::Measurement;
+use baton_engine::data::{Comparison, Measurement, Reading};
 use baton_engine::step::{Direction, Outcome, ProbeAnswer};
 use baton_engine::{Command, scope};
 use baton_plan::automation::Kind;
@@ -126,9 +126,17 @@ impl Script {
         let copy = self.state.copy(words[1], words[2]).expect("a copy");
         let mut state = Box::new(copy.recorded().cloned().unwrap_or_default());
         let outputs = if words.len() > 3 { Ok(pairs(&words[3..])) } else { Err("it is down".into()) };
-        let wall_ms = self.state.stamp.wall_ms;
+        let wall_ms = self.now().wall_ms;
         let measurement = Measurement { wall_ms, outputs, home_error: None, home_heard_wall_ms: None };
-        state.add(&measurement, copy.copy.by, copy.home_lost_wall_ms);
+        let reading = |prefix| Reading::parse(measurement.outputs.as_ref().ok()?, prefix).expect("a reading");
+        if reading("").is_some() || state.has_positions() {
+            let mut comparison = Comparison::default();
+            (comparison.copy, comparison.home) = (reading(""), Vec::from_iter(reading("home_")));
+            (comparison.copy_asked, comparison.home_asked_ms) = (self.now(), self.time_ms);
+            state.add_comparison(&measurement, &comparison);
+        } else {
+            state.add(&measurement, copy.copy.by, copy.home_lost_wall_ms);
+        }
         Command::RecordCopy {
             data: words[1].into(),
             copy: words[2].into(),

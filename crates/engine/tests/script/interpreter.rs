@@ -266,8 +266,18 @@ impl Script {
             }
             "evaluate-all" => {
                 let asked = self.state.evaluations().into_iter();
-                let answers: Vec<_> = asked.map(|one| one.answer(self.state.rules())).collect();
+                let answers: Vec<_> = asked.map(|one| self.evaluate(one)).collect();
                 return answers.into_iter().flat_map(|answer| self.apply(answer)).collect();
+            }
+            // `judge-gates DATASET`: the leader judges the gates again that ask about it.
+            "judge-gates" => {
+                let answers =
+                    Vec::from_iter(self.state.gates_on(words[1]).into_iter().map(|gate| self.evaluate(gate)));
+                return answers.into_iter().flat_map(|answer| self.apply(answer)).collect();
+            }
+            "awaited" => return vec![format!("{:?}", self.state.awaited_datasets())],
+            "can-take-over" => {
+                return vec![self.state.can_take_over(words[1], words[2], self.now().wall_ms).to_string()];
             }
             "wait" => {
                 self.time_ms += number(words[1]);

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use baton_engine::command::Join;
-use baton_engine::{Answer, Batch, Command, Rejection, Stamp, State, invariants};
+use baton_engine::{Answer, Batch, Command, Evaluation, Rejection, Stamp, State, invariants};
 use baton_plan::stored::NEWEST;
 
 /// One engine, and what the script knows of the world around it. A cluster begins with the newest version.
@@ -62,10 +62,25 @@ impl Script {
         out
     }
 
+    fn now(&self) -> Stamp {
+        Stamp { time_ms: self.time_ms, wall_ms: 1_700_000_000_000 + self.time_ms as i64 + self.turned_ms }
+    }
+
+    /// Evaluates a condition with the recorded measurements, as the leader does.
+    fn evaluate(&self, mut asked: Evaluation) -> Command {
+        for copy in self.state.all_copies() {
+            let (data, region) = (copy.dataset.about.name.clone(), copy.region.to_owned());
+            let known = asked.facts.data.entry(data.clone()).or_default();
+            known.insert(region.clone(), copy.status(self.now().wall_ms).facts());
+            let if_writing_ms = self.state.loss_if_writing_ms(&asked.run, &data, &region, self.now());
+            asked.losses.by_copy.extend(if_writing_ms.map(|ms| ((data, region), ms)));
+        }
+        asked.answer(self.state.rules())
+    }
+
     fn apply(&mut self, command: Command) -> Vec<String> {
         self.index += 1;
-        let wall_ms = 1_700_000_000_000 + self.time_ms as i64 + self.turned_ms;
-        let stamp = Stamp { time_ms: self.time_ms, wall_ms };
+        let stamp = self.now();
         let before = self.state.clone();
         let mut replies =
             self.apply_beside_archive(&Batch { stamp, term: self.term, commands: vec![command] });

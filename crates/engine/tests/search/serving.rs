@@ -1,6 +1,7 @@
 //! A small world in which a service moves both ways, and either side can be lost. Its laws:
 //!
 //! - The last side that serves is stopped only if another can take over, or if a person has confirmed it.
+//! - A copy that is behind by more than its objective is promoted only if a person has accepted that.
 //! - Asking for the same destination twice has the effects of asking once.
 //! - If no side serves, a run makes progress or a person has been notified.
 
@@ -47,11 +48,25 @@ pub(crate) enum Opening {
     Move,
     /// The same for a service with a dataset.
     MoveWithData,
+    /// East is lost, and the service has a dataset with an objective. The plan has no gate.
+    LossWithObjective,
+    /// A person moves such a service.
+    MoveWithObjective,
 }
 
 impl Opening {
-    pub(crate) const ALL: [Opening; 4] =
-        [Opening::Loss, Opening::LossWithLongStep, Opening::Move, Opening::MoveWithData];
+    pub(crate) const ALL: [Opening; 6] = [
+        Opening::Loss,
+        Opening::LossWithLongStep,
+        Opening::Move,
+        Opening::MoveWithData,
+        Opening::LossWithObjective,
+        Opening::MoveWithObjective,
+    ];
+
+    fn has_objective(self) -> bool {
+        matches!(self, Opening::LossWithObjective | Opening::MoveWithObjective)
+    }
 
     fn preparation(self, version: u32) -> String {
         let file = |kind: &str, name: &str, spec: &str| {
@@ -63,10 +78,14 @@ impl Opening {
         let mut service =
             "regions: [east, west], active: [east], limits: {atMost: 1}, check: {command: [is-writable]}"
                 .to_owned();
-        if self == Opening::MoveWithData {
+        if self == Opening::MoveWithData || self.has_objective() {
+            let objective = if self.has_objective() { "objectives: {rpo: 30s}, " } else { "" };
             let copy = "{by: log, behind: {command: [lag]}}";
-            script +=
-                &file("Dataset", "orders", &format!("home: east, copies: {{east: {copy}, west: {copy}}}"));
+            script += &file(
+                "Dataset",
+                "orders",
+                &format!("home: east, {objective}copies: {{east: {copy}, west: {copy}}}"),
+            );
             service += ", data: [orders]";
         }
         script += &(file("Service", "shop", &service) + PLAN);
@@ -93,6 +112,8 @@ pub(crate) enum Move {
     Return(&'static str),
     Drain(&'static str),
     BreakCopy(&'static str),
+    /// The copy turns out to lack ten minutes.
+    Lag(&'static str),
     /// The name of the disturbance, and the line of the script.
     Say(&'static str, String),
     /// A person accepts a warning about a run, with this line.
@@ -105,6 +126,7 @@ struct Side {
     is_writable: bool,
     is_drained: bool,
     has_copy: bool,
+    is_behind: bool,
     /// The check finds that out when the side returns.
     was_switched_off: bool,
 }
@@ -123,6 +145,7 @@ impl Side {
 pub(crate) struct ServiceWorld {
     trail: Trail,
     sides: BTreeMap<&'static str, Side>,
+    has_objective: bool,
     confirmed_runs: BTreeSet<String>,
     /// When a side last served, or a step last ended.
     progress_ms: u64,
@@ -138,19 +161,23 @@ impl ServiceWorld {
             is_writable,
             is_drained: false,
             has_copy: true,
+            is_behind: false,
             was_switched_off: false,
         };
         let mut world = ServiceWorld {
             trail: Trail::new(&opening.preparation(version)),
             sides: BTreeMap::from([("east", side(true)), ("west", side(false))]),
+            has_objective: opening.has_objective(),
             confirmed_runs: BTreeSet::new(),
             progress_ms: 0,
             is_paged: false,
             harm: None,
         };
         let first = match opening {
-            Opening::Loss | Opening::LossWithLongStep => Move::Lose("east"),
-            Opening::Move | Opening::MoveWithData => Move::Say("", "start shop graceful".into()),
+            Opening::Loss | Opening::LossWithLongStep | Opening::LossWithObjective => Move::Lose("east"),
+            Opening::Move | Opening::MoveWithData | Opening::MoveWithObjective => {
+                Move::Say("", "start shop graceful".into())
+            }
         };
         assert!([Move::Return("east"), Move::Return("west"), first].iter().all(|chosen| world.make(chosen)));
         world.trail.disturbances.clear();
@@ -242,7 +269,10 @@ impl ServiceWorld {
         if has_served && region == destination && !matches!(program, "start" | "demote") {
             Some(Harm::RepeatedMove)
         } else if activates {
-            other.is_writable.then_some(Harm::TwoSides)
+            let is_lossy = self.sides[region].is_behind && program == "promote";
+            other.is_writable.then_some(Harm::TwoSides).or(is_lossy.then_some(Harm::UnacceptedLoss))
+        } else if has_served && other.is_behind {
+            Some(Harm::UnacceptedLoss)
         } else {
             (has_served && !other.serves() && !other.can_take_over()).then_some(Harm::NoSuccessor)
         }
@@ -252,8 +282,8 @@ impl ServiceWorld {
     fn follow(&mut self) {
         for (region, side) in &self.sides {
             if side.link == Link::Answers && self.trail.script.state.copy("orders", region).is_some() {
-                self.trail
-                    .say(format!("copy orders {region}{}", if side.has_copy { " behind_ms=0" } else { "" }));
+                let lag = if side.is_behind { " behind_ms=600000" } else { " behind_ms=0" };
+                self.trail.say(format!("copy orders {region}{}", if side.has_copy { lag } else { "" }));
             }
         }
         // As in the leader, a check waits until no attempt can change the service.
@@ -341,6 +371,10 @@ impl SmallWorld for ServiceWorld {
                 moves.push(Move::Drain(region));
                 let is_copy = state.copy("orders", region).is_some();
                 moves.extend(is_copy.then_some(Move::BreakCopy(region)));
+                // Baton takes no measurement of a copy whose activation is under way.
+                let is_measured = state.service("shop").is_some_and(|(_, record)| !record.is_changing());
+                let may_lag = self.has_objective && is_copy && is_measured && !side.is_behind;
+                moves.extend(may_lag.then_some(Move::Lag(region)));
             }
         }
         state
@@ -371,6 +405,10 @@ impl SmallWorld for ServiceWorld {
             Move::BreakCopy(region) => {
                 self.side(region).has_copy = false;
                 (Some("broken copy"), true)
+            }
+            Move::Lag(region) => {
+                self.side(region).is_behind = true;
+                (Some("lag"), true)
             }
             Move::Say(name, line) => (Some(*name), self.trail.say(line.clone())),
             Move::Confirm(run, line) => {

@@ -41,6 +41,8 @@ pub(crate) enum Harm {
     NoSuccessor,
     /// A run stopped or promoted its destination, which served already.
     RepeatedMove,
+    /// A run promoted a copy that lacks more than the objective, or stopped a side that served for it, and nobody had accepted that.
+    UnacceptedLoss,
 }
 
 #[derive(Clone)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_engine::command::Subject;
-use baton_engine::{Command, Evaluation, State};
+use baton_engine::{Command, Evaluation, Stamp, State};
 
 use baton_plan::plan::StepIndex;
 use baton_plan::since::Rules;
@@ -80,7 +80,7 @@ async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &
         drop((turn, evaluation));
         let _measuring = turns.measuring.acquire().await.ok()?;
         evaluation = read()?;
-        copies::add_facts(term, named, &mut evaluation).await;
+        copies::measure_for(term, named, &mut evaluation).await;
         turn = take_turn().await.ok()?;
     }
     let (run, step, subject) = (run.clone(), evaluation.step.clone(), *subject);
@@ -89,6 +89,27 @@ async fn evaluate_one(term: &LeaderTerm, turns: &Turns, (run, index, subject): &
     let answer = answer.unwrap_or_else(|_| Err("its evaluation was interrupted".into()));
     let command = answer.unwrap_or_else(|why| Command::Evaluate { run, step, subject, result: Err(why) });
     term.propose_until_known(command).await;
+    Some(())
+}
+
+/// Opens the gates that ask about a dataset, and that hold after the measurement which `began` then.
+pub(super) async fn reopen_gates(
+    term: &LeaderTerm,
+    data: &str,
+    began: Stamp,
+    turn: &Arc<Semaphore>,
+) -> Option<()> {
+    for mut gate in term.cluster.read(|state| state.gates_on(data)) {
+        let turn = Arc::clone(turn).acquire_owned().await.ok()?;
+        let copies = copies::readable(copies::named_by(&gate.expression).await, &gate.facts);
+        term.cluster.read(|state| copies::add_facts(state, copies, began, &mut gate));
+        let rules = term.cluster.read(State::rules);
+        let answer = run_blocking(move || evaluate_with_deadline(gate, rules, turn)).await;
+        if let Ok(Ok(command @ Command::Evaluate { result: Ok(true), .. })) = answer {
+            // If this fails, the next measurement tries again.
+            term.proposer.propose(command).await.ok()?;
+        }
+    }
     Some(())
 }
 

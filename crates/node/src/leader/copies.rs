@@ -9,14 +9,16 @@ use baton_engine::data::{Comparison, CopyState, Measurement, Reading};
 use baton_engine::effect::{Evaluation, Purpose, Query, QueryAnswer, Unanswered};
 use baton_engine::{Command, Stamp, State};
 use baton_plan::dataset::LagProbe;
-use baton_plan::expression::{CopyFacts, Expression};
+use baton_plan::expression::{Expression, Facts};
 use baton_plan::params::ParamScope;
 use baton_plan::plan::StepIndex;
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::blocking::run_blocking;
 use crate::clock::wall_ms;
+use crate::leader::conditions;
 use crate::leader::measurements::CopyId;
 use crate::leader::questions::Lane;
 use crate::leader::schedule::{LastCheck, RegularCheck, Schedule};
@@ -24,6 +26,9 @@ use crate::leader::term::LeaderTerm;
 use crate::locks::lock;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The interval of a copy for which a step or a lease waits. It grows if there are many.
+const AWAITED_INTERVAL_MS: u64 = 500;
+const MAX_AWAITED_PER_SECOND: u64 = 20;
 /// The pause before a measurement is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// How long agents get to connect to a new leader.
@@ -40,12 +45,14 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
     let mut schedule = Schedule::default();
     let mut running = BTreeSet::new();
     let mut tasks = JoinSet::new();
+    let turn = Arc::new(Semaphore::new(1));
     loop {
         sleep(POLL_INTERVAL).await;
         while let Some(Ok(id)) = tasks.try_join_next() {
             running.remove(&id);
         }
-        let checks = term.cluster.read(regular_checks);
+        let awaited = term.cluster.read(State::awaited_datasets);
+        let checks = term.cluster.read(|state| regular_checks(state, &awaited));
         lock(&term.measurements).retain(|id, _| checks.contains_key(id));
         let Stamp { time_ms, wall_ms } = term.clock.now();
         for (id, _) in schedule.poll(&checks, time_ms) {
@@ -55,9 +62,12 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
                     id.clone(),
                     LastCheck { version, began_ms: time_ms, wall_ms, needs_retry: false },
                 );
-                let term = Arc::clone(term);
+                let (term, turn, is_awaited) = (Arc::clone(term), Arc::clone(&turn), awaited.contains(&id.0));
                 tasks.spawn(async move {
-                    measure(&term, Lane::Measurement, &id).await;
+                    let began = term.clock.now();
+                    if measure(&term, Lane::Measurement, &id).await.is_some() && is_awaited {
+                        conditions::reopen_gates(&term, &id.0, began, &turn).await;
+                    }
                     id
                 });
             }
@@ -65,12 +75,20 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
     }
 }
 
-/// The check of each copy that has a probe.
-fn regular_checks(state: &State) -> BTreeMap<CopyId, RegularCheck> {
+/// The check of each copy that has a probe. The `awaited` datasets are measured more often.
+fn regular_checks(state: &State, awaited: &BTreeSet<String>) -> BTreeMap<CopyId, RegularCheck> {
+    let awaited_ms = AWAITED_INTERVAL_MS.max(awaited.len() as u64 * 1000 / MAX_AWAITED_PER_SECOND);
     let measured = state.all_copies().filter(|copy| copy.copy.behind.is_some());
     let entries = measured.map(|copy| {
         let id = (copy.dataset.about.name.clone(), copy.region.to_owned());
-        (id, RegularCheck { version: copy.state.generation, first_ms: 0, interval_ms: copy.interval_ms() })
+        let is_urgent =
+            awaited.contains(&id.0)
+                && !copy.copy.by.is_periodic()
+                && copy.copy.behind.as_ref().is_some_and(|probe| {
+                    !live_agents(state, &probe.region, probe.agent.as_deref()).is_empty()
+                });
+        let interval_ms = if is_urgent { awaited_ms.min(copy.interval_ms()) } else { copy.interval_ms() };
+        (id, RegularCheck { version: copy.state.generation, first_ms: 0, interval_ms })
     });
     entries.collect()
 }
@@ -84,26 +102,46 @@ pub(super) async fn named_by(expression: &Expression) -> BTreeMap<String, BTreeS
     run_blocking(move || expression.references().data).await.unwrap_or_default()
 }
 
+/// The copies of these datasets that a condition can read.
+pub(super) fn readable(
+    named: BTreeMap<String, BTreeSet<String>>,
+    facts: &Facts,
+) -> BTreeMap<String, BTreeSet<String>> {
+    // A condition such as `data.orders[params.to]` names its copy through a parameter or an item.
+    let values = facts.params.values().map(|(_, value)| value).chain(&facts.item);
+    let regions = BTreeSet::from_iter(values.filter(|value| baton_plan::params::is_region(value)).cloned());
+    named.into_iter().map(|(data, own)| (data, &own | &regions)).collect()
+}
+
 /// Measures the copies that a condition can read, and adds them to its facts.
-pub(super) async fn add_facts(
+pub(super) async fn measure_for(
     term: &LeaderTerm,
     named: BTreeMap<String, BTreeSet<String>>,
+    evaluation: &mut Evaluation,
+) {
+    let (began, copies) = (term.clock.now(), readable(named, &evaluation.facts));
+    for (data, regions) in &copies {
+        for region in regions {
+            measure(term, Lane::Run, &(data.clone(), region.clone())).await;
+        }
+    }
+    term.cluster.read(|state| add_facts(state, copies, began, evaluation));
+}
+
+/// Adds what the log has of these copies to the facts of a condition. Their measurement `began` then.
+pub(super) fn add_facts(
+    state: &State,
+    copies: BTreeMap<String, BTreeSet<String>>,
+    began: Stamp,
     Evaluation { run, facts, losses, .. }: &mut Evaluation,
 ) {
-    let began = term.clock.now();
-    for (data, mut regions) in named {
-        // A condition such as `data.orders[params.to]` names its copy through a parameter or an item.
-        let values = facts.params.values().map(|(_, value)| value).chain(&facts.item);
-        regions.extend(values.filter(|value| baton_plan::params::is_region(value)).cloned());
-        facts.data.entry(data.clone()).or_default();
+    for (data, regions) in copies {
+        let known = facts.data.entry(data.clone()).or_default();
         for region in regions {
-            let id = (data.clone(), region);
-            measure(term, Lane::Run, &id).await;
-            let read = |state: &State| state.copy(&id.0, &id.1).map(|copy| copy.status(wall_ms()).facts());
-            let known: CopyFacts = term.cluster.read(read).unwrap_or_default();
-            let if_writing_ms = term.cluster.read(|state| state.loss_if_writing_ms(run, &id.0, &id.1, began));
-            facts.data.entry(data.clone()).or_default().insert(id.1.clone(), known);
-            losses.by_copy.extend(if_writing_ms.map(|ms| (id, ms)));
+            let copy = state.copy(&data, &region).map(|copy| copy.status(wall_ms()).facts());
+            known.insert(region.clone(), copy.unwrap_or_default());
+            let if_writing_ms = state.loss_if_writing_ms(run, &data, &region, began);
+            losses.by_copy.extend(if_writing_ms.map(|ms| ((data.clone(), region), ms)));
         }
     }
 }

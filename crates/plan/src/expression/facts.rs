@@ -36,6 +36,8 @@ pub struct Facts {
 pub(super) const UNKNOWN_MS: i64 = 1 << 53;
 
 pub(super) const LOSS_IF_WRITING: &str = "loss_if_writing_ms";
+/// The fields of a copy that bound its loss.
+pub(super) const LOSS_FIELDS: [&str; 3] = ["loss_ms", LOSS_IF_WRITING, "behind_ms"];
 
 /// What copies lose if their homes have kept writing. It accompanies [`Facts`], whose released fields are fixed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

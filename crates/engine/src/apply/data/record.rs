@@ -33,8 +33,11 @@ impl State {
         let is_explained = self.is_silence_reported(region)
             || self.is_silence_reported(&copy.state.home) && flaws(measured) == (false, false);
         let fitness = |copy: &CopyState| (flaws(copy), copy.is_incomparable());
-        if copy.recorded().map(fitness) != Some(fitness(measured)) {
-            let service = self.service_of(data).map(str::to_owned);
+        let service = self.service_of(data).map(str::to_owned);
+        let is_moving = |name: &String| self.locks.holder(self.rules(), &lock_of_service(name)).is_some();
+        if copy.recorded().map(fitness) != Some(fitness(measured))
+            || self.rules().guards_losses() && service.as_ref().is_some_and(is_moving)
+        {
             self.services.mark_changed(service);
         }
         if self.datasets.record_copy((data, region), measured, !problems.is_empty() && !is_explained)
@@ -66,8 +69,11 @@ impl State {
     fn is_being_promoted(&self, name: &str) -> bool {
         self.is_being_activated(name)
             || self.active_runs().filter(|run| !run.open.is_empty()).any(|run| {
-                let is_open =
-                    |frame: usize, step: usize| run.steps[run.frames[frame].first + step].status.is_open();
+                let is_open = |frame: usize, step: usize| {
+                    let state = &run.steps[run.frames[frame].first + step];
+                    // The guard's question needs the measurements.
+                    state.status.is_open() && !(self.rules().guards_losses() && state.awaits_override())
+                };
                 self.recovered_by(run).any(|(frame, data)| {
                     data.name == name && data.step.is_some_and(|step| is_open(frame, step))
                 })

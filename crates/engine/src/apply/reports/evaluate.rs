@@ -1,5 +1,6 @@
 //! Applies the value that the leader computed for a step's `when`, gate or `success`.
 
+use crate::effect::evaluation::waiting_gates;
 use crate::log::{Answer, AttemptResult, Event, Moment, Outcome, Reply, Subject};
 use crate::run::step::Status;
 use crate::schedule::transition::Transition;
@@ -21,9 +22,12 @@ impl State {
         let index = self.find_step(run, step)?;
         let state = &run.steps[index];
         let runnable = state.status == Status::Waiting && state.unmet == 0;
+        let has_opened = self.rules().rejudges_gates()
+            && (subject, result) == (Subject::Gate, &Ok(true))
+            && waiting_gates(run, &self.plans).any(|(waiting, _)| waiting == index);
         let awaited = match subject {
             Subject::When => runnable && state.when.is_none(),
-            Subject::Gate => runnable && state.gate.is_none(),
+            Subject::Gate => runnable && state.gate.is_none() || has_opened,
             Subject::Success(token) => {
                 state.awaiting_success.is_some()
                     && state.attempt().is_some_and(|attempt| attempt.token == token)
@@ -33,6 +37,9 @@ impl State {
             return Ok(Answer::Done);
         }
         self.transition_and_wake(at, id, |transition| {
+            if has_opened {
+                transition.withdraw_question(index, "its gate holds now");
+            }
             if let Ok(value) = result {
                 let step = transition.name(index);
                 transition.record(Event::Evaluated { step, subject, value: *value });

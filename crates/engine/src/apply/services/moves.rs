@@ -113,8 +113,6 @@ impl State {
                     == Some(true)
             }
         };
-        let has_copies =
-            |region: &str| service.data.iter().all(|data| self.datasets.can_take_over(data, region, false));
         let plan = service.move_plan.as_ref().and_then(|plan| self.newest_version(plan));
         let has_successor = plan.map_or(service.join_plan.is_none(), |version| {
             let steps = self.plan_and_children(&version.plan).into_iter().flat_map(|plan| &plan.steps);
@@ -122,14 +120,8 @@ impl State {
                 .flat_map(|step| step.activity_changes())
                 .any(|change| change.activates && change.service == name)
         });
-        let selection = Selection {
-            records: &records,
-            service,
-            record,
-            has_successor,
-            has_copies: &has_copies,
-            active_runs: &self.active,
-        };
+        let selection =
+            Selection { records: &records, service, record, has_successor, active_runs: &self.active };
         let decided = runs.iter().filter(|run| !run.is_offer());
         let (same, other): (Vec<_>, Vec<_>) =
             decided.filter_map(|run| Some((&run.id, run.as_move()?))).partition(|(_, one)| fits(one));

@@ -11,7 +11,7 @@ use baton_plan::service::{Service, lock_of_service};
 use crate::log::{Answer, Join, Moment, Rejection, Reply, Request};
 use crate::run::state::Run;
 use crate::run::view::summary::listed;
-use crate::services::standing::{file, is_agent_of};
+use crate::services::standing::is_agent_of;
 use crate::services::state::{Activity, Doubt, ServiceState};
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
@@ -50,10 +50,7 @@ impl State {
 
     /// The service that a dataset follows.
     pub fn service_of(&self, data: &str) -> Option<&str> {
-        // Most datasets have the name of their service.
-        let mut services = file(&self.automations, data).into_iter().chain(self.automations.services());
-        let service = services.find(|service| service.data.iter().any(|own| own == data))?;
-        Some(&service.about.name)
+        self.records().service_of(data)
     }
 
     /// Takes a person's word on whether a service is active in a region.
@@ -104,6 +101,7 @@ impl State {
     /// Whether this answer of a service's check would change its record.
     pub fn is_service_news(&self, name: &str, region: &str, is_active: bool) -> bool {
         self.records().activity_after_check(name, region, is_active).is_some()
+            || self.records().is_second_writer((name, region), is_active)
             || self.has_failed_check(name, region)
             || self.is_check_due(name, region)
     }
@@ -154,6 +152,9 @@ impl State {
             }
         }
         if is_current {
+            if self.records().is_second_writer((name, region), is_active) {
+                self.services.close_writer(at, (name, region));
+            }
             self.services.set_check_failure((name, region), None);
         }
         Ok(Answer::Done)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use baton_plan::Plan;
-use baton_plan::service::ServiceDefaults;
+use baton_plan::service::{ServiceDefault, ServiceDefaults};
 
 use crate::log::Rejection;
 use crate::plans::kind::PlanKind;
@@ -24,7 +24,55 @@ impl State {
     /// The defaults that a plan and its child plans take from services.
     pub fn service_defaults(&self, plan: &Plan, lost: Option<&str>) -> ServiceDefaults {
         let names = self.plan_and_children(plan).into_iter().flat_map(Plan::services_in_defaults);
-        names.map(|name| (name.to_owned(), self.services.defaults(name, lost))).collect()
+        let defaults = |name: &str| {
+            let mut defaults = self.services.defaults(name, lost);
+            if lost.is_some() && !defaults.contains_key(ServiceDefault::STANDBY) {
+                let successor = self.choose_successor(plan, name, lost);
+                defaults.extend(successor.map(|region| (ServiceDefault::STANDBY.to_owned(), region)));
+            }
+            defaults
+        };
+        names.map(|name| (name.to_owned(), defaults(name))).collect()
+    }
+
+    /// Gives a trigger's plan the successor that the trigger does not name, and that its service cannot supply.
+    pub(crate) fn add_successors(
+        &self,
+        plan: &Plan,
+        params: &mut BTreeMap<String, String>,
+        lost: Option<&str>,
+    ) {
+        let changed = Vec::from_iter(plan.changed_services());
+        for param in &plan.params {
+            let service = match (param.service_default(), &changed[..]) {
+                (Some(default), _) if default.side == ServiceDefault::STANDBY => default.service,
+                (None, [only]) if param.name == TO && param.default.is_none() => only,
+                _ => continue,
+            };
+            let has_default = param.default.is_some()
+                && self.service_defaults(plan, lost)[service].contains_key(ServiceDefault::STANDBY);
+            if !params.contains_key(&param.name) && !has_default {
+                params.extend(
+                    self.choose_successor(plan, service, lost).map(|region| (param.name.clone(), region)),
+                );
+            }
+        }
+    }
+
+    /// The side that loses least, if the plan moves the only writer of a service with data.
+    fn choose_successor(&self, plan: &Plan, name: &str, lost: Option<&str>) -> Option<String> {
+        let (service, _) = self.service(name)?;
+        let steps = self.plan_and_children(plan).into_iter().flat_map(|plan| &plan.steps);
+        let mut changes = steps.flat_map(|step| step.activity_changes());
+        if !self.rules().guards_losses()
+            || service.at_most != Some(1)
+            || service.data.is_empty()
+            || !changes.any(|change| change.activates && change.service == name)
+        {
+            return None;
+        }
+        let from = self.services.defaults(name, lost).remove(ServiceDefault::ACTIVE)?;
+        self.records().best_successor(name, &from).cloned()
     }
 
     pub(crate) fn plan_and_children<'a>(&'a self, plan: &'a Plan) -> Vec<&'a Plan> {
@@ -37,7 +85,7 @@ impl State {
         children.chain([plan]).collect()
     }
 
-    /// Adds the values that services supply. A plan that changes a service gets a `lost` region as `from`.
+    /// Adds the values that services supply. A plan that changes a service gets a `lost` region as `from`, and its successor as `to`.
     pub(crate) fn with_service_params(
         &self,
         plan: &Plan,
@@ -51,6 +99,9 @@ impl State {
             lost.filter(|_| plan.params.iter().any(|param| param.name == FROM) && changes_service())
         {
             params.entry(FROM.to_owned()).or_insert_with(|| lost.to_owned());
+        }
+        if lost.is_some() {
+            self.add_successors(plan, &mut params, lost);
         }
         params
     }

@@ -100,7 +100,8 @@ impl State {
             let side = self.service(&condition.service).and_then(|(service, _)| service.regions.first());
             labels.extend(side.map(|side| ("region".to_owned(), side.clone())));
         }
-        let supplied = self.with_service_params(&version.plan, &given, lost_region(trigger, &labels));
+        let mut supplied = self.with_service_params(&version.plan, &given, lost_region(trigger, &labels));
+        self.add_successors(&version.plan, &mut supplied, None);
         let is_open = |name: &str| {
             then.params.get(name).is_some_and(SignalValue::asks)
                 || supplied.contains_key(name)
@@ -131,8 +132,8 @@ impl State {
         cause: &Cause,
         asks: bool,
     ) -> Result<FiringResult, Obstacle> {
-        let params = trigger
-            .params(&cause.labels)
+        let params = self
+            .params_of(trigger, &cause.labels)
             .map_err(|label| Obstacle::lasting(format!("the signal has no label `{label}`")))?;
         let draft = self.draft_for(at, trigger, cause);
         if let Some(why) = draft.as_ref().and_then(|run| self.explain_needless(run)) {
@@ -145,15 +146,32 @@ impl State {
         if self.rules().has_lasting_conditions() {
             self.check_region_labels(trigger, &params)?;
         }
+        let ignores_hold = urgent.is_some() || one.repeats_for(cause);
         match self.find_obstacle(at, trigger, one, &params) {
-            Some(obstacle) if urgent.is_none() || obstacle.kind != ObstacleKind::Hold => Err(obstacle),
+            Some(obstacle) if !ignores_hold || obstacle.kind != ObstacleKind::Hold => Err(obstacle),
             _ => self.start_or_ask(at, trigger, cause, &params, asks, urgent),
         }
     }
 
+    /// The parameters that a trigger gives, or the label that is missing.
+    fn params_of(
+        &self,
+        trigger: &Trigger,
+        labels: &BTreeMap<String, String>,
+    ) -> Result<BTreeMap<String, String>, String> {
+        let mut params = trigger.params(labels)?;
+        // With a lost region, the start chooses the successor.
+        if let Some(version) =
+            self.newest_version(&trigger.then.plan).filter(|_| lost_region(trigger, labels).is_none())
+        {
+            self.add_successors(&version.plan, &mut params, None);
+        }
+        Ok(params)
+    }
+
     /// The run that a trigger would start for a cause, if the records of services can tell about it.
     pub(crate) fn draft_for(&self, at: Moment, trigger: &Trigger, cause: &Cause) -> Option<Run> {
-        let params = trigger.params(&cause.labels).ok().filter(|_| self.rules().judges_serving())?;
+        let params = self.params_of(trigger, &cause.labels).ok().filter(|_| self.rules().judges_serving())?;
         self.draft_run(at, &start_of(trigger, cause, &Request::new("", ""), &params, ""))
     }
 
@@ -164,6 +182,7 @@ impl State {
         let is_unwise = self.draft_for(at, trigger, cause).is_some_and(|run| {
             self.explain_needless(&run).or_else(|| self.doubt_about_side(at, trigger, &run, None)).is_some()
         });
+        let is_repeat = one.repeats_for(cause);
         let (Cause { text: cause, labels, .. }, began_wall_ms) = (cause, cause.began_wall_ms);
         let can_start = !is_unwise
             && trigger.params(labels).is_ok_and(|params| self.check_region_labels(trigger, &params).is_ok());
@@ -189,7 +208,7 @@ impl State {
             Arc::make_mut(run).outage_began_wall_ms = began_wall_ms;
         }
         if let Some(one) = self.automations.state_mut(Kind::Trigger, name) {
-            let firing = Firing { params, ..Firing::new(at, cause.clone(), result) };
+            let firing = Firing { params, is_repeat, ..Firing::new(at, cause.clone(), result) };
             if lasts { one.note_keeping_runs(firing, trigger.hold.per_day) } else { one.note(firing) }
         }
         let about = match occasion {
@@ -258,7 +277,7 @@ impl State {
     }
 
     /// Why a trigger may not start anything now.
-    fn find_obstacle(
+    pub(crate) fn find_obstacle(
         &self,
         at: Moment,
         trigger: &Trigger,
@@ -288,7 +307,8 @@ impl State {
             let run = Some(run.to_owned());
             return Some(Obstacle { again, run, needs_person: false, ..Obstacle::hold(reason) });
         }
-        let of_today: Vec<_> = runs.clone().filter(|firing| ago(firing) < DAY_MS).collect();
+        let of_today: Vec<_> =
+            runs.clone().filter(|firing| ago(firing) < DAY_MS && !firing.is_repeat).collect();
         if let Some(oldest) = of_today.len().checked_sub(*per_day as usize) {
             let reason = format!("it has started {per_day} runs in the last 24 hours, which is the most");
             return Some(Obstacle { again: until(of_today[oldest], DAY_MS), ..Obstacle::hold(reason) });
@@ -361,7 +381,10 @@ impl State {
             .began_wall_ms
             .map(|wall_ms| Stamp { time_ms: cause.began_ms.unwrap_or(at.stamp.time_ms), wall_ms });
         let run = self.draft_run(at, start)?;
-        if let Some(doubt) = self.doubt_about_side(at, trigger, &run, began) {
+        if let Some(doubt) = self
+            .doubt_about_writes(trigger, cause)
+            .or_else(|| self.doubt_about_side(at, trigger, &run, began))
+        {
             return Some(format!(", but {doubt}"));
         }
         let doubt = self.doubt_about_work(at, trigger, &run, began)?;

@@ -82,6 +82,7 @@ impl State {
         if !self.rules().has_lasting_conditions() {
             return;
         }
+        self.note_failures(at);
         let ended =
             self.touched.iter().filter(|id| self.runs.get(*id).is_some_and(|run| run.ended == Some(at)));
         let ended: Vec<_> = ended.cloned().collect();
@@ -272,8 +273,10 @@ impl State {
                 Some(self.cause_of(at, one.automation.about().name.as_str(), region))
             }
             (Condition::Side(side), When::Service(condition)) => {
-                let (since_ms, cause) = self.cause_on_side(at, condition, side)?;
-                one.state.has_fired_for(side, since_ms).then_some(cause)
+                self.cause_of_repeat(at, one, side).or_else(|| {
+                    let (since_ms, cause) = self.cause_on_side(at, condition, side)?;
+                    one.state.has_fired_for(side, since_ms).then_some(cause)
+                })
             }
             (Condition::Alert(number), When::Signal { .. }) => {
                 let alert = self.alerts.firing(number, at.stamp.time_ms)?;

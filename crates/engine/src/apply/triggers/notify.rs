@@ -86,6 +86,9 @@ impl State {
         for id in BTreeSet::clone(&self.touched) {
             let Some(run) = self.runs.get(&id).filter(|run| !run.kind().is_unlisted()) else { continue };
             let mut notices = messages_for_new_events(run, at);
+            if !notices.is_empty() && self.has_failed_again(run) {
+                notices.clear();
+            }
             let (drilled, known) = (run.drilled.clone(), run.notified.clone());
             let is_new = self.take_new_call(&id);
             let run = &self.runs[&id];

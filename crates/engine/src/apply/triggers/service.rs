@@ -37,6 +37,7 @@ impl State {
 
     /// Fires the triggers that watch a service, once for each time that their condition begins on a side.
     pub(crate) fn follow_service_conditions(&mut self, at: Moment, is_concerned: impl Fn(&str) -> bool) {
+        self.note_failures(at);
         let triggers = self.automations.enabled(Kind::Trigger);
         let watching = triggers.filter(|(_, one)| {
             one.automation.service_condition().is_some_and(|one| is_concerned(&one.service))
@@ -59,9 +60,17 @@ impl State {
             return Vec::new();
         }
         let mut found = Vec::new();
-        for side in 0..self.service(&condition.service).map_or(0, |(file, _)| file.regions.len()) {
+        let regions =
+            self.service(&condition.service).map(|(file, _)| file.regions.clone()).unwrap_or_default();
+        for (side, region) in regions.iter().enumerate() {
+            if self.keep_failures(&one, &condition.service, region) {
+                found.extend(
+                    self.take_repeat(at, &one, side, region).map(|cause| (Condition::Side(side), cause)),
+                );
+                continue;
+            }
             let Some((since_ms, cause)) = self.cause_on_side(at, condition, side) else { continue };
-            let due_ms = match self.health_of(&condition.service, &cause.labels["region"]) {
+            let due_ms = match self.health_of(&condition.service, region) {
                 // The lease has waited for the side already.
                 Health::RunOut => since_ms,
                 _ => since_ms.saturating_add(condition.after_ms),
@@ -188,6 +197,18 @@ impl State {
         })
     }
 
+    /// Why a run for a side that has returned may destroy data.
+    pub(super) fn doubt_about_writes(&self, trigger: &Trigger, cause: &Cause) -> Option<String> {
+        let When::Service(ServiceCondition { service, event: ServiceEvent::Returned, .. }) = &trigger.when
+        else {
+            return None;
+        };
+        let region = cause.labels.get("region")?;
+        self.services.side(service, region)?.history.has_own_writes.then(|| {
+            format!("{region} was active without the permit, and would lose the writes that it has taken")
+        })
+    }
+
     /// Withdraws a trigger's question whether a run shall begin, if the records of its services have answered it.
     pub(crate) fn withdraw_if_needless(&mut self, at: Moment, id: &str) {
         let run = &self.runs[id];
@@ -202,7 +223,9 @@ impl State {
         let Some((service, region)) = recovered_side(run, &self.records()) else { return };
         let has_changed_nothing = run.steps.iter().enumerate().all(|(index, state)| {
             let step = scope::step(run, &self.plans, index);
-            let is_manual = matches!(step.work.action, Action::Manual(_)) && state.status != Status::Waiting;
+            let is_due =
+                state.status == Status::Waiting || self.rules().guards_losses() && state.awaits_override();
+            let is_manual = matches!(step.work.action, Action::Manual(_)) && !is_due;
             state.attempts.is_empty() && !is_manual
                 || step.undo.as_ref().is_some_and(|undo| undo.action == Action::Noop)
         });

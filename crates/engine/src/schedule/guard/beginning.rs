@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_plan::Plan;
 use baton_plan::plan::{Action, StepIndex};
+use baton_plan::service::ServiceDefault;
 
 use crate::guard::state::StartWarnings;
 use crate::guard::successor::LastStop;
@@ -52,9 +53,15 @@ impl<'a> PlanRequest<'a> {
     fn judge_direction(&self, records: &Records<'_>, run: &Run) -> Vec<LimitWarning> {
         let mut warnings = Vec::from_iter(inferred(self.plan, &self.given).filter_map(|(name, default)| {
             let (service, region) = (default.service, self.params.get(name)?);
-            if records.services.defaults(service, run.services.lost_region()).get(default.side)
-                != Some(region)
-            {
+            let present = records.services.defaults(service, run.services.lost_region());
+            // A successor that was chosen among several stays right while the same side is active.
+            let is_chosen = records.rules.guards_losses()
+                && !present.contains_key(default.side)
+                && present.get(ServiceDefault::ACTIVE).is_some_and(|active| {
+                    run.services.defaults().get(service).and_then(|then| then.get(ServiceDefault::ACTIVE))
+                        == Some(active)
+                });
+            if present.get(default.side) != Some(region) && !is_chosen {
                 let direction = format_direction(self.plan, &self.given, &self.params);
                 let active = Vec::from_iter(records.active(service)).join(", ");
                 return Some(LimitWarning::new(service, &active, Breach::Moved(direction)));

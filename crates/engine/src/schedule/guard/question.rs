@@ -102,7 +102,7 @@ impl Transition<'_> {
         }
     }
 
-    fn withdraw_question(&mut self, index: StepIndex, reason: &str) {
+    pub(crate) fn withdraw_question(&mut self, index: StepIndex, reason: &str) {
         self.set_status(index, Status::Waiting, None);
         self.record(Event::QuestionWithdrawn { step: self.name(index), reason: reason.to_owned() });
     }
@@ -140,6 +140,11 @@ impl Transition<'_> {
     /// Notes that a person lets the step begin in spite of the warning that is its reason.
     pub(crate) fn accept_warning(&mut self, index: StepIndex, decision: &StepDecision<'_>) {
         let reason = self.run.steps[index].reason.clone().unwrap_or_else(|| self.recorded(""));
+        if self.rules.guards_losses()
+            && let Reason::ServiceLimit(warning) = reason.cause().into_owned()
+        {
+            self.run.guard.note_override(self.at, *warning);
+        }
         let about = match self.guard(index) {
             Verdict::Ask { question, about } if reason.is(&question) => about,
             _ => index,

@@ -24,6 +24,13 @@ use crate::state::State;
 impl Transition<'_> {
     /// Objects if the step, or its undo, stops the last side that may serve, and no other can take over.
     pub(super) fn judge_successors(&self, index: StepIndex) -> Option<Verdict> {
+        let changes = self.changes_with_isolation(index);
+        let mut stops = changes.iter().filter(|change| !change.activates);
+        stops.find_map(|stop| self.judge_stop(index, stop, &changes))
+    }
+
+    /// The changes of a step. Its isolation stops the services near it.
+    pub(super) fn changes_with_isolation(&self, index: StepIndex) -> Vec<Change> {
         let mut changes = self.service_changes(index);
         if let Some(region) =
             self.isolates(index).filter(|_| self.direction(index) == Direction::Do && !self.run.drill)
@@ -32,8 +39,7 @@ impl Transition<'_> {
                 |name: &str| Change { service: name.to_owned(), region: region.clone(), activates: false };
             changes.extend(self.services_near(index).into_iter().map(stop));
         }
-        let mut stops = changes.iter().filter(|change| !change.activates);
-        stops.find_map(|stop| self.judge_stop(index, stop, &changes))
+        changes
     }
 
     /// The services that the plan of an isolating step changes or, if there are none, that its run changes.
@@ -95,8 +101,7 @@ impl Transition<'_> {
             return None;
         }
         // An earlier step may have repaired the copy, which the next measurement shows.
-        let until_ms =
-            self.run.steps[index].runnable_ms.unwrap_or(self.run.frame(index).started_ms) + PATIENCE_MS;
+        let until_ms = self.runnable_since_ms(index) + PATIENCE_MS;
         let is_about_copy =
             matches!(warning.breach, Breach::NoSuccessor { successor: Some((_, Unfit::Copy(_))), .. });
         if needs_measurement && is_about_copy && self.now_ms() < until_ms {

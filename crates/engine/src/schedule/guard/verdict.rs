@@ -49,6 +49,7 @@ impl Transition<'_> {
                     Self::judge_late_stops,
                     Self::judge_repeated_activation,
                     Self::judge_successors,
+                    Self::judge_losses,
                     Self::judge_following,
                     Self::judge_permits,
                 ]
