@@ -688,3 +688,61 @@ fn agents_on_one_host_share_its_memory() {
     assert_eq!(warning("9000", "400").as_deref(), Some(expected));
     assert_eq!(warning("800", "800").as_deref(), Some(expected));
 }
+
+#[test]
+fn the_hold_of_a_down_trigger_is_a_warning_while_it_lasts() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.register_service(
+        "regions: [east, west], active: [east], limits: {atMost: 1}, check: {command: [is-up]}",
+    );
+    cluster.register("move", MOVE);
+    cluster.register_automation(
+        "{apiVersion: baton/v1, kind: Trigger, metadata: {name: down}, spec: {when: {service: shop, down: 1s}, then: {plan: move, start: ask}}}",
+    );
+    let is_held = |cluster: &Cluster| {
+        let warnings = cluster.check(&Scenario::regular("move")).warnings;
+        warnings.iter().any(|one| one.what.starts_with("the `hold` of trigger down would prevent a failover"))
+    };
+    let answer = |cluster: &mut Cluster, active| {
+        let generation = cluster.state.service("shop").unwrap().1.generation;
+        cluster.apply(Command::RecordServiceCheck {
+            service: "shop".into(),
+            region: "east".into(),
+            generation,
+            active,
+        });
+    };
+    assert!(!is_held(&cluster));
+    answer(&mut cluster, false);
+    cluster.time_ms += 1000;
+    cluster.apply(Command::Tick);
+    let (request, decision) = (cluster.request(), baton_engine::command::Decision::Cancel { undo: false });
+    cluster.apply(Command::Decide {
+        request,
+        run: "move-1".into(),
+        decision,
+        reason: String::new(),
+        question: None,
+    });
+    answer(&mut cluster, true);
+    assert!(is_held(&cluster));
+    cluster.time_ms += 3_600_000;
+    cluster.apply(Command::Tick);
+    assert!(!is_held(&cluster));
+}
+
+#[test]
+fn work_on_the_host_of_a_leased_server_needs_its_agent() {
+    let misplaced = |agent: &str| {
+        let mut cluster = Cluster::new(NEWEST);
+        let check = format!("check: {{{agent} command: [is-up]}}").replace("params.to", "params.region");
+        cluster.register_service(&format!(
+            "regions: [east, west], active: [east], limits: {{atMost: 1}}, lease: {{lasts: 6s}}, {check}"
+        ));
+        cluster.register("move", &MOVE.replace("activates: shop,", &format!("activates: shop, {agent}")));
+        let found = problems(&cluster.check(&Scenario::regular("move")));
+        found.iter().filter(|one| one.contains("any of west-1, west-2")).count()
+    };
+    assert_eq!(misplaced(""), 2);
+    assert_eq!(misplaced("agent: '${params.to}-1',"), 0);
+}

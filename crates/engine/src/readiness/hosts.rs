@@ -18,8 +18,9 @@ impl Survey {
         for index in 0..played.run.steps.len() {
             for change in &played.step(index).service_changes.0 {
                 let Some((service, _)) = real.service(&change.service) else { continue };
-                let problem = misplaced_step(real, played, index, service);
-                self.add_by_lease(service, problem);
+                if Some(&change.region) == played.step(index).region.as_ref() {
+                    self.add_by_lease(service, misplaced_step(real, played, index, service));
+                }
                 if change.activates && services.insert(&change.service) {
                     self.add_by_lease(service, misplaced_probes(real, service));
                 }
