@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex};
 use baton_api::operator_server::{Operator, OperatorServer};
 use baton_api::*;
 use baton_client::Origin;
-use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
@@ -85,15 +84,7 @@ struct Fake(Arc<Script>);
 
 type Answer<T> = Result<Response<T>, Status>;
 
-/// Answers these requests as a coordinator of an older release does. The signature is the one that `async_trait` makes.
-macro_rules! unknown_requests {
-    ($($method:ident($request:ty) -> $answer:ty;)*) => {$(
-        fn $method<'a: 'b, 'b>(&'a self, _: Request<$request>) -> BoxFuture<'b, Answer<$answer>> {
-            Box::pin(async { Err(Status::unimplemented(stringify!($method))) })
-        }
-    )*};
-}
-
+// The other requests get the default answer, as from a coordinator of an older release.
 #[tonic::async_trait]
 impl Operator for Fake {
     type WatchRunStream = BoxStream<'static, Result<RunView, Status>>;
@@ -190,48 +181,5 @@ impl Operator for Fake {
     ) -> Answer<TransferLeaderResponse> {
         let TransferLeaderRequest { from, to } = request.into_inner();
         Ok(Response::new(TransferLeaderResponse { leader: to.unwrap_or(from + 1) }))
-    }
-
-    unknown_requests! {
-        list_plans(ListPlansRequest) -> ListPlansResponse;
-        get_answering_regions(StartRunRequest) -> AnsweringRegions;
-        get_run(GetRunRequest) -> RunView;
-        list_runs(ListRunsRequest) -> ListRunsResponse;
-        get_events(GetEventsRequest) -> GetEventsResponse;
-        get_output(GetOutputRequest) -> GetOutputResponse;
-        list_templates(ListTemplatesRequest) -> ListTemplatesResponse;
-        get_template(GetTemplateRequest) -> GetTemplateResponse;
-        get_readiness(GetReadinessRequest) -> ReadinessList;
-        list_resources(ListResourcesRequest) -> ListResourcesResponse;
-        change_agent(ChangeAgentRequest) -> ChangeAgentResponse;
-        set_retention(SetRetentionRequest) -> SetRetentionResponse;
-        get_upgrade(GetUpgradeRequest) -> Upgrade;
-        finalize_upgrade(FinalizeUpgradeRequest) -> Upgrade;
-        add_member(AddMemberRequest) -> MemberChanged;
-        get_drill_terms(DrillTermsRequest) -> DrillTerms;
-        take_leader_away(TakeLeaderAwayRequest) -> TakeLeaderAwayResponse;
-        get_drill_marks(DrillMarksRequest) -> DrillMarks;
-        delete_plan(DeletePlanRequest) -> DeletePlanResponse;
-        apply(ApplyRequest) -> ApplyResponse;
-        record_leader_drill(RecordLeaderDrillRequest) -> RecordLeaderDrillResponse;
-        register_automation(RegisterAutomationRequest) -> RegisterAutomationResponse;
-        list_automations(ListAutomationsRequest) -> ListAutomationsResponse;
-        change_automation(ChangeAutomationRequest) -> ChangeAutomationResponse;
-        correct_run(CorrectRunRequest) -> CorrectRunResponse;
-        move_services(MoveServicesRequest) -> MoveList;
-        list_moves(ListMovesRequest) -> MoveList;
-        set_service(SetServiceRequest) -> SetServiceResponse;
-        switch_automation(SwitchAutomationRequest) -> SwitchAutomationResponse;
-        send_signal(SendSignalRequest) -> SendSignalResponse;
-        test_trigger(TestTriggerRequest) -> TestTriggerResponse;
-        change_access(ChangeAccessRequest) -> ChangeAccessResponse;
-        get_access(GetAccessRequest) -> AccessView;
-        get_audit(GetAuditRequest) -> AuditView;
-        enroll(EnrollRequest) -> Enrolled;
-        create_login_link(CreateLoginLinkRequest) -> CreateLoginLinkResponse;
-        log_in(LogInRequest) -> LogInResponse;
-        add_note(AddNoteRequest) -> AddNoteResponse;
-        renew_certificate(RenewCertificateRequest) -> Enrolled;
-        get_provider(GetProviderRequest) -> IdentityProvider;
     }
 }

@@ -1,4 +1,4 @@
-//! The table of the operator's RPCs. It implements the generated trait, so an RPC without a row does not compile.
+//! The table of the operator's RPCs. It implements the generated trait, and a test in `access::requirement` finds an RPC without a row.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
