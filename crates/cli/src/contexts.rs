@@ -88,6 +88,11 @@ impl Contexts {
     /// another cluster in its place.
     pub(crate) fn select(&self, name: Option<&str>) -> Result<Option<&Context>, Failure> {
         let Some(name) = name.map(str::to_owned).or_else(|| read_line(&self.home, CHOSEN)) else {
+            let file = self.home.path().join(CHOSEN);
+            if file.symlink_metadata().is_ok() {
+                return Err(Failure::usage(format!("{} is empty, unreadable or not UTF-8", file.display()))
+                    .hint("`baton context use NAME` writes it again"));
+            }
             return Ok(self.all.iter().find(|context| context.folder == self.home || context.is_dev));
         };
         self.find(&name).map(Some).ok_or_else(|| {

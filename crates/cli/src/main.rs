@@ -54,14 +54,13 @@ fn main() -> ExitCode {
     if let Some(exit) = commands::internal::run() {
         return exit;
     }
-    let parsed = arguments::help::command().try_get_matches().and_then(|matches| {
-        Ok((Arguments::from_arg_matches(&matches)?, Format::requested(&matches), matches))
-    });
-    let (arguments, format, matches) = match parsed {
+    let parsed = arguments::help::command()
+        .try_get_matches()
+        .and_then(|matches| Ok((Arguments::from_arg_matches(&matches)?, Format::requested(&matches))));
+    let (arguments, format) = match parsed {
         Ok(parsed) => parsed,
         Err(error) => return failure::usage(&error),
     };
-    arguments::connection::warn_of_ignored_context(&matches, format);
     run(arguments.command).map_or_else(|failure| failure.print(format), ExitCode::from)
 }
 

@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use baton_client::{Client, check_address};
+use clap::parser::ValueSource;
 use clap::{ArgMatches, FromArgMatches};
 
 use crate::contexts::{Context, Contexts, identity};
 use crate::failure::Failure;
-use crate::output::{Format, prompt, stderr};
+use crate::output::prompt;
 
 /// The default of `--timeout`.
 pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -19,7 +20,10 @@ const SERVERS_HINT: &str = "run `baton login`, give --servers HOST:PORT,… or s
 /// How to reach the cluster.
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Connection {
-    /// The cluster, by its name in `baton context list`; --servers and --certs take precedence
+    // This must come first, because clap removes each value that it reads.
+    #[command(flatten)]
+    flags: GivenFlags,
+    /// The cluster, by its name in `baton context list`
     #[arg(long, env = "BATON_CONTEXT", value_name = "NAME", hide_env_values = true)]
     context: Option<String>,
     /// Addresses of the coordinators; one is enough to find the leader
@@ -31,6 +35,37 @@ pub(crate) struct Connection {
     /// How long to wait for a leader to answer [default: 10s]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     timeout: Option<Duration>,
+}
+
+/// Which values come from the command line, and not from the environment.
+#[derive(Debug, Clone)]
+struct GivenFlags {
+    has_context: bool,
+    has_servers_or_certs: bool,
+}
+
+impl FromArgMatches for GivenFlags {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let is_given = |id| matches.value_source(id) == Some(ValueSource::CommandLine);
+        Ok(GivenFlags {
+            has_context: is_given("context"),
+            has_servers_or_certs: is_given("servers") || is_given("certs"),
+        })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|flags| *self = flags)
+    }
+}
+
+impl clap::Args for GivenFlags {
+    fn augment_args(command: clap::Command) -> clap::Command {
+        command
+    }
+
+    fn augment_args_for_update(command: clap::Command) -> clap::Command {
+        command
+    }
 }
 
 impl Connection {
@@ -47,10 +82,26 @@ impl Connection {
         (certs.is_some() || !servers.is_empty()).then_some(Target { context: None, servers, certs })
     }
 
-    /// A context supplies nothing if coordinators are named, because they may belong to another cluster.
+    /// Flags come before variables, and two of the same rank are refused. Contexts and addresses are never mixed, because
+    /// they may belong to different clusters.
     pub(crate) fn target(&self) -> Result<Target, Failure> {
-        if let Some(given) = self.given_target() {
-            return Ok(given);
+        let GivenFlags { has_context, has_servers_or_certs } = self.flags;
+        match (self.context_name(), self.given_target()) {
+            (None, _) if has_context => {
+                return Err(Failure::usage("--context is empty").hint("`baton context list` shows the names"));
+            }
+            (Some(name), Some(given)) if has_context == has_servers_or_certs => {
+                let hint = match has_context {
+                    true => "give either --context, or --servers and --certs",
+                    false => {
+                        "give --context, or unset either BATON_CONTEXT, or BATON_SERVERS and BATON_CERTS"
+                    }
+                };
+                let message = format!("the command names both context `{name}` and {}", given.describe());
+                return Err(Failure::usage(message).hint(hint));
+            }
+            (_, Some(given)) if !has_context => return Ok(given),
+            _ => {}
         }
         let missing = || Failure::usage("no coordinator address was given").hint(SERVERS_HINT);
         read_contexts()
@@ -67,7 +118,9 @@ impl Connection {
 
     /// A client if a cluster is configured, for commands that usually need none.
     pub(crate) fn client_if_named(&self) -> Result<Option<Client>, Failure> {
-        (self.context_name().is_some() || self.target().is_ok()).then(|| self.client()).transpose()
+        (self.flags.has_context || self.context_name().is_some() || self.target().is_ok())
+            .then(|| self.client())
+            .transpose()
     }
 
     /// Whether `--timeout` was given.
@@ -120,24 +173,6 @@ impl Target {
         let name = self.name().unwrap_or_else(|| format!("at {}", self.servers.join(",")));
         let user = self.user().map_or("without a login".to_owned(), |user| format!("as {user}"));
         format!("cluster {name}, {user}")
-    }
-}
-
-/// A forgotten variable must not lead to another cluster in silence.
-pub(crate) fn warn_of_ignored_context(mut matches: &ArgMatches, format: Format) {
-    while let Some((_, below)) = matches.subcommand() {
-        matches = below;
-    }
-    if matches.ids().any(|id| id == "Connection")
-        && let Ok(connection) = Connection::from_arg_matches(matches)
-        && let Some((name, given)) = connection.context_name().zip(connection.given_target())
-    {
-        let cause =
-            if given.servers.is_empty() { "--certs or BATON_CERTS" } else { "--servers or BATON_SERVERS" };
-        stderr::notice(
-            &format!("warning: {cause} takes precedence over context `{name}`: this is {}", given.describe()),
-            format,
-        );
     }
 }
 

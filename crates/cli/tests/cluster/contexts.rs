@@ -26,8 +26,17 @@ fn two_clusters_of_the_same_name_keep_their_logins() {
     assert_eq!(user("", &[("BATON_CONTEXT", "baton")]), "person/ana");
     assert_eq!(user(" --context baton-2", &[("BATON_CONTEXT", "baton")]), "person/ben");
 
-    let overruled = baton("cluster status --context baton-2", &[("BATON_CERTS", &format!("{home}/baton"))]);
-    assert!(overruled.stdout.contains("person/ana") && overruled.stderr.contains("takes precedence"));
+    let certs = format!("{home}/baton");
+    let exported = [("BATON_CERTS", certs.as_str()), ("BATON_SERVERS", &first.servers())];
+    assert_eq!(user(" --context baton-2", &exported), "person/ben");
+    assert_eq!(user(&format!(" --certs {certs}"), &[("BATON_CONTEXT", "baton-2")]), "person/ana");
+    baton(&format!("automation on --context baton-2 --certs {certs}"), &[]).fails_with(2, "names both");
+    baton("automation on", &[exported[1], ("BATON_CONTEXT", "baton-2")]).fails_with(2, "names both");
+    baton("automation on --context=", &exported).fails_with(2, "--context is empty");
+    for chosen in [&b"\n"[..], b"\xff\xfeb\0"] {
+        std::fs::write(format!("{certs}/context"), chosen).expect("the file");
+        baton("automation on", &[]).fails_with(2, "is empty, unreadable or not UTF-8");
+    }
 
     baton("context use baton", &[]).success();
     baton("context use nowhere", &[]).fails_with(4, "there is no context `nowhere`");
