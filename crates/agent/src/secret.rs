@@ -78,6 +78,20 @@ impl Secrets {
         self.masked = sort_longest_first(self.masked.drain(..));
     }
 
+    /// Also masks the login in the address of the proxy, which steps inherit.
+    pub(crate) fn mask_proxy_login(&mut self, address: &str) {
+        let address = address.trim().split_once("://").map_or(address.trim(), |(_, rest)| rest);
+        let Some((login, _)) = address.rsplit_once('@') else { return };
+        let Some((_, password)) = login.split_once(':') else { return };
+        let spellings =
+            [login, password].into_iter().flat_map(|text| [text.to_owned(), spelling::percent_decoded(text)]);
+        let long =
+            spellings.filter(|text| text.len() >= MIN_MASKED_LINE).flat_map(|text| whole_encodings(&text));
+        let texts = Vec::from_iter(long.chain([format!("{login}@")]));
+        self.masked = sort_longest_first(self.masked.drain(..).chain(texts.clone()));
+        self.in_results.insert("env:BATON_PROXY".to_owned(), texts);
+    }
+
     /// The place of a secret that this result contains.
     pub(crate) fn find_in_result(&self, text: &str) -> Option<&str> {
         let mut secrets = self.in_results.iter();
@@ -311,6 +325,17 @@ mod tests {
             secrets.mask_also(&KnownSources::read(home.path()), |place| configured.contains(place));
             assert_eq!(secrets.find_in_result("a correct horse"), found);
         }
+    }
+
+    #[test]
+    fn the_password_of_the_proxy_is_masked() {
+        let mut secrets = Secrets::default();
+        secrets.mask_proxy_login("http://proxy.test:3128");
+        secrets.mask_proxy_login("http://ana:correct%20horse@proxy.test:3128");
+        let shown = "http://ana:correct%20horse@proxy.test:3128, correct horse, YW5hOmNvcnJlY3QgaG9yc2U=";
+        assert_eq!(secrets.mask(shown), "http://***proxy.test:3128, ***, ***U=");
+        secrets.mask_proxy_login("bo:shop@proxy.test:3128");
+        assert_eq!(secrets.for_results().mask("bo:shop@proxy.test for shop"), "***proxy.test for shop");
     }
 
     #[test]

@@ -114,5 +114,6 @@ impl Watch {
         };
         self.secrets
             .mask_also(&KnownSources::read(&self.home), |place| configured.contains(place) || is_own(place));
+        self.secrets.mask_proxy_login(&std::env::var("BATON_PROXY").unwrap_or_default());
     }
 }
