@@ -46,10 +46,11 @@
 //! | When does a trigger start a run, ask, or hold back? | `apply/triggers/fire`, `held` |
 //! | Does a side serve? May it be stopped? When does an outage call a person? | `services/standing`; `guard/successor`; `apply/services/outage` |
 //! | Which services move where, and in which order? Which questions do they share? | `services/selection`, `moves`; `run/view/moving`, `apply/triggers/shared_questions` |
-//! | Which corrections of a run are allowed? | `apply/decide/correct`, `differences` |
+//! | Which corrections of a run are allowed? | `apply/decide/correct`, `differences`, `corrected_approvals` |
 //! | Which side should a load balancer use? | `query/routes` |
 //! | When is a notification sent? | `apply/triggers/notify` |
-//! | How are roles kept and changed? What is in the audit? | `access/state`, `apply/access/change`; `access/audit` |
+//! | How are roles kept and changed? What is in the audit? | `access/state`, `apply/access/change`; `access/audit`, `apply/access/audited`, `answers` |
+//! | What does `baton apply` refuse to discard? | `apply/documents/prune`, `records` |
 //! | What must be checked to know that a plan would work, and what do the answers mean? | `readiness/stage`, `obstacles`, `checks`; `readiness/judge` |
 //! | What would a copy of a dataset lose? When does its home move? | `data/copies`; `apply/data/record` |
 //! | When does a drill start, and what does it check while it runs? | `apply/drills/schedule`, `schedule/drills/checks` |

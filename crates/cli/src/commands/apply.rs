@@ -19,6 +19,8 @@ use crate::render::AppliedFiles;
 const MAX_BYTES: usize = 15 << 20;
 /// The default of `--timeout` grows by this for each file, because the leader checks them before it answers.
 const FILE_TIMEOUT: Duration = Duration::from_millis(100);
+/// It grows by this for a prune, because only the leader knows how many documents that deletes.
+const PRUNE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Flags of `baton apply`.
 #[derive(Debug, clap::Args)]
@@ -50,7 +52,8 @@ pub(crate) async fn run(arguments: ApplyArgs) -> Result<Exit, Failure> {
     let files = read_all(&paths)?;
     let (mut client, origin) = (change.connection.client()?, change.request.origin()?);
     if !change.connection.has_timeout() {
-        client = client.with_deadline(DEFAULT_TIMEOUT + FILE_TIMEOUT * files.len() as u32);
+        let work = FILE_TIMEOUT * files.len() as u32 + PRUNE_TIMEOUT * u32::from(prune);
+        client = client.with_deadline(DEFAULT_TIMEOUT + work);
     }
     let mut options = ApplyOptions::default();
     (options.set, options.prune, options.adopt, options.dry_run) = (set, prune, adopt, dry_run);

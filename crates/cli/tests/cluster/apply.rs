@@ -116,6 +116,59 @@ fn pruning_deletes_only_unused_documents_of_its_set() {
 }
 
 #[test]
+fn an_apply_and_its_dry_run_say_what_the_cluster_would_lose() {
+    let cluster = cluster_with_shop();
+    let checked = "regions: [east, west], active: [east], limits: {atMost: 1}, check: {command: ['true']}";
+    write(&cluster, "Service", "db", &format!("{{{checked}, lease: {{lasts: 6s}}}}"));
+    apply(&cluster, &PRUNE).success();
+    write(&cluster, "Service", "db", &format!("{{{checked}}}"));
+    let dry_run = [&PRUNE[..], &["--dry-run"]].concat();
+    assert!(apply(&cluster, &dry_run).success().stderr.contains("db.yaml: this removes its lease"));
+
+    cluster.baton(&["service", "set", "shop", "west", "active", "--reason", "by hand"]).success();
+    cluster.baton(&["trigger", "disable", "down"]).success();
+    remove(&cluster, "shop");
+    remove(&cluster, "down");
+    for flags in [&dry_run[..], &PRUNE] {
+        apply(&cluster, flags).fails_with(7, "`baton service delete shop`");
+    }
+    cluster.baton(&["service", "delete", "shop"]).success();
+    assert!(apply(&cluster, &PRUNE).success().stderr.contains("it returns disabled"));
+    write(&cluster, "Trigger", "down", TRIGGER);
+    for flags in [&dry_run[..], &PRUNE] {
+        assert!(apply(&cluster, flags).success().stderr.contains("`baton trigger enable down`"));
+    }
+}
+
+#[test]
+fn a_team_takes_neither_the_move_nor_the_set_of_another() {
+    let mut cluster = Cluster::start_secured("", &[]);
+    for team in ["mail", "shop"] {
+        cluster
+            .invite(team, &["--person", team, "--role", "author", "--plans", &format!("{team}-*")])
+            .success();
+    }
+    write(&cluster, "StepTemplate", "pause", "{wait: 1h}");
+    apply(&cluster, &PRUNE).success();
+    cluster.act_as("shop");
+    write(&cluster, "Plan", "shop-move", WAITS);
+    apply(&cluster, &PRUNE).success();
+
+    cluster.act_as("mail");
+    let own = write(&cluster, "Plan", "mail-move", WAITS);
+    for set in ["shop", "shop-new"] {
+        cluster.baton(&["apply", &own, "--set", set]).fails_with(7, "belongs to another team");
+    }
+    cluster.baton(&["apply", &own, "--set", "mail"]).success();
+    for key in ["move", "join"] {
+        let spec = format!("{{regions: [east, west], active: [east], {key}: shop-move}}");
+        let file = write(&cluster, "Service", "mail-db", &spec);
+        cluster.baton(&["apply", &file]).fails_with(7, "`author` for plan `shop-move`");
+        cluster.baton(&["service", "register", &file]).fails_with(7, "`author` for plan `shop-move`");
+    }
+}
+
+#[test]
 fn each_change_needs_its_role() {
     let mut cluster = Cluster::start_secured("", &[]);
     cluster.invite("ana", &["--person", "ana", "--role", "author", "--plans", "shop-*"]).success();

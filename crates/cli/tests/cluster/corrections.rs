@@ -34,3 +34,23 @@ fn a_typo_after_the_promotion_is_corrected_and_the_target_counts_one_promotion()
     assert_eq!(cluster.wait_for_run(&run, "succeeded")["plan_version"], 2);
     assert_eq!(cluster.witness("target"), ["promoted"]);
 }
+
+#[test]
+fn a_correction_that_leaves_the_run_paused_is_no_success() {
+    let cluster = Cluster::start(&[("w1", "west")], "");
+    let child = r#"  params: {zone: {type: string}}
+  onFailure: undo
+  steps:
+    - {name: fence, region: west, idempotent: true, command: 'true', undo: {command: 'true', idempotent: true}}
+    - {name: repoint, needs: [fence], region: west, idempotent: true, command: [test, "${params.zone}", "=", shop]}
+"#;
+    cluster.plan("move", child);
+    let run = cluster.run_plan(
+        "site",
+        "  onFailure: pause\n  steps: [{name: db, plan: {name: move, params: {zone: shpo}}}]\n",
+    );
+    cluster.wait_for_run(&run, "paused");
+    cluster
+        .baton(&["run", "retry", &run, "db", "--param", "zone=shop", "--reason", "a typo"])
+        .fails_with(7, "still paused");
+}

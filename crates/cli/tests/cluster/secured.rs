@@ -1,5 +1,10 @@
 //! Clusters with certificates: everybody proves who they are, and does what their role says.
 
+use std::path::Path;
+use std::time::Duration;
+
+use baton_client::{AccessChange, Client, Origin};
+
 use crate::support::marks::{assert_contains, once, statuses};
 use crate::support::provider::Provider;
 use crate::support::{Cluster, CommandOutput, SHORT_LEASES, run_baton};
@@ -387,4 +392,51 @@ fn a_person_is_identified_by_account_not_by_the_name_from_the_provider() {
     cluster.baton(&["run", "list"]).fails_with(7, "person/kim needs the role");
     cluster.act_as("ben");
     cluster.baton(&["run", "list"]).success();
+}
+
+#[test]
+fn each_login_is_audited_and_works_without_a_leader() {
+    let mut cluster = start_secured_cluster(&[]);
+    let provider = Provider::start(r#""sub": "1", "preferred_username": "ana""#);
+    let word = use_provider(&cluster, &provider);
+    cluster.log_in("ana", &word).success();
+    let certs = cluster.certs_of("ana");
+    let log_in_at = |cluster: &Cluster, id| {
+        run_baton(&["login", "--certs", &certs, "--servers", cluster.address(id)], &[])
+    };
+    for id in 1..=3 {
+        cluster.wait_until_caught_up(id);
+        log_in_at(&cluster, id).success();
+    }
+    assert_eq!(wait_for_audit(&cluster, &[]).matches(r#""who":"ana","roles":[],"what":"log in""#).count(), 3);
+    let leader = cluster.leader();
+    cluster.kill_server(leader);
+    cluster.kill_server(leader % 3 + 1);
+    log_in_at(&cluster, (leader + 1) % 3 + 1).success();
+}
+
+#[test]
+fn an_invitation_can_be_sent_again() {
+    let cluster = start_secured_cluster(&[]);
+    tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
+        let addresses = Vec::from_iter((1..=3).map(|id| cluster.address(id).to_owned()));
+        let client = Client::connect_as(Path::new(&cluster.certs_of("admin")), &addresses).expect("a client");
+        let origin = Origin::new("admin");
+        for (digest, is_same) in [("one", true), ("one", true), ("other", false)] {
+            let invite = AccessChange::Invite {
+                name: "person/ana".into(),
+                digest: digest.into(),
+                within: Duration::from_hours(1),
+            };
+            assert_eq!(client.change_access(&invite, &origin).await.is_ok(), is_same);
+        }
+    });
+}
+
+#[test]
+fn a_first_approval_is_not_called_a_repeated_one() {
+    let cluster = start_secured_cluster(&[]);
+    let run = cluster.run_plan("ask", "  steps: [{name: go, approval: {message: Go, approvers: 2}}]\n");
+    let approved = cluster.baton(&["run", "approve", &run, "go"]).success();
+    assert!(!approved.stderr.contains("already"), "{approved:?}");
 }

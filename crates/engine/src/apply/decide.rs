@@ -4,6 +4,7 @@ pub(crate) mod approve;
 pub(crate) mod bypass;
 pub(crate) mod cancel;
 pub(crate) mod correct;
+pub(crate) mod corrected_approvals;
 pub(crate) mod decision;
 pub(crate) mod differences;
 pub(crate) mod escalate;

@@ -2,6 +2,7 @@
 
 mod conflicts;
 mod prune;
+mod records;
 
 use std::collections::BTreeSet;
 
@@ -72,6 +73,10 @@ impl State {
         require_none(self.broken_references(changes))?;
         require_none(self.obstacles_to_pruning(changes))?;
         let mut next = self.clone();
+        if self.rules().prunes_safely() {
+            require_none(self.lost_records(changes))?;
+            next.keep_disabled(changes);
+        }
         // A new service may take the dataset of a deleted one, and a new plan may replace a deleted recovery.
         require_none(next.prune_automations(at, &changes.deleted))?;
         require_none(next.store_documents(at, request, changes))?;

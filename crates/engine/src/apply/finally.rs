@@ -57,7 +57,15 @@ impl State {
     /// Starts the `finally` of a frame's plan, if it has one.
     fn start_finally(&mut self, at: Moment, id: &str, frame: usize) {
         let run = &self.runs[id];
-        let Some(own) = self.finally_of(scope::version(run, &self.plans, frame)) else { return };
+        let Frame { plan, version, params, parent, .. } = &run.frames[frame];
+        let approved = run.guard.corrections.approved().get(&frame);
+        let (version, params) =
+            approved.map_or((*version, params), |values| (values.version, &values.params));
+        let Some(own) = self.plans[plan].version(Some(version)).and_then(|version| self.finally_of(version))
+        else {
+            return;
+        };
+        let (params, parent) = (params.clone(), *parent);
         let was_stopped = matches!(ending(run, frame, false).0, RunStatus::Canceled | RunStatus::Undone);
         if self.rules().guards_steps() && was_stopped && !run.has_begun(frame) {
             return;
@@ -67,7 +75,6 @@ impl State {
         let is_stable = self.rules().reconciles_finally();
         // A run of the first release has no salt. The request cannot replace it, because a restore changes the index.
         let salt = if run.salt.is_empty() && !is_stable { request.id.clone() } else { run.salt.clone() };
-        let Frame { params, parent, .. } = run.frames[frame].clone();
         let new_id = match parent {
             Some(step) => finally_id::of_child(run, &scope::name(run, &self.plans, step)),
             None => finally_id::of_run(run, self.plans[plan].runs),
@@ -84,6 +91,11 @@ impl State {
             follows_number: is_reconciled.then(|| run.follows_number.unwrap_or(run.number)),
             ..Start::new(&request, plan, &params, &salt)
         };
+        let corrections = self.rules().approves_finally().then(|| {
+            let follows_approval = run.follows_approval()
+                || self.approvals(run).any(|approval| self.precedes_finally(run, approval, frame));
+            run.guard.corrections.of_finally(!follows_approval)
+        });
         if self.rules().guards_finally() {
             self.transition(at, id, |transition| transition.pass_on_isolations(frame, &new_id));
         }
@@ -92,7 +104,12 @@ impl State {
             self.contacts.forget_inherited(&new_id);
         }
         let event = match reply {
-            Ok(Answer::Started { run }) => Event::FinallyBegan { run },
+            Ok(Answer::Started { run }) => {
+                if let Some((started, corrections)) = self.runs.get_mut(&run).zip(corrections) {
+                    Arc::make_mut(started).guard.corrections = corrections;
+                }
+                Event::FinallyBegan { run }
+            }
             Err(why) if self.rules().runs_whole_child_plans() => {
                 Event::FinallyRefused { plan: plan.clone(), reason: why.to_string() }
             }

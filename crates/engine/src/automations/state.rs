@@ -9,6 +9,7 @@ use baton_plan::Automation;
 use baton_plan::automation::{Drill, Kind, Trigger, When};
 use baton_plan::dataset::Dataset;
 use baton_plan::service::Service;
+use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
 use crate::log::{Moment, Signal};
@@ -40,6 +41,9 @@ pub struct Automations {
     signals: VecDeque<Arc<ReceivedSignal>>,
     /// When regions must be looked at again, in cluster time.
     alarm_ms: Option<u64>,
+    /// Those that were pruned while they were disabled. They return disabled.
+    #[serde(with = "since_6")]
+    pruned: BTreeMap<(Kind, String), DisabledBy>,
 }
 
 /// A person's decision about automation.
@@ -131,6 +135,16 @@ impl Automations {
 
     pub(crate) fn delete(&mut self, kind: Kind, name: &str) {
         self.by_name.remove(&(kind, name.to_owned()));
+    }
+
+    /// Disables the next one that is registered under this name.
+    pub(crate) fn keep_disabled(&mut self, kind: Kind, name: &str, disabled: DisabledBy) {
+        self.pruned.insert((kind, name.to_owned()), disabled);
+    }
+
+    /// Takes back what [`Self::keep_disabled`] has kept.
+    pub(crate) fn take_disabled(&mut self, kind: Kind, name: &str) -> Option<DisabledBy> {
+        self.pruned.remove(&(kind, name.to_owned()))
     }
 
     /// Disables one, or enables it with `None`.

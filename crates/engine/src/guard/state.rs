@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use baton_plan::stored::{since_4, since_5};
+use baton_plan::stored::{since_4, since_5, since_6};
 use serde::{Deserialize, Serialize};
 
+use crate::guard::corrections::Corrections;
 use crate::log::Moment;
 use crate::services::warning::LimitWarning;
 
@@ -34,6 +35,8 @@ pub struct GuardState {
     /// The approvals that a correction has asked for again.
     #[serde(with = "since_5")]
     renewed_approvals: BTreeSet<usize>,
+    #[serde(with = "since_6")]
+    pub(crate) corrections: Corrections,
 }
 
 /// A time in which a recovery can start no step.

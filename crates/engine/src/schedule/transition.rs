@@ -279,6 +279,10 @@ impl<'a> Transition<'a> {
         if std::mem::replace(&mut self.state(index).done, true) {
             return;
         }
+        if !self.run.guard.corrections.approved().is_empty() {
+            let name = self.name(index);
+            self.run.guard.corrections.note_done(&name);
+        }
         if !self.run.steps[index].outputs.is_empty() {
             self.run.dirty_steps.mark_regions();
         }

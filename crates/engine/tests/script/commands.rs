@@ -7,6 +7,7 @@ use baton_engine::command::{
     Decision, Disturbances, Join, LeaderFault, Mode, Request, SilentCoordinators,
 };
 use baton_engine::data::Measurement;
+use baton_engine::plans::document::{ChangeSet, Document};
 use baton_engine::step::{Direction, Outcome, ProbeAnswer};
 use baton_engine::{Command, scope};
 use baton_plan::automation::Kind;
@@ -34,6 +35,35 @@ impl Script {
         self.apply(Command::RegisterAutomation { request, automation, source })
     }
 
+    /// `apply SET`, with `--prune`. Each line of the body is `KIND NAME SPEC`.
+    pub(super) fn apply_set(&mut self, set: &str, body: &str) -> Command {
+        let members = self.state.sets.iter().filter(|(_, own)| *own == set).map(|(id, _)| id.clone());
+        let mut changes =
+            ChangeSet { set: Some(set.into()), deleted: members.collect(), ..ChangeSet::default() };
+        for line in body.lines() {
+            let [kind, name, spec] = Vec::from_iter(line.splitn(3, ' '))[..] else {
+                panic!("KIND NAME SPEC")
+            };
+            let source =
+                format!("apiVersion: baton/v1\nkind: {kind}\nmetadata: {{name: {name}}}\nspec: {spec}\n");
+            let checked = match kind {
+                "Plan" => baton_plan::check(&source).map(|checked| Document::Plan(checked.plan.into())),
+                _ => baton_plan::check_automation(&source, baton_plan::builtin())
+                    .map(|one| Document::Automation(one.into())),
+            };
+            let document = checked.unwrap_or_else(|problems| {
+                panic!("{}", baton_plan::problem::render(&source, name, &problems))
+            });
+            if !changes.deleted.remove(&document.id()) {
+                changes.joined.insert(document.id());
+            }
+            if !self.state.has_document(&document, &source) {
+                changes.stored.push((document, source));
+            }
+        }
+        Command::Apply { request: self.request(), digest: body.into(), changes: changes.into() }
+    }
+
     pub(super) fn request(&mut self) -> Request {
         self.requests += 1;
         let operator = if self.operator.is_empty() { "ana" } else { &self.operator };
@@ -49,6 +79,7 @@ impl Script {
         let (kind, name) = match name.split_once(':') {
             Some(("drill", name)) => (Kind::Drill, name),
             Some(("service", name)) => (Kind::Service, name),
+            Some(("notification", name)) => (Kind::Notification, name),
             _ => (Kind::Trigger, name),
         };
         Command::ChangeAutomation { request: self.request(), kind, name: name.into(), change, reason }

@@ -1,7 +1,7 @@
 //! Carries out one line of a script.
 
 use baton_engine::Command;
-use baton_engine::access::{AccessChange, Grant};
+use baton_engine::access::{AccessChange, Account, Grant};
 use baton_engine::command::{
     AgentChange, AutomationChange, Cause, Choice, Decision, LeaderDrill, Resolution, Signal, Subject,
 };
@@ -102,6 +102,13 @@ impl Script {
                     plans: words[3].into(),
                 };
                 Command::ChangeAccess { request: self.request(), change: AccessChange::Grant(grant) }
+            }
+            "apply" => self.apply_set(words[1], body),
+            "disabled" => return self.disabled(),
+            // `login ACCOUNT NAME`
+            "login" => {
+                let account = Account { id: words[1].into(), name: words[2].into() };
+                Command::ChangeAccess { request: self.request(), change: AccessChange::Admit(account) }
             }
             "automation" => return self.automation(body),
             "automation-off" => {

@@ -16,6 +16,13 @@ impl Script {
         one.state.firings().iter().map(|firing| format!("{}: {:?}", firing.cause, firing.result)).collect()
     }
 
+    pub(super) fn disabled(&self) -> Vec<String> {
+        let disabled = self.state.automations.by_name().iter().filter_map(|((kind, name), one)| {
+            Some(format!("{} {name}: {}", kind.word(), one.disabled.as_ref()?.reason))
+        });
+        disabled.collect()
+    }
+
     /// The regions of a service in one line, and then its problems.
     pub(super) fn service(&self, name: &str) -> Vec<String> {
         let status = self.state.service_status(name).expect("a service");

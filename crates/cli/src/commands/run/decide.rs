@@ -315,7 +315,14 @@ pub(super) async fn retry(arguments: RetryArgs) -> Result<Exit, Failure> {
         confirm(&client, run, "Type the run's id to continue it with these changes:", run).await?;
     }
     correction.dry_run = dry_run;
-    output::print(&client.correct_run(run, &correction, &origin).await?, terms.output)
+    let corrected = client.correct_run(run, &correction, &origin).await?;
+    let exit = output::print(&corrected, terms.output)?;
+    if !dry_run && corrected.status == "paused" {
+        let message = format!("run {run} has the new values, but is still paused");
+        return Err(Failure::refused(message)
+            .hint(format!("`baton run show {run}` says why, and what you can decide")));
+    }
+    Ok(exit)
 }
 
 /// Confirms manual work.
@@ -396,7 +403,9 @@ pub(super) async fn run(decided: DecisionRequest) -> Result<Exit, Failure> {
             warn_of_remaining_effects(view, terms.output.format);
         }
     }
+    // With a certificate, the cluster ignores the operator's name.
     if decision == DecisionKind::Approve
+        && terms.connection.certs().is_none()
         && let Some(said) = repeated_approval_notice(&answer, &origin.operator)
     {
         stderr::notice(&said, terms.output.format);

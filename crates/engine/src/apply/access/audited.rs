@@ -27,6 +27,7 @@ impl State {
         let newest_receipt =
             |state: &State| Some(state.requests.receipts(&audited.as_ref()?.request.id).last()?.1);
         let before = newest_receipt(self);
+        let earlier = self.rules().audits_answers().then(|| self.facts_before(command));
         let reply = apply(self);
         // A request that is repeated does nothing.
         if before.is_some() && before == newest_receipt(self) {
@@ -36,7 +37,10 @@ impl State {
             if self.rules().audits_results() {
                 name_result(&mut audited, answer);
             }
-            self.audit(at, audited);
+            match earlier {
+                Some(earlier) => self.audit_answer(at, audited, command, answer, &earlier),
+                None => self.audit(at, audited),
+            }
         }
         reply
     }

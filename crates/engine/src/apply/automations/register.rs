@@ -107,6 +107,7 @@ impl State {
                 request.id.clone(),
             );
             let disabled = known.and_then(|known| known.disabled.clone());
+            let disabled = disabled.or_else(|| self.automations.take_disabled(automation.kind(), &name));
             self.automations.add(Arc::new(Registered { automation, source, operator, at, disabled, state }));
         }
         Ok(unchanged)

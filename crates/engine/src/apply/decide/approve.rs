@@ -134,7 +134,8 @@ impl Transition<'_> {
     ) -> Result<(), Rejection> {
         let you = &decision.request.operator;
         let starter = &self.run.operator;
-        if approval.two_person && is_same_person(self.rules, you, starter) {
+        let takes_two = approval.two_person || self.run.guard.corrections.needs_second_person();
+        if takes_two && is_same_person(self.rules, you, starter) {
             let mut why = format!("{subject} takes two people, and you started the run");
             if you != starter {
                 why +=
@@ -142,9 +143,7 @@ impl Transition<'_> {
             }
             return Err(decision.refused(&why));
         }
-        if approval.two_person
-            && self.run.initiators(self.rules).any(|name| is_same_person(self.rules, you, name))
-        {
+        if takes_two && self.run.initiators(self.rules).any(|name| is_same_person(self.rules, you, name)) {
             let has_corrected =
                 self.run.timeline.iter().any(
                     |entry| matches!(&entry.event, Event::RunCorrected { operator, .. } if operator == you),

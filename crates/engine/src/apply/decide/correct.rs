@@ -121,6 +121,11 @@ impl State {
                 "it began before a restore, so its steps may have acted with values that Baton does not know; start a new run",
             );
         }
+        if self.rules().approves_finally() && old.follows_approval() {
+            return refuse(
+                "the run that it follows may have had an approval, which cannot be asked again; retry it as it is, or start a new run",
+            );
+        }
         self.require_no_deleted_plan(old, "continue")?;
         let (plan, target) = self.corrected_plan(old, correction)?;
         if target.is_none() && !correction.params.is_empty() {
@@ -260,5 +265,11 @@ impl Transition<'_> {
         // A child plan that only asks again does not repeat its `finally`.
         self.run.owes_finally = owed;
         self.run.guard.set_renewed_approvals(self.run.guard.renewed_approvals() | &differences.approvals);
+        for (frame, values) in &differences.approved {
+            self.run.guard.corrections.keep_approved(*frame, values);
+        }
+        if differences.needs_second_person {
+            self.run.guard.corrections.require_second_person();
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Compares a run with its corrected copy, and refuses a correction that would rewrite its past or turn it around.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::Plan;
 use baton_plan::plan::{Action, Items, ParamKind, Step, StepIndex};
@@ -11,6 +11,7 @@ use crate::apply::services::start::{FROM, TO};
 use crate::effect::environment::variable;
 use crate::effect::orders::Call;
 use crate::effect::render;
+use crate::guard::corrections::ApprovedValues;
 use crate::log::{Mode, Rejection};
 use crate::plans::size_limits::MAX_BYTES_BEFORE_LIMITS;
 use crate::run::foresee;
@@ -36,6 +37,10 @@ pub(super) struct Differences {
     pub(super) relocated: BTreeSet<StepIndex>,
     /// The approvals that were asked before them.
     pub(super) approvals: BTreeSet<StepIndex>,
+    /// By frame: what `finally` uses until they are given again.
+    pub(super) approved: BTreeMap<usize, ApprovedValues>,
+    /// A new version changes who may approve.
+    pub(super) needs_second_person: bool,
     /// The risks that a person must confirm.
     pub(super) warnings: Vec<String>,
     pub(super) texts: Vec<String>,
@@ -102,16 +107,18 @@ impl State {
                 named.extend(differs.then(|| name(&index)));
             }
         }
-        let is_asked = |index: &StepIndex| {
-            matches!(scope::forward_work(old, &self.plans, *index).action, Action::Approval(_))
-                && old.steps[*index].origin.item.is_none()
-                && (old.steps[*index].done || old.steps[*index].status.is_open())
-                && scope::is_in_mode(old, &self.plans, *index, self.rules())
-        };
+        let mut finally = Vec::new();
+        if self.rules().approves_finally() {
+            finally = self.changed_finally(old, new);
+            found.approved = self.approved_values(old, &finally);
+            found.needs_second_person = self.changes_approvers(old, new)?;
+        }
+        let is_asked = |index: &StepIndex| old.steps[*index].done || old.steps[*index].status.is_open();
         let precedes = |approval: &StepIndex| {
             found.steps.iter().any(|step| depends_on(old, &self.plans, *step, *approval))
+                || finally.iter().any(|frame| self.precedes_finally(old, *approval, *frame))
         };
-        found.approvals = steps().filter(is_asked).filter(precedes).collect();
+        found.approvals = self.approvals(old).filter(is_asked).filter(precedes).collect();
         if let Some(open) = found
             .approvals
             .iter()
@@ -124,6 +131,7 @@ impl State {
         {
             found.texts.extend((!names.is_empty()).then(|| format!("{label}: {}", listed(&names, ", "))));
         }
+        found.texts.extend(found.needs_second_person.then(|| "approvals take a second person".to_owned()));
         Ok(found)
     }
 

@@ -67,6 +67,6 @@ impl State {
     }
 }
 
-fn kept(id: &DocumentId, reason: &str) -> Conflict {
+pub(super) fn kept(id: &DocumentId, reason: &str) -> Conflict {
     Conflict::of(id, Rejection::Refused(format!("it cannot be pruned, because {reason}")))
 }

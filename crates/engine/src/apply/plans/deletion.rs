@@ -48,6 +48,8 @@ impl State {
         let mut needed: Vec<_> = run.frames.iter().map(|frame| (frame.plan.clone(), frame.version)).collect();
         if self.rules().keeps_versions() {
             needed.extend(run.pins.clone());
+            let approved = run.guard.corrections.approved().iter();
+            needed.extend(approved.map(|(frame, values)| (run.frames[*frame].plan.clone(), values.version)));
             let versions =
                 needed.iter().filter_map(|(plan, version)| self.plans.get(plan)?.version(Some(*version)));
             let finally: Vec<_> = versions.filter_map(|version| self.finally_of(version)).collect();

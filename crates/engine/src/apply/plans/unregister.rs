@@ -47,7 +47,9 @@ impl State {
         history.deleted_ms = Some(now_ms);
         history.proofs.clear();
         self.sets.remove(&DocumentKind::Plan.id(plan));
-        self.readiness.results.retain(|key, result| key.strip_suffix(&result.flags) != Some(plan));
+        let keys = plan.to_owned()..format!("{plan}{}", char::MAX);
+        let results = &mut self.readiness.results;
+        results.extract_if(keys, |key, result| key.strip_suffix(&result.flags) == Some(plan)).for_each(drop);
         if let Some(successes) = self.readiness.plans.get_mut(plan) {
             (successes.run, successes.drill) = (None, None);
         }

@@ -15,6 +15,7 @@ use baton_identity::invitation::digest_of;
 use baton_identity::name::{Name, VerifiedIdentity, group, is_word};
 use baton_identity::oidc::token::Person;
 use time::Duration;
+use tokio::time::timeout;
 use tonic::{Code, Status};
 
 use super::{Handled, OperatorService, unexpected, without_roles};
@@ -28,22 +29,34 @@ const DEFAULT_PAGE_SIZE: usize = 1000;
 /// The longest time for which an invitation can be used, milliseconds.
 const MAX_INVITATION_MS: u64 = 30 * 24 * 3_600_000;
 
+/// A leader that has lost its quorum must not keep people from logging in.
+const AUDIT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(2);
+
 impl OperatorService {
     pub(super) async fn handle_change_access(
         &self,
         request: ChangeAccessRequest,
     ) -> Handled<ChangeAccessResponse> {
-        let now_ms = self.cluster.read(|state| state.stamp.wall_ms);
-        let change = parse_change(&request, now_ms).map_err(Status::invalid_argument)?;
+        let change = parse_change(&request, wall_ms()).map_err(Status::invalid_argument)?;
         if matches!(change, AccessChange::Invite { .. }) {
             self.credentials()?;
         }
-        let request = without_roles(request.request_id, request.operator);
-        let command = Command::ChangeAccess { request, change };
+        let ChangeAccessRequest { request_id, operator, digest, .. } = request;
+        let command = Command::ChangeAccess { request: without_roles(request_id, operator), change };
         let refusal =
             "this cluster cannot do this yet: upgrade all members, then run `baton cluster upgrade finalize`";
         self.require_version(command.needs_version(), refusal)?;
-        Ok(ChangeAccessResponse { revision: self.commit(command).await? })
+        let revision = match self.commit(command).await {
+            // Each attempt to invite has another expiry, so only its secret shows that it is the same request.
+            Err(status)
+                if status.metadata().contains_key(api::REUSED_ID_METADATA)
+                    && self.cluster.read(|state| state.access.invitations.contains_key(&digest)) =>
+            {
+                self.cluster.machine().revision()
+            }
+            committed => committed?,
+        };
+        Ok(ChangeAccessResponse { revision })
     }
 
     /// Returns all access settings to administrators. Other callers see only their own roles.
@@ -112,24 +125,40 @@ impl OperatorService {
         }
     }
 
-    /// Returns the cluster's name for a person who has logged in. Only the first login writes to the log, so later ones
-    /// work without a leader.
+    /// Returns the cluster's name for a person who has logged in. Only the first login needs a leader.
     pub(super) async fn admit_person(&self, person: &Person, request: &str) -> Result<String, Status> {
         let Person { id, name, .. } = person;
         let known = self.cluster.read(|state| state.access.accounts.get(id).cloned());
+        let name = known.as_ref().unwrap_or(name);
+        let by = without_roles(format!("login/{}", digest_of(request)), name.clone());
+        let change = AccessChange::Admit(Account { id: id.clone(), name: name.clone() });
         if let Some(known) = known {
-            return Ok(known);
+            return self.audit_login(by, change).await.map(|()| known);
         }
         if !self.cluster.rules().has_accounts() {
             return Ok(name.clone());
         }
-        let by = without_roles(format!("login/{}", digest_of(request)), name.clone());
-        let change = AccessChange::Admit(Account { id: id.clone(), name: name.clone() });
         self.admit(by, change).await.inspect_err(|status| {
             if status.code() == Code::Aborted {
                 self.refusals.note(format!("account {id}"), &format!("login as person/{name}"));
             }
         })
+    }
+
+    /// Records the login of a known account while there is a leader, and sends the caller there.
+    async fn audit_login(&self, by: By, change: AccessChange) -> Result<(), Status> {
+        if !self.cluster.rules().audits_answers() {
+            return Ok(());
+        }
+        if let Err(redirect) = self.require_leader() {
+            let has_leader = self.cluster.leader_id().is_some() && !self.cluster.is_leader_missing();
+            return if has_leader { Err(redirect) } else { Ok(()) };
+        }
+        let person = by.operator.clone();
+        if !matches!(timeout(AUDIT_TIMEOUT, self.admit(by, change)).await, Ok(Ok(_))) {
+            tracing::warn!(person, "the login could not be recorded in the audit log");
+        }
+        Ok(())
     }
 
     /// Issues a new certificate to a caller with a valid one, or to an agent with an expired one.

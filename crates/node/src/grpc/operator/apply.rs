@@ -17,6 +17,7 @@ use tonic::Status;
 
 use self::draft::Draft;
 use super::{Handled, OperatorService, without_roles};
+use crate::access::claims::is_reserved;
 use crate::blocking::in_place;
 use crate::grpc::convert;
 
@@ -58,26 +59,48 @@ impl OperatorService {
     ) -> Result<(ChangeSet, ApplyResponse), Status> {
         let mut draft = Draft::read(state, request)?;
         let next = state.rehearse(&draft.changes).map_err(|conflicts| draft.refusal(&conflicts))?;
-        let at = |id: &DocumentId, status: Status| {
-            let text = format!("nothing was applied: {}: {}", draft.title(id), status.message());
-            Status::with_details(status.code(), text, status.details().to_vec().into())
-        };
+        let at = |id: &DocumentId, status: Status| nothing_applied(&draft.title(id), &status);
         for id in &draft.changes.changed_ids() {
             self.require_author_of_name(caller, id).map_err(|status| at(id, status))?;
         }
+        self.require_author_of_set(caller, state, &draft.changes)?;
         let mut warnings = Vec::new();
         for (document, _) in &draft.changes.stored {
             let id = document.id();
             self.require_author_of_content(caller, document, &next).map_err(|status| at(&id, status))?;
             let own = match document {
-                Document::Automation(automation) => self.automation_region_warnings(automation),
+                Document::Automation(automation) => self.automation_warnings(automation),
                 Document::Plan(plan) if self.credentials.is_some() => role_warnings(state, plan),
                 _ => Vec::new(),
             };
             warnings.extend(own.iter().map(|text| format!("{}: {text}", draft.title(&id))));
         }
         draft.response.warnings.extend(warnings);
+        draft.warn_of_disabled(&next);
         Ok((draft.changes, draft.response))
+    }
+
+    /// A foreign document in a set would keep its team from pruning it.
+    fn require_author_of_set(
+        &self,
+        caller: &Caller,
+        state: &State,
+        changes: &ChangeSet,
+    ) -> Result<(), Status> {
+        let is_entered = state.rules().guards_ownership() && !changes.joined.is_empty();
+        let Some(set) = changes.set.as_ref().filter(|_| is_entered) else { return Ok(()) };
+        let members = Vec::from_iter(state.sets.iter().filter(|(_, own)| *own == set).map(|(id, _)| id));
+        // An administrator may have registered the step templates of a team's files.
+        let is_shared =
+            |id: &&DocumentId| id.kind == DocumentKind::StepTemplate && changes.unchanged.contains(id);
+        let checked = match members.is_empty() && is_reserved(&state.access, set) {
+            true => self.require_role(caller, "author", Some(set)),
+            false => members
+                .into_iter()
+                .filter(|id| !is_shared(id))
+                .try_for_each(|id| self.require_author_of_name(caller, id)),
+        };
+        checked.map_err(|status| nothing_applied(&format!("set `{set}` belongs to another team"), &status))
     }
 
     fn require_author_of_name(&self, caller: &Caller, id: &DocumentId) -> Result<(), Status> {
@@ -100,10 +123,16 @@ impl OperatorService {
             Document::Plan(plan) => self.require_author_of_plan(caller, plan),
             Document::Automation(automation) => {
                 self.require_author_of_data(caller, automation)?;
-                self.require_role_for_each(caller, "author", &next.plans_of_automation(automation))
+                self.require_author_of_moves(caller, automation)?;
+                self.require_role_for_each(caller, "author", || next.plans_of_automation(automation))
             }
         }
     }
+}
+
+fn nothing_applied(place: &str, status: &Status) -> Status {
+    let text = format!("nothing was applied: {place}: {}", status.message());
+    Status::with_details(status.code(), text, status.details().to_vec().into())
 }
 
 fn check_request(request: &ApplyRequest) -> Result<(), String> {

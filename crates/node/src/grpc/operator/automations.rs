@@ -11,7 +11,8 @@ use baton_api::{
 use baton_engine::access::covers;
 use baton_engine::automations::would_fire;
 use baton_engine::command::{AutomationChange, Signal};
-use baton_engine::{Answer, Command};
+use baton_engine::plans::document::{DocumentId, DocumentKind};
+use baton_engine::{Answer, Command, State};
 use baton_identity::accept::Caller;
 use baton_identity::invitation::digest_of;
 use baton_plan::Automation;
@@ -83,9 +84,12 @@ impl OperatorService {
             self.require_version(drill.needs_version(), refusal)?;
         }
         self.require_author(caller, &automation)?;
+        self.require_author_of_moves(caller, &automation)?;
         self.require_author_of_registered(caller, found, &automation.about().name)?;
         let request = without_roles(request_id, operator);
-        let mut warnings = self.automation_region_warnings(&automation);
+        let id = DocumentKind::from(found).id(&automation.about().name);
+        let is_new = self.cluster.read(|state| state.source_of(&id).is_none());
+        let mut warnings = self.automation_warnings(&automation);
         let findings = baton_plan::review_automation(&automation, &source);
         warnings.extend(findings.iter().map(|one| format!("{}: {}; {}", one.code, one.message, one.help)));
         let command = Command::RegisterAutomation { request, automation: Box::new(automation), source };
@@ -93,6 +97,7 @@ impl OperatorService {
         self.require_version(command.needs_version(), refusal)?;
         match self.propose(command).await? {
             (revision, Answer::Registered { name, unchanged, .. }) => {
+                warnings.extend(self.cluster.read(|state| disabled_warning(state, &id)).filter(|_| is_new));
                 Ok(RegisterAutomationResponse { kind, name, unchanged, revision, warnings })
             }
             (_, other) => Err(unexpected(&other)),
@@ -195,21 +200,46 @@ impl OperatorService {
         role: &'static str,
         automation: &Automation,
     ) -> Result<(), Status> {
-        let plans = self.cluster.read(|state| state.plans_of_automation(automation));
-        self.require_role_for_each(caller, role, &plans)
+        self.require_role_for_each(caller, role, || {
+            self.cluster.read(|state| state.plans_of_automation(automation))
+        })
     }
 
-    /// No plans stand for all plans.
+    /// No plans stand for all plans. Finding them reads every plan, which a role for all plans makes needless.
     pub(super) fn require_role_for_each(
         &self,
         caller: &Caller,
         role: &'static str,
-        plans: &[String],
+        plans: impl FnOnce() -> Vec<String>,
     ) -> Result<(), Status> {
+        let Err(refusal) = self.require_role(caller, role, None) else { return Ok(()) };
+        let plans = plans();
         if plans.is_empty() {
-            return self.require_role(caller, role, None);
+            return Err(refusal);
         }
         plans.iter().try_for_each(|plan| self.require_role(caller, role, Some(plan)))
+    }
+
+    /// A plan moves only one service, so a service cannot take the plan of another team. One that it has already can
+    /// still be removed.
+    pub(super) fn require_author_of_moves(
+        &self,
+        caller: &Caller,
+        automation: &Automation,
+    ) -> Result<(), Status> {
+        let Automation::Service(service) = automation else { return Ok(()) };
+        if !self.cluster.rules().guards_ownership() {
+            return Ok(());
+        }
+        let is_kept = |plan: &&String| {
+            self.cluster.read(|state| {
+                state.service(&service.about.name).is_some_and(|(old, _)| old.plans().any(|own| own == *plan))
+            })
+        };
+        service
+            .plans()
+            .filter(|plan| !is_kept(plan))
+            .try_for_each(|plan| self.require_role(caller, "author", Some(plan)))
     }
 
     /// Requires the roles for registering an automation.
@@ -336,9 +366,15 @@ impl OperatorService {
         }))
     }
 
+    pub(super) fn automation_warnings(&self, automation: &Automation) -> Vec<String> {
+        let mut warnings = self.automation_region_warnings(automation);
+        warnings.extend(self.cluster.read(|state| state.replacement_warning(automation)));
+        warnings
+    }
+
     /// Warns of regions in a trigger or a dataset that have never had a coordinator or an agent. They are usually
     /// typing errors.
-    pub(super) fn automation_region_warnings(&self, automation: &Automation) -> Vec<String> {
+    fn automation_region_warnings(&self, automation: &Automation) -> Vec<String> {
         let members = self.cluster.member_regions();
         self.cluster.read(|state| {
             let known = known_regions(state, &members);
@@ -397,6 +433,16 @@ impl OperatorService {
                        cluster upgrade finalize`";
         self.require_version(since::AUTOMATIONS, refusal)
     }
+}
+
+/// For a new document that has taken over the decision about a pruned one.
+pub(super) fn disabled_warning(state: &State, id: &DocumentId) -> Option<String> {
+    let (automation, by) = state.disabled(id)?;
+    let (command, name) = (automation.kind().command(), &id.name);
+    Some(format!(
+        "it is disabled, because {} has disabled the one that it replaces; `baton {command} enable {name}` enables it",
+        by.operator
+    ))
 }
 
 fn parse_kind(word: &str) -> Result<Kind, Status> {

@@ -12,6 +12,7 @@ use baton_plan::{Checked, CheckedDocument, Problem};
 use tonic::Status;
 
 use crate::grpc::catalogue::TemplateCatalogue;
+use crate::grpc::operator::automations::disabled_warning;
 
 /// A refusal travels in a header, where a byte can become three.
 const MAX_REFUSAL_BYTES: usize = 4000;
@@ -43,7 +44,7 @@ impl<'a> Draft<'a> {
         draft.add_files(&others, &TemplateCatalogue::of(&next))?;
 
         for id in Vec::from_iter(draft.pruned().cloned()) {
-            if id.kind == DocumentKind::Service {
+            if id.kind == DocumentKind::Service && !state.rules().prunes_safely() {
                 draft
                     .response
                     .warnings
@@ -128,6 +129,24 @@ impl<'a> Draft<'a> {
             change: change.into(),
             old_source: self.state.source_of(id).filter(|_| is_compared).map(str::to_owned),
         });
+    }
+
+    /// Warns of the disabled documents that leave, and of the new ones that are disabled in the state `next`.
+    pub(super) fn warn_of_disabled(&mut self, next: &State) {
+        let returns = match self.state.rules().prunes_safely() {
+            true => "it returns disabled under this name",
+            false => "it would return enabled, because the upgrade is not finalized",
+        };
+        for id in &self.changes.deleted {
+            let warning = self
+                .state
+                .disabled(id)
+                .map(|(_, by)| format!("{id}: {} has disabled it; {returns}", by.operator));
+            self.response.warnings.extend(warning);
+        }
+        for (id, file) in self.files.iter().filter(|(id, _)| self.state.source_of(id).is_none()) {
+            self.response.warnings.extend(disabled_warning(next, id).map(|text| format!("{file}: {text}")));
+        }
     }
 
     fn warn_of_outsiders(&mut self) {
