@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use baton_plan::stored::{since_4, since_5, since_6};
 use serde::{Deserialize, Serialize};
 
+use crate::guard::corrections::Corrections;
 use crate::log::Moment;
 use crate::services::warning::LimitWarning;
 
@@ -37,6 +38,8 @@ pub struct GuardState {
     /// The warnings that people have overridden at any of its steps.
     #[serde(with = "since_6")]
     overridden: Vec<(Moment, LimitWarning)>,
+    #[serde(with = "since_6")]
+    pub(crate) corrections: Corrections,
 }
 
 /// A time in which a recovery can start no step.
