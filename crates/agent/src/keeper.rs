@@ -7,12 +7,15 @@
 //! | Which packets are stopped? | `table` |
 //! | What survives a boot? What do `keeper check` and `keeper open` do? | `journal` |
 //! | Whom does it ask, and whom does it answer? | `sources`, `peer` |
-//! | Does the server listen? | `listeners` |
+//! | Does the server listen, and can clients reach it past the protected ports? | `listeners` |
+//! | Which connections of a closed side stay open, and which are reset? | `host`, `processes` |
 
+mod host;
 pub(crate) mod journal;
 mod listeners;
 mod observe;
 mod peer;
+mod processes;
 mod side;
 mod sources;
 mod table;
@@ -59,6 +62,8 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// The ports of each service. An unspecified address stands for all addresses of the host.
     pub protected: BTreeMap<String, Vec<SocketAddr>>,
+    /// Ports that it has protected earlier, and shall protect no longer.
+    pub forgotten: BTreeMap<String, Vec<SocketAddr>>,
     /// The addresses of coordinators.
     pub servers: Vec<String>,
     /// Where it serves metrics.
@@ -70,8 +75,18 @@ pub struct Config {
 impl Config {
     /// Settings without services and coordinators.
     pub fn new(region: String, listen: SocketAddr, data_dir: PathBuf) -> Config {
-        let (protected, servers) = (BTreeMap::new(), Vec::new());
-        Config { region, listen, advertise: None, data_dir, protected, servers, observe: None, certs: None }
+        let (protected, forgotten, servers) = Default::default();
+        Config {
+            region,
+            listen,
+            advertise: None,
+            data_dir,
+            protected,
+            forgotten,
+            servers,
+            observe: None,
+            certs: None,
+        }
     }
 }
 
@@ -103,8 +118,8 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
     let address = config.advertise.clone().unwrap_or_else(|| config.listen.to_string());
     let id = KeeperId::new(config.region.clone(), String::new(), name.unwrap_or_default(), address);
     let mut sides = BTreeMap::new();
-    for (service, protected) in &config.protected {
-        sides.insert(service.clone(), Side::start(id.clone(), home.path(), service, protected)?);
+    for service in config.protected.keys() {
+        sides.insert(service.clone(), Side::start(id.clone(), home.path(), service, &config)?);
     }
     let shared = Arc::new(Shared {
         sides: Mutex::new(sides),
@@ -123,6 +138,7 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
     if let Some(credentials) = shared.credentials.clone() {
         tokio::spawn(keep_renewed(credentials, config.servers.clone()));
     }
+    host::watch(&shared);
     baton_observe::started();
     tokio::select! {
         served = peer::serve(Arc::clone(&shared), listener) => served.context("cannot answer the other keepers"),
@@ -135,15 +151,18 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
 async fn renew(shared: &Arc<Shared>, config: &Config) {
     let mut sources = Sources::new(Arc::clone(shared), config.servers.clone());
     let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
+    let mut unserved = BTreeSet::new();
     loop {
-        let unserved = find_unserved(protected.clone()).await;
+        match find_unserved(protected.clone()).await {
+            Ok(found) => unserved = found,
+            Err(error) => tracing::warn!(%error, "cannot tell whether the servers listen"),
+        }
         let mut renewals = BTreeMap::new();
         for (service, side) in shared.sides().iter_mut() {
-            log_failure(service, side.confirm_ports(&config.protected[service], &unserved));
+            log_failure(service, side.update_journal(&unserved));
             log_failure(service, side.follow_request());
             let timer = log_failure(service, side.start_timer());
-            let (report, peer) =
-                (side.report(&config.protected[service], &unserved), side.keeper.peer().cloned());
+            let (report, peer) = (side.report(&unserved), side.keeper.peer().cloned());
             renewals.insert(
                 service.clone(),
                 Renewal { report, timer, peer, misses_leader: side.misses_leader() },

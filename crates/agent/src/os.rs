@@ -1,6 +1,7 @@
 //! The parts of Linux that the agent and its supervisors use.
 
 pub(crate) mod cgroup;
+pub(crate) mod connections;
 pub(crate) mod host;
 pub(crate) mod nftables;
 pub(crate) mod pressure;

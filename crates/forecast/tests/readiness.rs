@@ -688,3 +688,35 @@ fn agents_on_one_host_share_its_memory() {
     assert_eq!(warning("9000", "400").as_deref(), Some(expected));
     assert_eq!(warning("800", "800").as_deref(), Some(expected));
 }
+
+#[test]
+fn a_lease_must_outlast_an_election() {
+    let mut cluster = Cluster::new(NEWEST);
+    cluster.register_automation(
+        "{apiVersion: baton/v1, kind: Service, metadata: {name: db}, \
+         spec: {regions: [east, west], active: [east], limits: {atMost: 1}, lease: {lasts: 3s}}}",
+    );
+    while cluster.state.trusted_lease("db").unwrap().timer_ms().is_none() {
+        let lease = cluster.state.trusted_lease("db").unwrap();
+        let mut seen = lease.seen().clone();
+        (seen.number, seen.has_successor) = (lease.number(), true);
+        for (keeper, region) in seen.keepers.iter_mut().zip(lease.regions()) {
+            let status = keeper.get_or_insert_default();
+            (status.keeper.region, status.permit) = (region.clone(), lease.permit().cloned());
+            (status.is_open, status.is_listening) = (true, true);
+        }
+        cluster.apply(Command::ObserveLease { service: "db".into(), seen: seen.into(), closed_for_ms: 0 });
+    }
+    cluster.survey(
+        "
+    - {name: revoke, revoke: {service: db, region: east}}
+    - {name: promote, needs: [revoke], region: west, activates: db, idempotent: true, command: [promote]}",
+    );
+    let objects = |takeover_ms: u64| {
+        let mut survey = cluster.state.begin_survey(&Scenario::regular("shop")).unwrap();
+        survey.takeover_ms = takeover_ms;
+        survey.stage(&cluster.state, &cluster.voters);
+        format!("{survey:?}").contains("would end during the election")
+    };
+    assert!(objects(2500) && !objects(600));
+}

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::lease::Lease;
 use crate::permit::{Grant, Permit, Side};
-use crate::report::{Report, Status};
-use crate::{HEARD_TIMEOUT_MS, MARGIN_MS, RENEW_INTERVAL_MS};
+use crate::report::{Fault, Report, Status};
+use crate::{CONFIRM_TIMEOUT_MS, HEARD_TIMEOUT_MS, MARGIN_MS, RENEW_INTERVAL_MS};
 
 /// The state of the last promises of both sources.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -43,16 +43,18 @@ pub struct Leader {
     promised_ms: u64,
     /// The last report from each side, and when it came.
     reports: [Option<(u64, Report)>; 2],
+    /// The oldest permit that each side has been sent and has not confirmed: its number, and when it was sent.
+    unconfirmed: [Option<(u64, u64)>; 2],
 }
 
 impl Leader {
     /// Begins a term. The last leader may have promised a moment ago.
     pub fn new(now_ms: u64) -> Leader {
-        Leader { began_ms: now_ms, promised_ms: now_ms, reports: [None, None] }
+        Leader { began_ms: now_ms, promised_ms: now_ms, reports: [None, None], unconfirmed: [None, None] }
     }
 
     /// Answers a keeper. A quorum must have confirmed the leader and the lease since the request came.
-    pub fn answer(&mut self, lease: &Lease, report: Report, now_ms: u64) -> Option<Permit> {
+    pub fn answer(&mut self, lease: &Lease, mut report: Report, now_ms: u64) -> Option<Permit> {
         let side = lease.side_in(&report.status.keeper.region)?;
         let permit = lease.permit().cloned();
         if permit.as_ref().is_some_and(|permit| permit.renews(&report.status.keeper)) {
@@ -64,9 +66,22 @@ impl Leader {
         if bound.is_none_or(|known| {
             lease.is_bound(&report.status) && known.keeper.address == report.status.keeper.address
         }) {
+            if self.is_overdue(lease, side, &report.status, now_ms) {
+                report.status.fault.get_or_insert(Fault::Unconfirmed);
+            }
             self.reports[side] = Some((now_ms, report));
         }
         permit
+    }
+
+    /// Notes what a keeper has confirmed. True if it keeps asking, and does not follow the answers.
+    fn is_overdue(&mut self, lease: &Lease, side: Side, status: &Status, now_ms: u64) -> bool {
+        let confirmed = status.permit.as_ref().map_or(0, |permit| permit.number);
+        let earlier = self.unconfirmed[side]
+            .filter(|(number, _)| *number > confirmed && self.heard(side, now_ms).is_some());
+        let sent = lease.permit().filter(|permit| permit.number > confirmed && lease.is_bound(status));
+        self.unconfirmed[side] = sent.map(|permit| earlier.unwrap_or((permit.number, now_ms)));
+        self.unconfirmed[side].is_some_and(|(_, sent_ms)| now_ms >= sent_ms + CONFIRM_TIMEOUT_MS)
     }
 
     /// The last report of a side that is heard, with its age.
@@ -104,7 +119,9 @@ impl Leader {
 
         // A holder that has just died must keep its timer.
         seen.has_successor = if bound(holder).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS) {
-            let is_fit = |status: &Status| lease.is_bound(status) && status.answers_clients();
+            let is_fit = |status: &Status| {
+                lease.is_bound(status) && status.answers_clients() && status.fault.is_none()
+            };
             permit.is_followed && seen.keepers[other].as_ref().is_some_and(is_fit) && can_take_over(other)
         } else {
             known.has_successor

@@ -1,10 +1,11 @@
 //! The replicated state of one lease. Each method notes a fact or a wish, and `advance` derives the permit from them.
 
+use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
 use crate::leader::{Observation, Promises};
 use crate::permit::{Grant, Permit, Side};
-use crate::report::Status;
+use crate::report::{Coverage, Status};
 
 /// The lease of a service. Times are cluster times.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -22,6 +23,9 @@ pub struct Lease {
     timer_ms: Option<u64>,
     sides: [SideState; 2],
     seen: Observation,
+    /// What each keeper said when it last saw its server. A dead server may start again as it was.
+    #[serde(with = "since_6")]
+    coverage: [Coverage; 2],
 }
 
 /// Who should have the permit.
@@ -142,6 +146,20 @@ impl Lease {
         self.seen.keepers[side].as_ref().filter(|status| self.is_bound(status))
     }
 
+    /// Whether closing a side keeps all clients from its server. With a gap, the end of its permit is no fence.
+    pub fn coverage(&self, side: Side) -> Coverage {
+        self.coverage[side]
+    }
+
+    /// Whether the keeper of a side is heard, but cannot confirm a new permit.
+    pub fn has_fault(&self, side: Side) -> bool {
+        self.keeper(side).is_some_and(|status| status.fault.is_some())
+    }
+
+    fn can_confirm(&self, side: Side) -> bool {
+        self.keeper(side).is_some() && !self.has_fault(side)
+    }
+
     fn has_confirmed(&self, side: Side) -> bool {
         self.is_current && self.keeper(side).is_some_and(|status| status.permit == self.permit)
     }
@@ -178,10 +196,10 @@ impl Lease {
         let Some(permit) = self.permit() else {
             return Progress::Blocked(if self.keeper(side).is_none() { side } else { 1 - side });
         };
-        let can_wait = side == permit.holder && self.timer_ms.is_some() && self.keeper(1 - side).is_some();
+        let can_wait = side == permit.holder && self.timer_ms.is_some() && self.can_confirm(1 - side);
         if self.sides[side].has_ended {
             Progress::Done
-        } else if can_wait || self.keeper(side).is_some() {
+        } else if can_wait || self.can_confirm(side) {
             Progress::Pending
         } else {
             Progress::Blocked(side)
@@ -193,7 +211,7 @@ impl Lease {
         match self.ending(1 - side) {
             Progress::Done if self.sides[side].holds => Progress::Done,
             blocked @ Progress::Blocked(_) => blocked,
-            _ if self.keeper(side).is_none() => Progress::Blocked(side),
+            _ if !self.can_confirm(side) => Progress::Blocked(side),
             _ => Progress::Pending,
         }
     }
@@ -209,8 +227,8 @@ impl Lease {
 
     /// Forgets all that a keeper has confirmed, as after a restore. Later numbers will be higher than `number`.
     pub fn doubt(&mut self, number: u64) {
-        let Lease { regions, lasts_ms, permit, number: own, .. } = std::mem::take(self);
-        *self = Lease { regions, lasts_ms, permit, number: number.max(own), ..Lease::default() };
+        let Lease { regions, lasts_ms, permit, number: own, coverage, .. } = std::mem::take(self);
+        *self = Lease { regions, lasts_ms, permit, number: number.max(own), coverage, ..Lease::default() };
     }
 
     /// Asks for the permit for a side.
@@ -273,6 +291,10 @@ impl Lease {
                 (seen.promises != Promises::Running).then(|| now_ms.saturating_sub(closed_for_ms));
         }
         self.seen = seen;
+        self.coverage = [0, 1].map(|side| {
+            let reported = self.keeper(side).map(|status| status.coverage);
+            reported.filter(|coverage| *coverage != Coverage::Unknown).unwrap_or(self.coverage[side])
+        });
         // The coordinators have been started from old disks.
         let known =
             [0, 1].into_iter().filter_map(|side| Some(self.keeper(side)?.permit.as_ref()?.number)).max();

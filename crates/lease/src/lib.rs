@@ -19,7 +19,7 @@ pub use keeper::{Gate, Keeper};
 pub use leader::{Leader, Observation, Promises};
 pub use lease::{Health, Lease, Progress};
 pub use permit::{Grant, KeeperId, Permit, Side};
-pub use report::{Opening, Report, Status};
+pub use report::{Coverage, Fault, Opening, Report, Status};
 
 /// How often a keeper asks both sources.
 pub const RENEW_INTERVAL_MS: u64 = 1000;
@@ -27,3 +27,5 @@ pub const RENEW_INTERVAL_MS: u64 = 1000;
 pub const MARGIN_MS: u64 = 1000;
 /// A keeper that has not asked for this long counts as missing.
 pub const HEARD_TIMEOUT_MS: u64 = 4000;
+/// A keeper that is heard, and has not confirmed a permit for this long, is not waited for.
+pub const CONFIRM_TIMEOUT_MS: u64 = 2 * HEARD_TIMEOUT_MS;

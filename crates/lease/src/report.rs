@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
 use crate::permit::{KeeperId, Permit};
@@ -26,6 +27,15 @@ pub struct Status {
     pub can_be_flushed: bool,
     /// The last time that a person opened the ports on the host.
     pub opening: Option<Opening>,
+    /// Whether closing the ports keeps all clients from the server.
+    #[serde(default, with = "since_6")]
+    pub coverage: Coverage,
+    /// Why it cannot confirm a new permit.
+    #[serde(default, with = "since_6")]
+    pub fault: Option<Fault>,
+    /// The ports of earlier flags, which it still protects.
+    #[serde(default, with = "since_6")]
+    pub retained: Vec<SocketAddr>,
 }
 
 impl Status {
@@ -33,6 +43,43 @@ impl Status {
     pub fn answers_clients(&self) -> bool {
         self.is_open && self.is_listening
     }
+
+    /// Drops what cluster version 5 cannot store.
+    pub fn drop_problems(&mut self) {
+        (self.coverage, self.fault, self.retained) = Default::default();
+    }
+}
+
+/// Whether a keeper can close all the ways to its server.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Coverage {
+    /// It sees no server.
+    #[default]
+    Unknown,
+    /// The server listens only at protected addresses.
+    Complete,
+    /// The server also listens at this address.
+    Misses(SocketAddr),
+    /// This address leads to a server that has an address of its own, as in a container.
+    Forwarded(SocketAddr),
+}
+
+impl Coverage {
+    /// Whether some clients can reach the server past closed ports.
+    pub fn has_gap(self) -> bool {
+        !matches!(self, Coverage::Unknown | Coverage::Complete)
+    }
+}
+
+/// Why a keeper that is heard cannot confirm a permit.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Fault {
+    /// Its journal cannot be written, with this error.
+    Journal(String),
+    /// The leader has waited for a confirmation in vain.
+    Unconfirmed,
 }
 
 /// A person's decision to open a side without a permit.

@@ -58,6 +58,8 @@ enum Disturbance {
     LateObservation(Side),
     /// The keeper dies between the kernel and its journal.
     Crash(Side),
+    /// The keeper goes on changing the kernel, and journals nothing any more.
+    BreakDisk(Side),
     Restart(Side),
     Reboot(Side),
     PowerFence(Side),
@@ -94,6 +96,7 @@ struct Host {
     is_writer: bool,
     /// The check before the server's start has failed.
     is_held: bool,
+    has_broken_disk: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Hash)]
@@ -145,6 +148,7 @@ impl Search {
                 open_until_ms: 0,
                 is_writer,
                 is_held: false,
+                has_broken_disk: false,
             }
         });
         let (lease, leader) = (Lease::new(regions, LASTS_MS, 0), Leader::new(START_MS));
@@ -201,6 +205,9 @@ impl Search {
         host.open_until_ms =
             if gate == Gate::Timed { began_ms + timer.lasts_ms.unwrap() + drift_ms } else { 0 };
         (host.gate, host.is_held) = (gate, false);
+        if host.has_broken_disk {
+            return;
+        }
         if !self.breaks(Broken::RevocationIsNotJournaled) {
             host.journal = Some(permit.clone());
         }
@@ -280,6 +287,7 @@ impl Search {
                 let (_, report) = self.request(world, side);
                 self.answer(world, side, Source::Leader, report);
             }
+            Disturbance::BreakDisk(side) => world.hosts[side].has_broken_disk = true,
             Disturbance::Restart(side) => self.restart(world, side),
             Disturbance::Reboot(side) => self.reboot(world, side),
             // The host stays off until the other keeper knows of the revocation.
@@ -357,6 +365,7 @@ impl Model for Search {
             let own = [
                 LateObservation,
                 Crash,
+                BreakDisk,
                 Restart,
                 Reboot,
                 PowerFence,

@@ -3,11 +3,12 @@
 #
 # Idempotent: yes. It is repeated only once the earlier attempt cannot act (`strict: true`).
 # Probe:      no server runs on the data directory, and `standby.signal` exists.
-# Ready:      pg_ctl is installed, and the agent can act as the owner of the data directory.
+# Ready:      pg_ctl is installed. The agent can act as the owner of the data directory, and sees the server's process.
 # Undo:       none. Bring the server back as a standby with `postgres-rebuild`. Only if no standby was promoted may you lift the
 #             fence: delete `standby.signal`, and start the server. `postgres-stop` has that undo.
 # Traps:      the step cannot fence a host that is unreachable. Make it `optional` only if something else keeps writes away.
 #             `default_transaction_read_only` is no substitute: `BEGIN READ WRITE` overrides it.
+#             The step fails for a server in another container than the agent's.
 #             The step clears the recovery target of an earlier restore, at which the server would promote itself.
 # Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1

@@ -37,10 +37,18 @@ check_standby() {
   names=$(run_sql "$standby" 'SHOW synchronous_standby_names')
   [ "$(standbys_needed "$names")" -le 1 ] ||
     object "commits on the new primary would wait for $names, but only the old one follows it; lower synchronous_standby_names on the standby"
+  # A real move goes on: a stop ends the subscriptions, and a refusal would only prolong an outage.
+  [ "$mode/$has_keeper" = ready/true ] || return 0
+  feeds=$(run_sql "$standby" "SELECT string_agg(subname, ', ') FROM pg_subscription WHERE subenabled")
+  [ -z "$feeds" ] ||
+    refuse "a primary that its lease has closed would go on consuming the subscriptions $feeds, and the new one would skip those rows; disable them, or write the kit without automatic=true"
 }
 
 check_primary() {
   wanted=$(server_limits "$primary") || { [ "$mode" != graceful ] || refuse "the primary does not answer; if it is gone, start an ungraceful run"; return; }
+  # Both servers answer, so one of them must be the process that this directory names.
+  server_runs && ! server_is_hidden ||
+    object "this agent sees no server process of $data; correct the path, or run the agent in the server's container"
   low=$(echo "$wanted" | low_limit)
   [ -z "$low" ] || object "$low"
   slots="SELECT string_agg(slot_name, ', ') FROM pg_replication_slots

@@ -6,7 +6,8 @@
 #
 # Idempotent: yes.
 # Probe:      none is needed.
-# Ready:      the same checks, without the checkpoint. A primary that does not answer is left out.
+# Ready:      the same checks, without the checkpoint. A primary that does not answer is left out. With `has-keeper`, no
+#             subscription is enabled, because closed ports do not stop it. A drill checks that too.
 # Undo:       none is needed.
 # Traps:      a logical consumer that does not keep up is disconnected, because the stop would wait for it.
 # Tested:     against PostgreSQL 15 and 18.

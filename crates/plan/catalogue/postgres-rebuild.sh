@@ -305,6 +305,7 @@ system=$(run_sql "$primary replication=true" IDENTIFY_SYSTEM) || refuse "$host:$
 [ "$(ask "SELECT pg_read_file('postmaster.pid')")" != "$(cat "$data/postmaster.pid" 2>/dev/null)" ] || refuse "$data is the primary itself"
 segment=${facts%|*} major=${facts#*|} timeline=$(echo "$system" | cut -d'|' -f2) how=copy
 awaited="coalesce(nullif(current_setting('synchronous_standby_names'), ''), current_setting('baton.synchronous_standby_names', true), '')"
+require_visible_server
 find_server
 if [ -d "$kept" ]; then require_own "$kept"
 elif ! is_empty "$data"; then

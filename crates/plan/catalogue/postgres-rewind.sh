@@ -2,6 +2,7 @@ for value in "$1" "$3" "$7"; do case $value in *[\"\'\`\$[:cntrl:]]*) echo "$val
 . ./prelude.sh
 data=$1 source=$2 slot=$3 bin=$4 owner=$5 restore=$6 settings=$7 kept=$1.baton-settings
 quoted() { printf %s "$1" | sed "s/'/''/g"; }
+require_visible_server
 [ ! -f "$data/postmaster.pid" ] || ! as "$bin/pg_ctl" status -D "$data" >/dev/null || {
   echo "a server runs on $data" >&2; exit 75; }
 [ ! -f "$data/backup_label" ] || {

@@ -2,6 +2,7 @@ for value; do case $value in *[\"\'\`\$[:cntrl:]]*) echo "$value has a character
 . ./prelude.sh
 data=$1 log=$2 bin=$3 owner=$4 settings=$5; [ -n "$log" ] || log=$data/startup.log
 [ -f "$data/standby.signal" ] || { echo "$data is not marked as a standby" >&2; exit 1; }
+require_visible_server
 # Debian keeps the settings of its clusters elsewhere.
 [ -n "$settings" ] || [ -f "$data/postgresql.conf" ] || settings=$(
   grep -lsF "data_directory = '${data%/}'" "${PG_CLUSTER_CONF_ROOT:-/etc/postgresql}"/*/*/postgresql.conf | head -n 1)

@@ -3,6 +3,7 @@ require_plain_paths "$@"
 data=$1 bin=$2 owner=$3 mode=$4
 cd /
 [ -f "$data/PG_VERSION" ] || refuse "$data is no data directory, or the user $(id -un) cannot read it"
+require_visible_server
 find_server
 # What the undo has to restore.
 [ -f "$data/standby.signal" ] || {

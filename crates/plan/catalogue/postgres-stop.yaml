@@ -5,10 +5,11 @@
 #
 # Idempotent: yes. An attempt on a host that dies does not hold the failover up.
 # Probe:      none. Another attempt reports the position.
-# Ready:      pg_ctl is installed, and the agent can act as the owner of the data directory.
+# Ready:      pg_ctl is installed. The agent can act as the owner of the data directory, and sees the server's process.
 # Undo:       deletes `standby.signal`, and starts the server with its earlier options if this run stopped it. A standby stays down.
 # Traps:      the undo does not check whether the standby was promoted. To prevent two primaries, give the promotion
 #             `activates`, or add a step like `point-of-no-return` of the pattern `postgres-failover`.
+#             The step fails for a server in another container than the agent's.
 #             The server's systemd unit is used only if the agent runs as root, or may use `sudo systemctl` for it.
 # Tested:     against PostgreSQL 15 and 18.
 apiVersion: baton/v1

@@ -177,6 +177,26 @@ server_pid() { head -n 1 "$data/postmaster.pid" 2>/dev/null; }
 # Only 3 means that no server runs.
 server_runs() { [ -e "$data/postmaster.pid" ] && { as "$bin/pg_ctl" status -D "$data" >/dev/null 2>&1 || [ $? != 3 ]; }; }
 
+# Whether a server uses the data directory under a process id that means nothing here, as in a container.
+server_is_hidden() {
+  [ -s "$data/postmaster.pid" ] && ! as test "/proc/$(server_pid)/cwd" -ef "$data" || return
+  for status in $(grep -lsE "^NSpid:.*[0-9][[:space:]]+$(server_pid)\$" /proc/[0-9]*/status); do
+    ! as test "${status%status}cwd" -ef "$data" || return 0
+  done
+  ! server_runs || return
+  # The file names its port, its socket and its first address.
+  for place in "$(sed -n 5p "$data/postmaster.pid")" "$(sed -n '6{s/^\*$/localhost/; p}' "$data/postmaster.pid")"; do
+    [ -n "$place" ] || continue
+    "$bin/pg_isready" -q -t 1 -h "$place" -p "$(sed -n 4p "$data/postmaster.pid")" -U postgres || [ $? = 1 ] || continue
+    server_runs || return 0
+  done
+  return 1
+}
+
+require_visible_server() {
+  ! server_is_hidden || refuse "the server of $data runs in a container, where this agent cannot control it; run the agent in that container, or do this step by hand"
+}
+
 # Without `hot_standby`, a standby never becomes `ready`.
 server_has_started() { grep -qsE '^(ready|standby) *$' "$data/postmaster.pid"; }
 

@@ -1,17 +1,20 @@
 //! A keeper's durable record of one service, and the local commands that use it.
 
 use std::collections::BTreeSet;
-use std::fs::Permissions;
+use std::fs::{File, Permissions};
+use std::io::Write;
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use anyhow::{Context, bail, ensure};
 use baton_lease::{Gate, Grant, Opening, Permit};
 use baton_storage::codec::{self, Record};
-use baton_storage::file::write_durably;
+use baton_storage::file::{named, sync_folder, write_durably};
+use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde::{Deserialize, Serialize};
 
 use super::explain_kernel_error;
@@ -21,6 +24,7 @@ use super::table::Table;
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const MAX_REASON_BYTES: usize = 1000;
+const SPARE_BYTES: usize = 4096;
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Journal {
@@ -41,15 +45,19 @@ impl Record for Journal {
 
 /// The files of one service.
 pub(super) struct Files {
+    folder: PathBuf,
     journal: PathBuf,
+    /// The next journal is written into this file, and the two change places. So a full disk has room for it.
+    spare: Mutex<PathBuf>,
     /// A person's request to open the side.
     request: PathBuf,
 }
 
 impl Files {
     pub(super) fn of(data_dir: &Path, service: &str) -> Files {
-        let [journal, request] = ["lease", "open"].map(|ending| data_dir.join(format!("{service}.{ending}")));
-        Files { journal, request }
+        let [journal, spare, request] =
+            ["lease", "spare", "open"].map(|ending| data_dir.join(format!("{service}.{ending}")));
+        Files { folder: data_dir.to_owned(), journal, spare: Mutex::new(spare), request }
     }
 
     pub(super) fn read(&self) -> anyhow::Result<Option<Journal>> {
@@ -63,7 +71,22 @@ impl Files {
     }
 
     pub(super) fn write(&self, journal: &Journal) -> io::Result<()> {
-        write_durably(&self.journal, &codec::encode(journal))
+        let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner);
+        let write = || {
+            overwrite(&spare, &codec::encode(journal))?.sync_all()?;
+            // The first journal has nothing to change places with, and some file systems cannot do that.
+            renameat_with(CWD, &*spare, CWD, &self.journal, RenameFlags::EXCHANGE)
+                .or_else(|_| fs::rename(&*spare, &self.journal))
+        };
+        write().map_err(|error| named("write", &self.journal, &error))?;
+        // After a power cut, the spare might be the journal again, so it must not be overwritten.
+        sync_folder(&self.folder).inspect_err(|_| drop(fs::remove_file(&*spare)))
+    }
+
+    /// Makes room for the next journal. If that fails, so would [`Files::write`].
+    pub(super) fn reserve(&self) -> io::Result<()> {
+        let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner);
+        overwrite(&spare, &[0; SPARE_BYTES]).map(drop).map_err(|error| named("write", &spare, &error))
     }
 
     pub(super) fn take_request(&self) -> Option<Opening> {
@@ -78,6 +101,14 @@ impl Files {
             format!("no keeper of {service} is enrolled: {} has no permit; `baton service show {service}` says why", self.journal.display())
         })
     }
+}
+
+/// Keeps the blocks that the file has.
+fn overwrite(path: &Path, bytes: &[u8]) -> io::Result<File> {
+    let mut file = File::options().write(true).create(true).truncate(false).open(path)?;
+    file.write_all(bytes)?;
+    file.set_len(bytes.len() as u64)?;
+    Ok(file)
 }
 
 /// Checks that a server may start on this host, because an enrolled keeper has installed its rules or the lease was removed.

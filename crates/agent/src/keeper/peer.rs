@@ -1,12 +1,17 @@
 //! Answers the keepers of the other sides.
 
+use std::collections::VecDeque;
+use std::io;
+use std::os::fd::{AsFd, OwnedFd};
 use std::sync::Arc;
 
 use baton_api::leases_server::{Leases, LeasesServer};
 use baton_api::{RenewLeasesRequest, RenewLeasesResponse, WatchLeasesRequest, WatchLeasesResponse};
 use baton_identity::accept::{Caller, accept};
 use baton_lease::Report;
-use tokio::net::TcpListener;
+use futures::{Stream, StreamExt};
+use rustix::net::{Shutdown, shutdown};
+use tokio::net::{TcpListener, TcpStream};
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status};
@@ -15,16 +20,35 @@ use super::sources::ANSWER_TIMEOUT;
 use super::{Shared, now_ms};
 
 const MAX_REQUEST_BYTES: usize = 64 << 10;
+const MAX_CONNECTIONS: usize = 64;
 
 pub(super) async fn serve(shared: Arc<Shared>, listener: TcpListener) -> Result<(), tonic::transport::Error> {
     let (credentials, incoming) =
-        (shared.credentials.clone(), TcpIncoming::from(listener).with_nodelay(Some(true)));
+        (shared.credentials.clone(), limit(TcpIncoming::from(listener).with_nodelay(Some(true))));
     let service = LeasesServer::from_arc(shared).max_decoding_message_size(MAX_REQUEST_BYTES);
     let server = Server::builder().http2_keepalive_interval(Some(ANSWER_TIMEOUT));
     match credentials {
         Some(credentials) => server.serve_with_incoming(service, accept(incoming, credentials, false)).await,
         None => server.serve_with_incoming(service, incoming).await,
     }
+}
+
+/// Ends the oldest connection for each further one, so that idle ones neither use up the descriptors nor lock the other keeper out.
+fn limit(incoming: TcpIncoming) -> impl Stream<Item = io::Result<TcpStream>> {
+    let mut open: VecDeque<OwnedFd> = VecDeque::new();
+    incoming.then(move |accepted| {
+        open.extend(accepted.as_ref().ok().and_then(|stream| stream.as_fd().try_clone_to_owned().ok()));
+        if open.len() > MAX_CONNECTIONS
+            && let Some(oldest) = open.pop_front()
+        {
+            let _ = shutdown(oldest, Shutdown::Both);
+        }
+        async {
+            // The task of the oldest must notice the end before its descriptor is free.
+            tokio::task::yield_now().await;
+            accepted
+        }
+    })
 }
 
 #[tonic::async_trait]

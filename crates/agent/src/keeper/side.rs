@@ -2,17 +2,21 @@
 
 use anyhow::{Context, bail};
 use std::collections::BTreeSet;
+use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
 
 use baton_lease::{
-    Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS, Report, Status,
+    Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS, Report,
+    Status,
 };
 use baton_storage::log::random_id;
 
 use super::journal::{Files, Journal};
-use super::table::{Setting, TIMERS, Table};
-use super::{explain_kernel_error, now_ms};
+use super::table::{SLOTS, Setting, TIMERS, Table};
+use super::{Config, explain_kernel_error, now_ms};
+use crate::os::connections::Connection;
 
 /// A timer that was started for a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,9 +36,14 @@ pub(super) enum Source {
 pub(super) struct Side {
     service: String,
     pub(super) keeper: Keeper,
+    /// The value of `--protect`.
+    ports: Vec<SocketAddr>,
     table: Table,
-    files: Files,
+    files: Arc<Files>,
     journal: Journal,
+    /// Why the journal cannot be written.
+    write_error: Option<String>,
+    coverage: Coverage,
     setting: Setting,
     /// By slot.
     timers: [Option<Timer>; TIMERS as usize],
@@ -49,9 +58,9 @@ impl Side {
         mut id: KeeperId,
         data_dir: &Path,
         service: &str,
-        protected: &[SocketAddr],
+        config: &Config,
     ) -> anyhow::Result<Side> {
-        let files = Files::of(data_dir, service);
+        let (files, ports) = (Arc::new(Files::of(data_dir, service)), config.protected[service].clone());
         let stored = files.read()?;
         let mut journal = match stored.clone() {
             Some(journal) if journal.region == id.region => journal,
@@ -65,9 +74,10 @@ impl Side {
         };
         // A mistyped port must not open the real one.
         let is_enrolled = journal.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released);
-        journal.protected.retain(|_| is_enrolled);
-        journal.served.retain(|_| is_enrolled);
-        journal.protected.extend(protected);
+        let forgotten = config.forgotten.get(service).map_or(&[][..], Vec::as_slice);
+        journal.protected.retain(|port| is_enrolled && !forgotten.contains(port));
+        journal.served.retain(|port| journal.protected.contains(port));
+        journal.protected.extend(&ports);
         let mut table = Table::open(service, &id.region, Vec::from_iter(journal.protected.clone()))
             .map_err(explain_kernel_error)?;
         table.probe_kernel().map_err(explain_kernel_error)?;
@@ -92,9 +102,12 @@ impl Side {
         Ok(Side {
             service,
             keeper,
+            ports,
             table,
             files,
             journal,
+            write_error: None,
+            coverage: Coverage::Unknown,
             setting,
             timers,
             started_ms: now_ms(),
@@ -132,8 +145,7 @@ impl Side {
 
     /// Installs the table again if a reload of the firewall has deleted it.
     pub(super) fn repair(&mut self) -> anyhow::Result<()> {
-        if self.table.can_be_flushed() && self.setting.0 != Gate::Absent && self.table.read()? != self.setting
-        {
+        if self.table.can_be_flushed() && self.setting.0 != Gate::Absent && !self.table.has(self.setting)? {
             tracing::warn!(service = self.service, "another program has changed the rules");
             let kept = self.timer();
             self.timers.iter_mut().for_each(|timer| *timer = timer.filter(|timer| Some(*timer) == kept));
@@ -153,14 +165,14 @@ impl Side {
             );
             self.set((Gate::Open, None))?;
             self.journal.opening = Some(opening);
-            self.files.write(&self.journal)?;
+            self.store(self.journal.clone())?;
         }
         Ok(())
     }
 
     /// Starts the timer for the next request, in the slot that has been free for longest.
     pub(super) fn start_timer(&mut self) -> anyhow::Result<Option<Timer>> {
-        let free = (0..TIMERS).filter(|slot| Some(*slot) != self.setting.1);
+        let free = SLOTS.filter(|slot| Some(*slot) != self.setting.1);
         let slot = free.min_by_key(|slot| self.timers[usize::from(*slot)].map(|timer| timer.began_ms));
         let Some((slot, lasts_ms)) = slot.zip(self.keeper.timer_ms()) else { return Ok(None) };
         if self.setting.0 == Gate::Absent {
@@ -176,24 +188,63 @@ impl Side {
         &self.table.protected
     }
 
-    /// Lets these ports replace the earlier ones once a server listens on them, so that a mistyped port causes no failover.
-    pub(super) fn confirm_ports(
-        &mut self,
-        ports: &[SocketAddr],
-        unserved: &BTreeSet<SocketAddr>,
-    ) -> anyhow::Result<()> {
-        if self.journal.served != ports && is_served(ports, unserved) {
-            self.journal.served = ports.to_vec();
-            self.files.write(&self.journal)?;
+    /// The ports at which it expects a server.
+    pub(super) fn watched(&self) -> BTreeSet<SocketAddr> {
+        self.ports.iter().chain(&self.journal.served).copied().collect()
+    }
+
+    /// True if it is news.
+    pub(super) fn note_coverage(&mut self, coverage: Coverage) -> bool {
+        let is_new = std::mem::replace(&mut self.coverage, coverage) != coverage;
+        if is_new && coverage.has_gap() {
+            tracing::warn!(
+                service = self.service,
+                ?coverage,
+                "clients can reach the server past the protected ports"
+            );
+        }
+        is_new
+    }
+
+    /// Whether this side has the permit or had it last, so that its copies may lack something.
+    pub(super) fn has_newest_log(&self) -> bool {
+        let holder = self.keeper.permit().and_then(|permit| permit.keepers.get(permit.holder));
+        holder.is_some_and(|holder| holder.region == self.journal.region)
+    }
+
+    pub(super) fn set_senders(&mut self, senders: &[Connection]) -> anyhow::Result<()> {
+        if self.setting.0 != Gate::Absent {
+            self.table.set_senders(senders)?;
         }
         Ok(())
     }
 
-    pub(super) fn report(&self, ports: &[SocketAddr], unserved: &BTreeSet<SocketAddr>) -> Report {
+    pub(super) fn files(&self) -> Arc<Files> {
+        Arc::clone(&self.files)
+    }
+
+    pub(super) fn note_write_error(&mut self, error: &io::Error) {
+        self.write_error = Some(error.to_string());
+    }
+
+    /// Lets the ports in the flags replace the earlier ones once a server listens on them, so that a mistyped port causes no failover.
+    /// Also finds out when a journal can be written again.
+    pub(super) fn update_journal(&mut self, unserved: &BTreeSet<SocketAddr>) -> anyhow::Result<()> {
+        if self.journal.served != self.ports && is_served(&self.ports, unserved) {
+            self.journal.served.clone_from(&self.ports);
+        } else if self.write_error.is_none() {
+            return Ok(());
+        }
+        Ok(self.store(self.journal.clone())?)
+    }
+
+    pub(super) fn report(&self, unserved: &BTreeSet<SocketAddr>) -> Report {
         let mut host = Status::default();
         (host.is_open, host.is_listening, host.can_be_flushed) =
             (self.is_open(), is_served(&self.journal.served, unserved), self.table.can_be_flushed());
-        (host.protected, host.opening) = (ports.to_vec(), self.journal.opening.clone());
+        (host.protected, host.opening) = (self.ports.clone(), self.journal.opening.clone());
+        (host.coverage, host.fault) = (self.coverage, self.write_error.clone().map(Fault::Journal));
+        host.retained = self.protected().iter().filter(|port| !self.ports.contains(port)).copied().collect();
         host.misses_peer = self.keeper.peer().is_some()
             && !self.hears(Source::Peer)
             && now_ms() > self.started_ms + HEARD_TIMEOUT_MS;
@@ -217,15 +268,25 @@ impl Side {
             !is_new && timer.zip(self.timer()).is_some_and(|(own, used)| own.began_ms < used.began_ms);
         let gate = self.keeper.judge(&permit, timer.map(|timer| timer.lasts_ms), self.setting.0);
         if let Some(gate) = gate.filter(|_| !is_overtaken) {
-            self.set((gate, timer.filter(|_| gate == Gate::Timed).map(|timer| timer.slot)))?;
+            let setting = (gate, timer.filter(|_| gate == Gate::Timed).map(|timer| timer.slot));
+            // The timers of another permit may be longer, so they must stop counting.
+            let is_renewal = !is_new && self.setting.0 == Gate::Timed && self.left_ms() != Some(0);
+            if is_renewal && setting.1.is_some_and(|slot| self.table.choose(slot)) {
+                self.setting = setting;
+            }
+            self.set(setting)?;
             if is_new {
-                let journal = Journal { permit: Some(permit.clone()), ..self.journal.clone() };
-                self.files.write(&journal)?;
-                self.journal = journal;
+                self.store(Journal { permit: Some(permit.clone()), ..self.journal.clone() })?;
                 self.keeper.adopt(permit);
             }
         }
         Ok(facts(self) != before)
+    }
+
+    fn store(&mut self, journal: Journal) -> io::Result<()> {
+        self.files.write(&journal).inspect_err(|error| self.note_write_error(error))?;
+        (self.journal, self.write_error) = (journal, None);
+        Ok(())
     }
 
     fn set(&mut self, setting: Setting) -> anyhow::Result<()> {

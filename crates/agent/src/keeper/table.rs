@@ -1,21 +1,34 @@
 //! The nftables table of one service. It outlives the keeper, and its timers close the ports without any process.
+//!
+//! Each change of a table makes `nft` read the host's whole firewall again, so with a large one it would never finish between two
+//! renewals. These therefore send *signals*: local packets, by which rules start and choose the timers.
 
-use std::net::SocketAddr;
+use std::fs::File;
+use std::io::Read;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
+use std::ops::Range;
 use std::os::fd::OwnedFd;
 
 use baton_lease::Gate;
 use rustix::io::Errno;
 
+use crate::os::connections::Connection;
 use crate::os::nftables::{
     Batch, Chain, Condition, End, Rule, TABLE_OWNER, TABLE_PERSIST, TCP, Verdict, open_socket, read_rules,
-    reads_timer,
+    read_timer, reads_timer,
 };
 
+pub(super) const TIMERS: u8 = 6;
 /// One timer keeps the ports open, and the others belong to requests that are under way.
-pub(super) const TIMERS: u8 = 5;
+pub(super) const SLOTS: Range<u8> = IDLE + 1..TIMERS;
+/// It is never started, because a keeper of release 0.5.0 would take it for the chosen one.
+const IDLE: u8 = 0;
 const IS_RESET: Condition = Condition::Bits { offset: 13, mask: 4, value: 4 };
+const IS_NO_SYN: Condition = Condition::Bits { offset: 13, mask: 2, value: 0 };
+/// The signal that chooses a timer is its number with this bit.
+const CHOOSE: u8 = 0x80;
 
-/// A gate, with the timer that a timed one reads.
+/// A gate, with the timer that keeps a timed one open for longest.
 pub(super) type Setting = (Gate, Option<u8>);
 
 pub(super) struct Table {
@@ -23,6 +36,27 @@ pub(super) struct Table {
     socket: OwnedFd,
     pub(super) protected: Vec<SocketAddr>,
     flags: u32,
+    /// What happens to the server's packets while the ports are closed.
+    refusal: Verdict,
+    signals: Option<Signals>,
+    /// The connections that stay open, unless an earlier process has chosen them.
+    senders: Option<Vec<Connection>>,
+}
+
+/// The way to the rules that start timers of one length.
+struct Signals {
+    socket: UdpSocket,
+    /// Keeps other programs from renewing the lease.
+    secret: [u8; 8],
+    lasts_ms: u64,
+}
+
+impl Signals {
+    /// Whether a rule has taken the signal. It drops the packet, which the kernel reports to the sender.
+    fn send(&self, byte: u8) -> bool {
+        let sent = self.socket.send(&[&self.secret[..], &[byte]].concat());
+        sent.is_err_and(|error| Errno::from_io_error(&error) == Some(Errno::PERM))
+    }
 }
 
 impl Table {
@@ -32,6 +66,9 @@ impl Table {
             socket: open_socket()?,
             protected,
             flags: TABLE_OWNER | TABLE_PERSIST,
+            refusal: Verdict::TurnIntoReset,
+            signals: None,
+            senders: None,
         })
     }
 
@@ -41,10 +78,17 @@ impl Table {
         let probe = |table: &Table| {
             table.build(Batch::new(&name).add_table(table.flags)).delete_table().commit(&table.socket)
         };
-        probe(self).or_else(|_| {
-            self.flags = 0;
-            probe(self)
-        })
+        let mut result = Ok(());
+        for flags in [self.flags, 0] {
+            for refusal in [Verdict::TurnIntoReset, Verdict::Reset] {
+                (self.flags, self.refusal) = (flags, refusal);
+                result = probe(self);
+                if result.is_ok() {
+                    return result;
+                }
+            }
+        }
+        result
     }
 
     pub(super) fn can_be_flushed(&self) -> bool {
@@ -58,56 +102,135 @@ impl Table {
         let Some(rules) = read_rules(&self.socket, &self.name, Chain::Gate)? else {
             return Ok((Gate::Closed, None));
         };
-        let timer = (0..TIMERS).find(|timer| reads_timer(&rules, *timer));
-        Ok((if timer.is_some() { Gate::Timed } else { Gate::Open }, timer))
+        match Vec::from_iter((0..TIMERS).filter(|timer| reads_timer(&rules, *timer)))[..] {
+            [] => Ok((Gate::Open, None)),
+            // The gate of release 0.5.0.
+            [timer] => Ok((Gate::Timed, Some(timer))),
+            _ => {
+                let left = (0..TIMERS)
+                    .map(|timer| Ok(read_timer(&self.socket, &self.name, timer)?.zip(Some(timer))));
+                let longest = left.collect::<Result<Vec<_>, Errno>>()?.into_iter().flatten().max();
+                Ok((Gate::Timed, Some(longest.map_or(IDLE, |(_, timer)| timer))))
+            }
+        }
+    }
+
+    /// Whether the kernel has this setting. It no longer knows a timer that has ended.
+    pub(super) fn has(&self, setting: Setting) -> Result<bool, Errno> {
+        let found = self.read()?;
+        Ok(found == setting || found == (setting.0, Some(IDLE)))
     }
 
     /// Creates or adopts the table. Its timers keep running, but that of the gate can be given the time that is `left_ms`.
-    pub(super) fn install(&self, setting: Setting, left_ms: Option<u64>) -> Result<(), Errno> {
+    pub(super) fn install(&mut self, setting: Setting, left_ms: Option<u64>) -> Result<(), Errno> {
+        (self.signals, self.senders) = (None, None);
         // A table cannot be changed in the step that adopts it.
         Batch::new(&self.name).add_table(self.flags).commit(&self.socket)?;
         let mut batch = Batch::new(&self.name);
-        self.build(&mut batch).add_rules(gate_rule(setting).as_slice());
+        self.build(&mut batch);
         if let Some((timer, left_ms)) = setting.1.zip(left_ms) {
             batch.start_timer(timer, left_ms);
         }
-        batch.commit(&self.socket)
+        write_gate(&mut batch, setting).commit(&self.socket)
     }
 
     pub(super) fn remove(&self) -> Result<(), Errno> {
         Batch::new(&self.name).delete_table().commit(&self.socket)
     }
 
-    pub(super) fn start_timer(&self, timer: u8, lasts_ms: u64) -> Result<(), Errno> {
-        Batch::new(&self.name).start_timer(timer, lasts_ms).commit(&self.socket)
+    pub(super) fn start_timer(&mut self, timer: u8, lasts_ms: u64) -> Result<(), Errno> {
+        if self.signals.as_ref().is_some_and(|signals| signals.lasts_ms == lasts_ms && signals.send(timer)) {
+            return Ok(());
+        }
+        Batch::new(&self.name).start_timer(timer, lasts_ms).commit(&self.socket)?;
+        self.signals = self.install_signals(lasts_ms);
+        Ok(())
     }
 
+    fn install_signals(&self, lasts_ms: u64) -> Option<Signals> {
+        let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).ok()?;
+        socket.connect(socket.local_addr().ok()?).and_then(|()| socket.set_nonblocking(true)).ok()?;
+        let mut secret = [0; 8];
+        File::open("/dev/urandom").and_then(|mut random| random.read_exact(&mut secret)).ok()?;
+        let rules = SLOTS
+            .flat_map(|timer| {
+                [(timer, Verdict::Start { timer, lasts_ms }), (timer | CHOOSE, Verdict::Choose(timer))]
+            })
+            .map(|(byte, verdict)| Rule {
+                chain: Chain::Signals,
+                conditions: vec![Condition::Signal(secret, byte)],
+                verdict,
+            });
+        let mut batch = Batch::new(&self.name);
+        batch.add_chain(Chain::Signals).delete_rules(Chain::Signals).add_rules(&Vec::from_iter(rules));
+        batch.commit(&self.socket).ok().map(|()| Signals { socket, secret, lasts_ms })
+    }
+
+    /// Lets this timer keep a timed gate open too, if a signal can do that.
+    pub(super) fn choose(&self, timer: u8) -> bool {
+        self.signals.as_ref().is_some_and(|signals| signals.send(timer | CHOOSE))
+    }
+
+    /// No other timer counts afterwards.
     pub(super) fn set_gate(&self, setting: Setting) -> Result<(), Errno> {
-        Batch::new(&self.name)
-            .delete_rules(Chain::Gate)
-            .add_rules(gate_rule(setting).as_slice())
-            .commit(&self.socket)
+        write_gate(&mut Batch::new(&self.name), setting).commit(&self.socket)
     }
 
-    /// Adds all but the rule of the gate.
+    /// Lets these connections pass closed ports.
+    pub(super) fn set_senders(&mut self, senders: &[Connection]) -> Result<(), Errno> {
+        if self.senders.as_deref() != Some(senders) {
+            let rules = Vec::from_iter(senders.iter().flat_map(sender_rules));
+            Batch::new(&self.name).delete_rules(Chain::Senders).add_rules(&rules).commit(&self.socket)?;
+            self.senders = Some(senders.to_vec());
+        }
+        Ok(())
+    }
+
+    /// Adds all but the rules of the gate, the senders and the signals.
     fn build<'a, 'b>(&self, batch: &'a mut Batch<'b>) -> &'a mut Batch<'b> {
-        for chain in [Chain::Gate, Chain::Prerouting, Chain::Output, Chain::Postrouting] {
+        batch.add_chain(Chain::Gate).add_chain(Chain::Senders);
+        for chain in [Chain::Prerouting, Chain::Output, Chain::Postrouting] {
             batch.add_chain(chain).delete_rules(chain);
         }
         for timer in 0..TIMERS {
             batch.add_timer(timer);
         }
-        batch.add_rules(&port_rules(&self.protected))
+        batch.add_rules(&port_rules(&self.protected, self.refusal))
     }
 }
 
-fn gate_rule((gate, timer): Setting) -> Option<Rule> {
-    let conditions = if gate == Gate::Open { Vec::new() } else { vec![Condition::Running(timer?)] };
-    Some(Rule { chain: Chain::Gate, conditions, verdict: Verdict::Accept })
+fn write_gate<'a, 'b>(batch: &'a mut Batch<'b>, (gate, chosen): Setting) -> &'a mut Batch<'b> {
+    let accept =
+        |conditions: Vec<Condition>| Rule { chain: Chain::Gate, conditions, verdict: Verdict::Accept };
+    let rules = match gate {
+        Gate::Open => vec![accept(Vec::new())],
+        Gate::Timed => (0..TIMERS).map(|timer| accept(vec![Condition::Running(timer)])).collect(),
+        _ => Vec::new(),
+    };
+    for timer in 0..TIMERS {
+        batch.set_chosen(timer, chosen == Some(timer));
+    }
+    batch.delete_rules(Chain::Gate).add_rules(&rules)
+}
+
+/// No new connection can take the place of a sender that has ended.
+fn sender_rules(sender: &Connection) -> [Rule; 2] {
+    [(End::Source, End::Destination), (End::Destination, End::Source)].map(|(own, other)| Rule {
+        chain: Chain::Senders,
+        conditions: vec![
+            Condition::Protocol(TCP),
+            Condition::Port(own, sender.local.port()),
+            Condition::Port(other, sender.remote.port()),
+            is_host(own, sender.local.ip()),
+            is_host(other, sender.remote.ip()),
+            IS_NO_SYN,
+        ],
+        verdict: Verdict::Accept,
+    })
 }
 
 /// Stops each packet to or from the ports that the gate does not accept. The outer chains also see ports that are forwarded to a container.
-fn port_rules(protected: &[SocketAddr]) -> Vec<Rule> {
+fn port_rules(protected: &[SocketAddr], refusal: Verdict) -> Vec<Rule> {
     let pass_resets = |chain| Rule {
         chain,
         conditions: vec![Condition::Protocol(TCP), IS_RESET],
@@ -118,21 +241,34 @@ fn port_rules(protected: &[SocketAddr]) -> Vec<Rule> {
         for (chain, end, refusal) in [
             (Chain::Prerouting, End::Destination, Verdict::Reset),
             (Chain::Output, End::Destination, Verdict::Reset),
-            (Chain::Output, End::Source, Verdict::Reset),
-            (Chain::Prerouting, End::Source, Verdict::Reset),
-            (Chain::Postrouting, End::Source, Verdict::Drop),
+            (Chain::Output, End::Source, refusal),
+            (Chain::Prerouting, End::Source, refusal),
+            (
+                Chain::Postrouting,
+                End::Source,
+                if refusal == Verdict::Reset { Verdict::Drop } else { refusal },
+            ),
         ] {
-            let host = match address.ip() {
-                any if any.is_unspecified() => Condition::Local(end),
-                ip => Condition::Network(end, ip, if ip.is_ipv4() { 32 } else { 128 }),
-            };
-            let conditions = vec![Condition::Protocol(TCP), Condition::Port(end, address.port()), host];
-            rules.extend([Verdict::Jump(Chain::Gate), refusal].map(|verdict| Rule {
-                chain,
-                conditions: conditions.clone(),
-                verdict,
-            }));
+            let conditions = vec![
+                Condition::Protocol(TCP),
+                Condition::Port(end, address.port()),
+                is_host(end, address.ip()),
+            ];
+            rules.extend(
+                [Verdict::Jump(Chain::Gate), Verdict::Jump(Chain::Senders), refusal].map(|verdict| Rule {
+                    chain,
+                    conditions: conditions.clone(),
+                    verdict,
+                }),
+            );
         }
     }
     rules
+}
+
+fn is_host(end: End, host: IpAddr) -> Condition {
+    match host {
+        any if any.is_unspecified() => Condition::Local(end),
+        ip => Condition::Network(end, ip, if ip.is_ipv4() { 32 } else { 128 }),
+    }
 }

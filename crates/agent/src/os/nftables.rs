@@ -9,7 +9,7 @@ use std::os::fd::OwnedFd;
 
 use rustix::io::Errno;
 use rustix::net::{
-    AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, recv, send, socket_with,
+    AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, recv, send, socket_with, sockopt,
 };
 
 /// A rule applies its verdict to packets that fulfil all of its conditions. The first such rule decides.
@@ -26,8 +26,12 @@ pub(crate) enum Chain {
     Output,
     Prerouting,
     Postrouting,
+    /// Sees outgoing packets before any other table does.
+    Signals,
     /// It has no hook, so only a jump reaches it.
     Gate,
+    /// The same.
+    Senders,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,8 +46,10 @@ pub(crate) enum Condition {
     Network(End, IpAddr, u8),
     /// The address at this end belongs to this host.
     Local(End),
-    /// This timer is running.
+    /// This timer is running, and is chosen.
     Running(u8),
+    /// A UDP packet begins with this secret, and then has this byte.
+    Signal([u8; 8], u8),
     Protocol(u8),
     /// The port at this end. `Port` and `Bits` must follow a `Protocol` condition.
     Port(End, u16),
@@ -63,6 +69,15 @@ pub(crate) enum Verdict {
     Jump(Chain),
     /// Answers with a TCP reset.
     Reset,
+    /// Passes a TCP packet on as a reset. It lacks the flag ACK, so the receiver takes none of its data.
+    TurnIntoReset,
+    /// Does what [`Batch::start_timer`] does, and drops the packet.
+    Start {
+        timer: u8,
+        lasts_ms: u64,
+    },
+    /// Chooses this timer in addition to others, and drops the packet.
+    Choose(u8),
     /// Hands the packet to the process that has bound this queue. Without one, the packet passes.
     Queue(u16),
     /// The same through the `NFQUEUE` target.
@@ -80,6 +95,7 @@ const GET_RULES: u16 = SUBSYSTEM << 8 | 7;
 const DELETE_RULES: u16 = SUBSYSTEM << 8 | 8;
 const NEW_SET: u16 = SUBSYSTEM << 8 | 9;
 const NEW_ELEMENTS: u16 = SUBSYSTEM << 8 | 12;
+const GET_ELEMENTS: u16 = SUBSYSTEM << 8 | 13;
 const DELETE_ELEMENTS: u16 = SUBSYSTEM << 8 | 14;
 const ERROR: u16 = 2;
 const DUMP: u16 = 0x300;
@@ -94,12 +110,19 @@ pub(crate) const TABLE_OWNER: u32 = 2;
 /// The table outlives its owner, and the next one can adopt it. Since Linux 6.9.
 pub(crate) const TABLE_PERSIST: u32 = 4;
 pub(crate) const TCP: u8 = 6;
+const UDP: u8 = 17;
 const SET_TIMEOUT: u32 = 0x10;
+const SET_UPDATE: u32 = 1;
+const SET_DELETE: u32 = 2;
+/// Longer than any timer.
+const CHOICE_MS: u64 = 3_600_000;
 const TYPE_PROTOCOL: u32 = 12;
 const FIB_ADDRESS_TYPE: u32 = 3;
 const ADDRESS_LOCAL: u32 = 2;
 const JUMP: i32 = -3;
 const HEADER_BYTES: usize = 20;
+/// A longer request may not fit into the usual buffer of a socket.
+const LARGE_BYTES: usize = 128 << 10;
 const REGISTER: u32 = 1;
 const META_FAMILY: u32 = 15;
 const META_PROTOCOL: u32 = 16;
@@ -164,21 +187,35 @@ impl<'a> Batch<'a> {
         self
     }
 
-    /// Creates a timer, unless it exists. It is a set that has the element `tcp` while it runs.
+    /// Creates a timer, unless it exists. It is two sets, which have the element `tcp` while it runs and while it is chosen.
     pub(crate) fn add_timer(&mut self, timer: u8) -> &mut Self {
         let key = [number(4, TYPE_PROTOCOL), number(5, 1)].concat();
-        self.push(
-            NEW_SET,
-            CREATE,
-            &[text(2, &timer_name(timer)), number(3, SET_TIMEOUT), key, number(10, timer.into())],
-        )
+        for (id, name) in (2 * u32::from(timer)..).zip([timer_name(timer), choice_name(timer)]) {
+            self.push(
+                NEW_SET,
+                CREATE,
+                &[text(2, &name), number(3, SET_TIMEOUT), key.clone(), number(10, id)],
+            );
+        }
+        self
     }
 
+    /// Starts a timer, which is not chosen then.
     pub(crate) fn start_timer(&mut self, timer: u8, lasts_ms: u64) -> &mut Self {
+        self.set_chosen(timer, false).fill_set(&timer_name(timer), Some(lasts_ms))
+    }
+
+    pub(crate) fn set_chosen(&mut self, timer: u8, is_chosen: bool) -> &mut Self {
+        self.fill_set(&choice_name(timer), is_chosen.then_some(CHOICE_MS))
+    }
+
+    /// Gives a set its element for this time, or empties it.
+    fn fill_set(&mut self, set: &str, lasts_ms: Option<u64>) -> &mut Self {
+        self.push(DELETE_ELEMENTS, 0, &[text(2, set)]);
+        let Some(lasts_ms) = lasts_ms else { return self };
         // The kernel reads a timeout of less than one tick as none.
         let element = nested(1, &[data(1, &[TCP]), attribute(4, &lasts_ms.max(10).to_be_bytes())]);
-        self.push(DELETE_ELEMENTS, 0, &[text(2, &timer_name(timer))]);
-        self.push(NEW_ELEMENTS, CREATE, &[text(2, &timer_name(timer)), nested(3, &[element])])
+        self.push(NEW_ELEMENTS, CREATE, &[text(2, set), nested(3, &[element])])
     }
 
     pub(crate) fn commit(&self, socket: &OwnedFd) -> Result<(), Errno> {
@@ -202,8 +239,31 @@ fn timer_name(timer: u8) -> String {
     format!("timer{timer}")
 }
 
+fn choice_name(timer: u8) -> String {
+    format!("chosen{timer}")
+}
+
+/// For how long a timer keeps running. `None` if it has ended, or is not chosen.
+pub(crate) fn read_timer(socket: &OwnedFd, table: &str, timer: u8) -> Result<Option<u64>, Errno> {
+    let left_ms = |set: String| {
+        let request = [text(1, table), text(2, &set), nested(3, &[nested(1, &[data(1, &[TCP])])])];
+        let answer = match exchange(socket, &message(GET_ELEMENTS, 0, &request)) {
+            Err(Errno::NOENT) => return Ok(None),
+            answer => answer?,
+        };
+        let expiration = attribute(5, &[0; 8]);
+        let found = answer.windows(12).skip(HEADER_BYTES).find(|bytes| bytes[..4] == expiration[..4]);
+        Ok(found.and_then(|bytes| bytes.last_chunk()).map(|value| u64::from_be_bytes(*value)))
+    };
+    Ok(left_ms(choice_name(timer))?.and(left_ms(timer_name(timer))?))
+}
+
 /// Returns all answers to a request, or its first error. The kernel has handled a request when it is sent.
-fn exchange(socket: &OwnedFd, request: &[u8]) -> Result<Vec<u8>, Errno> {
+pub(super) fn exchange(socket: &OwnedFd, request: &[u8]) -> Result<Vec<u8>, Errno> {
+    if request.len() > LARGE_BYTES {
+        sockopt::set_socket_send_buffer_size_force(socket, request.len())
+            .or_else(|_| sockopt::set_socket_send_buffer_size(socket, request.len()))?;
+    }
     send(socket, request, SendFlags::empty())?;
     let (mut answers, mut buffer) = (Vec::new(), [0_u8; 8192]);
     loop {
@@ -230,7 +290,9 @@ impl Chain {
             Chain::Output => "output",
             Chain::Prerouting => "prerouting",
             Chain::Postrouting => "postrouting",
+            Chain::Signals => "signals",
             Chain::Gate => "gate",
+            Chain::Senders => "senders",
         }
     }
 
@@ -241,7 +303,8 @@ impl Chain {
             Chain::Input => Some((1, 150)),
             Chain::Output => Some((3, -150)),
             Chain::Postrouting => Some((4, 150)),
-            Chain::Gate => None,
+            Chain::Signals => Some((3, i32::MIN)),
+            Chain::Gate | Chain::Senders => None,
         }
     }
 }
@@ -267,7 +330,16 @@ impl Condition {
             Condition::Running(timer) => vec![
                 expression("meta", &[number(1, REGISTER), number(2, META_PROTOCOL)]),
                 expression("lookup", &[text(1, &timer_name(timer)), number(2, REGISTER)]),
+                // In this order, a timer that is started between the two is never seen as chosen.
+                expression("meta", &[number(1, REGISTER), number(2, META_PROTOCOL)]),
+                expression("lookup", &[text(1, &choice_name(timer)), number(2, REGISTER)]),
             ],
+            Condition::Signal(secret, byte) => [
+                meta_is(META_PROTOCOL, UDP),
+                header_is(TRANSPORT_HEADER, 8, &[0xff; 8], &secret),
+                header_is(TRANSPORT_HEADER, 16, &[0xff], &[byte]),
+            ]
+            .concat(),
             Condition::Protocol(protocol) => meta_is(META_PROTOCOL, protocol),
             Condition::Port(end, port) => {
                 let offset = if end == End::Source { 0 } else { 2 };
@@ -288,6 +360,33 @@ impl Verdict {
             Verdict::Accept => verdict(&[number(1, 1)]),
             Verdict::Jump(chain) => verdict(&[number(1, JUMP.cast_unsigned()), text(2, chain.name())]),
             Verdict::Reset => expression("reject", &[number(1, 1)]),
+            Verdict::TurnIntoReset => {
+                // The checksum can only be corrected for a whole word.
+                let word = [number(2, TRANSPORT_HEADER), number(3, 12), number(4, 2)].concat();
+                let flags = [
+                    number(1, REGISTER),
+                    number(2, REGISTER),
+                    number(3, 2),
+                    data(4, &[0xff, 0]),
+                    data(5, &[0, 4]),
+                ];
+                [
+                    expression("payload", &[number(1, REGISTER), word.clone()]),
+                    expression("bitwise", &flags),
+                    expression("payload", &[number(5, REGISTER), word, number(6, 1), number(7, 16)]),
+                    Verdict::Accept.encode(),
+                ]
+                .concat()
+            }
+            Verdict::Start { timer, lasts_ms } => [
+                change_set(&choice_name(timer), None),
+                change_set(&timer_name(timer), Some(lasts_ms)),
+                Verdict::Drop.encode(),
+            ]
+            .concat(),
+            Verdict::Choose(timer) => {
+                [change_set(&choice_name(timer), Some(CHOICE_MS)), Verdict::Drop.encode()].concat()
+            }
             Verdict::Queue(queue) => expression(
                 "queue",
                 &[attribute(1, &queue.to_be_bytes()), attribute(3, &bypass.to_be_bytes())],
@@ -299,6 +398,16 @@ impl Verdict {
             }
         }
     }
+}
+
+/// Lets a packet put the element into a set for this time, or take it out.
+fn change_set(set: &str, lasts_ms: Option<u64>) -> Vec<u8> {
+    let change = match lasts_ms {
+        Some(ms) => [number(3, SET_UPDATE), attribute(6, &ms.to_be_bytes())].concat(),
+        None => number(3, SET_DELETE),
+    };
+    let key = expression("immediate", &[number(1, REGISTER), data(2, &[TCP])]);
+    [key, expression("dynset", &[text(1, set), number(4, REGISTER), change])].concat()
 }
 
 fn meta_is(key: u32, value: u8) -> Vec<Vec<u8>> {

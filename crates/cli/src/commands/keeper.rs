@@ -70,6 +70,9 @@ struct StartArgs {
     /// A TCP port of a service; repeat it for more. Without an address, it means all addresses of this host
     #[arg(long, value_name = "SERVICE=[ADDRESS:]PORT", value_parser = parse_protected, required = true, num_args = 1.., value_delimiter = ',')]
     protect: Vec<(String, SocketAddr)>,
+    /// Stop protecting a port that an earlier --protect named
+    #[arg(long, value_name = "SERVICE=[ADDRESS:]PORT", value_parser = parse_protected)]
+    forget: Vec<(String, SocketAddr)>,
     /// The address on which the other keeper's requests arrive
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address)]
     listen: SocketAddr,
@@ -135,6 +138,9 @@ impl StartArgs {
         for (service, address) in self.protect {
             config.protected.entry(service).or_default().push(address);
         }
+        for (service, address) in self.forget {
+            config.forgotten.entry(service).or_default().push(address);
+        }
         logging::start(self.log_format, false);
         accept_invitation(invited, config.certs.as_deref(), &config.servers).await?;
         Ok(keeper::run(config, Box::pin(shutdown_signal())).await?)
@@ -151,6 +157,10 @@ impl StartArgs {
         }
         if self.protect.len() > MAX_PORTS {
             return Err(Failure::usage(format!("a keeper protects at most {MAX_PORTS} ports")));
+        }
+        if let Some((service, port)) = self.forget.iter().find(|port| self.protect.contains(port)) {
+            let text = format!("port {} of {service} is named in both --protect and --forget", port.port());
+            return Err(Failure::usage(text).hint("remove it from one of them"));
         }
         let mut taken = Vec::from_iter(self.observe.into_iter().chain([self.listen]));
         for (service, own) in &self.protect {

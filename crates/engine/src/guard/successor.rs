@@ -63,7 +63,9 @@ impl LastStop<'_> {
             && let Progress::Blocked(missing) = lease.handover(own)
             && (self.serves || lease.keeper(own).is_none())
         {
-            return Some(Unfit::NoKeeper(lease.regions()[if self.serves { missing } else { own }].clone()));
+            let missing = if self.serves { missing } else { own };
+            let unfit = if lease.has_fault(missing) { Unfit::FaultyKeeper } else { Unfit::NoKeeper };
+            return Some(unfit(lease.regions()[missing].clone()));
         }
         // A step in a region that is left or lost is done elsewhere.
         let stays =

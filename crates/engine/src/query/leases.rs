@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use baton_lease::{Grant, Health, Lease, Observation, Promises, Side, Status};
+use baton_lease::{Coverage, Fault, Grant, Health, Lease, Observation, Promises, Side, Status};
 use baton_plan::duration::format;
 use baton_plan::plan::LeaseChange;
 
@@ -42,7 +42,8 @@ impl State {
         let (lease, side) = self.services.lease((self.service_of(data)?, home))?;
         let time_ms = lease
             .closed_ms(side)
-            .filter(|_| matches!(lease.health(side), Health::RunOut | Health::Closed))?;
+            .filter(|_| matches!(lease.health(side), Health::RunOut | Health::Closed))
+            .filter(|_| !lease.coverage(side).has_gap())?;
         Some(Stamp {
             time_ms,
             wall_ms: self.stamp.wall_ms.saturating_sub_unsigned(self.stamp.time_ms.saturating_sub(time_ms)),
@@ -54,7 +55,7 @@ impl State {
         let lease = self.service(name)?.1.lease()?;
         let Some(permit) = lease.permit() else { return Some("no permit yet".to_owned()) };
         let holder = &lease.regions()[permit.holder];
-        Some(match (permit.grant, lease.timer_ms()) {
+        let terms = match (permit.grant, lease.timer_ms()) {
             (Grant::Released, _) => "being removed".to_owned(),
             (Grant::Revoked, _) => format!("revoked from {holder}"),
             _ if lease.health(permit.holder) == Health::RunOut => format!("has run out in {holder}"),
@@ -63,7 +64,12 @@ impl State {
                 "held by {holder}, untimed until {} can take over",
                 lease.regions()[1 - permit.holder]
             ),
-        })
+        };
+        let retained = lease.seen().keepers.iter().flatten().flat_map(|status| {
+            let region = &status.keeper.region;
+            status.retained.iter().map(move |port| format!("; {region} still protects {}", format_port(port)))
+        });
+        Some(terms + &String::from_iter(retained))
     }
 
     /// What is wrong with the keepers of a service.
@@ -96,6 +102,32 @@ impl State {
                     "the keeper of {name} at {address} has a new journal or name; confirm that it replaces the one in {region}"
                 ),
                 set,
+            )
+        } else if let Some(fault) = &status.fault {
+            let why = match fault {
+                Fault::Journal(error) => error,
+                _ => "read its log",
+            };
+            (format!("the keeper in {region} cannot confirm a permit, so {name} cannot move: {why}"), on_host)
+        } else if let Coverage::Misses(address) = lease.coverage(side) {
+            (
+                format!(
+                    "{name} also listens at {address} in {region}, which its keeper does not close, so a person would have to fence it"
+                ),
+                format!(
+                    "on the host in {region}: restart the keeper with --protect {name}={}",
+                    address.port()
+                ),
+            )
+        } else if let Coverage::Forwarded(address) = lease.coverage(side) {
+            (
+                format!(
+                    "{} in {region} leads to a container or another port, which the keeper cannot close, so a person would have to fence {name}",
+                    format_port(&address)
+                ),
+                format!(
+                    "on the host in {region}: run the server and the keeper in one network, and protect the server's own port"
+                ),
             )
         } else if let Some(address) = self.unprotected_address(name, status) {
             (
@@ -158,6 +190,11 @@ impl State {
         });
         commands.collect()
     }
+}
+
+/// A protected port as it is written in `--protect`.
+pub(crate) fn format_port(address: &SocketAddr) -> String {
+    if address.ip().is_unspecified() { address.port().to_string() } else { address.to_string() }
 }
 
 fn foresee(lease: &Lease, is_lost: impl Fn(&str) -> bool) -> Option<Observation> {

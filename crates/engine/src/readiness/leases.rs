@@ -1,9 +1,10 @@
 //! Checks whether the leases of a plan's services would let it move them without a person.
 
-use baton_lease::{Lease, MARGIN_MS};
+use baton_lease::{Lease, MARGIN_MS, RENEW_INTERVAL_MS};
 use baton_plan::automation::{Kind, ServiceEvent, Start};
 use baton_plan::duration::format;
 
+use crate::query::leases::format_port;
 use crate::readiness::scenario::Survey;
 use crate::readiness::stage::Voter;
 use crate::readiness_results::Problem;
@@ -37,6 +38,17 @@ impl Survey {
                 "the loss of {standby} would stop {name}, because its lease would lose both the standby and the majority of coordinators"
             );
             self.problems.push(Problem::new(what, "baton cluster status"));
+        }
+        // The last renewal is up to one interval old, and the new leader is asked up to one interval late.
+        let needed_ms = (self.takeover_ms + 2 * RENEW_INTERVAL_MS).next_multiple_of(1000);
+        if lasts_ms < needed_ms && voters.iter().any(|voter| voter.region == *standby) {
+            let what = format!(
+                "the loss of {standby} with the leader could stop {name}, because its lease of {} would end during the election; \
+                 at the coordinators' --distance, it needs `lasts: {}`",
+                format(lasts_ms),
+                format(needed_ms)
+            );
+            self.problems.push(Problem::new(what, show.clone()));
         }
         let datasets = state.service(name).into_iter().flat_map(|(service, _)| &service.data);
         for copy in datasets.filter_map(|data| state.copy(data, standby)) {
@@ -76,5 +88,14 @@ fn warnings(state: &State, name: &str, lease: &Lease) -> Vec<Problem> {
                 format!("on the host in {region}: upgrade to Linux 6.9, or reload without `flush ruleset`"),
             )
         });
-    of_triggers.into_iter().chain(of_kernels).collect()
+    let of_ports = lease.seen().keepers.iter().flatten().flat_map(|status| {
+        let region = &status.keeper.region;
+        status.retained.iter().map(format_port).map(move |port| {
+            Problem::new(
+                format!("the keeper in {region} still closes {port} with {name}, because an earlier --protect named it"),
+                format!("on the host in {region}: restart the keeper with --forget {name}={port}"),
+            )
+        })
+    });
+    of_triggers.into_iter().chain(of_kernels).chain(of_ports).collect()
 }

@@ -72,6 +72,8 @@ pub struct Survey {
     pub if_lost: Option<String>,
     /// That region, and those that were declared lost.
     pub lost: BTreeSet<String>,
+    /// How long the coordinators may need to replace a silent leader.
+    pub takeover_ms: u64,
 
     /// The plans that the run can meet, each with its newest version and its number of runs.
     pub(super) plans: BTreeMap<String, (u32, u64)>,

@@ -53,6 +53,7 @@ impl State {
             scenario: scenario.clone(),
 
             lost: self.lost.keys().cloned().chain(if_lost.clone()).collect(),
+            takeover_ms: 0,
 
             plans: self.plan_revisions(name),
             services: self.service_revisions(plan),

@@ -28,6 +28,8 @@ impl Transition<'_> {
         }
         if self.is_switched_off(&service, &region) {
             self.services.change_lease(self.at, (&service, &region), Lease::note_power_off);
+        } else if !activates && self.may_serve_past_keeper(&service, &region) {
+            return Ok(true);
         }
         let progress = if activates { Lease::handover } else { Lease::ending };
         match self.services.lease((&service, &region)).map(|(lease, side)| progress(lease, side)) {
@@ -40,6 +42,12 @@ impl Transition<'_> {
             Some(Progress::Pending) => Err(Blocker::Lease),
             _ => Ok(true),
         }
+    }
+
+    /// Whether nothing has stopped a side that its keeper cannot close to all clients.
+    fn may_serve_past_keeper(&self, service: &str, region: &str) -> bool {
+        self.services.lease((service, region)).is_some_and(|(lease, side)| lease.coverage(side).has_gap())
+            && self.services.side(service, region).is_some_and(|side| side.may_be_active())
     }
 
     /// Whether the step stops its side through the lease, so that the stop never lapses.

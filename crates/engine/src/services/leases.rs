@@ -116,7 +116,9 @@ impl Records<'_> {
     /// Whether the keeper of a side without a permit is heard, and has closed it.
     pub(super) fn is_kept_closed(&self, key: SideKey<'_>) -> bool {
         self.services.lease(key).is_some_and(|(lease, side)| {
-            lease.health(side) == Health::Closed && lease.keeper(side).is_some_and(|keeper| !keeper.is_open)
+            lease.health(side) == Health::Closed
+                && lease.keeper(side).is_some_and(|keeper| !keeper.is_open)
+                && !lease.coverage(side).has_gap()
         })
     }
 

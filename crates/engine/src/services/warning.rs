@@ -57,6 +57,10 @@ pub(crate) enum Breach {
     StaysOpen,
     /// The run was started because the side was down, and it serves again.
     Recovered,
+    /// The keeper in this region is heard, but cannot confirm the permit.
+    FaultyKeeper(String),
+    /// The side would stop being a copy, and its keeper cannot close it to all clients.
+    Uncovered,
 }
 
 /// Why a side cannot take over.
@@ -75,6 +79,8 @@ pub(crate) enum Unfit {
     NoKeeper(String),
     /// It has not followed the holder of the permit.
     Stale,
+    /// The keeper in this region is heard, but cannot confirm the permit.
+    FaultyKeeper(String),
 }
 
 impl LimitWarning {
@@ -100,6 +106,7 @@ impl fmt::Display for Unfit {
             Unfit::NoAgent(region) => write!(f, "no agent in {region} accepts a step that it needs"),
             Unfit::Copy(data) => write!(f, "its copy of {data} is not ready (`baton data show {data}`)"),
             Unfit::NoKeeper(region) => write!(f, "the lease needs the keeper in {region}, which is missing"),
+            Unfit::FaultyKeeper(region) => write!(f, "the keeper in {region} cannot confirm a permit"),
             Unfit::Stale => f.write_str("no step with `follows` has made it a copy"),
             Unfit::NoRoom(others) => write!(f, "the service may be active in {} too", others.join(", ")),
             Unfit::LateStop(agent) => {
@@ -173,6 +180,15 @@ impl fmt::Display for LimitWarning {
                 f,
                 "the lease of {service} cannot pass to {region}, because the keeper in {missing} is missing; an override says that the \
                  other side is off, and the lease then no longer guarantees one writer"
+            ),
+            Breach::FaultyKeeper(faulty) => write!(
+                f,
+                "the lease of {service} cannot pass to {region}, because the keeper in {faulty} cannot confirm a permit (`baton service \
+                 show {service}`); an override says that the other side is off, and the lease then no longer guarantees one writer"
+            ),
+            Breach::Uncovered => write!(
+                f,
+                "{region} could become a second writer of {service}, because its keeper cannot close it to all clients"
             ),
             Breach::Stale => write!(
                 f,

@@ -1,12 +1,13 @@
 //! Plays the keepers of a service.
 
 use baton_engine::Command;
-use baton_lease::{Observation, Promises, Status};
+use baton_lease::{Coverage, Fault, Observation, Promises, Status};
 
 use super::Script;
 
 impl Script {
-    /// `keepers SERVICE [REGION…] [run-out|over] [down] [unfit]`: the keepers in these regions confirm each permit until none is new.
+    /// `keepers SERVICE [REGION…] [run-out|over] [down] [unfit] [REGION:gap] [REGION:full]`: the keepers in these regions confirm each
+    /// permit until none is new, unless their disk is full.
     pub(super) fn keepers(&mut self, words: &[&str]) -> Vec<String> {
         let mut lines = Vec::new();
         while let Some(lease) = self.state.trusted_lease(words[1]) {
@@ -16,6 +17,14 @@ impl Script {
                 status.keeper.region = lease.regions()[side].clone();
                 (status.permit, status.is_listening) = (permit.cloned(), true);
                 status.is_open = permit.is_none_or(|permit| permit.opens(side));
+                let has = |problem: &str| words.contains(&&*format!("{}:{problem}", lease.regions()[side]));
+                if has("gap") {
+                    status.coverage = Coverage::Misses(([0, 0, 0, 0], 5432).into());
+                }
+                if has("full") {
+                    status.permit = lease.keeper(side).and_then(|known| known.permit.clone());
+                    status.fault = Some(Fault::Journal("the disk is full".into()));
+                }
                 words.contains(&&*status.keeper.region).then_some(status)
             });
             let holder = permit.and_then(|permit| seen.keepers[permit.holder].as_ref());

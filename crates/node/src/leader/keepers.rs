@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use baton_engine::Command;
-use baton_lease::{Leader, Permit, Report};
+use baton_lease::{Leader, Permit, Report, Status};
 use futures::future::join_all;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
@@ -62,7 +62,11 @@ fn changes(term: &LeaderTerm) -> Vec<Command> {
             let (lease, now_ms) = (state.trusted_lease(name)?, term.clock.now().time_ms);
             let leader = leaders.entry(name.to_owned()).or_insert_with(|| Leader::new(now_ms));
             let can_take_over = |side: usize| state.can_take_over(name, &lease.regions()[side], wall_ms());
-            let (seen, closed_for_ms) = leader.observe(lease, can_take_over, now_ms);
+            let (mut seen, closed_for_ms) = leader.observe(lease, can_take_over, now_ms);
+            // The log would drop them, and the observation would then be new forever.
+            if !state.rules().heeds_keeper_problems() {
+                seen.keepers.iter_mut().flatten().for_each(Status::drop_problems);
+            }
             (seen != *lease.seen()).then(|| Command::ObserveLease {
                 service: name.to_owned(),
                 seen: Box::new(seen),

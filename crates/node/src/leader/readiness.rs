@@ -165,14 +165,14 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
         scenarios.retain(|scenario| !is_paused(state, scenario));
         (!scenarios.is_empty()).then(|| state.copy_for_survey(now))
     });
-    let voters = voters(&term.cluster);
+    let (voters, takeover_ms) = (voters(&term.cluster), term.cluster.takeover_ms());
     let Some(state) = state else { return Round::default() };
     let outlooks = Arc::clone(&checker.outlooks);
     let history = machine.clone();
     let prepare = move || {
         let began = std::time::Instant::now();
         let mut kept = lock(&outlooks);
-        kept.update(state, voters);
+        kept.update(state, voters, takeover_ms);
         let (surveys, outlooks): (Vec<_>, Vec<_>) =
             scenarios.iter().filter_map(|scenario| kept.get(&history, scenario)).unzip();
         (surveys, outlooks, began.elapsed())

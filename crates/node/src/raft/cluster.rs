@@ -270,6 +270,11 @@ impl Cluster {
         members_where(&self.membership(), |id| id != self.0.config.id)
     }
 
+    /// How long the members may need to replace a silent leader: its lease ends, and then an election timeout.
+    pub(crate) fn takeover_ms(&self) -> u64 {
+        2 * self.0.config.election_ms.1
+    }
+
     /// The members with a vote.
     pub(crate) fn voters(&self) -> Vec<(u64, Member)> {
         let membership = self.membership();

@@ -1,11 +1,15 @@
-bin=$1 user=$2
+. ./prelude.sh
+bin=$1 user=$2 owner=postgres
 if [ "$BATON_REGION" = "$3" ]; then shift 3; else shift 6; fi
 data=$1 host=$2 port=$3
 control=$(LC_ALL=C "$bin/pg_controldata" "$data") || exit 2
 # A crashed primary that starts as a standby is "in production" until its recovery begins.
 [ ! -e "$data/standby.signal" ] || exit 1
 pid=$(head -n 1 "$data/postmaster.pid")
-kill -0 "$pid" || exit 1
+kill -0 "$pid" || {
+  server_is_hidden || exit 1
+  echo "the server runs in a container, where this agent cannot control it" >&2; exit 2
+}
 # A primary that recovers from a crash, or is between a stop and a start, may serve again in a moment.
 case $(echo "$control" | sed -n 's/^Database cluster state: *//p') in
   "in production") ;;

@@ -32,8 +32,8 @@ impl Transition<'_> {
             next.note_power_off(other, self.now_ms());
         }
         if let Progress::Blocked(missing) = next.handover(own) {
-            let warning =
-                LimitWarning::new(service, region, Breach::NoKeeper(lease.regions()[missing].clone()));
+            let breach = if lease.has_fault(missing) { Breach::FaultyKeeper } else { Breach::NoKeeper };
+            let warning = LimitWarning::new(service, region, breach(lease.regions()[missing].clone()));
             if let Some(question) = self.ask_unless_overridden(index, warning) {
                 return Some(question);
             }
@@ -64,6 +64,7 @@ impl Transition<'_> {
         }
         match next.ending(own) {
             _ if next != *lease => Some(Verdict::ChangeLease(service.clone(), Box::new(next))),
+            _ if next.coverage(own).has_gap() => ask(Breach::Uncovered),
             Progress::Done => None,
             Progress::Pending => Some(Verdict::Wait(Blocker::Lease)),
             _ => ask(Breach::StaysOpen),

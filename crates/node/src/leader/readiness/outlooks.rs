@@ -23,6 +23,7 @@ pub(super) struct Outlooks {
     /// What the surveys were played on.
     state: State,
     voters: Vec<Voter>,
+    takeover_ms: u64,
     surveys: BTreeMap<Scenario, (Survey, Option<Outlook>)>,
     /// They outlast most changes of the state, and a plan shares its own with the recovery of its service.
     forecasts: BTreeMap<Inputs, (Outlook, Vec<Peak>)>,
@@ -30,13 +31,13 @@ pub(super) struct Outlooks {
 
 impl Outlooks {
     /// Takes a new copy of the state.
-    pub(super) fn update(&mut self, state: State, voters: Vec<Voter>) {
+    pub(super) fn update(&mut self, state: State, voters: Vec<Voter>, takeover_ms: u64) {
         if self.surveys.len().max(self.forecasts.len()) > MAX_KEPT {
             *self = Outlooks::default();
         } else if voters != self.voters || !state.plays_like(&self.state) {
             self.surveys.clear();
         }
-        (self.state, self.voters) = (state, voters);
+        (self.state, self.voters, self.takeover_ms) = (state, voters, takeover_ms);
     }
 
     /// May read the archive and compute for long. `None` if the plan is gone.
@@ -47,6 +48,7 @@ impl Outlooks {
     ) -> Option<(Survey, Option<Outlook>)> {
         if !self.surveys.get(scenario).is_some_and(|(survey, _)| survey.still_holds(&self.state)) {
             let mut survey = self.state.begin_survey(scenario).ok()?;
+            survey.takeover_ms = self.takeover_ms;
             let rehearsal = rehearse(&mut survey, &self.state, &self.voters);
             let outlook = rehearsal.map(|rehearsal| self.forecast(machine, &mut survey, rehearsal));
             self.surveys.insert(scenario.clone(), (survey, outlook));

@@ -1,0 +1,112 @@
+//! Looks at the host, apart from the renewals, because its disk and its processes can keep a reader waiting.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::sync::{Arc, Once, Weak};
+use std::thread;
+use std::time::Duration;
+
+use anyhow::Context;
+
+use super::listeners::{covers, judge_coverage};
+use super::processes::{self, Standby};
+use super::side::Side;
+use super::{Shared, log_failure};
+use crate::os::connections::{self, Connection};
+
+const SERVER_INTERVAL: Duration = Duration::from_secs(1);
+const DISK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Starts threads that end with the keeper.
+pub(super) fn watch(shared: &Arc<Shared>) {
+    let mut senders = Senders::default();
+    repeat(shared, SERVER_INTERVAL, move |shared| {
+        if let Err(error) = check_servers(shared, &mut senders) {
+            tracing::error!("{error:#}");
+        }
+    });
+    repeat(shared, DISK_INTERVAL, check_disk);
+}
+
+fn repeat(shared: &Arc<Shared>, interval: Duration, mut check: impl FnMut(&Shared) + Send + 'static) {
+    let shared: Weak<Shared> = Arc::downgrade(shared);
+    thread::spawn(move || {
+        while shared.upgrade().map(|shared| check(&shared)).is_some() {
+            thread::sleep(interval);
+        }
+    });
+}
+
+fn check_disk(shared: &Shared) {
+    let files = Vec::from_iter(shared.sides().iter().map(|(service, side)| (service.clone(), side.files())));
+    for (service, files) in files {
+        if let Err(error) = files.reserve()
+            && let Some(side) = shared.sides().get_mut(&service)
+        {
+            side.note_write_error(&error);
+        }
+    }
+}
+
+fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
+    let processes = processes::list().context("cannot list the processes")?;
+    let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
+    let watched: BTreeMap<String, BTreeSet<SocketAddr>> =
+        shared.sides().iter().map(|(service, side)| (service.clone(), side.watched())).collect();
+    for (service, ports) in watched {
+        let coverage = judge_coverage(&ports, &protected, &processes).context("cannot list the listeners")?;
+        if shared.sides().get_mut(&service).is_some_and(|side| side.note_coverage(coverage)) {
+            shared.news.notify_one();
+        }
+    }
+
+    let standbys = Vec::from_iter(processes.iter().filter_map(|process| process.standby()));
+    let is_any_closed = shared.sides().values().any(|side| !side.is_open());
+    let mut connections = Vec::new();
+    if is_any_closed || standbys != senders.standbys {
+        connections = connections::list().context("cannot list the connections; load the module tcp_diag")?;
+        *senders = Senders::find(standbys, &connections);
+    }
+    let mut waiting = Vec::new();
+    for (service, side) in shared.sides().iter_mut() {
+        let is_own =
+            |side: &Side, one: &Connection| side.protected().iter().any(|port| covers(port, &one.local));
+        let kept = senders.connections.iter().filter(|one| side.has_newest_log() && is_own(side, one));
+        let kept = Vec::from_iter(kept.cloned());
+        log_failure(service, side.set_senders(&kept));
+        if !side.is_open() {
+            waiting
+                .extend(connections.iter().filter(|one| is_own(side, one) && !kept.contains(one)).cloned());
+        }
+    }
+    if !waiting.is_empty()
+        && let Err(error) = connections::reset(&waiting)
+    {
+        static WARNING: Once = Once::new();
+        WARNING.call_once(
+            || tracing::warn!(%error, "cannot reset idle clients; they are reset with their next packet"),
+        );
+    }
+    Ok(())
+}
+
+/// The connections by which servers on this host send their logs.
+#[derive(Default)]
+struct Senders {
+    standbys: Vec<Standby>,
+    connections: Vec<Connection>,
+}
+
+impl Senders {
+    fn find(standbys: Vec<Standby>, all: &[Connection]) -> Senders {
+        let find = |standby: &Standby| {
+            let fits = |one: &&Connection| {
+                one.remote.port() == standby.port && standby.host.is_none_or(|host| host == one.remote.ip())
+            };
+            // A client of another server may use the same port.
+            let [one] = Vec::from_iter(all.iter().filter(fits))[..] else { return None };
+            (one.user == standby.user).then(|| one.clone())
+        };
+        Senders { connections: standbys.iter().filter_map(find).collect(), standbys }
+    }
+}

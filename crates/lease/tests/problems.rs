@@ -1,0 +1,102 @@
+//! Keepers that are heard, but cannot confirm a permit or close their side.
+
+use baton_lease::*;
+
+const EAST: Side = 0;
+const WEST: Side = 1;
+
+/// East holds a timed permit.
+struct Pair {
+    lease: Lease,
+    leader: Leader,
+    keepers: [Keeper; 2],
+    hosts: [Status; 2],
+    /// This side's keeper asks, and ignores the answers.
+    stuck: Option<Side>,
+    now_ms: u64,
+}
+
+impl Pair {
+    fn new() -> Pair {
+        let regions = ["east", "west"].map(str::to_owned);
+        let id = |region: String| KeeperId::new(region, String::new(), String::new(), String::new());
+        let keepers = regions.clone().map(|region| Keeper::start(id(region), None, 0));
+        let mut host = Status::default();
+        (host.is_open, host.is_listening) = (true, true);
+        let (lease, hosts) = (Lease::new(regions, 6000, 0), [host.clone(), host]);
+        let mut pair = Pair { lease, leader: Leader::new(0), keepers, hosts, stuck: None, now_ms: 0 };
+        pair.pass(6000);
+        assert_eq!(pair.lease.timer_ms(), Some(6000));
+        pair
+    }
+
+    fn pass(&mut self, ms: u64) {
+        for _ in 0..ms / RENEW_INTERVAL_MS {
+            self.now_ms += RENEW_INTERVAL_MS;
+            for side in [EAST, WEST] {
+                let report = self.keepers[side].report(self.hosts[side].clone(), self.now_ms);
+                let answer = self.leader.answer(&self.lease, report, self.now_ms);
+                if let Some(permit) = answer.filter(|_| self.stuck != Some(side)) {
+                    self.keepers[side].adopt(permit);
+                }
+            }
+            let (seen, closed_for_ms) = self.leader.observe(&self.lease, |_| true, self.now_ms);
+            self.lease.observe(seen, closed_for_ms, self.now_ms);
+            self.lease.enroll(EAST, self.now_ms);
+        }
+    }
+}
+
+#[test]
+fn a_standby_that_cannot_journal_is_no_successor() {
+    let mut pair = Pair::new();
+    pair.hosts[WEST].fault = Some(Fault::Journal("the disk is full".into()));
+    pair.pass(2000);
+    assert_eq!((pair.lease.handover(WEST), pair.lease.timer_ms()), (Progress::Blocked(WEST), None));
+    pair.hosts[WEST].fault = None;
+    pair.pass(4000);
+    assert_eq!((pair.lease.handover(WEST), pair.lease.timer_ms()), (Progress::Pending, Some(6000)));
+}
+
+#[test]
+fn a_move_does_not_wait_forever_for_a_confirmation() {
+    let mut pair = Pair::new();
+    pair.stuck = Some(WEST);
+    pair.lease.claim(WEST, pair.now_ms);
+    pair.pass(CONFIRM_TIMEOUT_MS);
+    assert_eq!(pair.lease.handover(WEST), Progress::Pending);
+    pair.pass(RENEW_INTERVAL_MS);
+    assert_eq!(pair.lease.handover(WEST), Progress::Blocked(WEST));
+
+    pair.lease.claim(EAST, pair.now_ms);
+    pair.lease.declare_off(WEST, pair.now_ms);
+    pair.pass(2000);
+    assert_eq!(pair.lease.handover(EAST), Progress::Done);
+}
+
+#[test]
+fn the_timed_permit_of_a_holder_that_cannot_confirm_ends_by_waiting() {
+    let mut pair = Pair::new();
+    (pair.stuck, pair.hosts[EAST].fault) = (Some(EAST), Some(Fault::Journal("the disk is full".into())));
+    pair.pass(2000);
+    pair.lease.claim(WEST, pair.now_ms);
+    assert_eq!(pair.lease.handover(WEST), Progress::Pending);
+    pair.pass(10_000);
+    assert_eq!(pair.lease.handover(WEST), Progress::Done);
+}
+
+#[test]
+fn a_gap_counts_until_the_keeper_sees_a_server_without_one() {
+    let mut pair = Pair::new();
+    let gap = Coverage::Forwarded(([172, 17, 0, 2], 6379).into());
+    for reported in [gap, Coverage::Unknown] {
+        pair.hosts[EAST].coverage = reported;
+        pair.pass(1000);
+        assert_eq!(pair.lease.coverage(EAST), gap);
+    }
+    pair.lease.doubt(1000);
+    assert_eq!(pair.lease.coverage(EAST), gap);
+    pair.hosts[EAST].coverage = Coverage::Complete;
+    pair.pass(1000);
+    assert!(!pair.lease.coverage(EAST).has_gap());
+}
